@@ -10,7 +10,7 @@ use interlock_source::{Function, Workspace};
 use crate::context::CheckContext;
 use crate::doubts::Doubt;
 use crate::events::paths::{Order, breach};
-use crate::events::{Event, Trace};
+use crate::events::{Event, ON, Trace};
 use crate::manifest::quoted_event;
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Outcome, Search, Status};
@@ -24,7 +24,7 @@ pub(crate) fn check(
     functions: &[&Function],
 ) -> Outcome {
     in_each(context, functions, |trace, function, search| {
-        let mut broken = Vec::new();
+        let (mut broken, mut gone) = (Vec::new(), None);
         for rule in rules {
             search.sites.extend(
                 trace
@@ -33,9 +33,9 @@ pub(crate) fn check(
                     .map(|event| site(context, event)),
             );
             let is_idle =
-                matches!(rule.bound, Bound::Kept(_)) && trace.named(&rule.event).is_empty();
+                matches!(rule.bound, Bound::Kept(_)) && trace.meeting(&rule.event).is_empty();
             if is_idle {
-                search.doubts.push(absence(trace, function, &rule.event));
+                gone = absence(trace, function, &rule.event, search).or(gone);
             }
             let names = rule.qualifiers.iter().map(|own| own.value.as_str());
             let missing = trace
@@ -55,7 +55,7 @@ pub(crate) fn check(
             }
         }
         search.counterexamples.extend(broken);
-        None
+        gone
     })
 }
 
@@ -78,8 +78,9 @@ pub(crate) fn check_order(
 
         let within = last_two_segments(&function.path);
         let mut bounds = order.after.into_iter().chain(order.before);
-        if let Some(absent) = bounds.find(|name| trace.named(name).is_empty()) {
-            search.doubts.push(absence(trace, function, absent));
+        if let Some(absent) = bounds.find(|name| trace.meeting(name).is_empty()) {
+            return absence(trace, function, absent, search)
+                .filter(|_| order.before == Some(absent));
         }
 
         let found = breach(trace, order)?;
@@ -150,14 +151,23 @@ fn site(context: &CheckContext<'_, '_>, event: Event<'_, '_>) -> Site {
     }
 }
 
-/// Returns the doubt that a rule about an event says nothing, because the function lacks the event.
-fn absence(trace: &Trace<'_>, function: &Function, event: &str) -> Doubt {
+/// Notes that a rule says nothing, because the function lacks its event. Returns the reason too if
+/// the event was on a field: that is the rule's subject, whereas a call only stands for its place.
+fn absence(
+    trace: &Trace<'_>,
+    function: &Function,
+    event: &str,
+    search: &mut Search,
+) -> Option<String> {
     let why = format!(
         "`{}` has no {}, so a rule about it says nothing",
         last_two_segments(&function.path),
         quoted_event(event)
     );
-    doubt(trace, function, event, why)
+    search
+        .doubts
+        .push(doubt(trace, function, event, why.clone()));
+    event.split_once(ON)?.1.contains("::").then_some(why)
 }
 
 fn doubt(trace: &Trace<'_>, function: &Function, event: &str, why: String) -> Doubt {

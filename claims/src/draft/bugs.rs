@@ -129,12 +129,7 @@ impl<'c> Bug<'c> {
     /// Returns `true` if `edit`, one of the changes of `function`, may serve only to mend this bug
     /// of locks. A new signal is a second bug, and so is a new guard or update of another object.
     pub(super) fn is_carried_by(&self, function: &FunctionChange<'_>, edit: &EventChange) -> bool {
-        let is_own = |name: &str| {
-            let object = name.split_once(ON).map_or(name, |(_, object)| object);
-            self.locks
-                .iter()
-                .any(|lock| bare_name(lock) == bare_name(object))
-        };
+        let is_own = |name: &str| self.is_about(name);
         let replaces = |old: &EventChange| {
             old.kind == ChangeKind::Removed && telling_event(old) == telling_event(edit)
         };
@@ -143,6 +138,7 @@ impl<'c> Bug<'c> {
             matches!(&other.kind, ChangeKind::Lost(lost) if lost.key == QualifierKey::Under)
         });
         match &edit.kind {
+            _ if self.adds_other_state(function, &edit.at) => false,
             _ if !edit.is_synchronisation => true,
             ChangeKind::Gained(gained) if gained.key == QualifierKey::Under => {
                 is_own(&gained.value)
@@ -154,6 +150,26 @@ impl<'c> Bug<'c> {
             ChangeKind::MovedBefore(other) if is_own(other) => true,
             _ => has_left_guard,
         }
+    }
+
+    /// Returns `true` if the code at `at` makes a new change of anything but the bug's own locks.
+    pub(super) fn adds_other_state(
+        &self,
+        function: &FunctionChange<'_>,
+        at: &ChangedPlace,
+    ) -> bool {
+        function
+            .new_state
+            .iter()
+            .any(|(place, event)| place == at && !self.is_about(event))
+    }
+
+    /// Returns `true` if an object, or the object of an event, is one of the bug's locks.
+    fn is_about(&self, name: &str) -> bool {
+        let object = name.split_once(ON).map_or(name, |(_, object)| object);
+        self.locks
+            .iter()
+            .any(|lock| bare_name(lock) == bare_name(object))
     }
 
     fn absorb(&mut self, other: Bug<'c>) {

@@ -218,10 +218,11 @@ impl<'c, 'w> Piece<'c, 'w> {
                 .at(at)
                 .is_none_or(|commit| commit == bug.commit)
         };
-        let remainder = difference
-            .remainder
-            .iter()
-            .filter(|at| !bugs.iter().any(|bug| is_part_of(bug, at)));
+        let remainder = difference.remainder.iter().filter(|at| {
+            !bugs
+                .iter()
+                .any(|bug| is_part_of(bug, at) && !bug.adds_other_state(difference, at))
+        });
         self.gaps.extend(remainder.map(|at| (at, Gap::Unpinned)));
 
         let path = difference.function().path;

@@ -219,6 +219,26 @@ impl<'a, 't> Alignment<'a, 't> {
             })
     }
 
+    /// Returns `true` if a new acquisition parts two uses of data that one guard covered.
+    fn splits_section(&self, acquisition: Event<'a, 't>) -> bool {
+        let under = QualifierKey::Under.of(acquisition.object().unwrap_or_default());
+        let section = |event: Event<'a, 't>| {
+            Some(
+                event
+                    .circumstances()
+                    .iter()
+                    .find(|own| own.qualifier == under)?
+                    .cause,
+            )
+        };
+        let sections = BTreeSet::from_iter(
+            self.pairs
+                .iter()
+                .filter_map(|(old, new)| section(*old).zip(section(*new))),
+        );
+        BTreeSet::from_iter(sections.iter().map(|(old, _)| old)).len() < sections.len()
+    }
+
     /// Returns `true` if an event depends on as many successes and failures as before, whichever
     /// calls these now come from.
     fn needs_same_successes(&self, event: Event<'a, 't>) -> bool {
@@ -226,7 +246,9 @@ impl<'a, 't> Alignment<'a, 't> {
             event
                 .circumstances()
                 .iter()
-                .filter_map(|own| own.condition.as_ref()?.succeeds)
+                .filter_map(|own| own.condition.as_ref())
+                .filter(|test| test.is_outcome())
+                .map(|test| test.variant)
         };
         self.pairs
             .iter()
@@ -243,8 +265,12 @@ impl<'a, 't> Alignment<'a, 't> {
                 // One more critical section means nothing, unless it does something new.
                 Role::Acquire if matches!(edit, Edit::Added(_)) => {
                     self.before.named(event.name()).is_empty()
+                        || self.splits_section(event)
                         || self.added.iter().any(|other| other.role() == Role::Write)
                 }
+                Role::Write => event.trace.events().any(|other| {
+                    other.role() == Role::Notify && other.depth() <= 1 && event.precedes(other)
+                }),
                 Role::Create => [&self.added, &self.removed]
                     .iter()
                     .all(|events| events.iter().any(|other| other.role() == role)),
@@ -260,7 +286,7 @@ impl<'a, 't> Alignment<'a, 't> {
             Edit::Gained(_, changed) | Edit::Lost(_, changed) => {
                 match (changed.qualifier.key, &changed.condition) {
                     (_, Some(condition))
-                        if condition.succeeds.is_some() && self.needs_same_successes(event) =>
+                        if condition.is_outcome() && self.needs_same_successes(event) =>
                     {
                         false
                     }
@@ -291,6 +317,11 @@ impl<'a, 't> Alignment<'a, 't> {
                     _ if changed.qualifier.value == LOOP => strength.synchronises(),
                     _ => strength >= Role::Suspend || role == Role::Call,
                 }
+            }
+            Edit::Swapped(_, second)
+                if role.max(second.role()) == Role::Flush && event.object() == second.object() =>
+            {
+                true
             }
             Edit::Swapped(_, second) => {
                 strength.max(second.strength()) >= Role::Release

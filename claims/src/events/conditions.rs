@@ -14,8 +14,8 @@ pub(super) struct Condition<'t> {
     opposite: String,
     /// `false` for one of several alternatives.
     pub(super) is_necessary: bool,
-    /// `true` for a test for `Ok`, and `false` for one for `Err`.
-    pub(super) succeeds: Option<bool>,
+    /// The variant of an `Option`, `Result` or `Poll` that is tested for. Empty for other tests.
+    pub(super) variant: &'static str,
     /// The tested expression.
     pub(super) node: Node<'t>,
     /// The earlier exit that the other outcome leads to.
@@ -31,12 +31,17 @@ pub(super) struct EarlyExit<'t> {
 }
 
 impl<'t> Condition<'t> {
+    /// Returns `true` for a test of a `Result`.
+    pub(super) fn is_outcome(&self) -> bool {
+        matches!(self.variant, "Ok" | "Err")
+    }
+
     fn new(node: Node<'t>, text: String, opposite: String) -> Condition<'t> {
         Condition {
             text,
             opposite,
             is_necessary: true,
-            succeeds: None,
+            variant: "",
             node,
             exit: None,
         }
@@ -172,6 +177,10 @@ fn of_test<'t>(naming: Naming<'_, 't>, test: Node<'t>) -> Vec<Condition<'t>> {
         ("||", [left, right]) => {
             alternatives([of_test(naming, *left), of_test(naming, *right)].concat())
         }
+        ("==" | "<=", [value, zero]) if zero.integer() == Some(0) => is_zero(naming, *value),
+        ("!=" | ">", [value, zero]) | ("<", [zero, value]) if zero.integer() == Some(0) => {
+            negated(is_zero(naming, *value))
+        }
         ("==", [left, right]) => compared(*left, ("==", "!="), *right),
         ("!=", [left, right]) => compared(*left, ("!=", "=="), *right),
         ("<", [less, more]) | (">", [more, less]) => compared(*less, ("<", ">="), *more),
@@ -227,24 +236,43 @@ fn pattern_name(pattern: Node<'_>) -> Option<String> {
 }
 
 fn is_variant<'t>(naming: Naming<'_, 't>, value: Node<'t>, variant: &str) -> Condition<'t> {
-    let other = match variant {
-        "Some" => "None",
-        "None" => "Some",
-        "Ok" => "Err",
-        "Err" => "Ok",
-        "Ready" => "Pending",
-        "Pending" => "Ready",
-        _ => &format!("not {variant}"),
+    let other = match other_variant(variant) {
+        "" => &format!("not {variant}"),
+        other => other,
     };
     let name = naming.expression(value);
     Condition {
-        succeeds: matches!(variant, "Ok" | "Err").then_some(variant == "Ok"),
+        variant: other_variant(other_variant(variant)),
         ..Condition::new(
             value,
             format!("{name} is {variant}"),
             format!("{name} is {other}"),
         )
     }
+}
+
+fn other_variant(variant: &str) -> &'static str {
+    match variant {
+        "Some" => "None",
+        "None" => "Some",
+        "Ok" => "Err",
+        "Err" => "Ok",
+        "Ready" => "Pending",
+        "Pending" => "Ready",
+        _ => "",
+    }
+}
+
+/// Counts are not negative, so `n > 0` is `n != 0`, and a length of zero is `is_empty`.
+fn is_zero<'t>(naming: Naming<'_, 't>, count: Node<'t>) -> Vec<Condition<'t>> {
+    let name = naming.expression(count);
+    vec![match name
+        .strip_suffix("len()")
+        .filter(|_| naming.resolved(count).1.name() == "len")
+    {
+        Some(of) => Condition::new(count, format!("{of}is_empty()"), format!("!{of}is_empty()")),
+        None => Condition::new(count, format!("{name} == 0"), format!("{name} != 0")),
+    }]
 }
 
 fn alternatives(mut conditions: Vec<Condition<'_>>) -> Vec<Condition<'_>> {
@@ -261,7 +289,7 @@ fn negated(mut conditions: Vec<Condition<'_>>) -> Vec<Condition<'_>> {
     for condition in &mut conditions {
         std::mem::swap(&mut condition.text, &mut condition.opposite);
         condition.is_necessary = is_necessary;
-        condition.succeeds = condition.succeeds.map(|succeeds| !succeeds);
+        condition.variant = other_variant(condition.variant);
     }
     conditions
 }

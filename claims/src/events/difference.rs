@@ -9,6 +9,7 @@ use super::alignment::{Alignment, Edit};
 use super::functions::ChangedFunctions;
 use super::naming::Renames;
 use super::pins::Pins;
+
 use super::{Event, Role, Trace};
 use crate::manifest::quoted_event;
 use crate::{Bound, Method, Place, Qualifier, QualifierKey, Symbol};
@@ -26,6 +27,9 @@ pub(crate) struct FunctionChange<'w> {
     pub(crate) changes: Vec<EventChange>,
     /// The changed code that the checks of `changes` do not keep in place.
     pub(crate) remainder: Vec<ChangedPlace>,
+    /// The changes of state that the old version made less often or with other constants, each with
+    /// its name. They are more than a rearrangement.
+    pub(crate) new_state: Vec<(ChangedPlace, String)>,
     /// The old version's events that are gone or run in other circumstances.
     pub(crate) touched: Vec<Span>,
 }
@@ -170,9 +174,24 @@ impl<'w> FunctionChange<'w> {
                     .is_some_and(|callee| helpers.contains(&callee))
             })
         });
+        let is_new_state = |event: &&Event<'_, 't>| {
+            event.role().changes_state()
+                && old.named(event.name()).len() < new.named(event.name()).len()
+        };
+        let rewritten = alignment
+            .pairs
+            .iter()
+            .filter(|(old, new)| new.role().changes_state() && old.constants() != new.constants());
+        let new_state = alignment
+            .added
+            .iter()
+            .filter(is_new_state)
+            .chain(rewritten.map(|(_, new)| new))
+            .map(|event| (ChangedPlace::New(event.place()), event.name().to_owned()));
         FunctionChange {
             before,
             after,
+            new_state: new_state.collect(),
             helpers: calls.filter_map(Event::callee).collect(),
             changes,
             remainder: remainder.into_iter().collect(),

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_source::internal::{NodeFacts, derivation};
+use interlock_source::internal::NodeFacts;
 use interlock_source::{Node, NodeId, NodeKind};
 
 use super::qualifiers::is_spawn;
@@ -45,7 +45,7 @@ struct Search<'a, 't> {
     /// The frames of the calls that lead to one of these events.
     callees: BTreeMap<Position, usize>,
     /// The expressions from which the object of a required event is taken.
-    containers: BTreeSet<Position>,
+    containers: Vec<(usize, Node<'t>)>,
     /// The jumps whose target has not been reached yet.
     jumps: Vec<(Node<'t>, States)>,
     /// The states that have reached the start of each loop, so that nested loops settle together.
@@ -56,7 +56,7 @@ struct Search<'a, 't> {
 /// Returns the first place at which a path breaks the order.
 pub(crate) fn breach<'t>(trace: &Trace<'t>, order: Order<'_>) -> Option<Breach<'t>> {
     let position = |event: Event<'_, 't>| (event.data().frame, event.node().id());
-    let positions = |name: &str| BTreeSet::from_iter(trace.named(name).into_iter().map(position));
+    let positions = |name: &str| BTreeSet::from_iter(trace.meeting(name).into_iter().map(position));
     let mut search = Search {
         trace,
         order,
@@ -64,31 +64,26 @@ pub(crate) fn breach<'t>(trace: &Trace<'t>, order: Order<'_>) -> Option<Breach<'
         required: order.require.iter().map(|name| positions(name)).collect(),
         ends: order.before.map(positions).unwrap_or_default(),
         callees: BTreeMap::new(),
-        containers: BTreeSet::new(),
+        containers: Vec::new(),
         jumps: Vec::new(),
         loop_heads: BTreeMap::new(),
         breach: None,
     };
     for call in order
         .events()
-        .flat_map(|name| trace.named(name))
+        .flat_map(|name| trace.meeting(name))
         .flat_map(Event::callers)
     {
         search
             .callees
             .extend(call.data().callee.map(|frame| (position(call), frame)));
     }
-    for event in order.require.iter().flat_map(|name| trace.named(name)) {
+    for event in order.require.iter().flat_map(|name| trace.meeting(name)) {
         for step in [event].into_iter().chain(event.callers()) {
-            let parts = step
-                .data()
-                .operation
-                .subject
-                .into_iter()
-                .flat_map(derivation);
+            let parts = step.containers().into_iter();
             search
                 .containers
-                .extend(parts.map(|part| (step.data().frame, part.id())));
+                .extend(parts.map(|part| (step.data().frame, part)));
         }
     }
 
@@ -219,20 +214,26 @@ impl<'t> Search<'_, 't> {
         let n_tests = usize::from(node.kind() != NodeKind::Select);
         let tested = self.sequence(frame, node.children().take(n_tests), states);
         let unpacks = self.unpacks(frame, node);
+        let tests_for_empty = node.kind() == NodeKind::If
+            && node
+                .child(0)
+                .is_some_and(|test| matches!(test.name(), "is_none" | "is_empty"));
         let mut states = States::new();
         for (idx, branch) in node.children().skip(n_tests).enumerate() {
             let is_empty_case = match node.kind() {
                 NodeKind::Match => branch
                     .child(0)
                     .is_some_and(|pattern| pattern.name() == "None"),
-                _ => idx == 1,
+                _ => idx == usize::from(!tests_for_empty),
             };
             if !(unpacks && is_empty_case) {
                 states.extend(self.run(frame, branch, tested.clone()));
             }
         }
         if node.child(n_tests).is_none()
-            || node.kind() == NodeKind::If && node.child(2).is_none() && !unpacks
+            || node.kind() == NodeKind::If
+                && node.child(2).is_none()
+                && (!unpacks || tests_for_empty)
         {
             states.extend(tested);
         }
@@ -264,7 +265,15 @@ impl<'t> Search<'_, 't> {
                 self.loop_heads.insert((frame, node.id()), states);
                 return match header {
                     None => States::new(),
-                    Some(_) if self.unpacks(frame, node) => ran,
+                    // After a `break`, the other elements have not had their event.
+                    Some(_)
+                        if self.unpacks(frame, node)
+                            && !self.jumps[n_jumps..]
+                                .iter()
+                                .any(|(jump, _)| jump.jump_target() == Some(node)) =>
+                    {
+                        ran
+                    }
                     Some(_) => tested,
                 };
             }
@@ -282,7 +291,13 @@ impl<'t> Search<'_, 't> {
     fn unpacks(&self, frame: usize, node: Node<'t>) -> bool {
         node.child(0).is_some_and(|tested| match tested.kind() {
             NodeKind::Matches => self.unpacks(frame, tested),
-            _ => self.containers.contains(&(frame, tested.id())),
+            NodeKind::MethodCall if matches!(tested.name(), "is_some" | "is_none" | "is_empty") => {
+                self.unpacks(frame, tested)
+            }
+            _ => self
+                .containers
+                .iter()
+                .any(|(own, part)| *own == frame && part.is_same_expression(tested)),
         })
     }
 

@@ -3,11 +3,13 @@
 //! A rule should outlast other edits, so it is the one that counts the fewest unrelated events with
 //! the fewest qualifiers.
 
+use interlock_source::internal::derivation;
+
 use super::alignment::{Alignment, Edit};
 use super::naming::function_name;
 use super::paths::{Order, breach};
 use super::qualifiers::{LOOP, PASSED_ON};
-use super::roles::{Role, UPDATE, is_tried};
+use super::roles::{DROP, Role, UPDATE, is_memory_ordering, is_tried};
 use super::{Event, ON, Trace};
 use crate::{Bound, EventRule, OrderRule, Qualifier, QualifierKey};
 
@@ -32,6 +34,11 @@ impl<'a, 't> Alignment<'a, 't> {
             Edit::Added(_) => return self.pins_of_added(event),
             Edit::Removed(_) if event.strength() <= Role::Call => return None,
             Edit::Removed(_) => vec![self.rule(Bound::AtMost, event, &[])?],
+            Edit::Gained(_, gained) if gained.qualifier.key == QualifierKey::With => [
+                vec![self.rule_of_gained(event, &gained.qualifier)?],
+                self.context(event, event),
+            ]
+            .concat(),
             Edit::Gained(_, gained) => {
                 vec![self.rule_of_gained(event, &gained.qualifier)?]
             }
@@ -95,52 +102,97 @@ impl<'a, 't> Alignment<'a, 't> {
             rules: vec![rule],
             order: None,
         };
-        if !added.strength().synchronises() {
-            return Some(pins);
-        }
-
-        let matters = |other: &&Event<'a, 't>| {
-            (other.strength().synchronises() || other.role().changes_state())
-                && other.name() != added.name()
-                && !added.node().contains(other.node())
-                && !other.node().contains(added.node())
-        };
-        let neighbours = || self.current.iter().filter(matters).copied();
-        let earlier = Vec::from_iter(
-            neighbours()
-                .rev()
-                .filter(|other| other.precedes(added))
-                .take(N_CHOICES_MAX),
-        );
-        if event.role() >= Role::Send || event.role() == Role::Flush {
-            pins.order = earlier
-                .iter()
-                .filter_map(|cause| trigger(*cause))
-                .find_map(|cause| self.order(Some(&cause), event.name(), None));
-        }
-
-        let previous = earlier
-            .first()
-            .filter(|_| pins.order.is_none())
-            .map(|previous| (*previous, event));
-        let next = neighbours()
-            .find(|other| added.precedes(*other))
-            .map(|next| (event, next));
-        for (first, second) in previous.into_iter().chain(next) {
-            let rule = EventRule {
-                event: first.name().to_owned(),
-                qualifiers: vec![QualifierKey::After.of(second.name())],
-                bound: Bound::AtMost(0),
-            };
-            pins.rules.extend(
-                (first.role() >= Role::Write
-                    && second.role() >= Role::Write
-                    && first.object().and(second.object()).is_some()
-                    && self.after.keeps(&rule))
-                .then_some(rule),
-            );
+        if added.strength().synchronises() {
+            pins.order = self.obligation(added, event);
+            pins.rules.extend(self.context(added, event));
         }
         Some(pins)
+    }
+
+    /// Returns an order that puts a new event on every path: after the change that it announces,
+    /// before the wait that it ends, or for a join, before the return. `site` is the event or its call.
+    fn obligation(&self, site: Event<'a, 't>, event: Event<'a, 't>) -> Option<OrderRule> {
+        let (role, name) = (event.role(), event.name());
+        let announces = role >= Role::Send || role == Role::Flush;
+        let earlier = self
+            .neighbours(site)
+            .rev()
+            .filter(|other| announces && other.precedes(site));
+        let mut causes = earlier
+            .filter_map(|cause| trigger(cause, event))
+            .take(N_CHOICES_MAX);
+        let join = self
+            .neighbours(site)
+            .find(|other| other.role() == Role::Join && site.precedes(*other));
+
+        let after_cause = causes.find_map(|cause| self.order(Some(&cause), name, None));
+        after_cause
+            .or_else(|| self.order(None, name, Some(join?.name())))
+            .or_else(|| self.order(None, name, None).filter(|_| role == Role::Join))
+    }
+
+    /// Returns the rules that keep an event between its neighbours, and its memory ordering strong.
+    fn context(&self, site: Event<'a, 't>, event: Event<'a, 't>) -> Vec<EventRule> {
+        let is_named = |other: &Event<'a, 't>| {
+            other.object().is_some() && other.role() >= Role::Write
+                || other.role() == Role::Call && other.strength().is_signal()
+        };
+        let previous = self
+            .neighbours(site)
+            .rfind(|other| other.precedes(site) && is_named(other));
+        let later = || {
+            self.neighbours(site)
+                .filter(|other| site.precedes(*other) && is_named(other))
+        };
+        let wait = later()
+            .find(|other| matches!(other.strength(), Role::Wait | Role::Receive | Role::Join));
+        let pairs = previous
+            .map(|previous| (previous, event))
+            .into_iter()
+            .chain(later().take(1).chain(wait).map(|next| (event, next)));
+
+        let forbidden = |event: Event<'a, 't>, qualifier| EventRule {
+            event: event.name().to_owned(),
+            qualifiers: vec![qualifier],
+            bound: Bound::AtMost(0),
+        };
+        // Another critical section may well follow the event.
+        let pairs = pairs.filter(|(first, _)| {
+            event.object().is_some() && (*first == event || first.role() != Role::Acquire)
+        });
+        let mut rules = Vec::from_iter(
+            pairs.map(|(first, second)| forbidden(first, QualifierKey::After.of(second.name()))),
+        );
+        if matches!(event.node().name(), "store" | "load")
+            && event.node().args().any(is_memory_ordering)
+        {
+            rules.push(forbidden(event, QualifierKey::With.of("Relaxed")));
+        }
+        if let (Role::Join, Some(handle)) = (event.role(), event.object()) {
+            rules.push(forbidden(
+                event,
+                QualifierKey::After.of(format!("{DROP}{ON}{handle}")),
+            ));
+        }
+        rules.retain(|rule| self.after.keeps(rule));
+        rules
+    }
+
+    /// Returns the events of other names in other expressions, in the order of evaluation.
+    fn neighbours(&self, site: Event<'a, 't>) -> impl DoubleEndedIterator<Item = Event<'a, 't>> {
+        let object = Vec::from_iter(
+            site.data()
+                .operation
+                .subject
+                .into_iter()
+                .flat_map(derivation),
+        );
+        self.current.iter().copied().filter(move |other| {
+            other.name() != site.name()
+                && !site.node().contains(other.node())
+                && !other.node().contains(site.node())
+                && !object.contains(&other.node())
+        })
     }
 
     /// Returns the best rule about events like `event` that have the qualifiers `given`.
@@ -158,6 +210,13 @@ impl<'a, 't> Alignment<'a, 't> {
             .chain([by])
             .chain(own)
             .filter(|further| given.iter().all(|known| known.key != further.key));
+
+        // Sections that were merged can be split anywhere, so a lock is counted without its conditions.
+        let further = further.filter(|_| {
+            event.role() != Role::Acquire
+                || !given.is_empty()
+                || self.before.named(event.name()).len() <= self.after.named(event.name()).len()
+        });
 
         let rules = [None]
             .into_iter()
@@ -237,6 +296,7 @@ fn essentials(event: Event<'_, '_>) -> Vec<Qualifier> {
             matches!(&*qualifier.value, "true" | "false") || event.role() == Role::Send
         }
         QualifierKey::Under => matches!(event.role(), Role::Load | Role::Atomic),
+        QualifierKey::Inside if event.role() == Role::Join => qualifier.value == LOOP,
         QualifierKey::Inside => {
             qualifier.value != LOOP && matches!(event.role(), Role::Wait | Role::Receive)
         }
@@ -251,9 +311,12 @@ fn essentials(event: Event<'_, '_>) -> Vec<Qualifier> {
     qualifiers
 }
 
-/// Returns the name of an event that can oblige a function to signal or join.
-fn trigger(event: Event<'_, '_>) -> Option<String> {
+/// Returns the name of an event that can oblige a function to `signal`.
+fn trigger(event: Event<'_, '_>, signal: Event<'_, '_>) -> Option<String> {
     match event.role() {
+        _ if signal.role() == Role::Flush => {
+            (event.object()? == signal.object()?).then(|| event.name().to_owned())
+        }
         role if role.changes_state() => Some(format!("{UPDATE}{ON}{}", event.object()?)),
         role if role >= Role::Send
             || role == Role::Spawn

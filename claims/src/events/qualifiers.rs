@@ -41,7 +41,10 @@ impl<'t> Circumstance<'t> {
 impl<'t> Trace<'t> {
     /// Returns the events that a rule counts.
     pub(crate) fn fitting(&self, rule: &EventRule) -> Vec<Event<'_, 't>> {
-        let mut events = self.named(&rule.event);
+        let mut events = match rule.bound {
+            Bound::AtMost(_) => self.named(&rule.event),
+            _ => self.meeting(&rule.event),
+        };
         for qualifier in &rule.qualifiers {
             let value = qualifier.value.as_str();
             match qualifier.key {
@@ -77,7 +80,7 @@ impl<'t> Trace<'t> {
 
     pub(crate) fn keeps(&self, rule: &EventRule) -> bool {
         rule.bound
-            .allows(self.fitting(rule).len(), self.named(&rule.event).len())
+            .allows(self.fitting(rule).len(), self.meeting(&rule.event).len())
     }
 }
 
@@ -125,7 +128,7 @@ impl<'a, 't> Event<'a, 't> {
     }
 
     /// Returns the literals, constants and variants among the operands.
-    fn constants(self) -> Vec<Qualifier> {
+    pub(super) fn constants(self) -> Vec<Qualifier> {
         let mut names = Vec::from_iter(
             self.node()
                 .operator()
@@ -173,7 +176,9 @@ impl<'a, 't> Event<'a, 't> {
             let is_deferred = self.node().body().id != outer.body().id || inner == self.node();
             let construct = match outer.kind() {
                 NodeKind::For if outer.child(0) == Some(inner) => None,
-                _ if outer.is_loop() => Some(LOOP),
+                _ if outer.is_loop() || is_argument && outer.name().ends_with("for_each") => {
+                    Some(LOOP)
+                }
                 NodeKind::SelectArm if outer.child(0) == Some(inner) => Some(SELECT),
                 NodeKind::Select if outer.is_biased() => Some("biased select"),
                 _ if is_spawn(outer) && is_argument && is_deferred || is_spawned_later(outer) => {
@@ -248,6 +253,15 @@ impl<'a, 't> Event<'a, 't> {
         for exit in exits.iter().rev().filter(|exit| exit.skips(node)) {
             conditions.extend_from_slice(&exit.otherwise);
         }
+
+        // That the object exists is no condition: `map` and `unwrap` need it too.
+        let containers = self.containers();
+        conditions.retain(|condition| {
+            !(condition.variant == "Some"
+                && containers.iter().any(|part| {
+                    part.kind() == condition.node.kind() && part.is_same_expression(condition.node)
+                }))
+        });
 
         let mut found = Vec::new();
         for condition in conditions {

@@ -69,6 +69,9 @@ pub(super) struct Operation<'t> {
 /// The operation of an assignment. In a rule, it stands for any change of its object.
 pub(super) const UPDATE: &str = "update";
 
+/// The operation of all ways to let go of a channel's end or a handle.
+pub(super) const DROP: &str = "drop";
+
 const CELLS: &str = "std::cell::";
 
 impl Role {
@@ -94,6 +97,9 @@ pub(super) fn operation(node: Node<'_>) -> Option<Operation<'_>> {
     let (name, subject, role) = match node.kind() {
         NodeKind::Call | NodeKind::MethodCall => return call(node),
         NodeKind::ValueCall => ("call", node.child(0), Role::Call),
+        NodeKind::Assign if node.child(0)?.name() == "None" && has_endpoint(node.last_child()?) => {
+            (DROP, node.last_child(), Role::Close)
+        }
         NodeKind::Assign | NodeKind::Update => {
             (UPDATE, node.last_child(), change_of(node.last_child()?))
         }
@@ -135,7 +141,7 @@ pub(super) fn operation(node: Node<'_>) -> Option<Operation<'_>> {
 }
 
 fn call(node: Node<'_>) -> Option<Operation<'_>> {
-    let (name, mut subject) = (node.name(), node.receiver());
+    let (mut name, mut subject) = (node.name(), node.receiver());
     let role = if (node.is_future() || matches!(name, "notified" | "cancelled")) && is_dropped(node)
     {
         return Some(Operation {
@@ -161,13 +167,17 @@ fn call(node: Node<'_>) -> Option<Operation<'_>> {
         return None;
     } else if name.starts_with(char::is_uppercase) {
         Role::Value
+    } else if empties(node) {
+        (name, subject) = (DROP, node.child(0));
+        Role::Close
     } else if node.kind() == NodeKind::Call
         && matches!(name, "drop" | "take" | "replace" | "forget")
     {
         subject = node.child(0);
         match subject? {
             value if name == "drop" && is_guard(value) => Role::Release,
-            value if value.content().is_some() && is_dropped(node) => Role::Close,
+            value if name == DROP && empties(value) => return None,
+            value if name == DROP && value.content().is_some() => Role::Close,
             value => change_of(value).max(Role::Store),
         }
     } else {
@@ -215,7 +225,7 @@ fn by_name(call: Node<'_>) -> Option<Role> {
             Role::Wait
         }
         ("spawn", 1..) => Role::Spawn,
-        ("flush", 0) => Role::Flush,
+        ("flush", 0) if !call.receiver().is_some_and(is_terminal) => Role::Flush,
         ("poll", _) | ("waker", 0) => Role::Poll,
         ("lock" | "read" | "write", 0) if is_method && !stem.contains('_') => Role::Acquire,
         ("downgrade", _) | ("upgrade", 0) => Role::Atomic,
@@ -256,15 +266,47 @@ fn by_receiver(call: Node<'_>) -> Role {
         Some(_) if matches!(call.name(), "fuse" | "map" | "boxed" | "fmt") => other,
         Some(_) => Role::Load,
         None if is_polled(call) => other,
-        None if receiver.content().is_some()
-            && is_dropped(call)
-            && matches!(call.name(), "take" | "clear" | "remove") =>
-        {
-            Role::Close
-        }
         None if changes => change_of(receiver).max(other),
         None if is_guarded(receiver) => Role::Read,
         None => other,
+    }
+}
+
+/// Returns `true` for a call that takes channel ends or handles out of their place, and drops them.
+fn empties(call: Node<'_>) -> bool {
+    // A variable keeps them until the end of its block.
+    let is_bound = call
+        .parent()
+        .and_then(|user| user.child(1))
+        .is_some_and(|pattern| pattern.kind() == NodeKind::Binding);
+    matches!(call.name(), "take" | "clear" | "remove")
+        && is_dropped(call)
+        && !is_bound
+        && call.child(0).is_some_and(has_endpoint)
+}
+
+fn has_endpoint(place: Node<'_>) -> bool {
+    matches!(
+        place.content(),
+        Some(Primitive::Sender | Primitive::Receiver | Primitive::Task)
+    )
+}
+
+fn is_terminal(writer: Node<'_>) -> bool {
+    derivation(writer)
+        .filter_map(Node::path)
+        .any(|path| matches!(path, "std::io::stdout" | "std::io::stderr"))
+}
+
+/// Returns an operation that does all that `operation` does.
+pub(super) fn stronger(operation: &str) -> Option<&'static str> {
+    match operation {
+        "notify_one" => Some("notify_all"),
+        "store" => Some("swap"),
+        "sync_data" => Some("sync_all"),
+        "wake" => Some("wake_by_ref"),
+        "wake_by_ref" => Some("wake"),
+        _ => None,
     }
 }
 

@@ -106,6 +106,15 @@ impl<'a, 't> Alignment<'a, 't> {
 
     /// A guard can shrink or grow at either end, so its first and last event are pinned too.
     fn pins_of_group(&self, telling: Edit<'a, 't>, group: &[Edit<'a, 't>]) -> Option<Pins> {
+        // The state must change under the guard, but the wake-up may follow it.
+        let is_guard = matches!(telling, Edit::Gained(_, gained) if gained.qualifier.key == QualifierKey::Under);
+        let change = group
+            .iter()
+            .find(|edit| is_guard && edit.event().role().changes_state());
+        let is_free = |edit: &Edit<'a, 't>| change.is_some() && edit.event().role() == Role::Notify;
+        let telling = *change.filter(|_| is_free(&telling)).unwrap_or(&telling);
+        let group = Vec::from_iter(group.iter().copied().filter(|edit| !is_free(edit)));
+
         let mut tried = [telling]
             .into_iter()
             .chain(group.iter().copied())

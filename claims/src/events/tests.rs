@@ -129,6 +129,70 @@ fn a_join_is_excused_only_without_a_handle() {
 }
 
 #[test]
+fn a_stop_signal_stays_before_the_join() {
+    let (stop, join) = (
+        "self.quit.store(true, Release);",
+        "if let Some(it) = self.miller.take() { it.join(); }",
+    );
+    check_fix(
+        [join, &format!("{stop}{join}")],
+        "now has store on Mill::quit",
+        &["self.quit.swap(true, SeqCst); self.miller.take().map(|it| it.join());"],
+        &[
+            &format!("{join}{stop}"),
+            &format!("if n > 0 {{ {stop} }} {join}"),
+            &format!("self.quit.store(true, Relaxed); {join}"),
+            &format!("self.quit.store(false, Release); {join}"),
+        ],
+    );
+}
+
+#[test]
+fn a_join_without_a_signal_is_on_every_path() {
+    let join = "if let Some(it) = self.miller.take() { it.join(); }";
+    check_fix(
+        ["", join],
+        "now has join on Mill::miller",
+        &["if self.miller.is_none() { return Ok(()); } self.miller.take().unwrap().join();"],
+        &[
+            &format!("if n > 0 {{ return Ok(()); }} {join}"),
+            &format!("self.miller = None; {join}"),
+            "if let Some(it) = self.miller.take().filter(|it| it.is_finished()) { it.join(); }",
+        ],
+    );
+}
+
+#[test]
+fn two_sections_become_one() {
+    let lock = "let mut all = self.sacks.lock().unwrap();";
+    check_fix(
+        [
+            "if self.sacks.lock().unwrap().is_empty() { self.sacks.lock().unwrap().push(n); }",
+            &format!("{lock} if all.is_empty() {{ all.push(n); }}"),
+        ],
+        "no longer has lock on Mill::sacks",
+        &[&format!("{lock} if all.len() == 0 {{ all.push(n); }}")],
+        &[&format!(
+            "let has_room = self.sacks.lock().unwrap().is_empty(); {lock} if has_room {{ all.push(n); }}"
+        )],
+    );
+}
+
+#[test]
+fn a_flush_stays_after_its_write() {
+    let (write, flush) = ("self.file.write_all(&[n])?;", "self.file.flush()?;");
+    check_fix(
+        [write, &format!("{write}{flush}")],
+        "now has flush on Mill::file",
+        &[],
+        &[
+            &format!("{flush}{write}"),
+            &format!("{write} let _ = self.file.flush();"),
+        ],
+    );
+}
+
+#[test]
 fn code_that_does_not_run_has_no_event() {
     check_fix(
         ["", "self.idle.notified().await;"],

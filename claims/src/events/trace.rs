@@ -3,14 +3,14 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
-use interlock_source::internal::{NodeFacts, may_go_on};
+use interlock_source::internal::{NodeFacts, derivation, may_go_on};
 use interlock_source::{Function, Name, Node, NodeId, NodeKind, Trees, Workspace};
 
 use super::ON;
 use super::conditions::{Condition, EarlyExit, constant, is_jump};
 use super::naming::{Naming, Renames, UNKNOWN, function_name, may_be_one_object};
 use super::qualifiers::Circumstance;
-use super::roles::{Operation, Role, UPDATE, is_dropped, is_workspace_call, operation};
+use super::roles::{Operation, Role, UPDATE, is_dropped, is_workspace_call, operation, stronger};
 use crate::Place;
 use crate::callee::bare_name;
 
@@ -100,6 +100,17 @@ impl<'t> Trace<'t> {
         self.events()
             .filter(|event| event.role() != Role::Value && event.is_named(name))
             .collect()
+    }
+
+    /// Returns the events that meet a requirement of `name`.
+    pub(crate) fn meeting(&self, name: &str) -> Vec<Event<'_, 't>> {
+        let mut events = self.named(name);
+        if let Some((operation, object)) = name.split_once(ON)
+            && let Some(operation) = stronger(operation)
+        {
+            events.extend(self.named(&format!("{operation}{ON}{object}")));
+        }
+        events
     }
 
     /// Returns the paths of the functions that were read.
@@ -281,6 +292,30 @@ impl<'a, 't> Event<'a, 't> {
     /// Returns the name of the object, if the event has a known one.
     pub(crate) fn object(self) -> Option<&'a str> {
         Some(self.name().split_once(ON)?.1).filter(|object| *object != UNKNOWN)
+    }
+
+    /// Returns the expressions whose whole content the event's object is taken from.
+    pub(super) fn containers(self) -> Vec<Node<'t>> {
+        let parts = Vec::from_iter(
+            self.data()
+                .operation
+                .subject
+                .into_iter()
+                .flat_map(derivation),
+        );
+        let selects = |part: &Node<'t>| {
+            part.args().next().is_some()
+                && matches!(
+                    part.name().split('_').next(),
+                    Some("filter" | "take" | "skip" | "find" | "step")
+                )
+                && part.kind() == NodeKind::MethodCall
+        };
+        if parts.iter().any(selects) {
+            Vec::new()
+        } else {
+            parts
+        }
     }
 
     /// Returns the calls that lead to the event, innermost first.
