@@ -4,8 +4,8 @@
 //! Such a check shows that a fix is in place. It does not show that the fix is enough.
 
 use interlock_lints::Certainty;
-use interlock_source::internal::{CallGraph, has_field};
-use interlock_source::{Function, Workspace};
+use interlock_source::internal::has_field;
+use interlock_source::{Function, PointKind, Workspace};
 
 use crate::context::CheckContext;
 use crate::doubts::Doubt;
@@ -194,12 +194,7 @@ fn missing_item<'a>(
         Some((owner, name)) if !matches!(owner, "" | "_") => {
             !has_field(workspace, owner, name)
                 && workspace.find_functions(item).is_empty()
-                && CallGraph::of(workspace).external_calls(name).all(|site| {
-                    !site
-                        .call()
-                        .and_then(|call| call.path)
-                        .is_some_and(|path| path.contains(owner))
-                })
+                && !is_called(workspace, item)
         }
         _ => false,
     };
@@ -207,6 +202,12 @@ fn missing_item<'a>(
         names.flat_map(|name| name.split(|c: char| !c.is_alphanumeric() && !"_:".contains(c)));
     let item = words.filter(|_| !context.is_control()).find(is_missing)?;
     Some(format!("the workspace has no field or function `{item}`"))
+}
+
+/// Returns `true` if some call names `Type::method`, which may be a library's or have no body.
+fn is_called(workspace: &Workspace, method: &str) -> bool {
+    let mut points = workspace.bodies().iter().flat_map(|body| &body.points);
+    points.any(|point| matches!(&point.kind, PointKind::Call(call) if call.path.is_some_and(|path| path.ends_with(method))))
 }
 
 fn broken_rule(trace: &Trace<'_>, function: &Function, rule: &EventRule) -> Evidence {

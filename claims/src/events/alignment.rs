@@ -7,7 +7,7 @@ use interlock_source::internal::{inputs, may_go_on};
 use interlock_source::{Name, Node, NodeKind};
 
 use super::qualifiers::{Circumstance, LOOP};
-use super::roles::{Role, is_error_exit, is_guarded, passes_error_on, result_of};
+use super::roles::{DROP, Role, is_error_exit, is_guarded, passes_error_on, result_of};
 use super::{Event, ON, Trace};
 use crate::{Qualifier, QualifierKey};
 
@@ -271,15 +271,26 @@ impl<'a, 't> Alignment<'a, 't> {
                 Role::Write => event.trace.events().any(|other| {
                     other.role() == Role::Notify && other.depth() <= 1 && event.precedes(other)
                 }),
+                // Code drops a value early to free it before a wait.
+                Role::Store if event.node().name() == DROP => event.trace.events().any(|other| {
+                    other.depth() == 0
+                        && event.precedes(other)
+                        && matches!(other.strength(), Role::Wait | Role::Receive | Role::Join)
+                }),
                 Role::Create => [&self.added, &self.removed]
                     .iter()
                     .all(|events| events.iter().any(|other| other.role() == role)),
-                Role::Exit => !is_error_exit(event.node()) && is_decided_by_others(event),
+                Role::Exit => {
+                    !self.before.frames.is_empty()
+                        && !self.after.frames.is_empty()
+                        && !is_error_exit(event.node())
+                        && is_decided_by_others(event)
+                }
                 Role::Call => {
                     strength.synchronises()
                         && (event.effects().iter().any(|effect| {
                             effect.role().is_signal() || effect.role().changes_state()
-                        }) || event.qualifiers().any(|own| own.key == QualifierKey::Under))
+                        }) || is_under_guard(event))
                 }
                 _ => role.synchronises(),
             },
@@ -299,7 +310,8 @@ impl<'a, 't> Alignment<'a, 't> {
                         match is_shared_state(trace, condition.node) {
                             true => strength >= Role::Write || role == Role::Exit,
                             false => {
-                                strength >= Role::Atomic
+                                (strength >= Role::Atomic
+                                    || role == Role::Acquire && is_under_guard(event))
                                     && !condition.exit.is_some_and(is_error_exit)
                             }
                         }
@@ -329,6 +341,10 @@ impl<'a, 't> Alignment<'a, 't> {
             }
         }
     }
+}
+
+fn is_under_guard(event: Event<'_, '_>) -> bool {
+    event.qualifiers().any(|own| own.key == QualifierKey::Under)
 }
 
 fn operation_of<'a>(event: Event<'a, '_>) -> &'a str {
@@ -433,7 +449,19 @@ pub(super) fn is_shared_state<'t>(trace: &Trace<'t>, test: Node<'t>) -> bool {
     test.descendants().any(is_guarded)
         || trace
             .events()
-            .any(|event| parts.contains(&event.node()) && event.strength().synchronises())
+            .any(|event| parts.contains(&event.node()) && reads_shared_state(event))
+}
+
+/// The result of a function that sends or waits is an answer, and no state.
+fn reads_shared_state(event: Event<'_, '_>) -> bool {
+    let is_awaited = event
+        .node()
+        .parent()
+        .is_some_and(|user| user.kind() == NodeKind::Await);
+    event.role() > Role::Acquire && event.role() != Role::Send
+        || event.role() == Role::Call
+            && event.strength().synchronises()
+            && (!is_awaited || !event.strength().is_signal())
 }
 
 /// Returns the largest expression around a node that has no branch of its own.

@@ -60,7 +60,16 @@ impl<'t> EarlyExit<'t> {
         let mut branches = jump
             .enclosing()
             .map(|branch| (branch, of_branch(naming, branch)));
-        let (branch, taken) = branches.find(|(_, taken)| !taken.is_empty())?;
+        let (mut branch, mut taken) = branches.find(|(_, taken)| !taken.is_empty())?;
+        // An `if` that is all of another one's block is the same as `&&`.
+        while let Some(block) = branch
+            .parent()
+            .filter(|test| test.kind() == NodeKind::If)
+            .and_then(sole_content_of)
+        {
+            taken.extend(of_branch(naming, block));
+            branch = block;
+        }
         let mut otherwise = negated(taken);
         otherwise
             .iter_mut()
@@ -77,6 +86,17 @@ impl<'t> EarlyExit<'t> {
         let left = self.jump.jump_target().unwrap_or_else(|| self.jump.scope());
         self.jump.id() < later.id() && left.contains(later) && self.branching.precedes(later)
     }
+}
+
+/// Returns the block of an `if` that has nothing but this expression.
+fn sole_content_of(expression: Node<'_>) -> Option<Node<'_>> {
+    let block = expression
+        .ancestors()
+        .find(|outer| outer.kind() != NodeKind::Statement)?;
+    (block.kind() == NodeKind::Block
+        && block.children().count() == 1
+        && block.parent()?.kind() == NodeKind::If)
+        .then_some(block)
 }
 
 pub(super) fn is_jump(node: Node<'_>) -> bool {

@@ -121,7 +121,10 @@ impl<'t> Naming<'_, 't> {
             NodeKind::Block => node.last_child(),
             NodeKind::MethodCall
                 if is_view(node.name())
-                    || node.name() == "clone"
+                    || matches!(
+                        node.name(),
+                        "as_deref" | "as_deref_mut" | "clone" | "cloned" | "copied"
+                    )
                     || node.acquisition().is_some()
                         && node.args().next().is_none()
                         && !node.name().contains('_') =>

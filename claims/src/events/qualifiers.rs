@@ -6,7 +6,7 @@ use interlock_source::{Held, Node, NodeKind, Span};
 use super::conditions::{Condition, EarlyExit, of_branch};
 use super::naming::{function_name, literal};
 use super::roles::{
-    Role, is_cell, is_dropped, is_workspace_call, operation, passes_error_on, result_of,
+    PENDING, Role, is_cell, is_dropped, is_workspace_call, operation, passes_error_on, result_of,
 };
 use super::{Event, Trace};
 use crate::{Bound, EventRule, Qualifier, QualifierKey};
@@ -262,6 +262,16 @@ impl<'a, 't> Event<'a, 't> {
                     part.kind() == condition.node.kind() && part.is_same_expression(condition.node)
                 }))
         });
+
+        // `ready!` hides the test of the `Pending` that it passes on.
+        if self.name() == PENDING
+            && conditions
+                .first()
+                .is_some_and(|nearest| nearest.variant == "Pending")
+            && node.kind() == NodeKind::Path
+        {
+            conditions.remove(0);
+        }
 
         let mut found = Vec::new();
         for condition in conditions {

@@ -53,7 +53,17 @@ impl<'a, 't> Alignment<'a, 't> {
             Edit::Added(event) => !is_inert(event) && !new_parts.contains(&event.node()),
             Edit::Removed(event) => !is_inert(event) && !old_parts.contains(&event.node()),
             Edit::Swapped(first, second) => first.role().min(second.role()) >= Role::Call,
-            Edit::Gained(..) | Edit::Lost(..) => true,
+            // The other branch of a pinned test changes with it.
+            Edit::Gained(_, gained) => gained.condition.is_none()
+                || !pinned.iter().any(
+                    |other| matches!(other, Edit::Gained(_, same) if same.cause == gained.cause),
+                ),
+            Edit::Lost(_, lost) => {
+                lost.condition.is_none()
+                    || !pinned.iter().any(
+                        |other| matches!(other, Edit::Lost(_, same) if same.cause == lost.cause),
+                    )
+            }
         };
         let mut events = Vec::from_iter(loose.iter().filter(matters).map(|edit| edit.event()));
 
@@ -101,6 +111,7 @@ fn is_inert(event: Event<'_, '_>) -> bool {
         |node: Node<'_>| node.kind() == NodeKind::Macro && node.name().contains("assert");
     match event.role() {
         _ if node.ancestors().any(is_assertion) => true,
+        Role::Value if matches!(node.name(), "pin" | "pin_mut") => true,
         Role::Value => {
             node.kind() == NodeKind::Call
                 && node.name().starts_with(char::is_uppercase)

@@ -72,6 +72,9 @@ pub(super) const UPDATE: &str = "update";
 /// The operation of all ways to let go of a channel's end or a handle.
 pub(super) const DROP: &str = "drop";
 
+/// The event of a future that tells its caller to wait.
+pub(super) const PENDING: &str = "pending";
+
 const CELLS: &str = "std::cell::";
 
 impl Role {
@@ -105,9 +108,9 @@ pub(super) fn operation(node: Node<'_>) -> Option<Operation<'_>> {
         }
         NodeKind::Return | NodeKind::Break => ("exit", None, Role::Exit),
         NodeKind::Continue => ("continue", None, Role::Exit),
-        NodeKind::Path if is_pending(node) => ("pending", None, Role::Poll),
+        NodeKind::Path if is_pending(node) => (PENDING, None, Role::Poll),
         NodeKind::Macro if matches!(node.name(), "ready" | "try_ready") => {
-            ("pending", None, Role::Poll)
+            (PENDING, None, Role::Poll)
         }
         NodeKind::Macro | NodeKind::Other if !node.is_format_macro() => {
             (node.name(), None, Role::Value)
@@ -163,7 +166,12 @@ fn call(node: Node<'_>) -> Option<Operation<'_>> {
         Role::Spawn
     } else if is_workspace_call(node) {
         Role::Call
-    } else if is_view(name) || matches!(name, "clone" | "into" | "to_owned" | "to_string") {
+    } else if is_view(name)
+        || matches!(
+            name,
+            "as_deref" | "as_deref_mut" | "clone" | "into" | "to_owned" | "to_string"
+        )
+    {
         return None;
     } else if name.starts_with(char::is_uppercase) {
         Role::Value
@@ -220,7 +228,7 @@ fn by_name(call: Node<'_>) -> Option<Role> {
         ("notify" | "wake" | "unpark", _) => Role::Notify,
         ("close" | "shutdown" | "disconnect", 0 | 1) if is_method => Role::Close,
         ("send" | "broadcast", 1..) => Role::Send,
-        ("recv", _) => Role::Receive,
+        ("recv" | "receive", _) => Role::Receive,
         ("wait" | "notified" | "cancelled" | "park" | "sleep" | "yield" | "acquire", _) => {
             Role::Wait
         }
@@ -230,6 +238,7 @@ fn by_name(call: Node<'_>) -> Option<Role> {
         ("lock" | "read" | "write", 0) if is_method && !stem.contains('_') => Role::Acquire,
         ("downgrade", _) | ("upgrade", 0) => Role::Atomic,
         _ if matches!(name, "sync_all" | "sync_data" | "fsync" | "fdatasync") => Role::Flush,
+        _ if name == "graceful_shutdown" => Role::Close,
         _ if name == "strong_count" => Role::Load,
         _ if name == "block_on" || !is_method && polls_arguments(name) => Role::Wait,
         _ => return None,

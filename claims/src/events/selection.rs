@@ -23,7 +23,7 @@ const N_GROUPS_MAX: usize = 32;
 const N_CHANGES_MAX: usize = 6;
 
 /// The number of accompanying edits above which they are taken for another change.
-const N_ACCOMPANYING_MAX: usize = 3;
+const N_ACCOMPANYING_MAX: usize = 4;
 
 /// The edit that stands for a group with one cause.
 pub(super) struct Choice<'a, 't> {
@@ -206,14 +206,17 @@ fn accompanies(edit: Edit<'_, '_>) -> bool {
         Edit::Added(_) | Edit::Removed(_) => {
             role.changes_state() || strength.synchronises() && role != Role::Acquire
         }
-        Edit::Gained(_, changed) | Edit::Lost(_, changed) => {
-            strength >= Role::Store && changed.qualifier.key != QualifierKey::Inside
+        // A rule against the old circumstance fails for little else than its return.
+        Edit::Lost(..) => true,
+        Edit::Gained(_, changed) => {
+            strength >= Role::Call && changed.qualifier.key != QualifierKey::Inside
         }
         Edit::Swapped(..) => false,
     }
 }
 
-/// Returns `true` for a rule that depends on no condition and on no number of places.
+/// Returns `true` for a rule that forbids the old code, or requires an event on a field without
+/// a condition. Neither may depend on a number of places.
 fn lasts(edit: Edit<'_, '_>, rule: &EventRule) -> bool {
     let is_plain = rule.qualifiers.iter().all(|own| {
         matches!(
@@ -222,10 +225,11 @@ fn lasts(edit: Edit<'_, '_>, rule: &EventRule) -> bool {
         )
     });
     let is_declared = rule.event.contains("::");
-    is_plain
-        && edit.event().strength().synchronises()
+    edit.event().strength().synchronises()
         && match rule.bound {
             Bound::AtMost(n_places) => n_places == 0,
-            Bound::AtLeast(n_places) | Bound::Kept(n_places) => n_places == 1 && is_declared,
+            Bound::AtLeast(n_places) | Bound::Kept(n_places) => {
+                n_places == 1 && is_plain && is_declared
+            }
         }
 }

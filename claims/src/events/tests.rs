@@ -345,10 +345,40 @@ fn a_refactoring_changes_no_synchronisation() {
 }
 
 #[test]
+fn another_spelling_changes_no_synchronisation() {
+    let poll = |code: &str| {
+        format!("@ fn poll(&mut self, cx: &mut Context, io: Io) -> Poll<()> {{ {code} }}")
+    };
+    for [old, new] in [
+        ["if n > 0 { self.ring() }", "if n != 0 { self.ring() }"],
+        [
+            "for _ in 0..n { self.ring() }",
+            "(0..n).for_each(|_| self.ring());",
+        ],
+        [
+            "if n > 1 { if n < 9 { return Ok(()); } } self.ring();",
+            "if n > 1 && n < 9 { return Ok(()); } self.ring();",
+        ],
+        ["drop(self.miller.take());", "self.miller = None;"],
+        ["", "std::io::stdout().flush()?;"],
+        [
+            &poll("ready!(io.poll_read(cx)); Poll::Ready(())"),
+            &poll(
+                "match io.poll_read(cx) { Poll::Pending => Poll::Pending, _ => Poll::Ready(()) }",
+            ),
+        ],
+    ] {
+        let (before, after) = (version(old), version(new));
+        let changes = differences(&before, &after).remove(0).changes;
+        assert!(changes.is_empty(), "{new}: {}", changes[0].predicate());
+    }
+}
+
+#[test]
 fn other_changed_code_is_the_remainder() {
     let (before, after) = (
-        version("self.plain(1);"),
-        version("self.plain(2);\nself.ring();"),
+        version("self.plain(n + 1);"),
+        version("self.plain(n + 2);\nself.ring();"),
     );
     let piece = differences(&before, &after).remove(0);
     let lines = Vec::from_iter(
@@ -357,7 +387,7 @@ fn other_changed_code_is_the_remainder() {
             .iter()
             .map(|at| at.place().line_text.as_str()),
     );
-    assert_eq!(lines, ["self.plain(2);"]);
+    assert_eq!(lines, ["self.plain(n + 2);"]);
 }
 
 #[test]
