@@ -121,6 +121,7 @@ impl<'a, 't> Event<'a, 't> {
     pub(super) fn operands(self) -> Vec<Node<'t>> {
         let node = self.node();
         match node.kind() {
+            NodeKind::Assign if self.role() == Role::Close => Vec::new(),
             NodeKind::Assign | NodeKind::Update => node.children().take(1).collect(),
             NodeKind::Field | NodeKind::Await => Vec::new(),
             _ => node.args().collect(),
