@@ -275,7 +275,8 @@ impl<'a, 't> Alignment<'a, 't> {
                 Role::Store if event.node().name() == DROP => event.trace.events().any(|other| {
                     other.depth() == 0
                         && event.precedes(other)
-                        && matches!(other.strength(), Role::Wait | Role::Receive | Role::Join)
+                        && (is_awaited(other)
+                            || matches!(other.strength(), Role::Wait | Role::Receive | Role::Join))
                 }),
                 Role::Create => [&self.added, &self.removed]
                     .iter()
@@ -341,6 +342,13 @@ impl<'a, 't> Alignment<'a, 't> {
             }
         }
     }
+}
+
+fn is_awaited(event: Event<'_, '_>) -> bool {
+    event
+        .node()
+        .parent()
+        .is_some_and(|user| user.kind() == NodeKind::Await)
 }
 
 fn is_under_guard(event: Event<'_, '_>) -> bool {
@@ -454,14 +462,10 @@ pub(super) fn is_shared_state<'t>(trace: &Trace<'t>, test: Node<'t>) -> bool {
 
 /// The result of a function that sends or waits is an answer, and no state.
 fn reads_shared_state(event: Event<'_, '_>) -> bool {
-    let is_awaited = event
-        .node()
-        .parent()
-        .is_some_and(|user| user.kind() == NodeKind::Await);
     event.role() > Role::Acquire && event.role() != Role::Send
         || event.role() == Role::Call
             && event.strength().synchronises()
-            && (!is_awaited || !event.strength().is_signal())
+            && (!is_awaited(event) || !event.strength().is_signal())
 }
 
 /// Returns the largest expression around a node that has no branch of its own.

@@ -104,6 +104,9 @@ pub(crate) fn differences<'w>(
             changes.push(change);
         }
     }
+    if changes.iter().any(|change| !change.remainder.is_empty()) {
+        changes.iter_mut().for_each(FunctionChange::loosen);
+    }
     changes
 }
 
@@ -125,6 +128,21 @@ impl<'w> FunctionChange<'w> {
     /// Returns the newest version.
     pub(crate) fn function(&self) -> &'w Function {
         self.after.or(self.before).expect("a change has a version")
+    }
+
+    /// Stops pinning the exits and the state around the events. Such rules are the first to
+    /// break, which is a fair price only for a fix that they make wholly guarded.
+    fn loosen(&mut self) {
+        let has_event = self.changes.iter().any(|change| {
+            change.is_synchronisation && change.role != Role::Exit && change.is_pinned()
+        });
+        for change in &mut self.changes {
+            let is_aside = !change.is_synchronisation || change.role == Role::Exit && has_event;
+            if is_aside && change.pins.take().is_some() {
+                self.remainder.push(change.at.clone());
+            }
+        }
+        self.changes.retain(|change| change.is_synchronisation);
     }
 
     fn of<'t>(

@@ -102,6 +102,21 @@ impl<'a, 't> Alignment<'a, 't> {
             rules: vec![rule],
             order: None,
         };
+        // The number of events behind a call changes with the callee, so the calls are counted.
+        if event != added
+            && pins.rules[0].bound != Bound::AtLeast(1)
+            && let Some(calls) = self.rule(Bound::AtLeast, added, &[])
+        {
+            let qualifiers = vec![QualifierKey::Via.of(added.name())];
+            pins.rules = vec![
+                EventRule {
+                    event: event.name().to_owned(),
+                    qualifiers,
+                    bound: Bound::AtLeast(1),
+                },
+                calls,
+            ];
+        }
         if added.strength().synchronises() {
             pins.order = self.obligation(added, event);
             pins.rules.extend(self.context(added, event));
@@ -293,7 +308,8 @@ impl<'a, 't> Alignment<'a, 't> {
 fn essentials(event: Event<'_, '_>) -> Vec<Qualifier> {
     let is_essential = |qualifier: &&Qualifier| match qualifier.key {
         QualifierKey::With => {
-            matches!(&*qualifier.value, "true" | "false") || event.role() == Role::Send
+            matches!(&*qualifier.value, "true" | "false")
+                || event.role() == Role::Send && !matches!(&*qualifier.value, "Ok" | "Some")
         }
         QualifierKey::Under => matches!(event.role(), Role::Load | Role::Atomic),
         QualifierKey::Inside if event.role() == Role::Join => qualifier.value == LOOP,

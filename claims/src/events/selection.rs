@@ -204,7 +204,9 @@ fn accompanies(edit: Edit<'_, '_>) -> bool {
     let (role, strength) = (edit.event().role(), edit.event().strength());
     match edit {
         Edit::Added(_) | Edit::Removed(_) => {
-            role.changes_state() || strength.synchronises() && role != Role::Acquire
+            role.changes_state()
+                || role == Role::Suspend
+                || strength.synchronises() && role != Role::Acquire
         }
         // A rule against the old circumstance fails for little else than its return.
         Edit::Lost(..) => true,
