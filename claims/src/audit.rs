@@ -246,7 +246,8 @@ pub fn run_builds(
 }
 
 /// Decides every claim as the `audit` command does: like [`run_builds`], and with models, tests,
-/// patches, commits and records as far as `means` provides them.
+/// patches, commits and records as far as `means` provides them. The audit is strict, whatever the
+/// manifest's key `strict` says.
 ///
 /// # Panics
 /// Panics if `builds` is empty.

@@ -22,6 +22,7 @@ mod selection;
 mod tests;
 mod trace;
 
+pub(crate) use qualifiers::TASK;
 pub use roles::Role;
 pub(crate) use trace::{Event, Trace};
 

@@ -12,6 +12,8 @@ pub struct FixCoverage {
     pub pieces: Vec<Piece>,
     /// The changed code that no check keeps in place, within pieces or elsewhere.
     pub unguarded: Vec<Unguarded>,
+    /// The warnings that the fix brings, if it has just been compared with its parent.
+    pub new_warnings: Vec<String>,
 }
 
 /// A function whose synchronisation a fix has changed.
@@ -44,6 +46,7 @@ impl FixCoverage {
                 && controls.any(is_noticed),
             pieces,
             unguarded: outline.unguarded.clone(),
+            new_warnings: outline.new_warnings.clone(),
         }
     }
 

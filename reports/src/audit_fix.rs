@@ -19,11 +19,15 @@ pub fn only_pins(result: &ClaimResult) -> bool {
     result.claim.methods.iter().all(Method::is_pin)
 }
 
-/// Returns the headline, and an indented line for each piece and gap, as unescaped text.
+/// Returns the new warnings, the headline, and a line for each piece and gap, as unescaped text.
 #[must_use]
 pub fn fix_lines(fix: &FixCoverage) -> Vec<String> {
     let entries = entries(fix).into_iter().map(|entry| format!("  {entry}"));
-    std::iter::once(headline(fix)).chain(entries).collect()
+    let warnings = fix
+        .new_warnings
+        .iter()
+        .map(|warning| format!("the change brings a warning at {warning}"));
+    warnings.chain([headline(fix)]).chain(entries).collect()
 }
 
 /// Renders a Markdown paragraph for each audit whose fix is only partly guarded.

@@ -189,8 +189,16 @@ fn opening(links: &Links, page: &AuditPage<'_>) -> String {
     let partial = page.fix.filter(|fix| !fix.is_whole && !is_refuted);
     text.extend(partial.map(|fix| format!(": {}", one_line(&headline(fix)))));
     text += "\n\n";
+    let status = match page.fix.and_then(|fix| fix.new_warnings.first()) {
+        Some(first) => format!(
+            "**NEW WARNINGS**, the first at {}. The claims alone are {}",
+            one_line(first),
+            summary::status(audit)
+        ),
+        None => summary::status(audit),
+    };
     let header = [
-        ("Status", summary::status(audit)),
+        ("Status", status),
         ("Date", provenance.date.unwrap_or("not stated").to_owned()),
         ("Commit", commit(audit, provenance)),
     ];

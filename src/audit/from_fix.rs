@@ -125,8 +125,11 @@ fn manifest(fix: &FixDraft, out: Option<&Path>) -> anyhow::Result<Loaded> {
             "wrote {file}: commit it, and `cargo interlock audit {folder}` guards the fix"
         ));
     }
-    let (manifest, terms) = parse_with_terms(&file.display().to_string(), &text)
+    let (manifest, mut terms) = parse_with_terms(&file.display().to_string(), &text)
         .context("failed to draft a manifest")?;
+    if let (Some(parsed), Some(drafted)) = (&mut terms.fix, &fix.drafted.draft.fix) {
+        parsed.new_warnings.clone_from(&drafted.new_warnings);
+    }
     Ok(Loaded {
         name,
         manifest,

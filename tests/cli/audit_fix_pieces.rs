@@ -172,6 +172,33 @@ fn each_claim_of_a_range_has_the_words_of_its_own_commit() {
 }
 
 #[test]
+fn a_commit_that_only_respells_the_fix_gives_it_no_words() {
+    let woken = |code: &str| kiln(&[RAISE, code]);
+    let scratch = history(
+        "respelt",
+        &kiln(&[RAISE]),
+        &woken("let bell = &self.hot; bell.notify_all();"),
+    );
+    commit_as(
+        scratch.package(&woken("let gong = &self.hot;\ngong.notify_all();")),
+        "Format",
+    );
+    let (claims, _) = drafted(&scratch, "HEAD~2..HEAD", &[]);
+    assert_eq!(claims[0].symptom.as_deref(), Some("Tidy up"));
+}
+
+#[test]
+fn a_fix_that_brings_a_warning_is_not_headed_verified() {
+    let after =
+        kiln(&[RAISE, WAKE]) + &format!("impl Kiln {{ pub fn double(&self) {{ {TWICE} }} }}");
+    let run = one_command(&history("warning", &kiln(&[RAISE]), &after), "HEAD", &[]);
+    run.assert_exit(
+        0,
+        "- **Status**: **NEW WARNINGS**, the first at src/lib.rs:",
+    );
+}
+
+#[test]
 fn a_change_that_synchronises_as_before_gets_no_claim_and_builds_nothing() {
     let helper = format!("impl Kiln {{ fn raise(&self, n: u32) {{ {RAISE} }} }}");
     for (before, after) in [

@@ -48,6 +48,12 @@ fn an_added_wait_names_the_sibling_that_lacks_it() {
 }
 
 #[test]
+fn a_wait_that_moves_into_a_task_is_a_risk() {
+    let detached = WAITS.replace("self.wait();", "std::thread::spawn(|| self.wait());");
+    review("detached", &stream(WAITS), &stream(&detached)).assert_exit(0, "**READ CLOSELY**");
+}
+
+#[test]
 fn a_new_place_needs_the_usual_step_unless_its_caller_has_it() {
     review("new", &stream(""), &stream(HURRIES)).assert_exit(
         0,

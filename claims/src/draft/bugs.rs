@@ -245,12 +245,19 @@ pub(super) fn joined(bugs: Vec<Bug<'_>>) -> Vec<Bug<'_>> {
     let (pinned, mut joined): (Vec<_>, Vec<_>) =
         bugs.into_iter().partition(|bug| bug.kind == Kind::Pins);
     let commits = Vec::from_iter(pinned.iter().map(|bug| Rc::clone(&bug.commit)));
+    // A finding is mended in its own function, unless that only starts to keep a handle.
+    let mending = pinned.iter().filter(|bug| {
+        bug.pins
+            .iter()
+            .any(|(_, pin)| pin.is_synchronisation && pin.role != Role::Spawn)
+    });
+    let mended = BTreeSet::from_iter(mending.flat_map(|bug| bug.functions.clone()));
     for bug in pinned {
         let is_small = commits.iter().filter(|own| **own == bug.commit).count() <= N_PIECES_SMALL;
         let closeness = |other: &Bug<'_>| match other.kind {
             _ if other.commit != bug.commit => None,
             Kind::Finding if !other.functions.is_disjoint(&bug.functions) => Some(0),
-            Kind::Finding if is_small => Some(1),
+            Kind::Finding if is_small && other.functions.is_disjoint(&mended) => Some(1),
             Kind::Pins => Some(2),
             Kind::Finding | Kind::Lock => None,
         };

@@ -8,16 +8,17 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
+use interlock_lints::{Finding, Level};
 use interlock_source::{Function, Workspace, in_pool};
 
 use super::history::{Blame, BlamedLines, History};
 use super::names::Names;
 use super::pieces::Piece;
-use super::{Draft, FixCommit, bugs, pieces, suspects};
-use crate::analysis::Analysis;
+use super::{Draft, DraftControl, FixCommit, bugs, findings, pieces, suspects};
+use crate::analysis::{Analysis, LintGroup};
 use crate::events::difference::{FunctionChange, differences};
 use crate::events::{Role, Trace};
-use crate::{FixOutline, Undo};
+use crate::{Evidence, FixOutline, Undo};
 
 /// The static claims of a fix, with the facts that are needed to add its tests.
 #[derive(Debug, Default)]
@@ -64,14 +65,21 @@ pub(super) struct Change<'a, 'w> {
 
 impl Draft {
     /// Proposes at most `limit` claims, one for each bug that `before` has and `after` lacks. These
-    /// are the workspaces at the parent of `fix` and at `fix`.
+    /// are the workspaces at the parent of `fix` and at `fix`. The parent is the control of each claim.
     #[must_use]
     pub fn of_fix(
         (before, after): (&Workspace, &Workspace),
         fix: &FixCommit<'_>,
         limit: usize,
     ) -> Draft {
-        DraftedFix::of((before, after), fix, limit, &|_, _| BlamedLines::new()).draft
+        let mut draft =
+            DraftedFix::of((before, after), fix, limit, &|_, _| BlamedLines::new()).draft;
+        draft.fix = None;
+        for claim in &mut draft.claims {
+            claim.undos.clear();
+            claim.control = Some(DraftControl::parent(fix.parent));
+        }
+        draft
     }
 }
 
@@ -132,7 +140,10 @@ impl<'w> Change<'_, 'w> {
         let mut found = suspects::search(self, limit, &mut draft);
         let pieces = pieces::examine(self, &mut found, limit);
 
-        let mut outline = FixOutline::default();
+        let mut outline = FixOutline {
+            new_warnings: self.new_warnings(),
+            ..FixOutline::default()
+        };
         for piece in &pieces {
             outline.pieces.extend(piece.is_piece.then(|| piece.name()));
             outline.unguarded.extend(piece.unguarded());
@@ -152,6 +163,33 @@ impl<'w> Change<'_, 'w> {
             objects,
             whole: self.whole().cloned(),
         }
+    }
+
+    /// Describes the warnings that only the fixed code has, unless a comment accepts them.
+    fn new_warnings(&self) -> Vec<String> {
+        let warns = |finding: &Finding| finding.level.min(finding.lint.level) >= Level::Warn;
+        let mut warnings = Vec::new();
+        for group in [LintGroup::Guards, LintGroup::Default] {
+            let mut gone = findings::gone((self.before, self.after), group, warns);
+            for finding in findings::gone((self.after, self.before), group, warns) {
+                // The finding of a renamed function is both gone and new.
+                if let Some(idx) = gone
+                    .iter()
+                    .position(|old| old.lint == finding.lint && old.message == finding.message)
+                {
+                    gone.remove(idx);
+                    continue;
+                }
+                let is_accepted = self
+                    .after
+                    .findings_of(group)
+                    .any(|(own, reason)| std::ptr::eq(own, finding) && reason.is_some());
+                if !is_accepted {
+                    warnings.push(Evidence::of_finding(self.after.workspace, finding).located());
+                }
+            }
+        }
+        warnings
     }
 
     fn is_concurrent(&self) -> bool {

@@ -3,6 +3,8 @@
 //! A rule should outlast other edits, so it is the one that counts the fewest unrelated events with
 //! the fewest qualifiers.
 
+use std::collections::BTreeSet;
+
 use interlock_source::internal::derivation;
 
 use super::alignment::{Alignment, Edit};
@@ -271,11 +273,14 @@ impl<'a, 't> Alignment<'a, 't> {
     /// Returns the number of the function's own events and new calls in which a rule counts something.
     fn n_own(&self, rule: &EventRule) -> usize {
         let fitting = self.after.fitting(rule);
+        let calls = BTreeSet::from_iter(
+            fitting
+                .iter()
+                .flat_map(|event| event.callers())
+                .map(|call| call.idx),
+        );
         let has_one = |own: &&Event<'a, 't>| {
-            fitting.iter().any(|event| {
-                event == *own
-                    || self.added.contains(own) && event.callers().any(|call| call == **own)
-            })
+            fitting.contains(own) || calls.contains(&own.idx) && self.added.contains(own)
         };
         self.current.iter().filter(has_one).count()
     }

@@ -11,7 +11,7 @@ use super::roles::{
 use super::{Event, Trace};
 use crate::{Bound, EventRule, Qualifier, QualifierKey};
 
-pub(super) const TASK: &str = "task";
+pub(crate) const TASK: &str = "task";
 pub(super) const LOOP: &str = "loop";
 pub(super) const SELECT: &str = "select";
 pub(super) const PASSED_ON: &str = "passed on";

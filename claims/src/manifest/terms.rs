@@ -25,6 +25,8 @@ pub struct FixOutline {
     pub pieces: Vec<String>,
     /// The changed code that no check keeps in place.
     pub unguarded: Vec<Unguarded>,
+    /// The warnings that the fix brings. A manifest does not keep them, since later commits mend them.
+    pub new_warnings: Vec<String>,
 }
 
 /// Changed code that no check keeps in place.
@@ -72,6 +74,7 @@ pub(super) fn read_fix(root: &Table<'_>) -> Option<FixOutline> {
         unguarded
     };
     let outline = FixOutline {
+        new_warnings: Vec::new(),
         pieces: table.texts("pieces"),
         unguarded: table
             .tables("unguarded", "an entry of `unguarded`")

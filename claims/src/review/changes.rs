@@ -12,7 +12,7 @@ use super::outline::{Action, Outline, Outlines, is_action, own_node};
 use super::siblings::{self, N_NEIGHBOURS, Step};
 use super::{ReviewItem, ReviewTopic, Siblings, plans};
 use crate::events::difference::{ChangeKind, ChangedPlace, EventChange, FunctionChange};
-use crate::events::{Event, Role};
+use crate::events::{Event, Role, TASK};
 use crate::manifest::quoted_event;
 use crate::nearest::last_two_segments;
 use crate::{Place, QualifierKey};
@@ -154,7 +154,7 @@ fn of_event<'t>(
 }
 
 fn risk_of(function: &FunctionChange<'_>, change: &EventChange) -> Risk {
-    use QualifierKey::{OnlyWhen, Result, Under, When};
+    use QualifierKey::{Inside, OnlyWhen, Result, Under, When};
 
     let is_spawn = change.role == Role::Spawn;
     let is_signal = change.role > Role::Poll && !is_spawn;
@@ -163,6 +163,12 @@ fn risk_of(function: &FunctionChange<'_>, change: &EventChange) -> Risk {
     match &change.kind {
         ChangeKind::Removed if is_signal && function.changes.iter().any(replaces) => Risk::Weakened,
         ChangeKind::Removed if is_signal => Risk::LostSignal,
+        ChangeKind::Gained(own)
+            if *own == Inside.of(TASK)
+                && matches!(change.role, Role::Join | Role::Wait | Role::Flush) =>
+        {
+            Risk::LostSignal
+        }
         ChangeKind::Lost(own) if own.key == Under && change.role >= Role::Call => Risk::LostGuard,
         ChangeKind::Lost(own) if own.key == Result && !is_spawn => Risk::Weakened,
         ChangeKind::Gained(own) if own.key == Result && is_spawn => Risk::Weakened,
@@ -217,7 +223,7 @@ fn siblings_of<'t>(
     };
     match kind {
         ChangeKind::Added if is_step => {
-            siblings::of_added(after, &anchors(1), Step::Named(&action.name))
+            siblings::of_added(after, &action, &anchors(1), Step::Named(&action.name))
         }
         ChangeKind::Removed if is_step => siblings::of_removed(
             after,
@@ -227,7 +233,7 @@ fn siblings_of<'t>(
         )
         .or_else(|| is_action(event).then(|| siblings::namesakes(after, &action))?),
         ChangeKind::Gained(guard) if guard.key == QualifierKey::Under => {
-            siblings::of_added(after, &[&action], Step::Guard(guard))
+            siblings::of_added(after, &action, &[&action], Step::Guard(guard))
         }
         ChangeKind::Lost(guard) if guard.key == QualifierKey::Under => {
             siblings::of_removed(after, function, &[&action], Step::Guard(guard))
@@ -275,6 +281,7 @@ fn of_actions<'t>(
         if let Some(entry) = planned(before, action) {
             let siblings = siblings::of_added(
                 after,
+                action,
                 &outline.around(action.node, 1),
                 Step::Named(&action.name),
             );

@@ -59,11 +59,14 @@ pub(super) fn of_removed(
 /// Returns the siblings of a place that has gained a step. `anchors` are those of the new version.
 pub(super) fn of_added(
     code: &Outlines<'_>,
+    changed: &Action<'_>,
     anchors: &[&Action<'_>],
     step: Step<'_>,
 ) -> Option<Siblings> {
     let candidates = anchors.iter().filter_map(|anchor| {
-        let siblings = compare(code, other_sites(code, anchor), anchor, step);
+        let mut siblings = compare(code, other_sites(code, anchor), anchor, step);
+        let own = code.place(changed.node);
+        siblings.having.retain(|place| *place != own);
         let is_pattern = siblings.lacking.len() <= (siblings.having.len() + 1) * N_LACKING_EACH_MAX;
         (is_pattern && siblings.having.len() + siblings.lacking.len() > 0).then_some(siblings)
     });
