@@ -171,7 +171,7 @@ fn a_drafted_audit_keeps_the_features_and_the_profile() {
     scratch.commit();
     scratch.write(
         "top/src/lib.rs",
-        "pub fn is_right() -> bool { true }\n#[test]\nfn holds() { assert!(is_right()) }\n",
+        "pub fn is_right() -> bool { true }\n#[test]\nfn holds() { assert!(std::thread::spawn(is_right).join().unwrap()) }\n",
     );
     scratch.commit();
 
@@ -183,6 +183,11 @@ fn a_drafted_audit_keeps_the_features_and_the_profile() {
         .assert_exit(0, "VERIFIED");
         run(&scratch, "audit audit").assert_exit(0, "--profile=release");
     }
+    // In another profile the control goes unnoticed, which fails only a strict audit.
+    let strict = scratch
+        .read("audit/audit.toml")
+        .replace("strict = false", "strict = true");
+    scratch.write("audit/audit.toml", strict);
     run(&scratch, "audit audit --profile dev").assert_exit(4, "audit audit --profile dev");
     let draft = run(&scratch, "audit new --from-fix HEAD -p t*");
     draft.assert_exit(0, "packages = [\"top\"]");
@@ -214,7 +219,7 @@ fn copies_build_offline_from_sources_that_git_ignores() {
             .write("app/vendor/kept/src/data.rs", "pub const ONE: u8 = 1;")
             .write("app/src/lib.rs", "pub fn two() -> u8 { kept::data::ONE }\n")
             .commit();
-        let fixed = "pub fn two() -> u8 { 2 }\n#[test]\nfn is_two() { assert_eq!(two(), 2) }\n";
+        let fixed = "pub fn two() -> u8 { 2 }\n#[test]\nfn is_two() { assert_eq!(std::thread::spawn(two).join().unwrap(), 2) }\n";
         scratch.write("app/src/lib.rs", fixed).commit();
         scratch.write("app/src/lib.rs", TWICE);
 
