@@ -120,13 +120,17 @@ fn in_each(
             return Outcome::without_sites(Status::Vacuous("test code has no events".to_owned()));
         }
         let trace = Trace::of(&trees, function);
-        let cut = if trace.is_cut {
-            ", and no more for the budget"
-        } else {
-            ""
-        };
+        if trace.is_cut {
+            let why = format!(
+                "`{}` has more calls than are searched for events",
+                last_two_segments(&function.path)
+            );
+            search
+                .doubts
+                .push(doubt(&trace, function, "many calls", why));
+        }
         let what = format!(
-            "its events, through {}{cut}",
+            "its events, through {}",
             counted(trace.functions().skip(1).count(), "call")
         );
         search

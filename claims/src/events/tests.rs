@@ -391,6 +391,19 @@ fn other_changed_code_is_the_remainder() {
 }
 
 #[test]
+fn a_trace_that_is_cut_is_a_doubt() {
+    let text = "[target]\npath = '.'\n[[claim]]\nid = 'c'\ntitle = 't'\n[[claim.check]]\nkind = 'events'\nwithin = 'work'\nforbid = [{ event = 'notify_all on Mill::filled' }]";
+    let manifest = Manifest::parse("audit.toml", text).unwrap();
+    for (n_calls, expected) in [(1, "fail"), (400, "unresolved")] {
+        let workspace = version(&("self.plain(n);".repeat(n_calls) + "self.ring();"));
+        assert_eq!(
+            statuses(&workspace, &manifest.claims[0].methods)[0].word(),
+            expected
+        );
+    }
+}
+
+#[test]
 fn a_manifest_names_events() {
     let workspace = version("let all = self.sacks.lock().unwrap(); self.ring(); self.ring();");
     for (expected, rule) in [
