@@ -37,6 +37,7 @@ pub struct Draft {
     /// Remarks on the parts that are left out.
     pub remarks: Vec<String>,
     /// The changed code, if the draft is about a fix.
+    #[doc(hidden)]
     pub fix: Option<FixOutline>,
 }
 
@@ -65,6 +66,7 @@ pub struct DraftClaim {
     /// The control, if one is known.
     pub control: Option<DraftControl>,
     /// The controls that keep their old code, each with the indices of the checks that must fail.
+    #[doc(hidden)]
     pub undos: Vec<(Undo, Vec<usize>)>,
     /// An assumption that the claim is likely to need. Only a person can make it.
     pub assumption: Option<Assumed>,

@@ -68,11 +68,11 @@ pub use control::{AppliedEdit, ControlResult, ControlVerdict};
 pub use copies::{ChangedCopy, Copies, TreeChange};
 pub use draft::{Draft, DraftClaim, DraftControl, FixCommit, Head};
 pub use execution::{Environment, Execution, Runner, RunnerOptions, shell_word};
+use internal::{Diff, FixOutline, OldCode, Undo, UndoEdit, Unguarded};
 pub use manifest::{
     Assume, Assumed, Bound, Build, Change, Check, CheckKind, Claim, Control, ControlEdit,
-    EventRule, FixOutline, Manifest, ManifestError, Method, ModelCheck, OrderRule, Override,
-    Preface, Problem, Qualifier, QualifierKey, Restoration, RestoredBug, Symbol, Target,
-    TargetSource, TestCheck, Unguarded,
+    EventRule, Manifest, ManifestError, Method, ModelCheck, OrderRule, Override, Preface, Problem,
+    Qualifier, QualifierKey, Restoration, RestoredBug, Symbol, Target, TargetSource, TestCheck,
 };
 pub use outcome::{Evidence, EvidenceStep, Outcome, Status};
 pub use place::{Excerpt, Place, Site};
@@ -82,7 +82,6 @@ pub use record::{
     RecordedControl, Trend,
 };
 pub use symbol_record::{SymbolDigest, SymbolRecord};
-pub use undo::{Diff, OldCode, Undo, UndoEdit};
 pub use verdict::{Confidence, Grounds, Verdict, recorded_verdict};
 
 /// Items that only this project's crates share. They may change in any release.
@@ -96,11 +95,12 @@ pub mod internal {
     pub use crate::execution::{Recorder, Recording};
     pub use crate::fix_coverage::{FixCoverage, Piece};
     pub use crate::listing::{ListedLine, Listing};
-    pub use crate::manifest::{Terms, parse_with_terms};
+    pub use crate::manifest::{FixOutline, Terms, Unguarded, parse_with_terms};
     pub use crate::rename::{Rename, SourceNames};
     pub use crate::review::{
         Review, ReviewItem, ReviewTopic, ReviewVerdict, ReviewedVersion, Siblings,
     };
+    pub use crate::undo::{Diff, OldCode, Undo, UndoEdit};
 }
 
 /// The former path of the crate `interlock-model-runner`.

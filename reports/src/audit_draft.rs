@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use interlock_claims::internal::{FixOutline, Undo};
 use interlock_claims::{
-    Assumed, Bound, Build, CheckKind, Draft, DraftClaim, DraftControl, EventRule, FixOutline,
-    Method, OrderRule, Undo,
+    Assumed, Bound, Build, CheckKind, Draft, DraftClaim, DraftControl, EventRule, Method, OrderRule,
 };
 
 use crate::visible::visible_line;

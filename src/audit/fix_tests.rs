@@ -1,10 +1,9 @@
 //! Runs the tests of a fix with the fix undone, and adds each one that fails to the claim of its bug.
 
 use anyhow::Context;
-use interlock_claims::internal::{Listing, Terms, make_ids_unique, test_claim};
+use interlock_claims::internal::{Listing, Terms, Undo, make_ids_unique, test_claim};
 use interlock_claims::{
-    Audit, ClaimResult, Copies, Draft, DraftClaim, Manifest, Method, Runner, TreeChange, Undo,
-    Verdict,
+    Audit, ClaimResult, Copies, Draft, DraftClaim, Manifest, Method, Runner, TreeChange, Verdict,
 };
 use interlock_reports::{audit_draft, claim_reason};
 

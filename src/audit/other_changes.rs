@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use interlock_claims::Unguarded;
+use interlock_claims::internal::Unguarded;
 use interlock_source::Workspace;
 use interlock_source::internal::{LineState, WrittenItem, written_items};
 use toml::{Table, Value};

@@ -1,8 +1,8 @@
 //! Tests of the claims that `audit --from-fix` drafts from changed events, and of the code that it
 //! lists as unguarded.
 
-use interlock_claims::internal::parse_with_terms;
-use interlock_claims::{Claim, FixOutline};
+use interlock_claims::Claim;
+use interlock_claims::internal::{FixOutline, parse_with_terms};
 
 use super::audit_from_fix::{DEPOT, fixed};
 use super::audit_subject::{PACKAGE, commit_as, one_command};

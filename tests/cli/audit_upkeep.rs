@@ -1,6 +1,6 @@
 //! Tests of a saved audit while its target changes: kept controls, `strict` and `audit rename`.
 
-use interlock_claims::Undo;
+use interlock_claims::internal::Undo;
 use interlock_source::{LoadOptions, Workspace};
 
 use super::audit_subject::{PACKAGE, one_command};

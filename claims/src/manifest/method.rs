@@ -144,6 +144,7 @@ pub enum Restoration {
         revision: String,
     },
     /// Old code that the manifest keeps is put back. A hang of a test then counts as its failure.
+    #[doc(hidden)]
     Undo(Undo),
 }
 
@@ -255,6 +256,7 @@ impl Restoration {
 
     /// Returns the old code, if the manifest keeps it.
     #[must_use]
+    #[doc(hidden)]
     pub fn undo(&self) -> Option<&Undo> {
         match self {
             Restoration::Undo(undo) => Some(undo),
