@@ -22,7 +22,7 @@
 //! This declares a test in the module `two_updates`. Plain `cargo test` runs the search, compares
 //! the number of executions with `pinned`, and checks that each twin fails. The search and each
 //! twin run in their own process. `cargo interlock model` runs the same test through the protocol
-//! in `model-runner/src/protocol.rs`.
+//! in `model-runner/src/protocol/mod.rs`.
 //!
 //! Models need one of the features `model-shuttle` and `model-loom`. The command that runs them
 //! enables it; no manifest of this workspace does. Without either feature, this crate only provides

@@ -1,5 +1,5 @@
 //! The JSON lines in which a model's process reports to the runner
-//! (`model-runner/src/protocol.rs`). Each is one JSON object, appended and flushed immediately.
+//! (`model-runner/src/protocol/mod.rs`). Each is one JSON object, appended and flushed immediately.
 
 use std::fs::{File, OpenOptions};
 use std::io::Write;

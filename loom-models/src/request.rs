@@ -1,5 +1,5 @@
 //! The parent process's request to a child, passed in the environment
-//! (`model-runner/src/protocol.rs`).
+//! (`model-runner/src/protocol/mod.rs`).
 
 use std::time::Duration;
 

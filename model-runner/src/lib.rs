@@ -16,79 +16,55 @@
 //! target only if its source does not settle them (`listing`). `set_aside` decides which tests are
 //! no models.
 
-mod bound;
 mod build;
-mod canary;
-mod capture;
-mod cargo_flags;
-mod child;
-mod concern;
-mod deprecated;
+mod compat;
 mod discover;
-mod features;
-mod instrument;
-mod interrupt;
-mod invocation;
-mod known_cfg;
-mod listing;
-mod merge;
-mod model_report;
-mod model_run;
-mod optimised;
-mod overlay;
-mod part;
 mod process;
 mod protocol;
-mod recording;
-mod replay_token;
+mod results;
 mod run;
-mod set_aside;
-mod shard;
-mod source_digest;
-mod steps;
+mod stand_ins;
 mod suite;
-mod test_run;
-mod verdict;
 
-pub use bound::{Bound, BoundDone, Counted};
-pub use build::{BuildError, BuildOptions};
-pub use concern::{ConcernOptions, Concerns};
-pub use deprecated::*;
-pub use discover::{Discovery, EmptyBinary, FoundModel, ModelId, discover, matching};
-pub use instrument::{
+pub use build::instrument::{
     InstrumentError, Instrumentation, can_instrument, instrument, run_as_compiler,
 };
-pub use listing::{ListEvent, list};
-pub use merge::merge;
-pub use model_report::{ModelCommand, ModelCounts, ModelReport};
-pub use model_run::ModelRun;
-pub use overlay::{OverlaidFrom, Overlay, OverlayError, OverlayLibrary, OverlayRequest, overlay};
-pub use part::{PartError, ShardResults};
+pub use build::{BuildError, BuildOptions};
+pub use compat::*;
+pub use discover::listing::{ListEvent, list};
+pub use discover::{Discovery, EmptyBinary, FoundModel, ModelId, discover, matching};
+pub use protocol::bound::{Bound, BoundDone, Counted};
+pub use protocol::replay_token::ReplayToken;
+pub use protocol::shard::Shard;
+pub use protocol::steps::StepRow;
+pub use protocol::verdict::{Judgement, Verdict};
 pub use protocol::{
     Description, Failure, FailureStep, HolderAt, LintConcerned, MadeAt, SearchPlan, Twin,
 };
-pub use replay_token::ReplayToken;
+pub use results::concern::{ConcernOptions, Concerns};
+pub use results::merge::merge;
+pub use results::model_report::{ModelCommand, ModelCounts, ModelReport};
+pub use results::model_run::ModelRun;
+pub use results::part::{PartError, ShardResults};
+pub use results::set_aside::SetAside;
+pub use run::test_run::{TestBinaries, TestTarget, TestVerdict};
 pub use run::{RunEvent, RunOptions, Runs, describe_all, replay, run_all, run_without_twins};
-pub use set_aside::SetAside;
-pub use shard::Shard;
-pub use steps::StepRow;
+pub use stand_ins::{OverlaidFrom, Overlay, OverlayError, OverlayLibrary, OverlayRequest, overlay};
 pub use suite::{ModelKind, ModelWorkspace, Suite, SuiteError, SuiteRequest, suites};
-pub use test_run::{TestBinaries, TestTarget, TestVerdict};
-pub use verdict::{Judgement, Verdict};
 
 /// Items that only the crates of this tool share. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::canary::Canary;
-    pub use crate::cargo_flags::CargoFlags;
-    pub use crate::instrument::guidance::{Guidance, assumes_order};
-    pub use crate::instrument::{SCHEDULED_PLATFORMS, instrument_in};
-    pub use crate::interrupt::{catch_interrupt, is_interrupted};
-    pub use crate::overlay::overlay_with;
-    pub use crate::recording::{
+    pub use crate::build::canary::Canary;
+    pub use crate::build::instrument::guidance::{Guidance, assumes_order};
+    pub use crate::build::instrument::{SCHEDULED_PLATFORMS, instrument_in};
+    pub use crate::build::recording::{
         RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs, run_as_recording_compiler,
     };
+    pub use crate::process::interrupt::{catch_interrupt, is_interrupted};
     pub use crate::run::run_in_turns;
+    pub use crate::stand_ins::overlay_with;
+    pub use crate::suite::cargo_flags::CargoFlags;
 }
 
 /// Returns `true` if the memory of a model's process can be monitored on this system.

@@ -61,10 +61,10 @@ use interlock_lockgraph::LockGraph;
 use sha2::{Digest, Sha256};
 
 use self::code::{Excerpts, prose};
-use crate::coverage_text::{counted, coverage_lines, verdict};
-use crate::drawing::diagram::Diagram;
-use crate::drawing::markup::escaped;
-use crate::drawing::svg;
+use crate::findings::coverage_text::{counted, coverage_lines, verdict};
+use crate::graph::drawing::diagram::Diagram;
+use crate::graph::drawing::markup::escaped;
+use crate::graph::drawing::svg;
 use crate::{Files, Heading};
 
 /// The maximum number of entries in a list of suppressed findings, coverage notes or cycles.
@@ -221,8 +221,8 @@ fn left_out(n_entries: usize, noun: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sample::graph::{graph, random_graph};
     use crate::sample::{self, HEADING, Sample};
-    use crate::sample_graph::{graph, random_graph};
 
     fn page(report: &Report) -> String {
         html(

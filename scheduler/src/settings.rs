@@ -1,4 +1,4 @@
-//! The runner's request (`model-runner/src/protocol.rs`) and the overlay's options.
+//! The runner's request (`model-runner/src/protocol/mod.rs`) and the overlay's options.
 
 use std::ffi::CString;
 use std::path::PathBuf;

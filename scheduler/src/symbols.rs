@@ -29,7 +29,7 @@ pub(crate) struct Functions {
 }
 
 impl Functions {
-    /// Reads the list that `model-runner/src/instrument/symbols.rs` has put beside the program.
+    /// Reads the list that `model-runner/src/build/instrument/symbols.rs` has put beside the program.
     pub(crate) fn of_executable() -> Result<Functions, String> {
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
         let file = program.with_extension("functions");

@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use super::{Job, RunEvent, RunOptions, in_parallel, run_confirmed};
-use crate::instrument::digest;
-use crate::interrupt::is_interrupted;
-use crate::model_run::ModelRun;
-use crate::verdict::Verdict;
+use crate::build::instrument::digest;
+use crate::process::interrupt::is_interrupted;
+use crate::protocol::verdict::Verdict;
+use crate::results::model_run::ModelRun;
 
 const TURN_VARIABLE: &str = "INTERLOCK_OVERLAY_TURN";
 

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use interlock_source::{FileId, Span};
 
-use crate::drawing::markup::{abridged, escaped};
-use crate::explanation::{short, short_path};
-use crate::place::{Files, clipped, is_too_long};
+use crate::findings::explanation::{short, short_path};
+use crate::graph::drawing::markup::{abridged, escaped};
+use crate::text::place::{Files, clipped, is_too_long};
 
 /// The maximum number of marked lines in an excerpt.
 const N_LINES_MAX: usize = 4;

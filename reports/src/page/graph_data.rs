@@ -12,11 +12,11 @@ use serde::Serialize;
 use super::code::{Excerpts, prose};
 use super::findings::Entry;
 use super::{N_ENTRIES_MAX, order_findings};
-use crate::drawing::diagram::Diagram;
-use crate::drawing::markup::abridged;
-use crate::drawing::svg::N_NAME_CHARS_MAX;
-use crate::graph_dot::mode;
-use crate::visible::visible_line;
+use crate::graph::dot::mode;
+use crate::graph::drawing::diagram::Diagram;
+use crate::graph::drawing::markup::abridged;
+use crate::graph::drawing::svg::N_NAME_CHARS_MAX;
+use crate::text::visible::visible_line;
 
 /// The size of the steps' markup, in bytes, after which no further call chain is stored.
 const N_BYTES_MAX: usize = 4_000_000;

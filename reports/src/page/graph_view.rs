@@ -3,8 +3,8 @@
 use super::code::{Excerpts, prose};
 use super::findings::Entry;
 use super::graph_data;
-use crate::drawing::diagram::Diagram;
-use crate::drawing::svg::{Picture, picture};
+use crate::graph::drawing::diagram::Diagram;
+use crate::graph::drawing::svg::{Picture, picture};
 
 /// Returns the section's content. `findings` is `None` if no lint ran.
 pub(super) fn markup(

@@ -4,7 +4,7 @@ use interlock_lints::{FindingWitness, WitnessStep};
 
 use super::code::{Excerpts, name, prose};
 use super::left_out;
-use crate::drawing::markup::escaped;
+use crate::graph::drawing::markup::escaped;
 
 /// The maximum number of steps shown. The last ones are kept, because they are stuck.
 const N_STEPS_MAX: usize = 200;

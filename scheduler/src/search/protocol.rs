@@ -1,4 +1,4 @@
-//! The lines of the model protocol (`model-runner/src/protocol.rs`).
+//! The lines of the model protocol (`model-runner/src/protocol/mod.rs`).
 
 use std::io::Write;
 use std::time::Instant;

@@ -1,4 +1,4 @@
-//! The client of the symbolizer (`model-runner/src/instrument/symbols.rs`): a process that reads the
+//! The client of the symbolizer (`model-runner/src/build/instrument/symbols.rs`): a process that reads the
 //! test binary's debug information.
 
 use std::io::{self, BufRead, BufReader, Write};

@@ -1,0 +1,354 @@
+//! Instrumented overlays. Cargo builds a workspace's own tests, with its own lock file and features,
+//! through a compiler wrapper. The wrapper instruments every crate and links the scheduler
+//! (`scheduler/`), which runs a test under many schedules.
+
+pub(crate) mod canary;
+mod demangle;
+pub(crate) mod environment;
+mod graph;
+pub(crate) mod guidance;
+pub(crate) mod library_copy;
+mod mirror;
+mod platform;
+pub(crate) mod scheduler;
+mod symbols;
+mod tokio_patch;
+mod wrapper;
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use cargo_metadata::{Artifact, Metadata, MetadataCommand, Package, Target};
+use serde_json::json;
+pub use wrapper::run_as_compiler;
+
+use self::canary::Subject;
+use self::platform::Platform;
+pub use self::platform::{SCHEDULED_PLATFORMS, can_instrument};
+use crate::build::{BuildOptions, TestBinary};
+use crate::stand_ins::{self, OverlaidFrom, Overlay, OverlayError, OverlayRequest};
+use crate::suite::cargo_flags::CargoFlags;
+use crate::suite::{ModelWorkspace, SuiteError};
+
+/// The environment variable with the scheduler's options. Cargo passes it on to the tests.
+const OPTIONS_VARIABLE: &str = "INTERLOCK_OVERLAY";
+
+/// The tools and search options of an instrumented overlay.
+#[derive(Clone, Debug, Default)]
+pub struct Instrumentation {
+    /// A program that calls [`run_as_compiler`] before anything else.
+    pub wrapper: PathBuf,
+    /// The files of the scheduler's package, by their paths in it.
+    pub scheduler: Vec<(String, Vec<u8>)>,
+    /// `true` if the default features are disabled.
+    pub no_default_features: bool,
+    /// The number of sampled schedules, if not that of the scale.
+    pub schedules: Option<u64>,
+    /// The bound of a systematic search that replaces sampling.
+    pub preemptions: Option<u32>,
+    /// The longest time by which the clock may run ahead of a thread.
+    pub max_delay: Duration,
+    /// `true` if tokio runtimes are built exactly as the tests ask.
+    pub keeps_runtime: bool,
+}
+
+/// An error while preparing an instrumented overlay.
+#[derive(Debug, thiserror::Error)]
+pub enum InstrumentError {
+    /// An error that an overlay of stand-ins can have too.
+    #[error(transparent)]
+    Overlay(#[from] OverlayError),
+    /// A name after `--also` is not in the dependency graph.
+    #[error("`{0}` is no dependency of these packages, with these features")]
+    NoDependency(String),
+}
+
+/// The part of a workspace's description that makes its builds instrumented.
+#[derive(Clone, Debug)]
+pub(crate) struct Instrumented {
+    tools: Instrumentation,
+    platform: Platform,
+    /// The value of [`OPTIONS_VARIABLE`].
+    options: String,
+    /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
+    pub(crate) is_mirrored: bool,
+}
+
+/// Prepares an instrumented overlay under the target directory. Calls `waits` if another run holds
+/// that directory. Nothing is built yet.
+///
+/// # Errors
+/// Cargo cannot read the workspace, the request names something that does not exist, or a file
+/// cannot be written.
+pub fn instrument(
+    manifest: Option<&Path>,
+    request: &OverlayRequest,
+    tools: Instrumentation,
+    options: BuildOptions,
+    waits: &dyn Fn(),
+) -> Result<Overlay, InstrumentError> {
+    let flags = CargoFlags {
+        packages: request.packages.clone(),
+        ..CargoFlags::default()
+    };
+    instrument_in((manifest, None), (request, &flags), tools, options, waits)
+}
+
+/// Like [`instrument`], with further flags of cargo, and under the directory `target` if one is given.
+///
+/// # Errors
+/// As for [`instrument`].
+pub fn instrument_in(
+    (manifest, target): (Option<&Path>, Option<&Path>),
+    (request, flags): (&OverlayRequest, &CargoFlags),
+    tools: Instrumentation,
+    options: BuildOptions,
+    waits: &dyn Fn(),
+) -> Result<Overlay, InstrumentError> {
+    let mut workspace = ModelWorkspace::load(manifest).map_err(OverlayError::from)?;
+    workspace.flags = flags.clone();
+    let platform = Platform::of(&workspace.root, flags.target.as_deref())
+        .map_err(|error| OverlayError::Suite(cargo_metadata::Error::Io(error).into()))?;
+    let resolve = |manifest: Option<&Path>, options| {
+        metadata(manifest, (request, flags), &tools, &platform, options)
+    };
+    let metadata = resolve(manifest, options).map_err(OverlayError::from)?;
+    if let Some(target) = target {
+        target.clone_into(&mut workspace.target);
+    }
+    let mut notes = Vec::new();
+    let asked = asked(&workspace, &request.packages, &mut notes)?;
+    if !request.tests.is_empty() && asked.len() != 1 {
+        return Err(OverlayError::WhosePackage.into());
+    }
+    let tests = stand_ins::existing(&request.tests)?;
+    let ids = asked.iter().map(|package| package.id.clone()).collect();
+    stand_ins::check_unique_test_names(&metadata, &ids, &tests)?;
+
+    let built = graph::built(&metadata, &ids);
+    let shown = graph::shown(&built, &request.also)?;
+    let native = graph::native_code_notes(&metadata, &built);
+    let scheduler_options = json!({
+        "schedules": tools.schedules,
+        "preemptions": tools.preemptions,
+        "max_delay_ns": u64::try_from(tools.max_delay.as_nanos()).unwrap_or(u64::MAX),
+        "keep_runtime": tools.keeps_runtime,
+        "crates": graph::crate_names(&shown),
+        "sources": graph::sources(&metadata, &built, &shown, &tests),
+        "symbolizer": tools.symbolizer(),
+        "native_code": !native.is_empty(),
+    });
+    notes.extend(native);
+
+    workspace.target.push(build_folder_name());
+    let lock = stand_ins::lock(&workspace.target, waits)?;
+    let folder = workspace
+        .target
+        .join("mirrors")
+        .join(digest(&workspace.root));
+    let mut mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
+    // A mirror that only saves time is given up if cargo rejects it, as it does for absolute paths.
+    let unlocked = BuildOptions {
+        locked: false,
+        ..options
+    };
+    mirrored.take_if(|manifest| tests.is_empty() && resolve(Some(manifest), unlocked).is_err());
+    if let Some(manifest) = &mirrored {
+        workspace.packages = ModelWorkspace::load(Some(manifest))
+            .map_err(OverlayError::from)?
+            .packages;
+    }
+
+    let origin = |package: &Package| {
+        let folder = stand_ins::folder(package);
+        (
+            package.name.to_string(),
+            OverlaidFrom {
+                folder,
+                ..OverlaidFrom::default()
+            },
+        )
+    };
+    workspace.overlaid = asked.iter().map(origin).collect::<BTreeMap<_, _>>();
+    workspace.instrumented = Some(Instrumented {
+        tools,
+        platform,
+        options: scheduler_options.to_string(),
+        is_mirrored: mirrored.is_some(),
+    });
+    Ok(Overlay {
+        workspace,
+        packages: asked
+            .iter()
+            .map(|package| package.name.to_string())
+            .collect(),
+        added_tests: tests
+            .iter()
+            .map(|test| stand_ins::test_name(test))
+            .collect(),
+        notes,
+        lock,
+    })
+}
+
+impl Instrumentation {
+    /// Returns the command with which the scheduler starts the symbolizer.
+    fn symbolizer(&self) -> [String; 2] {
+        [
+            self.wrapper.display().to_string(),
+            symbols::SYMBOLIZER_ARGUMENT.to_owned(),
+        ]
+    }
+}
+
+impl Instrumented {
+    /// Builds the scheduler if necessary, and makes `cargo test` compile through the wrapper.
+    pub(crate) fn prepare(
+        &self,
+        cargo: &mut Command,
+        workspace: &ModelWorkspace,
+        options: BuildOptions,
+    ) -> io::Result<()> {
+        scheduler::install(&self.tools.scheduler, &self.platform, workspace, options)?;
+        self.wrap_compiler(cargo, &workspace.target);
+
+        let runner = [
+            &self.tools.wrapper.display().to_string(),
+            environment::RUNNER_ARGUMENT,
+        ];
+        cargo.env(OPTIONS_VARIABLE, &self.options);
+        // Cargo splits the variable at spaces, but refuses a list where a file has a string.
+        if runner[0].contains(char::is_whitespace) {
+            let (triple, list) = (&self.platform.triple, toml::Value::from(runner.to_vec()));
+            cargo.arg(format!("--config=target.{triple}.runner={list}"));
+        } else {
+            cargo.env(self.platform.runner_variable(), runner.join(" "));
+        }
+        Ok(())
+    }
+
+    fn wrap_compiler(&self, cargo: &mut Command, target: &Path) {
+        // With `--target`, the wrapper can tell build scripts and macros from the code under test.
+        cargo
+            .args(["--target", &self.platform.triple])
+            .env("RUSTC_WRAPPER", &self.tools.wrapper)
+            .env(wrapper::FOLDER_VARIABLE, target);
+    }
+
+    /// Makes the built tests ready for the scheduler, and gives them the result of the canary.
+    pub(crate) fn finish(
+        &self,
+        workspace: &ModelWorkspace,
+        libraries: &[Artifact],
+        tests: &mut [TestBinary],
+    ) -> io::Result<()> {
+        for test in tests.iter_mut() {
+            symbols::list_functions(&test.executable)?;
+            test.runner.clone_from(&self.platform.runner);
+            test.environment.remove(&self.platform.runner_variable());
+        }
+        let misfit = tests.first().and_then(|test| {
+            canary::misfit(&Subject {
+                instrumented: self,
+                workspace,
+                libraries,
+                test,
+            })
+        });
+        for test in tests {
+            test.misfit.clone_from(&misfit);
+        }
+        Ok(())
+    }
+}
+
+/// Returns the name of the target directory. It changes with the wrapper's flags and edits and with the
+/// lists of functions, of which cargo knows nothing.
+fn build_folder_name() -> String {
+    let sources = digest([
+        include_str!("instrument/demangle.rs"),
+        include_str!("instrument/symbols.rs"),
+        include_str!("instrument/tokio_patch.rs"),
+        include_str!("instrument/wrapper.rs"),
+    ]);
+    format!("instrumented-{}", &sources[..8])
+}
+
+fn metadata(
+    manifest: Option<&Path>,
+    (request, flags): (&OverlayRequest, &CargoFlags),
+    tools: &Instrumentation,
+    platform: &Platform,
+    options: BuildOptions,
+) -> Result<Metadata, SuiteError> {
+    let mut command = MetadataCommand::new();
+    if let Some(manifest) = manifest {
+        // Cargo finds vendored sources through the configuration of its working directory.
+        let manifest = std::path::absolute(manifest).map_err(cargo_metadata::Error::Io)?;
+        if manifest.is_file() {
+            command.current_dir(manifest.with_file_name(""));
+        }
+        command.manifest_path(manifest);
+    }
+    let flags = [
+        (options.locked, "--locked".to_owned()),
+        (options.offline, "--offline".to_owned()),
+        (flags.all_features, "--all-features".to_owned()),
+        (
+            tools.no_default_features,
+            "--no-default-features".to_owned(),
+        ),
+        (
+            !request.features.is_empty(),
+            format!("--features={}", request.features.join(",")),
+        ),
+        (true, format!("--filter-platform={}", platform.triple)),
+    ];
+    let flags = flags
+        .into_iter()
+        .filter_map(|(is_on, flag)| is_on.then_some(flag));
+    Ok(command.other_options(flags.collect::<Vec<_>>()).exec()?)
+}
+
+/// Returns the requested packages whose tests can be instrumented, and adds a note for each other.
+fn asked(
+    workspace: &ModelWorkspace,
+    names: &[String],
+    notes: &mut Vec<String>,
+) -> Result<Vec<Package>, OverlayError> {
+    for name in names {
+        workspace.package(name)?;
+    }
+    let is_named =
+        |package: &&Package| names.is_empty() || names.iter().any(|name| *package.name == *name);
+    let (macros, others): (Vec<Package>, _) = workspace
+        .packages
+        .iter()
+        .filter(is_named)
+        .cloned()
+        .partition(stand_ins::is_macro);
+    notes.extend(macros.iter().map(|package| {
+        format!(
+            "{} has macros, which run in the compiler: its tests are not overlaid",
+            package.name
+        )
+    }));
+    let has_tests = |package: &Package| {
+        package
+            .targets
+            .iter()
+            .any(|target: &Target| target.test || stand_ins::is_library(target))
+    };
+    Ok(others.into_iter().filter(has_tests).collect())
+}
+
+/// Returns a hash for a directory's name. It may differ between releases of this command.
+pub(crate) fn digest(value: impl Hash) -> String {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    format!("{:016x}", hasher.finish())
+}

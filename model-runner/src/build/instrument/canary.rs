@@ -1,0 +1,311 @@
+//! The overlay's canary (`canaries/overlay.rs`). It is linked with the very tokio of the user's tests.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use cargo_metadata::Artifact;
+use cargo_metadata::semver::Version;
+use serde_json::json;
+
+use super::library_copy::LibraryCopy;
+use super::tokio_patch::{self, Purpose};
+use super::{Instrumented, OPTIONS_VARIABLE, symbols};
+use crate::build::canary::Canary;
+use crate::build::{TestBinary, build_in, cargo};
+use crate::discover::FoundModel;
+use crate::protocol::shard::Shard;
+use crate::protocol::verdict::Verdict;
+use crate::results::model_run::ModelRun;
+use crate::run::{RunOptions, run_without_twins};
+use crate::suite::ModelWorkspace;
+
+const SOURCE: &str = include_str!("../../../canaries/overlay.rs");
+
+/// The message with which the canary's races fail.
+const RACE_MESSAGE: &str = "the known race";
+
+/// The first release of tokio with every known function and a place for every edit. Earlier ones
+/// cannot change any more, and are asked only for the races that their edits allow.
+const FULLY_KNOWN_TOKIO: Version = Version::new(1, 21, 0);
+
+/// A test of the canary, the part of the overlay that it tries, and its right result.
+type Probe = (&'static str, &'static str, Expected);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Expected {
+    Race,
+    Pass,
+    /// A pass in which every known function is recognised.
+    RollCall,
+}
+
+const STD_PROBES: [Probe; 4] = [
+    ("roll_call", "names of functions", Expected::RollCall),
+    ("threads_race", "threads", Expected::Race),
+    ("threads_twin", "threads", Expected::Pass),
+    ("virtual_time", "virtual time", Expected::Pass),
+];
+const PARALLEL_PROBES: [Probe; 2] = [
+    ("tasks::parallel_race", "parallel tasks", Expected::Race),
+    ("tasks::parallel_twin", "parallel tasks", Expected::Pass),
+];
+const ORDER_PROBES: [Probe; 2] = [
+    ("tasks::order_race", "order of tasks", Expected::Race),
+    ("tasks::order_twin", "order of tasks", Expected::Pass),
+];
+
+/// A build of tokio with its runtime.
+struct Tokio<'a> {
+    artifact: &'a Artifact,
+    version: Version,
+    /// The purposes of the edits that were made, or `None` for a tokio by path, which is not edited.
+    edits: Option<BTreeSet<Purpose>>,
+}
+
+/// A finished build of the user's tests.
+pub(super) struct Subject<'a> {
+    pub(super) instrumented: &'a Instrumented,
+    pub(super) workspace: &'a ModelWorkspace,
+    pub(super) libraries: &'a [Artifact],
+    /// One of the tests, whose environment the canary gets.
+    pub(super) test: &'a TestBinary,
+}
+
+/// Returns the reason why the overlay cannot be trusted with a build, if there is one.
+pub(super) fn misfit(subject: &Subject<'_>) -> Option<String> {
+    let platform = &subject.instrumented.platform;
+    let under_test = subject.workspace.target.join(&platform.triple);
+    let builds = Vec::from_iter(
+        subject
+            .libraries
+            .iter()
+            .filter_map(|artifact| Tokio::of(artifact, &under_test)),
+    );
+    let describe = |with_tokio: String, error: io::Error| {
+        format!(
+            "the overlay's canary fails with {}{with_tokio}: {error}",
+            platform.compiler
+        )
+    };
+    if builds.is_empty() {
+        return check(subject, None)
+            .err()
+            .map(|error| describe(String::new(), error));
+    }
+
+    // Under `panic = "abort"`, cargo builds a second tokio for the programs, which no test can link.
+    let mut passed = BTreeSet::new();
+    let mut failed = Vec::new();
+    for tokio in &builds {
+        match check(subject, Some(tokio)) {
+            Ok(()) => _ = passed.insert(&tokio.artifact.package_id),
+            Err(error) => failed.push((tokio, error)),
+        }
+    }
+    let (tokio, error) = failed
+        .into_iter()
+        .find(|(tokio, _)| !passed.contains(&tokio.artifact.package_id))?;
+    Some(describe(format!(" and tokio {}", tokio.version), error))
+}
+
+/// Takes the pass from a run whose canary has failed. A failure stands, with a note.
+pub(crate) fn distrust(run: &mut ModelRun, misfit: &str) {
+    if run.verdict.claims_completion()
+        || matches!(run.verdict, Verdict::Passed | Verdict::NothingExplored(_))
+    {
+        run.verdict = Verdict::CutOff {
+            reason: misfit.to_owned(),
+            done: None,
+        };
+    } else {
+        run.notes.push(misfit.to_owned());
+    }
+}
+
+impl<'a> Tokio<'a> {
+    fn of(artifact: &'a Artifact, under_test: &Path) -> Option<Tokio<'a>> {
+        let has_runtime =
+            artifact.target.name == "tokio" && artifact.features.iter().any(|name| name == "rt");
+        if !has_runtime || !artifact.filenames.first()?.starts_with(under_test) {
+            return None;
+        }
+        // A fork may inherit its version from a workspace; it is then held to the newest rules.
+        let version =
+            declared_version(artifact.manifest_path.as_ref()).unwrap_or(FULLY_KNOWN_TOKIO);
+        let edits = (!artifact.package_id.repr.contains("path+file:")).then(|| {
+            let copy = LibraryCopy::of(&[artifact.target.src_path.clone().into()]);
+            copy.map(|mut copy| tokio_patch::apply(&mut copy))
+                .unwrap_or_default()
+        });
+        (version.major > 0).then_some(Tokio {
+            artifact,
+            version,
+            edits,
+        })
+    }
+
+    fn has_edit(&self, purpose: Purpose) -> bool {
+        self.edits
+            .as_ref()
+            .is_some_and(|edits| edits.contains(&purpose))
+    }
+
+    /// Returns the features, with the one that the wrapper adds.
+    fn features(&self) -> impl Iterator<Item = &str> {
+        let added = self
+            .has_edit(Purpose::Parallel)
+            .then_some("rt-multi-thread");
+        self.artifact
+            .features
+            .iter()
+            .map(String::as_str)
+            .chain(added)
+    }
+}
+
+fn declared_version(manifest: &Path) -> Option<Version> {
+    let manifest: toml::Table = std::fs::read_to_string(manifest).ok()?.parse().ok()?;
+    manifest
+        .get("package")?
+        .get("version")?
+        .as_str()?
+        .parse()
+        .ok()
+}
+
+fn check(subject: &Subject<'_>, tokio: Option<&Tokio<'_>>) -> io::Result<()> {
+    let (mut probes, mut parts) = (STD_PROBES.to_vec(), vec!["std"]);
+    if let Some(tokio) = tokio {
+        if tokio.version >= FULLY_KNOWN_TOKIO {
+            if let Some(place) = tokio.edits.as_ref().and_then(tokio_patch::missing_place) {
+                return Err(io::Error::other(format!("edits of tokio: {place}")));
+            }
+            parts.extend(tokio.features());
+        }
+        if tokio.has_edit(Purpose::Parallel) {
+            probes.extend(PARALLEL_PROBES);
+        }
+        if tokio.has_edit(Purpose::RuntimeOrder) {
+            probes.extend(ORDER_PROBES);
+        }
+    }
+
+    let variant = tokio.map(|tokio| &tokio.artifact.filenames);
+    let canary = Canary::write(&subject.workspace.target, variant, SOURCE, "")?;
+    let executable = build(subject, &canary, tokio)?;
+    let setting = (&subject.instrumented.tools.scheduler, &subject.test.runner);
+    canary.run_once(&executable, setting, || {
+        symbols::list_functions(&executable)?;
+        let binary = TestBinary {
+            executable: executable.clone(),
+            ..subject.test.clone()
+        };
+        for (test, part, expected) in probes {
+            let options = json!({
+                "schedules": if expected == Expected::Race { 1_000 } else { 10 },
+                "roll_call": (expected == Expected::RollCall).then_some(&parts),
+                "symbolizer": subject.instrumented.tools.symbolizer(),
+            });
+            let mut model = FoundModel::of_canary(&binary, canary.folder(), test);
+            model
+                .environment
+                .insert(OPTIONS_VARIABLE.to_owned(), options.to_string());
+            if let Some(fault) = fault(&run(model), expected) {
+                return Err(io::Error::other(format!("{part}: {fault}")));
+            }
+        }
+        Ok(())
+    })
+}
+
+fn build(subject: &Subject<'_>, canary: &Canary, tokio: Option<&Tokio<'_>>) -> io::Result<PathBuf> {
+    let Subject {
+        instrumented,
+        workspace,
+        ..
+    } = subject;
+    let mut cargo = cargo(&workspace.root);
+    cargo.args([
+        "rustc",
+        "--profile=test",
+        "--message-format=json-render-diagnostics",
+    ]);
+    canary.select(&mut cargo, &workspace.root);
+    build_in(&mut cargo, &workspace.target);
+    instrumented.wrap_compiler(&mut cargo, &workspace.target);
+    if let Some(tokio) = tokio {
+        // Cargo does not look into the file, so other members' libraries cause no new build.
+        let files = subject
+            .libraries
+            .iter()
+            .flat_map(|library| &library.filenames);
+        let folders = BTreeSet::from_iter(files.filter_map(|file| file.parent()));
+        let lines = folders
+            .iter()
+            .map(|folder| format!("-Ldependency={folder}\n"));
+        let search_path = canary.folder().join("search-path");
+        std::fs::write(&search_path, String::from_iter(lines))?;
+        cargo.arg("--").arg(format!("@{}", search_path.display()));
+
+        cargo.args(
+            tokio
+                .features()
+                .map(|name| format!("--cfg=feature=\"{name}\"")),
+        );
+        for file in &tokio.artifact.filenames {
+            // Nor does it know of this dependency, whose new build must cause one.
+            let built_at = super::digest(std::fs::metadata(file)?.modified()?);
+            cargo.args([
+                format!("--extern=tokio={file}"),
+                format!("--cfg=tokio_{built_at}"),
+            ]);
+        }
+    }
+    canary.build(&mut cargo)
+}
+
+fn run(model: FoundModel) -> ModelRun {
+    // The searches are bounded by their numbers of schedules. The times only end a hang.
+    let options = RunOptions {
+        budget: Duration::from_secs(300),
+        silence: Duration::from_secs(60),
+        memory_bytes: u64::MAX,
+        jobs: 1,
+        shard: Shard::WHOLE,
+        scale: "ci".to_owned(),
+        folder: model.folder.clone(),
+        root: model.folder.clone(),
+    };
+    let mut runs = run_without_twins(&[model], &options, &mut |_| ()).runs;
+    runs.pop().unwrap_or_default()
+}
+
+/// Describes how a result differs from the right one.
+fn fault(run: &ModelRun, expected: Expected) -> Option<String> {
+    let failure = run
+        .failure
+        .as_ref()
+        .filter(|_| run.verdict == Verdict::Failed);
+    match (&run.verdict, failure) {
+        (_, Some(failure))
+            if expected == Expected::Race && failure.message.contains(RACE_MESSAGE) =>
+        {
+            None
+        }
+        (_, Some(failure)) => {
+            let message = failure.message.lines().next().unwrap_or_default();
+            Some(format!("`{}` failed: {message}", run.name))
+        }
+        _ if !run.needs_attention() => {
+            (expected == Expected::Race).then(|| "a known race was missed".to_owned())
+        }
+        (Verdict::CutOff { reason, .. }, _) => Some(reason.clone()),
+        (verdict, _) => Some(format!(
+            "`{}` {verdict}: {}",
+            run.name,
+            verdict.cause().unwrap_or("no cause is known")
+        )),
+    }
+}

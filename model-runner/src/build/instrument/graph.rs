@@ -1,0 +1,140 @@
+//! The facts about an overlay that follow from cargo's dependency graph.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use cargo_metadata::{DependencyKind, Metadata, Node, NodeDep, Package, PackageId};
+use interlock_source::internal::RealPath;
+
+use super::InstrumentError;
+use crate::stand_ins::{folder, is_library, is_macro};
+
+/// The crates with which build scripts compile or find code in other languages.
+const NATIVE_BUILDERS: [&str; 6] = [
+    "cc",
+    "cmake",
+    "nasm-rs",
+    "pkg-config",
+    "system-deps",
+    "vcpkg",
+];
+
+/// Returns the packages that are linked into the tests of `asked`.
+pub(super) fn built<'a>(metadata: &'a Metadata, asked: &BTreeSet<PackageId>) -> Vec<&'a Package> {
+    let mut found = asked.clone();
+    let mut open: Vec<&PackageId> = asked.iter().collect();
+    while let Some(id) = open.pop() {
+        for dependency in dependencies(metadata, id) {
+            let is_linked = has_kind(dependency, DependencyKind::Normal)
+                || (asked.contains(id) && has_kind(dependency, DependencyKind::Development));
+            if is_linked
+                && !is_macro(&metadata[&dependency.pkg])
+                && found.insert(dependency.pkg.clone())
+            {
+                open.push(&dependency.pkg);
+            }
+        }
+    }
+    metadata
+        .packages
+        .iter()
+        .filter(|package| found.contains(&package.id))
+        .collect()
+}
+
+fn dependencies<'a>(metadata: &'a Metadata, id: &PackageId) -> &'a [NodeDep] {
+    let mut nodes = metadata.resolve.iter().flat_map(|resolve| &resolve.nodes);
+    nodes
+        .find(|node| node.id == *id)
+        .map_or(&[], |node: &Node| &node.deps)
+}
+
+fn has_kind(dependency: &NodeDep, kind: DependencyKind) -> bool {
+    dependency.dep_kinds.iter().any(|known| known.kind == kind)
+}
+
+/// Returns the packages under test: those by path, and those that `also` names as `NAME` or
+/// `NAME@VERSION`.
+pub(super) fn shown<'a>(
+    built: &[&'a Package],
+    also: &[String],
+) -> Result<Vec<&'a Package>, InstrumentError> {
+    let is_called = |package: &Package, spec: &str| {
+        let (name, version) = spec.split_once('@').unwrap_or((spec, ""));
+        let has_version = version.is_empty()
+            || format!("{}.", package.version).starts_with(&format!("{version}."));
+        package.name.replace('_', "-") == name.replace('_', "-") && has_version
+    };
+    if let Some(spec) = also
+        .iter()
+        .find(|spec| !built.iter().any(|package| is_called(package, spec)))
+    {
+        return Err(InstrumentError::NoDependency(spec.clone()));
+    }
+    let is_shown = |package: &&Package| {
+        package.source.is_none() || also.iter().any(|spec| is_called(package, spec))
+    };
+    Ok(built.iter().copied().filter(is_shown).collect())
+}
+
+/// Returns the names by which the packages' libraries appear in symbols.
+pub(super) fn crate_names(packages: &[&Package]) -> Vec<String> {
+    let libraries = packages
+        .iter()
+        .flat_map(|package| &package.targets)
+        .filter(|target| is_library(target));
+    libraries
+        .map(|library| library.name.replace('-', "_"))
+        .collect()
+}
+
+/// Returns the directories whose files appear in steps, each with the prefix that replaces it. A
+/// dependency that is not under test has no prefix, because it may be vendored in the workspace.
+pub(super) fn sources(
+    metadata: &Metadata,
+    built: &[&Package],
+    shown: &[&Package],
+    tests: &[PathBuf],
+) -> Vec<(String, Option<String>)> {
+    let real = |path: &Path| path.real_path().unwrap_or_else(|_| path.to_owned());
+    let root = real(metadata.workspace_root.as_std_path());
+    let mut sources = vec![(root.clone(), Some(String::new()))];
+    for package in built {
+        let (folder, is_shown) = (real(&folder(package)), shown.contains(package));
+        if is_shown != folder.starts_with(&root) {
+            sources.push((
+                folder,
+                is_shown.then(|| format!("{}-{}/", package.name, package.version)),
+            ));
+        }
+    }
+    for test in tests.iter().filter(|test| !test.starts_with(&root)) {
+        let name = test
+            .file_name()
+            .map(|name| name.to_string_lossy().into_owned());
+        sources.push((test.clone(), name));
+    }
+    sources
+        .into_iter()
+        .map(|(path, prefix)| (path.display().to_string(), prefix))
+        .collect()
+}
+
+/// Returns a note for each package that brings code in another language, which is not instrumented.
+pub(super) fn native_code_notes(metadata: &Metadata, built: &[&Package]) -> Vec<String> {
+    let is_builder = |dependency: &NodeDep| {
+        has_kind(dependency, DependencyKind::Build)
+            && NATIVE_BUILDERS.contains(&metadata[&dependency.pkg].name.as_str())
+    };
+    let native = built
+        .iter()
+        .filter(|package| dependencies(metadata, &package.id).iter().any(is_builder));
+    native
+        .map(|package| {
+            format!(
+                "{} {} may link code in another language, whose locks and atomics are no steps",
+                package.name, package.version
+            )
+        })
+        .collect()
+}

@@ -1,0 +1,67 @@
+//! The knowledge that guides an overlay's search: the analyser's (`scheduler/src/search/hints.rs`), and
+//! the configuration's.
+
+use std::path::Path;
+
+use interlock_lints::internal::SourceLines;
+use serde_json::json;
+
+use crate::discover::FoundModel;
+use crate::results::model_run::ModelRun;
+
+const HINTS_VARIABLE: &str = "INTERLOCK_OVERLAY_HINTS";
+const KEEP_ORDER_VARIABLE: &str = "INTERLOCK_OVERLAY_KEEP_ORDER";
+
+/// The scheduler's note on a test that fails over its own assumption.
+const ASSUMES_ORDER: &str =
+    "the test's own code seems to assume the order in which one thread polls tasks";
+
+/// The guidance for all tests of a run.
+#[derive(Clone, Debug, Default)]
+pub struct Guidance {
+    /// The acquisitions, each with the name of its lock. One inside a wrapper has none.
+    pub locks: Vec<(SourceLines, Option<String>)>,
+    /// The lines before which the holder of a lock is held back.
+    pub aims: Vec<SourceLines>,
+    /// `true` if a test that takes no lock in those lines runs only once.
+    pub only_aimed: bool,
+    /// `true` if the order of tasks on one thread is varied even where the runtime is kept.
+    pub reorders: bool,
+    /// The tests whose tasks run in tokio's own order.
+    pub keeps_order: Vec<String>,
+}
+
+impl Guidance {
+    /// Writes the hints to `file`, and makes the tests follow them.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn give_to(&self, models: &mut [FoundModel], file: &Path) -> std::io::Result<()> {
+        let entry = |own: &SourceLines, name: Option<&String>| {
+            json!([own.file, own.lines.start(), own.lines.end(), name])
+        };
+        let hints = json!({
+            "locks": Vec::from_iter(self.locks.iter().map(|(lines, name)| entry(lines, name.as_ref()))),
+            "aims": Vec::from_iter(self.aims.iter().map(|lines| entry(lines, None))),
+            "only_aimed": self.only_aimed, "reorders": self.reorders,
+        });
+        std::fs::write(file, hints.to_string())?;
+        for model in models {
+            model
+                .environment
+                .insert(HINTS_VARIABLE.to_owned(), file.display().to_string());
+            if self.keeps_order.iter().any(|name| model.is_called(name)) {
+                model
+                    .environment
+                    .insert(KEEP_ORDER_VARIABLE.to_owned(), "1".to_owned());
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns `true` if a test seems to fail only because it assumes the order of tasks on one thread.
+#[must_use]
+pub fn assumes_order(run: &ModelRun) -> bool {
+    run.verdict.is_failure() && run.notes.iter().any(|note| note == ASSUMES_ORDER)
+}

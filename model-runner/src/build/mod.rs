@@ -1,0 +1,360 @@
+//! Builds a suite's test binaries with cargo, in a separate target directory.
+//!
+//! `--test NAME` turns on the target's `required-features`. Targets that need different features
+//! are built separately, so one command can name a shuttle target and a loom target.
+//!
+//! This repository's profile `interlock-model` builds loom and shuttle at
+//! `opt-level` 3 and the rest at 1, which saves a third of the time.
+
+pub(crate) mod canary;
+pub(crate) mod instrument;
+pub(crate) mod invocation;
+pub(crate) mod optimised;
+pub(crate) mod recording;
+
+use std::io::BufReader;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use cargo_metadata::{Message, Package};
+use interlock_source::LoadOptions;
+use interlock_source::internal::configured_environment;
+
+use crate::build::instrument::environment::{self, Environment};
+use crate::suite::{ModelWorkspace, Suite, SuiteError};
+
+/// The environment variable that marks a build as intended for model checking. `interlock-sync`
+/// refuses its model features without it, so they cannot slip into a production build.
+pub(crate) const BUILD_VARIABLE: &str = "INTERLOCK_MODEL_BUILD";
+
+/// The variable for cargo's `build.build-dir`. Unlike that key, it causes no warning in an older cargo.
+pub(crate) const BUILD_DIR_VARIABLE: &str = "CARGO_BUILD_BUILD_DIR";
+
+/// The default build profile: optimised, with assertions, overflow checks and line tables. A
+/// workspace can replace it by defining the profile `interlock-model`. It inherits from `dev`,
+/// because a workspace's release settings (abort on panic, link-time optimisation) do not suit
+/// tests.
+const PROFILE: [&str; 3] = [
+    "profile.interlock-model.inherits=\"dev\"",
+    "profile.interlock-model.opt-level=3",
+    "profile.interlock-model.debug=\"line-tables-only\"",
+];
+
+/// The options passed to cargo.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct BuildOptions {
+    /// `--locked`.
+    pub locked: bool,
+    /// `--offline`.
+    pub offline: bool,
+    /// `true` if only errors are printed to stderr.
+    pub quiet: bool,
+}
+
+/// An error while building a suite.
+#[derive(Debug, thiserror::Error)]
+pub enum BuildError {
+    /// The package no longer exists.
+    #[error(transparent)]
+    Suite(#[from] SuiteError),
+    /// Cargo cannot be started, or its output cannot be read.
+    #[error("failed to run cargo: {0}")]
+    Cargo(#[from] std::io::Error),
+    /// The build failed. Cargo has printed the reason to stderr.
+    #[error("failed to build the tests of `{package}`{label}: cargo ended with {status}")]
+    Failed {
+        /// The package.
+        package: String,
+        /// The features and cfgs of the build.
+        label: String,
+        /// Cargo's exit status.
+        status: String,
+    },
+}
+
+/// A test binary.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TestBinary {
+    /// The target's name.
+    pub(crate) name: String,
+    pub(crate) executable: PathBuf,
+    /// The variables that cargo sets for the test: all if it is instrumented, and otherwise those
+    /// of the table `env`.
+    pub(crate) environment: Environment,
+    /// The command that starts the binary, if it is built for another platform.
+    pub(crate) runner: Vec<String>,
+    /// The reason why a pass means nothing, if the overlay's canary has failed.
+    pub(crate) misfit: Option<String>,
+}
+
+impl TestBinary {
+    /// Returns the command that starts the binary in its environment.
+    pub(crate) fn command(&self) -> Command {
+        let mut words = Vec::from_iter(self.runner.iter().map(Path::new));
+        words.push(&self.executable);
+        let mut command = Command::new(words[0]);
+        command.args(&words[1..]).envs(&self.environment);
+        command
+    }
+}
+
+/// Builds a suite and returns its test binaries, sorted by name. Cargo's diagnostics go straight to
+/// stderr.
+pub(crate) fn build(
+    workspace: &ModelWorkspace,
+    suite: &Suite,
+    options: BuildOptions,
+) -> Result<Vec<TestBinary>, BuildError> {
+    let package = workspace.package(&suite.package)?;
+    let mut command = command(workspace, package, suite, options);
+    if let Some(instrumented) = &workspace.instrumented {
+        instrumented.prepare(&mut command, workspace, options)?;
+    }
+    let mut child = command
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .spawn()?;
+
+    let (mut binaries, mut libraries) = (Vec::new(), Vec::new());
+    if let Some(stdout) = child.stdout.take() {
+        for message in Message::parse_stream(BufReader::new(stdout)) {
+            match message? {
+                Message::CompilerArtifact(artifact) if artifact.executable.is_none() => {
+                    libraries.push(artifact)
+                }
+                Message::CompilerArtifact(artifact) => {
+                    let is_test = artifact.profile.test && artifact.package_id == package.id;
+                    let executable = artifact.executable.filter(|_| is_test);
+                    binaries.extend(executable.map(|path| TestBinary {
+                        name: artifact.target.name,
+                        executable: path.into(),
+                        environment: env_table(&workspace.root),
+                        ..TestBinary::default()
+                    }));
+                }
+                Message::TextLine(line) => add_environment(&mut binaries, &line),
+                _ => {}
+            }
+        }
+    }
+
+    let status = child.wait()?;
+    if !status.success() {
+        let label = suite.label();
+        let label = if label.is_empty() {
+            label
+        } else {
+            format!(" ({label})")
+        };
+        return Err(BuildError::Failed {
+            package: suite.package.clone(),
+            label,
+            status: status.to_string(),
+        });
+    }
+
+    binaries.sort_by(|a, b| (&a.name, &a.executable).cmp(&(&b.name, &b.executable)));
+    if let Some(instrumented) = &workspace.instrumented {
+        instrumented.finish(workspace, &libraries, &mut binaries)?;
+    }
+    Ok(binaries)
+}
+
+/// Returns cargo, with the configuration and the toolchain that hold in `folder`.
+pub(crate) fn cargo(folder: &Path) -> Command {
+    let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    cargo.current_dir(folder);
+    cargo
+}
+
+/// Makes cargo build a package that this command has written. The user's configuration must neither
+/// fail it over a warning nor let it overwrite the user's lock file.
+pub(crate) fn use_own_package(cargo: &mut Command, folder: &Path) {
+    cargo
+        .arg("--manifest-path")
+        .arg(folder.join("Cargo.toml"))
+        .env("CARGO_BUILD_WARNINGS", "warn")
+        .env("CARGO_RESOLVER_LOCKFILE_PATH", folder.join("Cargo.lock"));
+}
+
+/// Keeps all files of a build in `folder`. In a configured `build.build-dir`, they would replace those
+/// of the user's own builds.
+pub(crate) fn build_in(cargo: &mut Command, folder: &Path) {
+    cargo.arg("--target-dir").arg(folder);
+    // Cargo would read a brace as the start of a template.
+    if !folder.to_string_lossy().contains(['{', '}']) {
+        cargo.env(BUILD_DIR_VARIABLE, folder);
+    }
+}
+
+/// Returns the variables of cargo's table `env`. The files are read directly: asking cargo would
+/// start the tests without any limit if the workspace has a runner of its own.
+pub(crate) fn env_table(root: &Path) -> Environment {
+    configured_environment(&configuration_at(root), |name| {
+        std::env::var_os(name).is_some()
+    })
+}
+
+/// Returns the options with which the files of cargo's configuration are found from `root`.
+pub(crate) fn configuration_at(root: &Path) -> LoadOptions {
+    let home = std::env::var_os("CARGO_HOME").filter(|home| !home.is_empty());
+    LoadOptions {
+        dir: root.to_owned(),
+        cargo_home: home
+            .map(|home| root.join(home))
+            .or_else(|| Some(std::env::home_dir()?.join(".cargo"))),
+        ..LoadOptions::default()
+    }
+}
+
+/// Stores the environment that a line of cargo's output reports for one of the binaries.
+fn add_environment(binaries: &mut [TestBinary], line: &str) {
+    if let Some((name, variables)) = environment::parse(line)
+        && let Some(binary) = binaries
+            .iter_mut()
+            .find(|binary| binary.executable.ends_with(&name))
+    {
+        binary.environment = variables;
+    }
+}
+
+fn command(
+    workspace: &ModelWorkspace,
+    package: &Package,
+    suite: &Suite,
+    options: BuildOptions,
+) -> Command {
+    let mut command = cargo(&workspace.root);
+    command.args(["test", "--message-format=json-render-diagnostics"]);
+    command
+        .arg("--manifest-path")
+        .arg(&package.manifest_path)
+        .args(["-p", &package.id.repr]);
+    for owner in workspace.feature_owners(&suite.package, &suite.features) {
+        command.args(["-p", &owner.id.repr]);
+    }
+    command.args(workspace.flags.profile_argument());
+    build_in(&mut command, &target_directory(workspace, suite));
+    let instrumented = workspace.instrumented.as_ref();
+    if instrumented.is_none() {
+        command.arg("--no-run");
+        select_model_build(&mut command, workspace, suite);
+    }
+    let is_mirrored = instrumented.is_some_and(|instrumented| instrumented.is_mirrored);
+
+    if !suite.features.is_empty() {
+        command.args(["--features", &suite.features.join(",")]);
+    }
+    for (is_on, flag) in [
+        (suite.no_default_features, "--no-default-features"),
+        (suite.lib, "--lib"),
+        (!suite.lib && suite.tests.is_empty(), "--tests"),
+        (options.locked && !is_mirrored, "--locked"),
+        (options.offline, "--offline"),
+        (options.quiet, "--quiet"),
+    ] {
+        if is_on {
+            command.arg(flag);
+        }
+    }
+    for test in &suite.tests {
+        command.args(["--test", test]);
+    }
+    command
+}
+
+/// Adds the profile, the environment and the compiler flags of models.
+fn select_model_build(command: &mut Command, workspace: &ModelWorkspace, suite: &Suite) {
+    match &workspace.flags.profile {
+        // The stand-ins read a failure's steps from the stack.
+        Some(name) if suite.overlaid.is_some() => {
+            let settings = ["debug='line-tables-only'", "strip=false"];
+            command.args(settings.map(|own| format!("--config=profile.{name}.{own}")));
+        }
+        Some(_) => {}
+        None => {
+            if !has_profile(workspace) {
+                command.args(PROFILE.iter().flat_map(|setting| ["--config", setting]));
+            }
+            command.args(["--profile", "interlock-model"]);
+        }
+    }
+    command.env(BUILD_VARIABLE, "1");
+    if !suite.cfgs.is_empty() || suite.overlaid.is_some() {
+        command
+            .env("CARGO_ENCODED_RUSTFLAGS", rust_flags(suite))
+            .env_remove("RUSTFLAGS");
+    }
+}
+
+/// Returns `true` if the workspace defines its own profile for models. An unreadable manifest is
+/// left for cargo to report.
+fn has_profile(workspace: &ModelWorkspace) -> bool {
+    std::fs::read_to_string(workspace.root.join("Cargo.toml"))
+        .is_ok_and(|manifest| declares_profile(&manifest))
+}
+
+fn declares_profile(manifest: &str) -> bool {
+    let manifest: toml::Table = manifest.parse().unwrap_or_default();
+    let profile = manifest
+        .get("profile")
+        .and_then(|profiles| profiles.get("interlock-model"));
+    // Without `inherits`, the table is not a complete profile and only adjusts the default one.
+    profile.is_some_and(|profile| profile.get("inherits").is_some())
+}
+
+/// Returns the target directory for building `suite`. Changing a `--cfg` flag rebuilds every
+/// dependency, so each combination of flags has its own directory.
+fn target_directory(workspace: &ModelWorkspace, suite: &Suite) -> PathBuf {
+    let plain = |cfg: &String| cfg.replace(|char: char| !char.is_ascii_alphanumeric(), "_");
+    match suite.cfgs.as_slice() {
+        [] => workspace.target.clone(),
+        cfgs => workspace.target.join(format!(
+            "cfg-{}",
+            cfgs.iter().map(plain).collect::<Vec<_>>().join("-")
+        )),
+    }
+}
+
+/// Returns the flags from the environment plus the suite's `--cfg` flags, encoded for
+/// `CARGO_ENCODED_RUSTFLAGS`. If the crate is built with replaced dependencies, lints are capped at
+/// `warn`, because the replacements may trigger lints that the crate denies.
+fn rust_flags(suite: &Suite) -> String {
+    let set = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    let plain =
+        || set("RUSTFLAGS").map(|flags| flags.split_whitespace().collect::<Vec<_>>().join("\x1f"));
+    let inherited = set("CARGO_ENCODED_RUSTFLAGS").or_else(plain);
+    let cfgs = suite
+        .cfgs
+        .iter()
+        .flat_map(|cfg| ["--cfg".to_owned(), cfg.clone()]);
+    let lints = suite
+        .overlaid
+        .iter()
+        .flat_map(|_| ["--cap-lints".to_owned(), "warn".to_owned()]);
+    inherited
+        .into_iter()
+        .chain(cfgs)
+        .chain(lints)
+        .collect::<Vec<_>>()
+        .join("\x1f")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::declares_profile;
+
+    #[test]
+    fn a_profile_is_seen_in_the_manifest() {
+        assert!(declares_profile(
+            "[profile.interlock-model]\ninherits = \"dev\"\n"
+        ));
+        assert!(!declares_profile(
+            "[profile.release]\nlto = true\n[package]\nname = \"interlock-model\"\n"
+        ));
+        assert!(!declares_profile(
+            "[profile.interlock-model.package.pool]\nopt-level = 0\n"
+        ));
+        assert!(!declares_profile("[profile"));
+    }
+}

@@ -1,0 +1,459 @@
+//! Discovers models by listing the tests of the test binaries.
+
+pub(crate) mod listing;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use cargo_metadata::Package;
+
+use crate::build::instrument::environment::Environment;
+use crate::build::{BuildError, BuildOptions, TestBinary, build};
+use crate::process::child::{self, Limits, Liveness, Termination};
+use crate::protocol::Description;
+use crate::suite::features::with_required_features;
+use crate::suite::{ModelKind, ModelWorkspace, Suite};
+
+/// The suffix of the path of a test that implements the model protocol.
+pub(crate) const MODEL_SUFFIX: &str = "::interlock_model";
+/// The environment variable that lists the directories of the code under test. A test built with
+/// replaced dependencies uses the list to find that code in stack traces.
+const SOURCES_VARIABLE: &str = "INTERLOCK_OVERLAY_SOURCES";
+/// The environment variable that tells a test process that the model checker does not control all
+/// of the tested code.
+const PARTLY_REAL_VARIABLE: &str = "INTERLOCK_OVERLAY_PARTLY_REAL";
+/// The limits for listing tests. A binary that takes longer does not know `--list` and is doing
+/// something else.
+pub(crate) const LIST_LIMITS: Limits = Limits {
+    time: Duration::from_secs(60),
+    silence: Duration::from_secs(60),
+    memory_bytes: 1 << 32,
+    kept_bytes: 16 << 20,
+};
+
+/// The identity of a model: its package, build, binary and path.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ModelId {
+    /// The package.
+    pub package: String,
+    /// The features and cfgs of the build.
+    pub suite: String,
+    /// The test binary.
+    pub binary: String,
+    /// The test's path in the binary, without `::interlock_model`.
+    pub path: String,
+}
+
+impl std::fmt::Display for ModelId {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let ModelId {
+            package,
+            suite,
+            binary,
+            path,
+        } = self;
+        write!(f, "{package}/{binary}[{suite}]::{path}")
+    }
+}
+
+/// A model that can be run.
+#[derive(Clone, Debug)]
+pub struct FoundModel {
+    /// The identity of the model.
+    pub id: ModelId,
+    /// The display name: the shortest form of the id that is unique among the models.
+    pub name: String,
+    /// The kind of test.
+    pub kind: ModelKind,
+    pub(crate) binary: TestBinary,
+    pub(crate) folder: PathBuf,
+    pub(crate) package_version: String,
+    /// Further variables of the test's process.
+    pub(crate) environment: Environment,
+    /// The directories of the code under test, if the crate was built with replaced dependencies
+    /// (an overlay).
+    pub(crate) sources: Vec<PathBuf>,
+    /// `true` if the checker does not control all of the source under test.
+    pub(crate) is_partly_real: bool,
+    /// `true` if the test is marked `#[ignore]`.
+    pub(crate) is_ignored: bool,
+    /// `true` if the test is run even though it is ignored.
+    pub(crate) is_included: bool,
+    /// The model's description, if it was read from the source.
+    pub(crate) declared: Option<Description>,
+}
+
+impl FoundModel {
+    /// Returns a test of the overlay's canary, whose package is in `folder`.
+    pub(crate) fn of_canary(binary: &TestBinary, folder: &Path, test: &str) -> FoundModel {
+        FoundModel {
+            id: ModelId {
+                path: test.to_owned(),
+                ..ModelId::default()
+            },
+            name: test.to_owned(),
+            kind: ModelKind::Overlaid,
+            binary: binary.clone(),
+            folder: folder.to_owned(),
+            package_version: String::new(),
+            environment: Environment::new(),
+            sources: Vec::new(),
+            is_partly_real: false,
+            is_ignored: false,
+            is_included: false,
+            declared: None,
+        }
+    }
+
+    /// Makes the test run even if it is marked `#[ignore]`.
+    pub fn include_ignored(&mut self) {
+        self.is_included = true;
+    }
+
+    /// Returns `true` if `name` is the model's whole name, path or id.
+    #[must_use]
+    pub fn is_called(&self, name: &str) -> bool {
+        self.name == name || self.id.path == name || self.id.to_string() == name
+    }
+
+    /// Returns the command that runs only this model, as `cargo test` would.
+    pub(crate) fn command(&self) -> Command {
+        let path = match self.kind {
+            ModelKind::Interlock => format!("{}{MODEL_SUFFIX}", self.id.path),
+            ModelKind::OwnTest | ModelKind::Overlaid => self.id.path.clone(),
+        };
+        let mut command = self.binary.command();
+        command
+            .args(["--exact", &path, "--nocapture", "--test-threads=1"])
+            .args(self.is_ignored.then_some("--include-ignored"))
+            .current_dir(&self.folder);
+        command
+            .envs(&self.environment)
+            .env("CARGO_MANIFEST_DIR", &self.folder)
+            .env("CARGO_PKG_NAME", &self.id.package);
+        command.env("CARGO_PKG_VERSION", &self.package_version);
+        if let Some(sources) = std::env::join_paths(&self.sources)
+            .ok()
+            .filter(|sources| !sources.is_empty())
+        {
+            command.env(SOURCES_VARIABLE, sources);
+        }
+        if self.is_partly_real {
+            command.env(PARTLY_REAL_VARIABLE, "1");
+        }
+        command
+    }
+}
+
+/// The models found in the test binaries.
+#[derive(Clone, Debug, Default)]
+pub struct Discovery {
+    /// The models, sorted by id.
+    pub models: Vec<FoundModel>,
+    /// The binaries that were expected to contain models but contain none, with the reason.
+    pub empty: Vec<EmptyBinary>,
+    /// The number of test binaries that were listed.
+    pub n_binaries: usize,
+}
+
+/// A test binary that should contain a model but contains none.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EmptyBinary {
+    /// The package.
+    pub package: String,
+    /// The features and cfgs of the build.
+    pub suite: String,
+    /// The test binary.
+    pub binary: String,
+    /// The reason, such as what the binary listed instead.
+    pub cause: String,
+}
+
+/// The tests of one test target.
+pub(crate) struct Listed {
+    /// The test binary. It has only a name if the tests were read from the source.
+    pub(crate) binary: TestBinary,
+    /// The tests, or the reason why the binary did not list them.
+    pub(crate) tests: Result<Vec<ListedTest>, String>,
+}
+
+/// One test of a test target.
+pub(crate) struct ListedTest {
+    pub(crate) path: String,
+    pub(crate) is_ignored: bool,
+    /// The description of the test's model, if it was read from the source.
+    pub(crate) description: Option<Description>,
+}
+
+/// Builds the suites, with the features that their test targets require, and lists their models.
+///
+/// # Errors
+/// A suite cannot be built.
+pub fn discover(
+    workspace: &ModelWorkspace,
+    suites: &[Suite],
+    options: BuildOptions,
+) -> Result<Discovery, BuildError> {
+    let mut discovery = Discovery::default();
+    for suite in suites {
+        let package = workspace.package(&suite.package)?;
+        for suite in &with_required_features(package, suite) {
+            for binary in build(workspace, suite, options)? {
+                discovery.add(package, suite, list_binary(package, suite, &binary));
+            }
+        }
+    }
+    Ok(discovery.sorted_and_named())
+}
+
+impl Discovery {
+    /// Adds the models among a target's tests, or the reason why it has none.
+    pub(crate) fn add(&mut self, package: &Package, suite: &Suite, listed: Listed) {
+        self.n_binaries += 1;
+        if let Some(cause) = cause_of_emptiness(suite, &listed) {
+            self.empty.push(EmptyBinary {
+                package: suite.package.clone(),
+                suite: suite.label(),
+                binary: listed.binary.name.clone(),
+                cause,
+            });
+        }
+
+        let overlaid = suite.overlaid.clone().unwrap_or_default();
+        let model = |test: ListedTest| {
+            Some(FoundModel {
+                id: ModelId {
+                    package: suite.package.clone(),
+                    suite: suite.label(),
+                    binary: listed.binary.name.clone(),
+                    path: model_path(&test.path, suite.kind)?.to_owned(),
+                },
+                name: String::new(),
+                kind: suite.kind,
+                binary: listed.binary.clone(),
+                folder: folder(package, suite),
+                package_version: package.version.to_string(),
+                environment: Environment::new(),
+                sources: overlaid.sources.clone(),
+                is_partly_real: overlaid.is_partly_real,
+                is_ignored: test.is_ignored,
+                is_included: false,
+                declared: test.description,
+            })
+        };
+        let tests = listed.tests.unwrap_or_default();
+        self.models.extend(tests.into_iter().filter_map(model));
+    }
+
+    pub(crate) fn sorted_and_named(mut self) -> Discovery {
+        self.models.sort_by(|a, b| a.id.cmp(&b.id));
+        self.models.dedup_by(|a, b| a.id == b.id);
+        name_models(&mut self.models);
+        self
+    }
+}
+
+/// Returns the reason why a target that should contain a model contains none.
+fn cause_of_emptiness(suite: &Suite, listed: &Listed) -> Option<String> {
+    let tests = match &listed.tests {
+        Ok(tests) => tests,
+        Err(ending) => return Some(format!("it does not list its tests: {ending}")),
+    };
+    let is_model = |test: &ListedTest| model_path(&test.path, suite.kind).is_some();
+    match tests.len() {
+        n if tests.iter().any(is_model) || !suite.expects(&listed.binary.name, n) => None,
+        0 => Some("it lists no test".to_owned()),
+        n => Some(format!("none of its {n} tests ends in `{MODEL_SUFFIX}`")),
+    }
+}
+
+/// Returns the working directory of a suite's tests.
+fn folder(package: &Package, suite: &Suite) -> PathBuf {
+    match (&suite.overlaid, package.manifest_path.parent()) {
+        (Some(from), _) => from.folder.clone(),
+        (None, own) => own.map(PathBuf::from).unwrap_or_default(),
+    }
+}
+
+/// Asks a test binary for its tests.
+pub(crate) fn list_binary(package: &Package, suite: &Suite, binary: &TestBinary) -> Listed {
+    let ask = |filter: Option<&str>| {
+        let mut command = binary.command();
+        command
+            .args(["--list", "--format", "terse"])
+            .args(filter)
+            .current_dir(folder(package, suite));
+        let ended = child::run(
+            &mut command,
+            None,
+            LIST_LIMITS,
+            Liveness::Lines,
+            &mut |_| (),
+        );
+        match &ended.ending {
+            Termination::Ended(status) if status.success() => Ok(test_paths(&ended.stdout_text())),
+            Termination::Ended(status) => Err(status.to_string()),
+            ending => Err(format!("{ending:?}")),
+        }
+    };
+
+    let tests = ask(None).map(|paths| {
+        // A harness that does not know the option has no ignored tests.
+        let ignored = (!paths.is_empty()).then(|| ask(Some("--ignored")));
+        let ignored = ignored.and_then(Result::ok).unwrap_or_default();
+        let test = |path| ListedTest {
+            is_ignored: ignored.contains(&path),
+            path,
+            description: None,
+        };
+        paths.into_iter().map(test).collect()
+    });
+    Listed {
+        binary: binary.clone(),
+        tests,
+    }
+}
+
+/// Extracts the tests' paths from `path: test` lines.
+fn test_paths(text: &str) -> BTreeSet<String> {
+    let tests = text.lines().filter_map(|line| line.strip_suffix(": test"));
+    tests.map(str::to_owned).collect()
+}
+
+/// Returns the path of the model that a test is, if it is one.
+fn model_path(test: &str, kind: ModelKind) -> Option<&str> {
+    match kind {
+        ModelKind::Interlock => test.strip_suffix(MODEL_SUFFIX),
+        ModelKind::OwnTest | ModelKind::Overlaid => Some(test),
+    }
+}
+
+/// Gives each model its shortest unique name.
+fn name_models(models: &mut [FoundModel]) {
+    let names: Vec<[String; 4]> = models.iter().map(possible_names).collect();
+    for (at, model) in models.iter_mut().enumerate() {
+        let is_unique = |name: &&String| {
+            let others = names.iter().enumerate().filter(|(other, _)| *other != at);
+            !others.into_iter().any(|(_, others)| others.contains(*name))
+        };
+        let last = &names[at][3];
+        model.name = names[at].iter().find(is_unique).unwrap_or(last).clone();
+    }
+}
+
+fn possible_names(model: &FoundModel) -> [String; 4] {
+    let ModelId {
+        package,
+        binary,
+        path,
+        ..
+    } = &model.id;
+    let short = match model.kind {
+        ModelKind::Interlock => path.rsplit("::").next().unwrap_or(path),
+        ModelKind::OwnTest | ModelKind::Overlaid => path.as_str(),
+    };
+    [
+        short.to_owned(),
+        path.clone(),
+        format!("{package}/{binary}::{path}"),
+        model.id.to_string(),
+    ]
+}
+
+/// Returns the models that `name` selects: the exact match, or else all whose name or path contains
+/// it.
+#[must_use]
+pub fn matching<'a>(models: &'a [FoundModel], name: &str) -> Vec<&'a FoundModel> {
+    let exact = |model: &&FoundModel| model.is_called(name);
+    let found: Vec<&FoundModel> = models.iter().filter(exact).collect();
+    if found.is_empty() {
+        return models
+            .iter()
+            .filter(|model| model.id.path.contains(name) || model.name.contains(name))
+            .collect();
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn model(package: &str, binary: &str, path: &str) -> FoundModel {
+        let text = |text: &str| text.to_owned();
+        let id = ModelId {
+            package: text(package),
+            suite: String::new(),
+            binary: text(binary),
+            path: text(path),
+        };
+        let (name, kind) = (String::new(), ModelKind::Interlock);
+        FoundModel {
+            id,
+            name,
+            kind,
+            binary: TestBinary::default(),
+            folder: PathBuf::new(),
+            package_version: String::new(),
+            environment: Environment::new(),
+            sources: Vec::new(),
+            is_partly_real: false,
+            is_ignored: false,
+            is_included: false,
+            declared: None,
+        }
+    }
+
+    fn listed(text: &str, kind: ModelKind) -> Vec<String> {
+        let tests = test_paths(text);
+        let models = tests.iter().filter_map(|test| model_path(test, kind));
+        models.map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn models_are_told_from_other_tests() {
+        let text = "a::hand_off::interlock_model: test\nother: test\nspeed: benchmark\n\n3 tests, 1 benchmark\n";
+        assert_eq!(listed(text, ModelKind::Interlock), ["a::hand_off"]);
+        assert_eq!(
+            listed(text, ModelKind::OwnTest),
+            ["a::hand_off::interlock_model", "other"]
+        );
+    }
+
+    #[test]
+    fn a_name_is_as_long_as_it_has_to_be() {
+        let mut models = [
+            model("p", "b", "slot::stop"),
+            model("p", "b", "map::stop"),
+            model("p", "c", "map::stop"),
+            model("p", "c", "one::alone"),
+        ];
+        name_models(&mut models);
+        let names = models.each_ref().map(|model| model.name.as_str());
+        assert_eq!(
+            names,
+            ["slot::stop", "p/b::map::stop", "p/c::map::stop", "alone"]
+        );
+    }
+
+    #[test]
+    fn a_name_means_one_model_or_all_that_contain_it() {
+        let mut models = [
+            model("p", "b", "stop"),
+            model("p", "b", "stop_late"),
+            model("p", "b", "sweep"),
+        ];
+        name_models(&mut models);
+        let names = |name| {
+            matching(&models, name)
+                .into_iter()
+                .map(|model| model.name.as_str())
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(names("stop"), ["stop"]);
+        assert_eq!(names("st"), ["stop", "stop_late"]);
+        assert_eq!(names("none"), Vec::<&str>::new());
+    }
+}

@@ -1,0 +1,33 @@
+//! Reads the memory use and CPU time of a running process.
+
+pub(crate) mod capture;
+pub(crate) mod child;
+pub(crate) mod interrupt;
+
+#[cfg(not(any(windows, target_os = "macos")))]
+mod procfs;
+#[cfg(any(windows, target_os = "macos"))]
+mod table;
+
+#[cfg(not(any(windows, target_os = "macos")))]
+pub(crate) use procfs::{cpu_ms, memory_bytes};
+#[cfg(any(windows, target_os = "macos"))]
+pub(crate) use table::{cpu_ms, memory_bytes};
+
+/// `true` if the memory of a process can be monitored on this platform.
+pub(crate) const WATCHES_MEMORY: bool =
+    cfg!(any(target_os = "linux", target_os = "macos", windows));
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn this_process_is_watched_where_that_is_said() {
+        assert_eq!(
+            memory_bytes(std::process::id()).is_some_and(|bytes| bytes > 100_000),
+            WATCHES_MEMORY
+        );
+        assert_eq!(cpu_ms(std::process::id()).is_some(), WATCHES_MEMORY);
+    }
+}

@@ -1,0 +1,506 @@
+//! Runs models in parallel. Each model has its own process, and so does each twin (a rerun with a
+//! known bug switched on).
+
+pub(crate) mod test_run;
+
+mod turns;
+
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc;
+use std::time::Duration;
+
+use crate::build::BUILD_VARIABLE;
+use crate::build::instrument::canary::distrust;
+use crate::discover::{FoundModel, ModelId};
+use crate::process::child::{self, Limits, Liveness};
+use crate::process::interrupt::{self, is_interrupted};
+use crate::protocol::shard::Shard;
+use crate::protocol::verdict::Verdict;
+use crate::protocol::{Line, OUT_VARIABLE, REQUEST_VARIABLE, Request, RequestKind, Twin};
+use crate::results::model_run::{ModelRun, Transcript};
+use crate::results::set_aside::SetAside;
+use crate::suite::ModelKind;
+
+/// The number of output bytes kept at the start of a process's output, and again at the end.
+pub(crate) const KEPT_BYTES: usize = 16 * 1024;
+
+/// The environment variable that names the file to which shuttle writes its event trace when a
+/// failure is replayed.
+const TRACE_FILE_VARIABLE: &str = "SHUTTLE_ANNOTATION_FILE";
+
+/// The explanation for a failure that does not recur when its schedule is replayed in a fresh
+/// process.
+const NOT_REPRODUCIBLE: &str = "the failing schedule, run alone in a process, does not fail: something outlives an execution and \
+                     changes the next, as a `static` does";
+
+/// The same under the scheduler, whose executions share no memory.
+const DEPENDS_ON_OUTSIDE: &str = "the failing schedule does not fail in a new process: the test depends on something \
+                     outside, such as a file, a port or a signal";
+
+/// The time beyond its budget that the scheduler takes to examine a failure.
+const REPORT_TIME: Duration = Duration::from_secs(20);
+
+/// The options for running models.
+#[derive(Clone, Debug)]
+pub struct RunOptions {
+    /// The time budget of each search.
+    pub budget: Duration,
+    /// The maximum time that a process may show no sign of life.
+    pub silence: Duration,
+    /// The memory limit per process, on systems where it can be monitored.
+    pub memory_bytes: u64,
+    /// The number of processes that run in parallel.
+    pub jobs: usize,
+    /// The part of the run that this machine executes.
+    pub shard: Shard,
+    /// The size of the searches: `ci` for the default, `full` for the larger one.
+    pub scale: String,
+    /// The directory for the temporary protocol files.
+    pub folder: PathBuf,
+    /// The workspace root. Source locations are reported relative to it.
+    pub root: PathBuf,
+}
+
+/// The results of this machine's part of a run (its shard), and the list of runs left to other
+/// shards.
+#[derive(Clone, Debug, Default)]
+pub struct Runs {
+    /// The result of each model, followed by the results of its twins (reruns with a known bug
+    /// switched on).
+    pub runs: Vec<ModelRun>,
+    /// The runs that cannot be split and are left to another shard. Each is a model, with the name
+    /// of a known bug if the run switches one on.
+    pub elsewhere: Vec<(ModelId, Option<String>)>,
+}
+
+/// A progress event of a run.
+#[derive(Debug)]
+pub enum RunEvent<'a> {
+    /// A process has started.
+    Started {
+        /// The model's name, followed by `+BUG` if a known bug is switched on.
+        name: String,
+    },
+    /// A process has reported progress.
+    Progress {
+        /// The model's name, followed by `+BUG` if a known bug is switched on.
+        name: String,
+        /// The current limit on preemptions or delays.
+        bound: Option<u32>,
+        /// Executions so far.
+        executions: u64,
+        /// The time since the process started, in milliseconds.
+        elapsed_ms: u64,
+    },
+    /// A process has finished. The handler may move large parts of the result to files, because
+    /// results stay in memory until all runs are done.
+    Finished(&'a mut ModelRun),
+}
+
+/// A message from a worker thread that runs processes.
+enum WorkerMessage {
+    Event(RunEvent<'static>),
+    Done(Box<ModelRun>),
+}
+
+/// A process to run.
+#[derive(Clone)]
+struct Job<'a> {
+    model: &'a FoundModel,
+    run: ModelRun,
+    ask: RequestKind,
+}
+
+/// A way to run jobs.
+type Perform = fn(Vec<Job<'_>>, &RunOptions, &mut dyn FnMut(RunEvent<'_>)) -> Vec<ModelRun>;
+
+/// Requests each model's description. A model that does not respond gets a verdict with the reason.
+pub fn describe_all(
+    models: &[FoundModel],
+    options: &RunOptions,
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Vec<ModelRun> {
+    let is_asked =
+        |model: &FoundModel| model.kind == ModelKind::Interlock && model.declared.is_none();
+    let jobs = models
+        .iter()
+        .filter(|model| is_asked(model))
+        .map(|model| Job {
+            model,
+            run: ModelRun::of(model, None, Shard::WHOLE),
+            ask: RequestKind::Describe,
+        });
+    let mut described = perform(jobs.collect(), options, on_event).into_iter();
+    let each = models.iter().map(|model| {
+        let mut run = match is_asked(model) {
+            true => described.next().unwrap_or_default(),
+            false => ModelRun {
+                description: model.declared.clone(),
+                ..ModelRun::of(model, None, Shard::WHOLE)
+            },
+        };
+        if model.is_ignored && !model.is_included {
+            run.notes.push(SetAside::Ignored.note().to_owned());
+        }
+        run
+    });
+    each.collect()
+}
+
+/// Runs each model once normally, and once with each of its known bugs switched on.
+pub fn run_all(
+    models: &[FoundModel],
+    options: &RunOptions,
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Runs {
+    run_some(models, options, |_| true, perform, on_event)
+}
+
+/// Runs the tests of an instrumented overlay, which share `options.budget`. A test may be `Started`
+/// several times.
+pub fn run_in_turns(
+    models: &[FoundModel],
+    options: &RunOptions,
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Runs {
+    run_some(models, options, |_| false, turns::perform, on_event)
+}
+
+/// Runs each model once, without any of its known bugs.
+pub fn run_without_twins(
+    models: &[FoundModel],
+    options: &RunOptions,
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Runs {
+    run_some(models, options, |_| false, perform, on_event)
+}
+
+fn run_some(
+    models: &[FoundModel],
+    options: &RunOptions,
+    is_wanted: fn(&&Twin) -> bool,
+    perform: Perform,
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Runs {
+    let described = describe_all(models, options, &mut |_| ());
+    let mut result = Runs::default();
+    let (mut jobs, mut silent) = (Vec::new(), Vec::new());
+
+    for (model, mut described) in models.iter().zip(described) {
+        if described.set_aside() == Some(SetAside::Ignored) {
+            described.verdict = Verdict::NothingExplored(String::new());
+        }
+        let shard = shard_of(&described, options.shard);
+        let key = model.id.to_string();
+        if described.verdict != Verdict::NotRun {
+            // The model is ignored, or could not even describe itself, so it is not run.
+            match options.shard.has(&key) {
+                true => silent.push(described),
+                false => result.elsewhere.push((model.id.clone(), None)),
+            }
+            continue;
+        }
+        match shard {
+            Some(shard) => jobs.push(job(model, &described, None, shard)),
+            None => result.elsewhere.push((model.id.clone(), None)),
+        }
+        for twin in described
+            .description
+            .iter()
+            .flat_map(|description| &description.twins)
+            .filter(is_wanted)
+        {
+            // A run with a known bug only has to find that bug once, so it is never split among
+            // shards.
+            match options.shard.has(&format!("{key}+{}", twin.bug)) {
+                true => jobs.push(job(model, &described, Some(twin), Shard::WHOLE)),
+                false => result
+                    .elsewhere
+                    .push((model.id.clone(), Some(twin.bug.clone()))),
+            }
+        }
+    }
+
+    result.runs = perform(jobs, options, on_event);
+    result.runs.extend(silent);
+    for run in &mut result.runs {
+        run.check_pinned(&options.scale);
+    }
+    // Put each model's normal run before its runs with known bugs. The sort is stable, so the bugs
+    // stay in declaration order.
+    result
+        .runs
+        .sort_by(|a, b| (&a.id, a.twin.is_some()).cmp(&(&b.id, b.twin.is_some())));
+    result
+}
+
+/// Replays a failure of a model, with the known bug `bug` switched on if one is given.
+pub fn replay(
+    model: &FoundModel,
+    bug: Option<&str>,
+    token: &str,
+    options: &RunOptions,
+) -> ModelRun {
+    let described = describe_all(std::slice::from_ref(model), options, &mut |_| ())
+        .pop()
+        .unwrap_or_default();
+    if described.verdict != Verdict::NotRun {
+        return described;
+    }
+
+    let mut twins = described
+        .description
+        .iter()
+        .flat_map(|description| &description.twins);
+    let stated = bug.map(|bug| {
+        let unstated = Twin {
+            bug: bug.to_owned(),
+            ..Twin::default()
+        };
+        twins
+            .find(|twin| twin.bug == bug)
+            .cloned()
+            .unwrap_or(unstated)
+    });
+
+    let mut job = job(model, &described, stated.as_ref(), Shard::WHOLE);
+    job.ask = RequestKind::Replay(token.to_owned());
+    perform(vec![job], options, &mut |_| ())
+        .pop()
+        .unwrap_or_default()
+}
+
+/// Returns the part of a model's search that `shard` executes. A search that cannot be split runs
+/// entirely in one shard, and the others get `None`.
+fn shard_of(described: &ModelRun, shard: Shard) -> Option<Shard> {
+    match described.search().splits() {
+        true => Some(shard),
+        false => shard.has(&described.id.to_string()).then_some(Shard::WHOLE),
+    }
+}
+
+fn job<'a>(
+    model: &'a FoundModel,
+    described: &ModelRun,
+    twin: Option<&Twin>,
+    shard: Shard,
+) -> Job<'a> {
+    let run = ModelRun {
+        description: described.description.clone(),
+        ..ModelRun::of(model, twin, shard)
+    };
+    Job {
+        model,
+        run,
+        ask: RequestKind::Run,
+    }
+}
+
+/// Runs the jobs in parallel, up to the job limit. The results are in the order of the jobs.
+fn perform(
+    jobs: Vec<Job<'_>>,
+    options: &RunOptions,
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Vec<ModelRun> {
+    let work = |at, say: &dyn Fn(RunEvent<'static>)| run_confirmed(at, &jobs[at], options, say);
+    in_parallel(jobs.len(), options, &work, on_event)
+}
+
+/// Calls `work` with each index below `n_jobs`, on as many threads as `options` allows.
+fn in_parallel(
+    n_jobs: usize,
+    options: &RunOptions,
+    work: &(impl Fn(usize, &dyn Fn(RunEvent<'static>)) -> ModelRun + Sync),
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Vec<ModelRun> {
+    let mut results: Vec<Option<ModelRun>> = vec![None; n_jobs];
+    let next = AtomicUsize::new(0);
+    // A plain counter: each index is taken once, and nothing else is ordered by it.
+    let take = || Some(next.fetch_add(1, Ordering::Relaxed)).filter(|at| *at < n_jobs);
+
+    std::thread::scope(|scope| {
+        let (sender, receiver) = mpsc::channel();
+        for _ in 0..options.jobs.clamp(1, n_jobs.max(1)) {
+            let sender = sender.clone();
+            scope.spawn(move || {
+                while let Some(at) = take() {
+                    let say = |word| {
+                        // This cannot fail: the receiver outlives all senders.
+                        let _ = sender.send((at, word));
+                    };
+                    let run = work(at, &|event| say(WorkerMessage::Event(event)));
+                    say(WorkerMessage::Done(Box::new(run)));
+                }
+            });
+        }
+        drop(sender);
+
+        for (at, word) in receiver {
+            match word {
+                WorkerMessage::Event(event) => on_event(event),
+                WorkerMessage::Done(mut run) => {
+                    on_event(RunEvent::Finished(&mut run));
+                    results[at] = Some(*run);
+                }
+            }
+        }
+    });
+
+    results.into_iter().flatten().collect()
+}
+
+fn run_confirmed(
+    at: usize,
+    job: &Job<'_>,
+    options: &RunOptions,
+    say: &dyn Fn(RunEvent<'static>),
+) -> ModelRun {
+    if is_interrupted() {
+        return job.run.clone().cut_off(interrupt::REASON);
+    }
+    say(RunEvent::Started {
+        name: full_name(&job.run),
+    });
+    confirm(at, job, run_one(at, job, options, say), options)
+}
+
+/// Returns the model's name, followed by `+BUG` if a known bug is switched on.
+fn full_name(run: &ModelRun) -> String {
+    match &run.twin {
+        Some(twin) => format!("{}+{}", run.name, twin.bug),
+        None => run.name.clone(),
+    }
+}
+
+fn run_one(
+    at: usize,
+    job: &Job<'_>,
+    options: &RunOptions,
+    say: &dyn Fn(RunEvent<'static>),
+) -> ModelRun {
+    let mut run = job.run.clone();
+    let name = full_name(&run);
+    let budget_ms = u64::try_from(options.budget.as_millis()).unwrap_or(u64::MAX);
+    let file = options
+        .folder
+        .join(format!("{}-{at}.jsonl", std::process::id()));
+    let _ = std::fs::remove_file(&file);
+    let uses_protocol = run.kind != ModelKind::OwnTest;
+    let told = options
+        .folder
+        .join(format!("{}-{at}.told", std::process::id()));
+
+    let mut command = job.model.command();
+    if uses_protocol {
+        let twin = run.twin.as_ref().map(|twin| twin.bug.as_str());
+        let request = Request {
+            ask: &job.ask,
+            twin,
+            budget_ms,
+            shard: run.shard,
+            scale: &options.scale,
+        };
+        command
+            .env(BUILD_VARIABLE, "1")
+            .env(OUT_VARIABLE, &file)
+            .env(REQUEST_VARIABLE, request.encoded());
+        command.env(TRACE_FILE_VARIABLE, &told);
+    }
+
+    let mut said = Transcript::default();
+    let mut add_line = |line: Line| {
+        said.add_line(&line);
+        if let Line::Progress {
+            bound,
+            executions,
+            elapsed_ms,
+        } = line
+        {
+            say(RunEvent::Progress {
+                name: name.clone(),
+                bound,
+                executions,
+                elapsed_ms,
+            });
+        }
+    };
+    let life = if uses_protocol {
+        Liveness::Lines
+    } else {
+        Liveness::Processor
+    };
+    let ended = child::run(
+        &mut command,
+        uses_protocol.then_some(file.as_path()),
+        limits(options, run.kind),
+        life,
+        &mut add_line,
+    );
+    for file in [&file, &told] {
+        let _ = std::fs::remove_file(file);
+    }
+
+    // A process that only describes its model exits without a verdict.
+    let is_described = job.ask == RequestKind::Describe && said.description.is_some();
+    said.fill(&mut run, &ended, budget_ms);
+    if let Some(failure) = &mut run.failure {
+        failure.relative_to(&options.root);
+    }
+    if let Some(misfit) = &job.model.binary.misfit {
+        distrust(&mut run, misfit);
+    }
+    if is_described {
+        run.verdict = Verdict::NotRun;
+    }
+    run
+}
+
+/// Replays a failure in a fresh process. If the failure does not recur, its cause was state left
+/// over from earlier executions, and the model is reported as not deterministic. Failures caused by
+/// a known bug that was switched on are not replayed.
+fn confirm(at: usize, job: &Job<'_>, mut run: ModelRun, options: &RunOptions) -> ModelRun {
+    let is_asked =
+        job.ask == RequestKind::Run && run.twin.is_none() && run.verdict == Verdict::Failed;
+    let token = run
+        .failure
+        .as_ref()
+        .map(|failure| failure.token.clone())
+        .filter(|token| !token.is_empty());
+    let Some(token) = token.filter(|_| is_asked) else {
+        return run;
+    };
+    let cause = if token.contains("is1:") {
+        DEPENDS_ON_OUTSIDE
+    } else {
+        NOT_REPRODUCIBLE
+    };
+    let again = Job {
+        model: job.model,
+        run: job.run.clone(),
+        ask: RequestKind::Confirm(token),
+    };
+    let again = run_one(at, &again, options, &|_| ());
+    // A replay that timed out or did not run proves nothing.
+    if matches!(again.verdict, Verdict::NotDeterministic(_)) {
+        run.verdict = Verdict::NotDeterministic(cause.to_owned());
+    }
+    run
+}
+
+/// Returns the time and memory limits for a test's process. A model stops itself when its budget
+/// runs out, so it gets extra time to report its result. A test that uses another library gets
+/// exactly the budget.
+fn limits(options: &RunOptions, kind: ModelKind) -> Limits {
+    let time = match kind {
+        ModelKind::Interlock => options.budget + options.silence,
+        ModelKind::Overlaid => options.budget + options.silence + REPORT_TIME,
+        ModelKind::OwnTest => options.budget,
+    };
+    Limits {
+        time,
+        silence: options.silence,
+        memory_bytes: options.memory_bytes,
+        kept_bytes: KEPT_BYTES,
+    }
+}

@@ -1,0 +1,314 @@
+//! Builds a workspace's ordinary tests, and runs one named test in its own process.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::BufReader;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use cargo_metadata::Message;
+
+use crate::build::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
+use crate::build::{BUILD_DIR_VARIABLE, BuildOptions, build_in, env_table};
+use crate::discover::LIST_LIMITS;
+use crate::process::child::{self, Ended, Limits, Liveness, Stop, Termination};
+use crate::run::{KEPT_BYTES, RunOptions};
+use crate::suite::ModelWorkspace;
+
+/// The line that the test harness prints if exactly one test ran and passed.
+const ONE_PASSED: &str = "test result: ok. 1 passed;";
+
+/// The cargo setting that runs a script instead of each test binary. The script prints the binary's
+/// path as `BINARY_VARIABLE`, and then the environment that cargo has prepared.
+const PRINTING_RUNNER: &str = r#"target."cfg(unix)".runner = ["sh", "-c", 'printf "INTERLOCK_TEST_BINARY=%s\000" "$0"; env -0']"#;
+const BINARY_VARIABLE: &str = "INTERLOCK_TEST_BINARY";
+
+/// The test binaries to build, as `cargo test` selects them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TestTarget {
+    /// The package, or `None` for the workspace's default members.
+    pub package: Option<String>,
+    /// The integration test, `lib` for the library's unit tests, or `None` for all tests.
+    pub name: Option<String>,
+    /// The features to enable.
+    pub features: Vec<String>,
+    /// `true` if the default features are disabled.
+    pub no_default_features: bool,
+}
+
+/// The built binaries of a [`TestTarget`].
+#[derive(Clone, Debug)]
+pub struct TestBinaries(Vec<Binary>);
+
+#[derive(Clone, Debug)]
+struct Binary {
+    package: String,
+    folder: PathBuf,
+    executable: PathBuf,
+    variables: BTreeMap<String, String>,
+    tests: BTreeSet<String>,
+}
+
+/// The result of running one test.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum TestVerdict {
+    /// The test ran and passed.
+    Passed,
+    /// The test failed or crashed.
+    Failed {
+        /// The first panic, or else the exit status.
+        message: String,
+        /// The start and the end of the test's output.
+        output: String,
+    },
+    /// The test was stopped because it used no processor time.
+    Hung(String),
+    /// The test gave no result: it is ignored, left early or exceeded a limit.
+    NoResult(String),
+}
+
+impl TestTarget {
+    /// Returns the arguments of `cargo test` that select this target.
+    #[must_use]
+    pub fn arguments(&self) -> Vec<String> {
+        let mut words: Vec<&str> = Vec::new();
+        words.extend(self.package.iter().flat_map(|name| ["-p", name]));
+        match self.name.as_deref() {
+            Some("lib") => words.push("--lib"),
+            Some(name) => words.extend(["--test", name]),
+            None => words.push("--tests"),
+        }
+        words.extend(self.features.iter().flat_map(|name| ["--features", name]));
+        words.extend(self.no_default_features.then_some("--no-default-features"));
+        words.into_iter().map(str::to_owned).collect()
+    }
+}
+
+impl TestBinaries {
+    /// Builds `target` as `cargo test` would, in `target_directory` if one is given. Cargo's
+    /// diagnostics go straight to stderr.
+    ///
+    /// # Errors
+    /// Cargo cannot be started, or the build fails.
+    pub fn build(
+        workspace: &ModelWorkspace,
+        target: &TestTarget,
+        target_directory: Option<&Path>,
+        options: BuildOptions,
+    ) -> std::io::Result<TestBinaries> {
+        TestBinaries::build_with(workspace, target, options, &|| {
+            let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
+            let mut command = Command::new(cargo);
+            command.arg("test");
+            if let Some(folder) = target_directory {
+                build_in(&mut command, folder);
+            }
+            command
+        })
+    }
+
+    /// Builds `target` with a prepared `cargo test`.
+    #[doc(hidden)]
+    pub fn build_with(
+        workspace: &ModelWorkspace,
+        target: &TestTarget,
+        options: BuildOptions,
+        cargo_test: &dyn Fn() -> Command,
+    ) -> std::io::Result<TestBinaries> {
+        let cargo = || {
+            let mut command = cargo_test();
+            command.current_dir(&workspace.root).stdin(Stdio::null());
+            command.args(workspace.test_arguments(target));
+            command.args(options.locked.then_some("--locked"));
+            command.args(options.offline.then_some("--offline"));
+            command
+        };
+        let mut child = cargo()
+            .args(["--no-run", "--message-format=json-render-diagnostics"])
+            .args(options.quiet.then_some("--quiet"))
+            .stdout(Stdio::piped())
+            .spawn()?;
+
+        let messages = child.stdout.take().map(BufReader::new);
+        let mut built = Vec::new();
+        for message in messages.into_iter().flat_map(Message::parse_stream) {
+            if let Message::CompilerArtifact(artifact) = message?
+                && artifact.profile.test
+            {
+                built.extend(artifact.executable.map(|path| (artifact.package_id, path)));
+            }
+        }
+        let status = child.wait()?;
+        if !status.success() {
+            return Err(std::io::Error::other(format!("cargo ended with {status}")));
+        }
+
+        // Other members may be selected only for their features.
+        if let Some(Ok(package)) = target.package.as_ref().map(|own| workspace.package(own)) {
+            built.retain(|(id, _)| *id == package.id);
+        }
+
+        let mut environments = environments(cargo());
+        let binaries = built.into_iter().filter_map(|(id, executable)| {
+            let package = workspace.packages.iter().find(|own| own.id == id)?;
+            let folder = package.manifest_path.parent()?;
+            let least = [
+                ("CARGO_MANIFEST_DIR", folder.to_string()),
+                ("CARGO_PKG_NAME", package.name.to_string()),
+                ("CARGO_PKG_VERSION", package.version.to_string()),
+            ];
+            let least = least.map(|(name, value)| (name.to_owned(), value));
+            let mut binary = Binary {
+                package: package.name.to_string(),
+                variables: environments.remove(executable.as_str()).unwrap_or_else(|| {
+                    env_table(&workspace.root)
+                        .into_iter()
+                        .chain(least)
+                        .collect()
+                }),
+                executable: executable.into(),
+                folder: folder.into(),
+                tests: BTreeSet::new(),
+            };
+            binary.tests = binary.listed();
+            Some(binary)
+        });
+        Ok(TestBinaries(binaries.collect()))
+    }
+
+    /// Returns the name of every test, with its package.
+    pub fn tests(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().flat_map(|binary| {
+            let tests = binary.tests.iter();
+            tests.map(|test| (test.as_str(), binary.package.as_str()))
+        })
+    }
+
+    /// Runs the test called `name`, with `variable` set in its environment if one is given.
+    #[must_use]
+    pub fn run(
+        &self,
+        name: &str,
+        variable: Option<(&str, &str)>,
+        options: &RunOptions,
+    ) -> TestVerdict {
+        self.run_with(name, variable, None, options)
+    }
+
+    /// Runs a test. A recorded build writes to the folder `record`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn run_with(
+        &self,
+        name: &str,
+        variable: Option<(&str, &str)>,
+        record: Option<&Path>,
+        options: &RunOptions,
+    ) -> TestVerdict {
+        let Some(binary) = self.0.iter().find(|binary| binary.tests.contains(name)) else {
+            return TestVerdict::NoResult("no binary lists the test".to_owned());
+        };
+        let mut command = binary.command();
+        command
+            .args(["--exact", name, "--nocapture", "--test-threads=1"])
+            .args(["--color", "never"])
+            // A backtrace names functions, which could be mistaken for the expected symptom.
+            .env("RUST_BACKTRACE", "0")
+            .envs(variable);
+        if let Some(folder) = record {
+            command
+                .env(RECORD_VARIABLE, folder)
+                .env(TESTS_VARIABLE, "1");
+        }
+
+        let limits = Limits {
+            time: options.budget,
+            silence: options.silence,
+            memory_bytes: options.memory_bytes,
+            kept_bytes: KEPT_BYTES,
+        };
+        let ended = child::run(&mut command, None, limits, Liveness::Processor, &mut |_| ());
+        verdict(&ended, options)
+    }
+}
+
+impl Binary {
+    fn command(&self) -> Command {
+        let mut command = Command::new(&self.executable);
+        command.current_dir(&self.folder).envs(&self.variables);
+        command
+    }
+
+    fn listed(&self) -> BTreeSet<String> {
+        let mut command = self.command();
+        command
+            .args(["--list", "--format", "terse"])
+            .env(RECORD_VARIABLE, "");
+        let ended = child::run(
+            &mut command,
+            None,
+            LIST_LIMITS,
+            Liveness::Lines,
+            &mut |_| (),
+        );
+        let text = ended.stdout_text();
+        let names = text.lines().filter_map(|line| line.strip_suffix(": test"));
+        names.map(str::to_owned).collect()
+    }
+}
+
+/// Returns the environment that `cargo test` gives each binary, by the binary's path. Tests are not
+/// run through cargo, because its child could then be neither watched nor stopped. The result is
+/// empty without a Unix shell, or if the workspace has a runner of its own.
+fn environments(mut cargo_test: Command) -> BTreeMap<String, BTreeMap<String, String>> {
+    cargo_test
+        .args(["--config", PRINTING_RUNNER, "--", "--list"])
+        .env(RECORD_VARIABLE, "");
+    let printed = cargo_test
+        .output()
+        .map(|own| own.stdout)
+        .unwrap_or_default();
+    let entries = printed.split(|byte| *byte == 0);
+    let entries = entries.filter_map(|entry| str::from_utf8(entry).ok()?.split_once('='));
+
+    let mut all: Vec<(String, BTreeMap<String, String>)> = Vec::new();
+    for (name, value) in entries {
+        match (name, all.last_mut()) {
+            (BINARY_VARIABLE, _) => all.push((value.to_owned(), BTreeMap::new())),
+            // The job server has ended with cargo, and a test's own builds belong elsewhere.
+            ("CARGO_MAKEFLAGS" | BUILD_DIR_VARIABLE, _) | (_, None) => {}
+            (_, Some((_, variables))) => drop(variables.insert(name.to_owned(), value.to_owned())),
+        }
+    }
+    all.into_iter().collect()
+}
+
+fn verdict(ended: &Ended, options: &RunOptions) -> TestVerdict {
+    let why = match &ended.ending {
+        Termination::Ended(status) if !status.success() => {
+            let output = ended.stderr_text();
+            let returned = output.lines().rfind(|line| line.starts_with("Error: "));
+            let message = ended.first_panic().or(returned.map(str::to_owned));
+            return TestVerdict::Failed {
+                message: message.unwrap_or_else(|| status.to_string()),
+                output,
+            };
+        }
+        Termination::Ended(_) if ended.stdout_text().contains(ONE_PASSED) => {
+            return TestVerdict::Passed;
+        }
+        Termination::Stopped(Stop::Silent { after, .. }) => {
+            return TestVerdict::Hung(format!("hung: it took no processor time for {after:?}"));
+        }
+        Termination::Ended(_) => "it is ignored, or left before its end".to_owned(),
+        Termination::NotStarted(error) => format!("it did not start: {error}"),
+        Termination::Stopped(Stop::OutOfMemory { bytes }) => {
+            format!("it was stopped at {} MiB of memory", bytes >> 20)
+        }
+        Termination::Stopped(Stop::Interrupted) => "it was interrupted".to_owned(),
+        Termination::Stopped(Stop::OutOfTime | Stop::TooManyLines) => {
+            format!("it was still busy after {:?}", options.budget)
+        }
+    };
+    TestVerdict::NoResult(why)
+}

@@ -1,0 +1,175 @@
+//! The flags of cargo that hold for all builds of a workspace, and their meaning for one package.
+//!
+//! Cargo applies features to all selected members at once, whereas each member's tests are built
+//! alone here. So a member gets its own features, and `MEMBER?/FEATURE` for those that it depends on.
+
+use cargo_metadata::Package;
+
+use crate::run::test_run::TestTarget;
+use crate::suite::features::enabled;
+use crate::suite::{MODEL_FEATURES, ModelWorkspace, Suite};
+
+/// The flags that every build of a workspace gets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CargoFlags {
+    /// The selected members, to which features apply. Empty means all.
+    pub packages: Vec<String>,
+    /// `--all-features`.
+    pub all_features: bool,
+    /// `--profile`.
+    pub profile: Option<String>,
+    /// `--target`, which only an instrumented overlay takes.
+    pub target: Option<String>,
+}
+
+impl CargoFlags {
+    /// Returns the argument of cargo that selects the profile.
+    #[must_use]
+    pub fn profile_argument(&self) -> Option<String> {
+        self.profile
+            .as_ref()
+            .map(|name| format!("--profile={name}"))
+    }
+}
+
+impl ModelWorkspace {
+    /// Returns the arguments of `cargo test` that build `target` with this workspace's flags.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn test_arguments(&self, target: &TestTarget) -> Vec<String> {
+        let (target, mut more) = (self.with_test_features(target), Vec::new());
+        if let Some(package) = &target.package {
+            let owners = self.feature_owners(package, &target.features);
+            more.extend(owners.map(|own| format!("--package={}", own.name)));
+        } else {
+            more.extend(
+                self.flags
+                    .packages
+                    .iter()
+                    .map(|name| format!("--package={name}")),
+            );
+            more.extend(self.flags.all_features.then(|| "--all-features".to_owned()));
+        }
+        more.extend(self.flags.profile_argument());
+        [target.arguments(), more].concat()
+    }
+
+    /// Returns `target` with the features that its package is built with. One that the package has
+    /// itself is not meant for other members.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_test_features(&self, target: &TestTarget) -> TestTarget {
+        let mut target = target.clone();
+        if let Some(Ok(package)) = target.package.as_ref().map(|own| self.package(own)) {
+            let others = target
+                .features
+                .extract_if(.., |own| !package.features.contains_key(own));
+            let suite = self.with_selected_features(Suite {
+                package: package.name.to_string(),
+                features: others.collect(),
+                no_default_features: target.no_default_features,
+                ..Suite::default()
+            });
+            target.features.extend(suite.features);
+        }
+        target
+    }
+
+    /// Turns the features that are asked of all selected members into those of one suite. A feature
+    /// that no member has stays, so that cargo rejects it.
+    pub(crate) fn with_selected_features(&self, mut suite: Suite) -> Suite {
+        let Ok(package) = self.package(&suite.package) else {
+            return suite;
+        };
+        let requests = std::mem::take(&mut suite.features);
+        let is_kept = |request: &&String| {
+            self.accepts(package, request)
+                || !self.packages.iter().any(|own| self.accepts(own, request))
+        };
+        for request in requests.iter().filter(is_kept) {
+            // Cargo's resolver 1 rejects a package's own name before a feature.
+            let own = self
+                .feature_of(package, request)
+                .filter(|_| !has_dependency(package, &package.name));
+            suite.features.push(own.unwrap_or(request).to_owned());
+        }
+
+        let on = enabled(package, &suite);
+        // The checkers exclude each other, and a derived suite has chosen one.
+        let is_wanted = |member: &Package, feature: &str| {
+            let is_checker = suite.is_derived && MODEL_FEATURES.contains(&feature);
+            (self.flags.all_features && self.is_selected(member) && !is_checker)
+                || requests
+                    .iter()
+                    .any(|own| self.feature_of(member, own) == Some(feature))
+        };
+        for member in self.built_members(package) {
+            let name = &member.name;
+            for feature in member.features.keys().filter(|own| is_wanted(member, own)) {
+                let entry = match member.id == package.id {
+                    true => feature.clone(),
+                    false => format!("{name}?/{feature}"),
+                };
+                if !on.contains(&entry) && !on.contains(&format!("{name}/{feature}")) {
+                    suite.features.push(entry);
+                }
+            }
+        }
+        suite
+    }
+
+    /// Returns the indirect dependencies of `package` that `features` name. Cargo accepts those
+    /// only if their members are selected too.
+    pub(crate) fn feature_owners(
+        &self,
+        package: &str,
+        features: &[String],
+    ) -> impl Iterator<Item = &Package> {
+        let package = self.package(package).ok();
+        let names = features
+            .iter()
+            .filter_map(|own| Some(own.split_once("?/")?.0));
+        names
+            .filter(move |name| package.is_some_and(|own| !has_dependency(own, name)))
+            .filter_map(|name| self.package(name).ok())
+    }
+
+    /// Returns a package and the members that its tests are built from.
+    fn built_members(&self, package: &Package) -> impl Iterator<Item = &Package> {
+        let folders = self.source_folders(&package.name);
+        self.packages
+            .iter()
+            .filter(move |own| folders.contains(&crate::stand_ins::folder(own)))
+    }
+
+    fn is_selected(&self, member: &Package) -> bool {
+        self.flags.packages.is_empty() || self.flags.packages.contains(&member.name)
+    }
+
+    /// Returns `true` if a value of `--features` is for a member or for one of its dependencies.
+    fn accepts(&self, member: &Package, request: &str) -> bool {
+        let is_of_dependency = split(request).is_some_and(|(key, _)| has_dependency(member, key));
+        self.feature_of(member, request).is_some() || (is_of_dependency && self.is_selected(member))
+    }
+
+    /// Returns the member's own feature that a value of `--features` names.
+    fn feature_of<'r>(&self, member: &Package, request: &'r str) -> Option<&'r str> {
+        let (is_meant, feature) = match split(request) {
+            Some((name, feature)) => (*member.name == *name, feature),
+            None => (self.is_selected(member), request),
+        };
+        (is_meant && member.features.contains_key(feature)).then_some(feature)
+    }
+}
+
+/// Splits `key/feature` or `key?/feature`.
+fn split(request: &str) -> Option<(&str, &str)> {
+    request.split_once("?/").or(request.split_once('/'))
+}
+
+fn has_dependency(package: &Package, key: &str) -> bool {
+    package
+        .dependencies
+        .iter()
+        .any(|own| own.rename.as_ref().unwrap_or(&own.name) == key)
+}

@@ -1,0 +1,350 @@
+//! Suites: the test binaries to build, their build options, and which of their tests are models.
+
+pub(crate) mod cargo_flags;
+pub(crate) mod features;
+pub(crate) mod known_cfg;
+pub(crate) mod source_digest;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package, TargetKind};
+
+use crate::build::instrument::Instrumented;
+use crate::stand_ins::OverlaidFrom;
+use crate::suite::cargo_flags::CargoFlags;
+
+/// The features with which a package marks its tests as models.
+pub(crate) const MODEL_FEATURES: [&str; 2] = ["model-shuttle", "model-loom"];
+/// The library that models are written with.
+const MODEL_LIBRARY: &str = "interlock-models";
+
+/// The kind of test that counts as a model.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ModelKind {
+    /// A test whose path ends in `::interlock_model`. It implements the protocol.
+    #[default]
+    Interlock,
+    /// Any test, treated as a model of another library. It reports only pass or fail.
+    OwnTest,
+    /// Any test of a crate that is rebuilt with the checker's replacement dependencies. It
+    /// implements the protocol if the replacement `#[test]` could wrap it.
+    Overlaid,
+}
+
+/// The test binaries of one package, built with one configuration.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Suite {
+    /// The package's name.
+    pub package: String,
+    /// The features to enable.
+    pub features: Vec<String>,
+    /// `true` if the default features are disabled.
+    pub no_default_features: bool,
+    /// The cfgs to enable for every crate in the build.
+    pub cfgs: Vec<String>,
+    /// The test targets. If this is empty and `lib` is unset, all test targets and the library are
+    /// built.
+    pub tests: Vec<String>,
+    /// `true` if the library's unit tests are built.
+    pub lib: bool,
+    /// The kind of test that counts as a model in this suite.
+    pub kind: ModelKind,
+    /// `true` if the suite was derived from the features that the package's test targets require.
+    pub is_derived: bool,
+    /// The location of the original package, if it is rebuilt with the checker's replacement
+    /// dependencies.
+    pub overlaid: Option<OverlaidFrom>,
+}
+
+impl Suite {
+    /// Returns the suite's features and cfgs as text, which is empty for a default build.
+    #[must_use]
+    pub fn label(&self) -> String {
+        let cfgs = self.cfgs.iter().map(|cfg| format!("--cfg {cfg}"));
+        self.features
+            .iter()
+            .cloned()
+            .chain(cfgs)
+            .collect::<Vec<_>>()
+            .join(" ")
+    }
+
+    /// Returns `true` if it is an error for this binary to have `n_tests` tests and no model. A
+    /// target that the user named must contain models. A target that only requires a model feature
+    /// may contain other tests instead, but must not be empty.
+    pub(crate) fn expects(&self, binary: &str, n_tests: usize) -> bool {
+        self.tests.iter().any(|test| test == binary) && (n_tests == 0 || !self.is_derived)
+    }
+}
+
+/// The suites requested on the command line.
+#[derive(Clone, Debug, Default)]
+pub struct SuiteRequest {
+    /// The packages to build. Empty means the whole workspace.
+    pub packages: Vec<String>,
+    /// Explicit targets and build options. Setting any of them overrides the suites that the
+    /// packages declare.
+    pub explicit: Suite,
+}
+
+/// An error while determining what to build.
+#[derive(Debug, thiserror::Error)]
+pub enum SuiteError {
+    /// `cargo metadata` failed.
+    #[error("failed to read the workspace: {0}")]
+    Metadata(#[from] cargo_metadata::Error),
+    /// No package has the given name.
+    #[error("no package is called `{name}`")]
+    NoPackage {
+        /// The requested name.
+        name: String,
+        /// The names of the existing packages.
+        known: Vec<String>,
+    },
+}
+
+/// A workspace, as cargo describes it.
+#[derive(Clone, Debug)]
+pub struct ModelWorkspace {
+    /// The workspace's root directory.
+    pub root: PathBuf,
+    /// The target directory for all model builds.
+    pub target: PathBuf,
+    /// The flags of every build.
+    #[doc(hidden)]
+    pub flags: CargoFlags,
+    pub(crate) packages: Vec<Package>,
+    /// The original location of each package, by name, if this workspace was generated to rebuild
+    /// them for the model checker.
+    pub(crate) overlaid: BTreeMap<String, OverlaidFrom>,
+    /// The instrumentation of every build, if this is an instrumented overlay.
+    pub(crate) instrumented: Option<Instrumented>,
+    name: String,
+}
+
+impl ModelWorkspace {
+    /// Loads the workspace with `cargo metadata`. Unlike the static analysis, this respects the
+    /// workspace's toolchain file, because the workspace's tests are about to be run.
+    ///
+    /// # Errors
+    /// Cargo cannot read the manifest.
+    pub fn load(manifest: Option<&Path>) -> Result<ModelWorkspace, SuiteError> {
+        let mut command = MetadataCommand::new();
+        if let Some(manifest) = manifest {
+            command.manifest_path(manifest);
+        }
+        let metadata: Metadata = command.no_deps().exec()?;
+        let target = metadata.target_directory.as_std_path().join("interlock");
+        Ok(ModelWorkspace {
+            name: metadata
+                .workspace_root
+                .file_name()
+                .unwrap_or_default()
+                .to_owned(),
+            root: metadata.workspace_root.into(),
+            target,
+            flags: CargoFlags::default(),
+            packages: metadata.packages,
+            overlaid: BTreeMap::new(),
+            instrumented: None,
+        })
+    }
+
+    /// Loads the workspace that was generated in `root` to rebuild `over` for the model checker.
+    /// The result has the name of `over`, and builds under the target directory of `over`.
+    pub(crate) fn overlaid(
+        root: &Path,
+        over: &Metadata,
+        overlaid: BTreeMap<String, OverlaidFrom>,
+    ) -> Result<ModelWorkspace, SuiteError> {
+        let own = ModelWorkspace::load(Some(&root.join("Cargo.toml")))?;
+        let target = over
+            .target_directory
+            .as_std_path()
+            .join("interlock")
+            .join("overlaid");
+        let name = over
+            .workspace_root
+            .file_name()
+            .unwrap_or_default()
+            .to_owned();
+        Ok(ModelWorkspace {
+            target,
+            name,
+            overlaid,
+            ..own
+        })
+    }
+
+    /// Returns the workspace's name, which is that of its directory.
+    #[must_use]
+    pub fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    /// Returns the directories of a package and of the path dependencies that its tests are built
+    /// from.
+    #[must_use]
+    pub fn source_folders(&self, package: &str) -> BTreeSet<PathBuf> {
+        let mut folders = BTreeSet::new();
+        let mut open: Vec<&Package> = self.package(package).into_iter().collect();
+        let own = open.iter().filter_map(|own| own.manifest_path.parent());
+        folders.extend(own.map(PathBuf::from));
+        while let Some(next) = open.pop() {
+            for dependency in &next.dependencies {
+                let is_built =
+                    dependency.kind != DependencyKind::Development || *next.name == *package;
+                if let Some(folder) = dependency.path.clone().filter(|_| is_built)
+                    && folders.insert(folder.into())
+                {
+                    open.extend(self.package(&dependency.name));
+                }
+            }
+        }
+        folders
+    }
+
+    /// Returns the package with this name.
+    pub(crate) fn package(&self, name: &str) -> Result<&Package, SuiteError> {
+        let known = || {
+            self.packages
+                .iter()
+                .map(|package| package.name.to_string())
+                .collect()
+        };
+        let found = self
+            .packages
+            .iter()
+            .find(|package| package.name.as_str() == name);
+        found.ok_or_else(|| SuiteError::NoPackage {
+            name: name.to_owned(),
+            known: known(),
+        })
+    }
+}
+
+/// Returns the suites to build: the requested ones, or else those that the packages and the
+/// configuration declare.
+///
+/// # Errors
+/// A package does not exist.
+pub fn suites(
+    workspace: &ModelWorkspace,
+    request: &SuiteRequest,
+    configured: &[Suite],
+) -> Result<Vec<Suite>, SuiteError> {
+    for name in request
+        .packages
+        .iter()
+        .chain(configured.iter().map(|suite| &suite.package))
+    {
+        workspace.package(name)?;
+    }
+
+    let is_asked = |name: &str| {
+        request.packages.is_empty() || request.packages.iter().any(|asked| asked == name)
+    };
+    let packages = workspace
+        .packages
+        .iter()
+        .filter(|package| is_asked(package.name.as_str()));
+    if request.explicit != Suite::default() {
+        let of = |package: &Package| Suite {
+            package: package.name.to_string(),
+            ..request.explicit.clone()
+        };
+        return Ok(packages
+            .map(of)
+            .filter(|suite| has_targets(workspace, suite))
+            .map(|suite| workspace.with_selected_features(suite))
+            .collect());
+    }
+
+    let mut suites: Vec<Suite> = packages.flat_map(own_suites).collect();
+    suites.extend(
+        configured
+            .iter()
+            .filter(|suite| is_asked(&suite.package))
+            .cloned(),
+    );
+    // A declared suite's features are its package's alone.
+    if workspace.flags.all_features {
+        suites = Vec::from_iter(
+            suites
+                .into_iter()
+                .map(|own| workspace.with_selected_features(own)),
+        );
+    }
+    Ok(suites)
+}
+
+/// Returns `true` if the suite's package has all the targets that the suite names. Selected
+/// packages that lack them are not built.
+pub(crate) fn has_targets(workspace: &ModelWorkspace, suite: &Suite) -> bool {
+    let Ok(package) = workspace.package(&suite.package) else {
+        return false;
+    };
+    let has_test = |name: &String| {
+        package
+            .targets
+            .iter()
+            .any(|target| target.is_test() && target.name == *name)
+    };
+    let has_lib = package
+        .targets
+        .iter()
+        .any(|target| !target.is_test() && target.test && is_library(&target.kind));
+    suite.tests.iter().all(has_test) && (!suite.lib || has_lib)
+}
+
+pub(crate) fn is_library(kinds: &[TargetKind]) -> bool {
+    kinds.iter().any(|kind| {
+        matches!(
+            kind,
+            TargetKind::Lib
+                | TargetKind::RLib
+                | TargetKind::CDyLib
+                | TargetKind::DyLib
+                | TargetKind::ProcMacro
+        )
+    })
+}
+
+/// Returns the suites that a package declares: test targets that require a model feature, or else
+/// all tests if it depends on the model library.
+fn own_suites(package: &Package) -> Vec<Suite> {
+    let by_feature = MODEL_FEATURES.into_iter().filter_map(|feature| {
+        let needs = |features: &[String]| features.iter().any(|needed| needed == feature);
+        let targets = package
+            .targets
+            .iter()
+            .filter(|target| target.is_test() && needs(&target.required_features));
+        let tests: Vec<String> = targets.clone().map(|target| target.name.clone()).collect();
+        let mut features: Vec<String> = targets
+            .flat_map(|target| target.required_features.clone())
+            .collect();
+        features.sort();
+        features.dedup();
+        (!tests.is_empty()).then(|| Suite {
+            package: package.name.to_string(),
+            features,
+            tests,
+            is_derived: true,
+            ..Suite::default()
+        })
+    });
+    let by_feature: Vec<Suite> = by_feature.collect();
+
+    let uses_library = package
+        .dependencies
+        .iter()
+        .any(|dependency| dependency.name == MODEL_LIBRARY);
+    if by_feature.is_empty() && uses_library {
+        return vec![Suite {
+            package: package.name.to_string(),
+            ..Suite::default()
+        }];
+    }
+    by_feature
+}

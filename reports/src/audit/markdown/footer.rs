@@ -1,0 +1,110 @@
+//! The closing sections of an audit: the methodology, what was not analysed, and how to reproduce
+//! the verdicts.
+
+use interlock_claims::{Audit, Confidence, ControlMode};
+
+use super::{Provenance, one_line};
+use crate::findings::coverage_text::{counted, coverage_lines};
+use crate::text::markdown::{code, fenced};
+
+const VERDICT_RULES: &str = "\
+| verdict | when |
+| --- | --- |
+| REFUTED | a check fails |
+| INCONCLUSIVE | a check looked at nothing or rests on something unresolved, no control made it fail (only `call-present` needs none), \
+or a control went unnoticed, did not apply or was not run |
+| GUARDED | as VERIFIED, but for calls that were not followed, all of which the manifest records; a new one fails the claim, unless `strict = false`, which also excuses a control |
+| NOT RUN | nothing of the above, and a check was not run |
+| VERIFIED | every check passes, and every control was noticed |
+| STALE | the verdict is a recorded one, and a function or file that it rests on has changed since |
+";
+
+/// Returns the limits that apply to every claim.
+pub(crate) fn standing_limits(audit: &Audit) -> String {
+    let left_out = match audit.preface.not_claimed.len() {
+        0 => String::new(),
+        n_statements => format!(
+            " The author also leaves out {}.",
+            counted(n_statements, "statement")
+        ),
+    };
+    format!(
+        "## Limits of every audit\n\nOnly the stated checks are decided; other bugs are not ruled out. \
+         Unsafe code, other crates and code that a library's user supplies are not followed.{left_out}\n"
+    )
+}
+
+pub(crate) fn push_methodology(text: &mut String, audit: &Audit) {
+    text.push_str("\n### Verification methodology\n\n");
+    text.push_str(
+        "1. **Reading**: the source is parsed and its types, guards and calls are resolved. ",
+    );
+    text.push_str(match audit.environment {
+        Some(_) => "Models and tests are built from that source and run, each in its own process. A model \
+            that is complete up to k preemptions or delays ran every schedule in which at most k times a \
+            task that could go on is passed over. Bugs that need more are missed.\n",
+        None => "The target is neither built nor run, and nothing in it is written.\n",
+    });
+    text.push_str("2. **Checks**: each static check looks at every site within its scope and lists what it looked at. ");
+    text.push_str(
+        "A check that could not have failed does not pass, nor one that meets code which it cannot follow, unless the author assumes that code to be harmless.\n",
+    );
+    text.push_str(&format!(
+        "3. **Controls**: {}\n",
+        controls(audit.control_mode)
+    ));
+    text.push_str("4. **Verdicts**: computed; the first row that applies decides.\n");
+    text.push_str("5. **Confidence**: computed for a VERIFIED: ");
+    text.push_str(&format!(
+        "{}. Comments and names are never evidence.\n\n",
+        Confidence::RULE
+    ));
+    text.push_str(VERDICT_RULES);
+}
+
+fn controls(mode: ControlMode) -> &'static str {
+    match mode {
+        ControlMode::Run => {
+            "each one puts the bug back by an edit, a patch, an earlier commit or a switch, and runs the checks \
+             again: they must fail. The audited files are never changed."
+        }
+        ControlMode::Skip => "not run in this audit.",
+    }
+}
+
+pub(crate) fn push_not_analysed(text: &mut String, audit: &Audit) {
+    text.push_str("\n### What was not analysed\n\nRead and not read:\n\n");
+    push_list(text, coverage_lines(&audit.coverage).iter());
+    if !audit.blind_spots.is_empty() {
+        text.push_str("\nBlind spots:\n\n");
+        push_list(text, audit.blind_spots.iter());
+    }
+    text.push_str(
+        "\nA REFUTED can be a false alarm where no execution takes the path that its steps show. ",
+    );
+    text.push_str("A VERIFIED can miss a fault that lies in a blind spot. ");
+    text.push_str("Neither says anything beyond the statements of its checks: a claim's title is its author's.\n");
+}
+
+fn push_list<'a>(text: &mut String, lines: impl Iterator<Item = &'a String>) {
+    for line in lines {
+        text.push_str(&format!("- {}\n", one_line(line)));
+    }
+}
+
+pub(crate) fn push_reproduction(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
+    let commit = provenance.commit.map_or(String::new(), |commit| {
+        format!(" at commit {}", code(commit))
+    });
+    let (manifest, digest) = (code(&audit.manifest_file), code(&audit.config_digest));
+    text.push_str("\n### How to reproduce\n\nWith cargo-interlock ");
+    text.push_str(&format!(
+        "{}, the target{commit} and {manifest} (SHA-256 {digest}):\n\n",
+        audit.tool_version
+    ));
+    text.push_str(&fenced("sh", provenance.command));
+    text.push_str(match audit.environment {
+        Some(_) => "\nDeterministic models and tests give the same verdicts for the same input.\n",
+        None => "\nThe same input gives the same bytes, but for the date.\n",
+    });
+}

@@ -1,0 +1,8 @@
+//! The formats of model results.
+
+pub(crate) mod json;
+pub(crate) mod junit;
+pub(crate) mod markdown;
+pub(crate) mod suite;
+pub(crate) mod text;
+pub(crate) mod words;

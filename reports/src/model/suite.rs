@@ -1,0 +1,91 @@
+//! The summary of a suite of overlaid tests, which fits one screen however many there are.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_model_runner::internal::assumes_order;
+use interlock_model_runner::{ModelRun, Verdict};
+
+use crate::findings::coverage_text::counted;
+use crate::model::words::{remarks, shown};
+use crate::text::visible::visible_line;
+
+/// The number of tests that a line names.
+const N_NAMES: usize = 3;
+
+/// Returns one line for each verdict, with its number of tests.
+pub(crate) fn verdicts(runs: &[ModelRun]) -> String {
+    let mut groups: BTreeMap<(bool, bool, String), Vec<&ModelRun>> = BTreeMap::new();
+    for run in runs {
+        let verdict = match run.verdict {
+            Verdict::Sampled(1) => "passed after one execution".to_owned(),
+            Verdict::Sampled(_) => "sampled".to_owned(),
+            _ => shown(run),
+        };
+        groups
+            .entry((run.is_failure(), run.needs_attention(), verdict))
+            .or_default()
+            .push(run);
+    }
+
+    let mut text = String::new();
+    for ((_, needs_attention, verdict), runs) in groups {
+        let mut counts = Vec::from_iter(runs.iter().map(|run| run.executions));
+        counts.sort_unstable();
+        let detail = match counts[..] {
+            _ if needs_attention => format!(": {}", names(&runs)),
+            [least @ (2..), .., most] => format!(
+                ": {least} to {most} executions, median {}",
+                counts[counts.len() / 2]
+            ),
+            [only @ (2..)] => format!(": {only} executions"),
+            _ => String::new(),
+        };
+        text += &visible_line(&format!("{:>5} {verdict}{detail}", runs.len()));
+        text += "\n";
+    }
+    text
+}
+
+/// Returns each note of the tests without a failure once. Notes that differ only after a colon are
+/// one, with the first as an example.
+pub(crate) fn notes(runs: &[ModelRun]) -> String {
+    let mut groups: BTreeMap<String, Vec<(String, &ModelRun)>> = BTreeMap::new();
+    for run in runs.iter().filter(|run| run.failure.is_none()) {
+        for note in remarks(run) {
+            let subject = note.split(": ").next().unwrap_or_default().to_owned();
+            groups.entry(subject).or_default().push((note, run));
+        }
+    }
+    let line = |group: &Vec<(String, &ModelRun)>| {
+        let ((note, first), n_tests) = (&group[0], counted(group.len(), "test"));
+        let scope = match group.len() {
+            1 => first.name.clone(),
+            _ if group.iter().all(|(own, _)| own == note) => n_tests,
+            _ => format!("{n_tests}, such as {}", first.name),
+        };
+        visible_line(&format!("note: {note} [{scope}]")) + "\n"
+    };
+    groups.values().map(line).collect()
+}
+
+/// Returns the advice for the tests that assume the order of tasks, if there are any.
+pub(crate) fn order_help(runs: &[ModelRun]) -> Option<String> {
+    let paths = BTreeSet::from_iter(
+        runs.iter()
+            .filter(|run| assumes_order(run))
+            .map(|run| &run.id.path),
+    );
+    let list =
+        Vec::from_iter(paths.iter().map(|path| serde_json::json!(path).to_string())).join(", ");
+    (!paths.is_empty()).then(|| {
+        format!("help: to let tests assume the order of tasks, list them at the top of interlock.toml:\nkeep-task-order = [{}]\n", visible_line(&list))
+    })
+}
+
+fn names(runs: &[&ModelRun]) -> String {
+    let names = Vec::from_iter(runs.iter().take(N_NAMES).map(|run| run.name.as_str())).join(", ");
+    match runs.len().saturating_sub(N_NAMES) {
+        0 => names,
+        n_more => format!("{names} and {n_more} more (--verbose lists them)"),
+    }
+}

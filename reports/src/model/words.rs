@@ -1,0 +1,316 @@
+//! Text shared by all documents about models: the requested search, the result of a run, and the
+//! step table.
+
+use interlock_model_runner::internal::assumes_order;
+use interlock_model_runner::{
+    Bound, Failure, LintConcerned, ModelCommand, ModelReport, ModelRun, SearchPlan, SetAside,
+    StepRow, Twin,
+};
+
+use crate::findings::coverage_text::{counted, counted_as};
+
+/// Describes the search that a model requests, such as the number of schedules or the preemption
+/// bound.
+pub(crate) fn asked(search: &SearchPlan) -> String {
+    match search {
+        SearchPlan::Portfolio { schedules } => format!("{schedules} schedules"),
+        SearchPlan::Loom { preemptions: None } => "all schedules".to_owned(),
+        _ => search
+            .bound()
+            .map_or("not said".to_owned(), |bound| format!("up to {bound}")),
+    }
+}
+
+/// Describes the expected result of a twin, which reruns a model with a known bug put back. It must
+/// fail, within its search bound if it has one.
+pub(crate) fn twin_expectation(twin: &Twin, search: &SearchPlan) -> String {
+    let within = twin
+        .found_within
+        .map(|n| search.counted().words(u64::from(n)));
+    within.map_or("fails".to_owned(), |within| {
+        format!("fails within {within}")
+    })
+}
+
+/// Returns the result of a run as text. For a model, this is its verdict. For a rerun with a known
+/// bug put back, it says if the bug was caught.
+pub(crate) fn shown(run: &ModelRun) -> String {
+    match (run.judgement(), run.set_aside()) {
+        (Some(judgement), _) => judgement.to_string(),
+        (None, Some(reason)) => reason.to_string(),
+        (None, None) if assumes_order(run) => "failed (assumes the order of tasks)".to_owned(),
+        (None, None) => run.verdict.to_string(),
+    }
+}
+
+/// Returns the name for a table row: the model's name, or `+ bug` for a rerun with a known bug put
+/// back.
+pub(crate) fn row_name(run: &ModelRun) -> String {
+    run.twin
+        .as_ref()
+        .map_or_else(|| run.name.clone(), |twin| format!("+ {}", twin.bug))
+}
+
+/// Returns the model's name, followed by `+bug` for a rerun with a known bug put back.
+pub(crate) fn full_name(run: &ModelRun) -> String {
+    run.twin.as_ref().map_or_else(
+        || run.name.clone(),
+        |twin| format!("{}+{}", run.name, twin.bug),
+    )
+}
+
+/// Formats milliseconds as seconds.
+pub(crate) fn seconds(elapsed_ms: u64) -> String {
+    format!("{}.{:02} s", elapsed_ms / 1000, elapsed_ms % 1000 / 10)
+}
+
+/// Describes how a failure was found: the execution's number, its count of preemptions or delays,
+/// and the scheduler.
+pub(crate) fn found(failure: &Failure) -> Option<String> {
+    // A test written with another model-checking library reports none of these details.
+    if failure.execution == 0 {
+        return None;
+    }
+    // Prefer the count of delays (skips of the next task in round-robin order), since it includes
+    // every preemption.
+    let bound = failure
+        .delays
+        .map(Bound::Delays)
+        .or(failure.preemptions.map(Bound::Preemptions));
+    let taken = bound.map(|bound| format!(", {bound}")).unwrap_or_default();
+    let by = if failure.scheduler.is_empty() {
+        String::new()
+    } else {
+        format!(", scheduler {}", failure.scheduler)
+    };
+    Some(format!("execution {}{taken}{by}", failure.execution))
+}
+
+/// Returns the remarks on a run: the cause of its verdict and its notes. If a bug was put back and
+/// not caught, they include the expected symptom.
+pub(crate) fn remarks(run: &ModelRun) -> Vec<String> {
+    let mut remarks: Vec<String> = run.verdict.cause().map(str::to_owned).into_iter().collect();
+    if run.twin.is_some() && !run.is_fine() {
+        let verdict = &run.verdict;
+        let failure = run.failure.as_ref().map(|failure| failure.message.as_str());
+        let symptom = run
+            .twin
+            .as_ref()
+            .map(|twin| twin.symptom.as_str())
+            .unwrap_or_default();
+        remarks.push(format!(
+            "expected `{symptom}`; {verdict}{}",
+            failure.map(|m| format!(": {m}")).unwrap_or_default()
+        ));
+    }
+    // The verdict of a test that is set aside already gives the reason.
+    let is_news = |note: &&String| run.set_aside().is_none_or(|reason| *note != reason.note());
+    remarks.extend(run.notes.iter().filter(is_news).cloned());
+    remarks
+}
+
+/// The header of a table of steps.
+pub(crate) const STEP_HEADER: [&str; 6] = ["step", "task", "where", "what", "object", "held by"];
+
+/// The usual limit on the steps shown per failure. Steps that are needed to understand the failure
+/// are shown even if they exceed it.
+pub const STEPS_SHOWN: usize = 60;
+
+/// The maximum number of characters shown of a failure's message.
+const MESSAGE_MAX: usize = 4_000;
+
+/// Returns the failure's message, truncated if it is very long.
+pub(crate) fn message(failure: &Failure) -> String {
+    let message = failure.message.trim();
+    match message.char_indices().nth(MESSAGE_MAX) {
+        None => message.to_owned(),
+        Some((at, _)) => format!("{} [{} bytes left out]", &message[..at], message.len() - at),
+    }
+}
+
+/// Returns the table rows of the most relevant steps.
+pub(crate) fn step_rows(failure: &Failure) -> Vec<[String; 6]> {
+    failure
+        .step_rows(STEPS_SHOWN)
+        .into_iter()
+        .map(step_row)
+        .collect()
+}
+
+/// Returns the table rows of all available steps.
+pub(crate) fn all_step_rows(failure: &Failure) -> Vec<[String; 6]> {
+    failure
+        .step_rows(usize::MAX)
+        .into_iter()
+        .map(step_row)
+        .collect()
+}
+
+/// Describes which steps the abridged table shows. Returns `None` if it shows all of them.
+pub(crate) fn left_out(failure: &Failure) -> Option<String> {
+    let step_rows = failure.step_rows(STEPS_SHOWN);
+    let n_told = step_rows
+        .iter()
+        .filter(|step_rows| matches!(step_rows, StepRow::Step(_)))
+        .count();
+    if step_rows.len() == n_told {
+        return None;
+    }
+    let quiet = match failure.steps_quiet {
+        0 => String::new(),
+        n => format!(", {n} of them quiet"),
+    };
+    let n_steps = failure.n_steps();
+    let departs = failure.steps.iter().any(|step| step.what == "OVERTAKEN");
+    let around = if departs {
+        "those around OVERTAKEN, "
+    } else {
+        ""
+    };
+    Some(format!(
+        "{n_told} of {n_steps} steps{quiet}: {around}all that are STUCK, who took what they wait for, and the last ones"
+    ))
+}
+
+fn step_row(step_rows: StepRow<'_>) -> [String; 6] {
+    let step = match step_rows {
+        StepRow::Step(step) => step,
+        StepRow::LeftOut(n) => {
+            let object = format!("{n} step{} left out", if n == 1 { "" } else { "s" });
+            return [
+                "..".to_owned(),
+                String::new(),
+                String::new(),
+                String::new(),
+                object,
+                String::new(),
+            ];
+        }
+    };
+
+    let place = match (&step.file, step.line) {
+        (None, _) => String::new(),
+        (Some(file), None) => file.clone(),
+        (Some(file), Some(line)) => format!("{file}:{line}"),
+    };
+    let made = step
+        .made
+        .as_ref()
+        .map(|made| format!("made at {}:{}", made.file, made.line));
+    let object = match (&step.class, step.object.split_once(' ')) {
+        (Some(class), Some((operation, noun))) => {
+            let made = made.map(|made| format!(", {made}")).unwrap_or_default();
+            format!("{operation} {} ({noun}{made})", declared(class))
+        }
+        (Some(class), None) => format!("{} ({})", declared(class), step.object),
+        _ => format!(
+            "{}{}",
+            step.object,
+            made.map(|made| format!(", {made}")).unwrap_or_default()
+        ),
+    };
+
+    let held_by = step.held_by.clone().unwrap_or_default();
+    [
+        step.step.to_string(),
+        step.task.clone(),
+        place,
+        step.what.clone(),
+        object,
+        held_by,
+    ]
+}
+
+/// Returns a lock class without its module path.
+fn declared(class: &str) -> &str {
+    class
+        .rmatch_indices("::")
+        .nth(1)
+        .map_or(class, |(at, _)| &class[at + 2..])
+}
+
+/// Returns one line of text for each lint related to a failure.
+pub(crate) fn lint_lines(failure: &Failure) -> Vec<String> {
+    let line = |lint: &LintConcerned| {
+        let found = match lint.findings.as_slice() {
+            [] => "check finds nothing here".to_owned(),
+            findings => format!("check: {}", findings.join("; ")),
+        };
+        format!(
+            "{}: {}; {found} (cargo interlock explain {})",
+            lint.id, lint.because, lint.id
+        )
+    };
+    failure.lints.iter().map(line).collect()
+}
+
+/// Returns the final summary line, with the totals.
+pub(crate) fn summary(report: &ModelReport) -> String {
+    let counts = report.counts();
+    let models = counted(counts.models, "model");
+    if report.command == ModelCommand::List {
+        let twins: usize = report
+            .runs
+            .iter()
+            .filter(|run| run.set_aside().is_none())
+            .filter_map(|run| run.description.as_ref())
+            .map(|d| d.twins.len())
+            .sum();
+        let mut parts = vec![format!("{models}, {}", counted(twins, "twin"))];
+        parts.extend(set_aside(report));
+        return parts.join("; ");
+    }
+
+    let mut parts = match counts.models_fine == counts.models {
+        _ if counts.models == 0 && report.explored_nothing() => Vec::new(),
+        true => vec![format!("{models} as asked")],
+        false => vec![format!("{models}, {} as asked", counts.models_fine)],
+    };
+    if report.explored_nothing() {
+        parts.insert(0, "no test was explored".to_owned());
+    }
+    if counts.twins > 0 {
+        parts.push(format!(
+            "{}, {} caught",
+            counted(counts.twins, "twin"),
+            counts.twins_caught
+        ));
+    }
+    parts.extend(set_aside(report));
+    parts.push(executions(report));
+    if !report.empty.is_empty() {
+        parts.push(format!(
+            "{} without models",
+            counted_as(report.empty.len(), "test binary", "test binaries")
+        ));
+    }
+    if !report.elsewhere.is_empty() {
+        parts.push(format!("{} in other shards", report.elsewhere.len()));
+    }
+
+    parts.join("; ")
+}
+
+/// Returns the numbers of tests that do not count as models, for each reason that occurs.
+fn set_aside(report: &ModelReport) -> impl Iterator<Item = String> {
+    let reasons = [
+        (SetAside::NoChoice, "without a choice"),
+        (SetAside::Ignored, "ignored"),
+    ];
+    reasons.into_iter().filter_map(|(reason, words)| {
+        let n_tests = report.n_set_aside(reason);
+        (n_tests > 0).then(|| format!("{} {words}", counted(n_tests, "test")))
+    })
+}
+
+/// Returns the total of executions. Tests of other libraries do not report theirs.
+fn executions(report: &ModelReport) -> String {
+    let total = report.counts().executions;
+    let known = format!("{total} execution{}", if total == 1 { "" } else { "s" });
+    let is_uncounted = |run: &&ModelRun| !run.counts_executions() && run.set_aside().is_none();
+    match report.runs.iter().filter(is_uncounted).count() {
+        0 => known,
+        _ if total == 0 => "executions not counted".to_owned(),
+        n_tests => format!("{known}, and those of {}", counted(n_tests, "own test")),
+    }
+}

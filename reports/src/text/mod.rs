@@ -1,0 +1,6 @@
+//! The pieces of text that all formats share: places, excerpts and escapes.
+
+pub(crate) mod excerpt;
+pub(crate) mod markdown;
+pub(crate) mod place;
+pub(crate) mod visible;
