@@ -20,7 +20,13 @@ fn main() -> io::Result<()> {
     let mut code = format!(
         "const MANIFEST: &str = include_str!({manifest:?});\nconst FILES: &[(&str, &[u8])] = &[\n"
     );
-    for part in ["sync", "loom-models", "scheduler", "recorder/src"] {
+    for part in [
+        "sync",
+        "loom-models",
+        "scheduler",
+        "recorder/src",
+        "waits/src",
+    ] {
         println!("cargo::rerun-if-changed={}", library.join(part).display());
         for file in files_below(&library.join(part))? {
             let name = file

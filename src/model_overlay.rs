@@ -23,6 +23,10 @@ include!(concat!(env!("OUT_DIR"), "/overlay_library.rs"));
 
 /// The directory of the scheduler among the embedded files.
 const SCHEDULER: &str = "scheduler/";
+/// The directory of the recorder.
+pub(crate) const RECORDER: &str = "recorder/";
+/// The directory of the sources that both include.
+const WAITS: &str = "waits/";
 
 /// The default of `--max-delay`. It stays below the 10 ms for which tests commonly sleep in order to
 /// let another thread go first.
@@ -151,23 +155,25 @@ fn create(
 
 /// Returns the tools of an instrumented overlay, with the default search.
 pub(crate) fn instrumentation() -> anyhow::Result<Instrumentation> {
-    let scheduler = embedded(SCHEDULER)
-        .into_iter()
-        .map(|(path, bytes)| (path.to_owned(), bytes.to_vec()));
     Ok(Instrumentation {
         wrapper: std::env::current_exe().context("failed to find this command's own file")?,
-        scheduler: scheduler.collect(),
+        scheduler: runtime_sources(SCHEDULER),
         max_delay: MAX_DELAY,
         ..Instrumentation::default()
     })
 }
 
-/// Returns the embedded files below a directory, by their paths in it.
-pub(crate) fn embedded(folder: &str) -> Vec<(&'static str, &'static [u8])> {
-    FILES
-        .iter()
-        .filter_map(|(path, bytes)| Some((path.strip_prefix(folder)?, *bytes)))
-        .collect()
+/// Returns the embedded sources of the scheduler or recorder, by their paths from its directory.
+pub(crate) fn runtime_sources(folder: &str) -> Vec<(String, Vec<u8>)> {
+    let mut sources = Vec::new();
+    for (path, bytes) in FILES {
+        if let Some(path) = path.strip_prefix(folder) {
+            sources.push((path.to_owned(), bytes.to_vec()));
+        } else if path.starts_with(WAITS) {
+            sources.push((format!("../{path}"), bytes.to_vec()));
+        }
+    }
+    sources
 }
 
 /// Converts an error. One that the command line caused is a usage error.
@@ -186,7 +192,11 @@ fn overlay_error(error: OverlayError) -> anyhow::Error {
 fn library() -> OverlayLibrary {
     let files = FILES
         .iter()
-        .filter(|(path, _)| !path.starts_with(SCHEDULER) && !path.starts_with("recorder/"))
+        .filter(|(path, _)| {
+            ![SCHEDULER, RECORDER, WAITS]
+                .iter()
+                .any(|folder| path.starts_with(folder))
+        })
         .map(|(path, bytes)| ((*path).to_owned(), bytes.to_vec()))
         .collect();
     OverlayLibrary {

@@ -19,7 +19,7 @@ use interlock_source::{LoadOptions, Workspace};
 use self::store::Store;
 use crate::args::{CheckArgs, RecordedBuildArgs, RunArgs, TestArgs};
 use crate::exit_code::{Outcome, UsageError};
-use crate::model_overlay::embedded;
+use crate::model_overlay::{RECORDER, runtime_sources};
 use crate::output::{print_stderr, write_file};
 
 /// A recorded build that is ready to start.
@@ -166,7 +166,7 @@ fn prepare(check: &CheckArgs, parent: Option<&Path>) -> anyhow::Result<(Prepared
     let store = Store::of(&sources);
     let command = std::env::current_exe().context("failed to find this command's own file")?;
     let parent = parent.unwrap_or(store.parent());
-    let build = RecordedBuild::prepare(parent, &command, &embedded("recorder/src/"), |key| {
+    let build = RecordedBuild::prepare(parent, &command, &runtime_sources(RECORDER), |key| {
         configured_program(&options, key)
     })
     .with_context(|| format!("failed to write to {}", parent.display()))?;

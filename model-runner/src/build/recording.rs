@@ -78,7 +78,7 @@ impl RecordedBuild {
     pub fn prepare(
         parent: &Path,
         command: &Path,
-        runtime: &[(&str, &[u8])],
+        runtime: &[(String, Vec<u8>)],
         configured: impl Fn(&str) -> Option<PathBuf>,
     ) -> io::Result<RecordedBuild> {
         // Cargo does not notice a change of the runtime, the edits, the flags or the user's wrapper.

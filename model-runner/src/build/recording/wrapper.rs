@@ -159,7 +159,7 @@ fn build_runtime(rustc: &OsStr, target: Option<&str>, folder: &Path) -> io::Resu
         return Err(io::Error::other(problem));
     }
 
-    let sources = folder.join("runtime");
+    let sources = folder.join("runtime/src");
     let built = sources.join(digest((&version, target)));
     let lock = File::create(sources.join("lock"))?;
     lock.lock()?;
