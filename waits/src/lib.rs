@@ -7,6 +7,7 @@
 
 mod cycles;
 mod event;
+mod explanation;
 mod graph;
 mod operations;
 
@@ -15,6 +16,7 @@ mod operations;
 pub mod internal {
     pub use super::cycles::*;
     pub use super::event::*;
+    pub use super::explanation::*;
     pub use super::graph::*;
     pub use super::operations::*;
 }
