@@ -316,14 +316,27 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
         // A writer that waits behind the same guard may have come later, so it counts only if no
         // guard explains the wait.
         if blockers.is_empty() && mode.queues_behind(Mode::Write) {
-            for other in self.waits() {
-                if matches!(other.target, Target::Lock(wanted, waiting) if wanted == lock && mode.queues_behind(waiting))
-                {
-                    blockers.push((other.waiter, BlockReason::QueuedWriter(other.site)));
-                }
-            }
+            return self.queued_writers(lock);
         }
         blockers
+    }
+
+    fn queued_writers(&self, lock: O) -> Vec<(A, BlockReason<S>)> {
+        // In `parking_lot`, a writer cannot claim the lock beside an upgradable read, so readers
+        // pass it. Only the upgrade itself holds them up.
+        let is_upgradable = self
+            .holds_of(lock)
+            .iter()
+            .any(|hold| hold.mode == Mode::Upgradable);
+        let mut writers = Vec::new();
+        for wait in self.waits() {
+            if wait.target == Target::Lock(lock, Mode::Upgrade)
+                || wait.target == Target::Lock(lock, Mode::Write) && !is_upgradable
+            {
+                writers.push((wait.waiter, BlockReason::QueuedWriter(wait.site)));
+            }
+        }
+        writers
     }
 
     fn givers_of(&self, object: O, signal: Signal) -> impl Iterator<Item = (A, Option<S>)> + '_ {

@@ -1,9 +1,10 @@
-//! Tests of the search for interleavings, against known answers and against shuttle.
+//! Tests of the search for interleavings, against known answers, shuttle and the wait-for graph.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod known;
 mod on_shuttle;
+mod on_wait_graph;
 
 use interlock_lockgraph::program::{
     Access, Channel, MoveKind, Op, Outcome, Policy, Program, Task, Wait,
