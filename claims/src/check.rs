@@ -7,7 +7,6 @@ use crate::checks::{
     lock_not_acquired_while, lock_not_reachable, order,
 };
 use crate::context::CheckContext;
-use crate::events::ON;
 use crate::events::paths::Order;
 use crate::manifest::{MUST_BE, UNKNOWN_KEY};
 use crate::outcome::{Outcome, Status};
@@ -87,13 +86,13 @@ fn run_order(context: &CheckContext<'_, '_>, within: &Symbol, rule: &OrderRule) 
     };
     match (order, subject::functions(workspace, within)) {
         (Ok(order), Ok(functions)) => {
-            let named = Order {
-                after: order.after.as_deref(),
-                require: &order.require,
-                before: order.before.as_deref(),
-            };
-            match named.events().any(|event| event.contains(ON)) {
-                true => events::check_order(context, named, &functions),
+            let named = Order::parse(
+                order.after.as_deref(),
+                &order.require,
+                order.before.as_deref(),
+            );
+            match named.names_object() {
+                true => events::check_order(context, &named, &functions),
                 false => order::check(context, &order, &functions),
             }
         }

@@ -11,6 +11,7 @@ mod alignment;
 mod conditions;
 pub(crate) mod difference;
 mod functions;
+mod name;
 mod naming;
 pub(crate) mod paths;
 mod pins;
@@ -22,9 +23,7 @@ mod selection;
 mod tests;
 mod trace;
 
+pub(crate) use name::{EventName, ON};
 pub(crate) use qualifiers::TASK;
 pub use roles::Role;
 pub(crate) use trace::{Event, Trace};
-
-/// The word between the operation and the object in the name of an event.
-pub(crate) const ON: &str = " on ";

@@ -13,7 +13,6 @@ use std::fmt;
 
 use sha2::{Digest, Sha256};
 
-pub(crate) use event_rule::quoted_event;
 pub use event_rule::{Bound, EventRule, Qualifier, QualifierKey};
 pub use method::{Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCheck};
 pub use terms::{FixOutline, Terms, Unguarded, parse_with_terms};

@@ -15,7 +15,7 @@ use crate::checks::call_absent_under_lock::may_be_callee;
 use crate::checks::lint_absent::{REENTRIES, locks_of, touches};
 use crate::context::CheckContext;
 use crate::doubts::{Bearing, Doubt};
-use crate::events::ON;
+use crate::events::EventName;
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Status};
 use crate::points::points;
@@ -252,7 +252,7 @@ impl Neighbours {
 
         let objects = named
             .iter()
-            .filter_map(|event| Some(event.split_once(ON)?.1.to_owned()));
+            .filter_map(|event| EventName::parse(event).object);
         named.extend(Vec::from_iter(objects));
 
         // The lock `Pool::slots[]` is in an element of the field that a title names.

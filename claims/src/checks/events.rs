@@ -10,8 +10,7 @@ use interlock_source::{Function, PointKind, Workspace};
 use crate::context::CheckContext;
 use crate::doubts::Doubt;
 use crate::events::paths::{Order, breach};
-use crate::events::{Event, ON, Trace};
-use crate::manifest::quoted_event;
+use crate::events::{Event, EventName, Trace};
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Outcome, Search, Status};
 use crate::subject::counted;
@@ -24,33 +23,37 @@ pub(crate) fn check(
     functions: &[&Function],
 ) -> Outcome {
     in_each(context, functions, |trace, function, search| {
-        let (mut broken, mut gone) = (Vec::new(), None);
+        let mut broken = Vec::new();
+        let mut gone = None;
         for rule in rules {
-            search.sites.extend(
-                trace
-                    .fitting(rule)
-                    .into_iter()
-                    .map(|event| site(context, event)),
-            );
-            let is_idle =
-                matches!(rule.bound, Bound::Kept(_)) && trace.meeting(&rule.event).is_empty();
-            if is_idle {
-                gone = absence(trace, function, &rule.event, search).or(gone);
+            let fitting = trace.fitting(rule);
+            search
+                .sites
+                .extend(fitting.iter().map(|event| site(context, *event)));
+            if matches!(rule.bound, Bound::Kept(_)) && trace.meeting(&rule.name()).is_empty() {
+                gone = absence(trace, function, &rule.name(), search).or(gone);
             }
-            let names = rule.qualifiers.iter().map(|own| own.value.as_str());
-            let missing = trace
-                .fitting(rule)
-                .is_empty()
-                .then(|| missing_item(context, names.chain([rule.event.as_str()])));
-            match (missing.flatten(), rule.bound) {
-                // A fix may remove what it forbids, but so may a rename.
-                (Some(why), Bound::AtMost(_)) => {
-                    search.doubts.push(doubt(trace, function, &rule.event, why))
+
+            let names = rule
+                .qualifiers
+                .iter()
+                .map(|qualifier| qualifier.value.as_str());
+            if fitting.is_empty()
+                && let Some(why) = missing_item(context, names.chain([rule.event.as_str()]))
+            {
+                match rule.bound {
+                    // A fix may remove what it forbids, but so may a rename.
+                    Bound::AtMost(_) => {
+                        search.doubts.push(doubt(trace, function, &rule.event, why))
+                    }
+                    // One renamed item breaks other rules too, so it is the only result.
+                    _ => return Some(why),
                 }
-                // One renamed item breaks other rules too, so it is the only result.
-                (Some(why), _) => return Some(why),
-                (None, _) => {
-                    broken.extend((!trace.keeps(rule)).then(|| broken_rule(trace, function, rule)))
+            } else if !trace.keeps(rule) {
+                match unresolved_call(trace, function, &rule.name(), |guessed| guessed.keeps(rule))
+                {
+                    Some(doubt) => search.doubts.push(doubt),
+                    None => broken.push(broken_rule(trace, function, rule)),
                 }
             }
         }
@@ -62,7 +65,7 @@ pub(crate) fn check(
 /// Runs an `order` check of named events.
 pub(crate) fn check_order(
     context: &CheckContext<'_, '_>,
-    order: Order<'_>,
+    order: &Order,
     functions: &[&Function],
 ) -> Outcome {
     in_each(context, functions, |trace, function, search| {
@@ -72,20 +75,31 @@ pub(crate) fn check_order(
             .sites
             .extend(events.map(|event| site(context, event)));
         let absent = order.events().filter(|name| trace.named(name).is_empty());
-        if let Some(why) = missing_item(context, absent) {
+        if let Some(why) = missing_item(context, absent.map(EventName::subject)) {
             return Some(why);
         }
 
         let within = last_two_segments(&function.path);
-        let mut bounds = order.after.into_iter().chain(order.before);
+        let mut bounds = order.after.iter().chain(&order.before);
         if let Some(absent) = bounds.find(|name| trace.meeting(name).is_empty()) {
             return absence(trace, function, absent, search)
-                .filter(|_| order.before == Some(absent));
+                .filter(|_| order.before.as_ref() == Some(absent));
         }
 
         let found = breach(trace, order)?;
-        let missing = quoted_event(&order.require[found.missing]);
-        let end = order.before.map_or("its end".to_owned(), quoted_event);
+        let missing = &order.require[found.missing];
+        if let Some(doubt) = unresolved_call(trace, function, missing, |guessed| {
+            breach(guessed, order).is_none()
+        }) {
+            search.doubts.push(doubt);
+            return None;
+        }
+
+        let missing = missing.quoted();
+        let end = order
+            .before
+            .as_ref()
+            .map_or("its end".to_owned(), EventName::quoted);
         let place = Place::new(workspace, found.at.span(), &found.at.body().item);
         let mut evidence = Evidence::new(
             Certainty::Derived,
@@ -94,11 +108,11 @@ pub(crate) fn check_order(
         );
         for start in order
             .after
-            .into_iter()
+            .iter()
             .flat_map(|name| trace.named(name))
             .take(1)
         {
-            evidence = evidence.because(start.place(), quoted_event(start.name()));
+            evidence = evidence.because(start.place(), start.name().quoted());
         }
         search
             .counterexamples
@@ -151,7 +165,7 @@ fn site(context: &CheckContext<'_, '_>, event: Event<'_, '_>) -> Site {
         .extend(chain.map(|step| step.node().body().item));
     Site {
         place: event.place(),
-        what: quoted_event(event.name()),
+        what: event.name().quoted(),
     }
 }
 
@@ -160,18 +174,40 @@ fn site(context: &CheckContext<'_, '_>, event: Event<'_, '_>) -> Site {
 fn absence(
     trace: &Trace<'_>,
     function: &Function,
-    event: &str,
+    event: &EventName,
     search: &mut Search,
 ) -> Option<String> {
     let why = format!(
         "`{}` has no {}, so a rule about it says nothing",
         last_two_segments(&function.path),
-        quoted_event(event)
+        event.quoted()
     );
     search
         .doubts
-        .push(doubt(trace, function, event, why.clone()));
-    event.split_once(ON)?.1.contains("::").then_some(why)
+        .push(doubt(trace, function, &event.to_string(), why.clone()));
+    event.object.as_ref()?.contains("::").then_some(why)
+}
+
+/// Returns a doubt if a broken rule `holds` once the function's unresolved calls are guessed. A
+/// guess neither refutes a claim nor verifies it.
+fn unresolved_call(
+    trace: &Trace<'_>,
+    function: &Function,
+    event: &EventName,
+    holds: impl Fn(&Trace<'_>) -> bool,
+) -> Option<Doubt> {
+    let trees = trace.workspace.trees();
+    let guessed = Trace::with_guesses(&trees, function);
+    // A cut may have hidden the very event that breaks the rule.
+    if guessed.is_cut || !holds(&guessed) {
+        return None;
+    }
+    let why = format!(
+        "`{}` may have {} behind a call that is not resolved",
+        last_two_segments(&function.path),
+        event.quoted()
+    );
+    Some(doubt(trace, function, &event.to_string(), why))
 }
 
 fn doubt(trace: &Trace<'_>, function: &Function, event: &str, why: String) -> Doubt {
@@ -221,7 +257,7 @@ fn broken_rule(trace: &Trace<'_>, function: &Function, rule: &EventRule) -> Evid
     let (message, shown) = match rule.bound {
         Bound::AtLeast(_) | Bound::Kept(_) if fitting.is_empty() => (
             format!("`{within}` has no {subject}"),
-            trace.named(&rule.event),
+            trace.named(&rule.name()),
         ),
         Bound::AtMost(0) => (format!("`{within}` has {subject}"), fitting),
         Bound::AtLeast(n_places) | Bound::AtMost(n_places) | Bound::Kept(n_places) => (
@@ -246,5 +282,5 @@ fn broken_rule(trace: &Trace<'_>, function: &Function, rule: &EventRule) -> Evid
     for call in calls.iter().rev() {
         evidence = evidence.because(call.place(), format!("calls `{}`", call.name()));
     }
-    evidence.because(first.place(), quoted_event(first.name()))
+    evidence.because(first.place(), first.name().quoted())
 }

@@ -10,7 +10,7 @@ use super::suspects::Suspect;
 use super::{DraftClaim, DraftControl, prose};
 use crate::callee::bare_name;
 use crate::events::difference::{ChangeKind, ChangedPlace, EventChange, FunctionChange};
-use crate::events::{ON, Role};
+use crate::events::{EventName, Role};
 use crate::{Evidence, Method, Place, QualifierKey, Undo};
 
 /// The number of pinned functions up to which a commit is taken to be about one thing.
@@ -122,14 +122,13 @@ impl<'c> Bug<'c> {
         let pinned = self
             .pins
             .iter()
-            .filter_map(|(_, pin)| Some(telling_event(pin).split_once(ON)?.1.to_owned()));
+            .filter_map(|(_, pin)| telling_event(pin).object.clone());
         self.locks.iter().cloned().chain(pinned)
     }
 
     /// Returns `true` if `edit`, one of the changes of `function`, may serve only to mend this bug
     /// of locks. A new signal is a second bug, and so is a new guard or update of another object.
     pub(super) fn is_carried_by(&self, function: &FunctionChange<'_>, edit: &EventChange) -> bool {
-        let is_own = |name: &str| self.is_about(name);
         let replaces = |old: &EventChange| {
             old.kind == ChangeKind::Removed && telling_event(old) == telling_event(edit)
         };
@@ -141,13 +140,13 @@ impl<'c> Bug<'c> {
             _ if self.adds_other_state(function, &edit.at) => false,
             _ if !edit.is_synchronisation => true,
             ChangeKind::Gained(gained) if gained.key == QualifierKey::Under => {
-                is_own(&gained.value)
+                self.is_about(&gained.value)
             }
             ChangeKind::Gained(gained) if gained.key == QualifierKey::With => false,
-            _ if edit.role < Role::Atomic || is_own(telling_event(edit)) => true,
+            _ if edit.role < Role::Atomic || self.is_about(telling_event(edit).subject()) => true,
             ChangeKind::Added => function.changes.iter().any(replaces),
             ChangeKind::Removed if self.lines.contains(&edit.at.place().line_text) => true,
-            ChangeKind::MovedBefore(other) if is_own(other) => true,
+            ChangeKind::MovedBefore(other) if self.is_about(other.subject()) => true,
             _ => has_left_guard,
         }
     }
@@ -161,12 +160,11 @@ impl<'c> Bug<'c> {
         function
             .new_state
             .iter()
-            .any(|(place, event)| place == at && !self.is_about(event))
+            .any(|(place, event)| place == at && !self.is_about(event.subject()))
     }
 
-    /// Returns `true` if an object, or the object of an event, is one of the bug's locks.
-    fn is_about(&self, name: &str) -> bool {
-        let object = name.split_once(ON).map_or(name, |(_, object)| object);
+    /// Returns `true` if an object is one of the bug's locks.
+    fn is_about(&self, object: &str) -> bool {
         self.locks
             .iter()
             .any(|lock| bare_name(lock) == bare_name(object))
@@ -284,7 +282,7 @@ pub(super) fn rank(change: &EventChange) -> impl Ord + use<> {
     )
 }
 
-fn telling_event(change: &EventChange) -> &str {
+fn telling_event(change: &EventChange) -> &EventName {
     change.effect.as_ref().unwrap_or(&change.event)
 }
 

@@ -8,9 +8,7 @@ use super::candidates::Trial;
 use super::fix::Change;
 use crate::callee::{Callee, bare_name};
 use crate::checks::lint_absent::REENTRIES;
-use crate::events::ON;
 use crate::events::difference::{ChangeKind, ChangedPlace, EventChange};
-use crate::manifest::quoted_event;
 use crate::nearest::last_two_segments;
 use crate::points::points;
 use crate::subject::counted;
@@ -76,13 +74,13 @@ pub(super) fn add_pins(claim: &mut DraftClaim, pins: &[(String, &EventChange)]) 
 
 /// Gives a claim the id and title of one change of the function `symbol`.
 pub(super) fn name_after(claim: &mut DraftClaim, symbol: &str, pin: &EventChange) {
-    let (operation, object) = pin.event.split_once(ON).unwrap_or((&pin.event, ""));
+    let object = pin.event.object.as_deref().unwrap_or_default();
     let negation = if pin.kind == ChangeKind::Removed {
         "no"
     } else {
         ""
     };
-    let parts = [symbol, negation, operation, object].map(bare_name);
+    let parts = [symbol, negation, &pin.event.operation, object].map(bare_name);
     claim.id = DraftClaim::new(&parts, claim.check.clone()).id;
     claim.title = format!("`{symbol}` {}", pin.predicate());
 }
@@ -131,13 +129,13 @@ fn plain_title(check: &Method) -> Option<String> {
 
 /// Describes the code before a change, as the rest of a sentence about its function.
 fn old_state(pin: &EventChange) -> String {
-    let event = quoted_event(&pin.event);
+    let event = pin.event.quoted();
     match &pin.kind {
         ChangeKind::Added => format!("lacked {event} where the fix has it"),
         ChangeKind::Removed => format!("had {event}"),
         ChangeKind::Gained(qualifier) => format!("had {event}, but not {qualifier}"),
         ChangeKind::Lost(qualifier) => format!("had {event} {qualifier}"),
-        ChangeKind::MovedBefore(other) => format!("had {event} only after {}", quoted_event(other)),
+        ChangeKind::MovedBefore(other) => format!("had {event} only after {}", other.quoted()),
     }
 }
 

@@ -8,7 +8,7 @@ use interlock_source::{Name, Node, NodeKind};
 
 use super::qualifiers::{Circumstance, LOOP};
 use super::roles::{DROP, Role, is_error_exit, is_guarded, passes_error_on, result_of};
-use super::{Event, ON, Trace};
+use super::{Event, EventName, Trace};
 use crate::{Qualifier, QualifierKey};
 
 /// The most events of one name that are compared with each other, and the most whose order is.
@@ -63,14 +63,17 @@ impl<'a, 't> Alignment<'a, 't> {
 
         let mut by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (idx, old) in removed.iter().enumerate() {
-            by_name.entry(operation_of(*old)).or_default().push(idx);
+            by_name
+                .entry(old.name().operation.as_str())
+                .or_default()
+                .push(idx);
         }
         let (old_features, new_features) = (features(&removed), features(&current));
         let (mut candidates, mut n_seen) = (Vec::new(), BTreeMap::<&str, usize>::new());
         for (new_idx, new) in current.iter().enumerate() {
-            let rank = n_seen.entry(operation_of(*new)).or_default();
+            let rank = n_seen.entry(new.name().operation.as_str()).or_default();
             let namesakes = by_name
-                .get(operation_of(*new))
+                .get(new.name().operation.as_str())
                 .into_iter()
                 .flatten()
                 .enumerate();
@@ -355,13 +358,6 @@ fn is_under_guard(event: Event<'_, '_>) -> bool {
     event.qualifiers().any(|own| own.key == QualifierKey::Under)
 }
 
-fn operation_of<'a>(event: Event<'a, '_>) -> &'a str {
-    event
-        .name()
-        .split_once(ON)
-        .map_or(event.name(), |(operation, _)| operation)
-}
-
 /// Returns the events with those of each helper in the place of its call.
 fn inlined<'a, 't>(
     events: impl Iterator<Item = Event<'a, 't>>,
@@ -422,7 +418,7 @@ fn lacking_in<'a, 't>(
     })
 }
 
-fn circumstances_of<'a>(trace: &'a Trace<'_>, name: &str) -> Vec<BTreeSet<&'a Qualifier>> {
+fn circumstances_of<'a>(trace: &'a Trace<'_>, name: &EventName) -> Vec<BTreeSet<&'a Qualifier>> {
     let events = trace.named(name).into_iter();
     let mut all = Vec::from_iter(events.map(|event| {
         BTreeSet::from_iter(

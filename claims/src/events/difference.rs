@@ -10,8 +10,7 @@ use super::functions::ChangedFunctions;
 use super::naming::Renames;
 use super::pins::Pins;
 
-use super::{Event, Role, Trace};
-use crate::manifest::quoted_event;
+use super::{Event, EventName, Role, Trace};
 use crate::{Bound, Method, Place, Qualifier, QualifierKey, Symbol};
 
 /// The difference between two versions of a function outside tests.
@@ -29,7 +28,7 @@ pub(crate) struct FunctionChange<'w> {
     pub(crate) remainder: Vec<ChangedPlace>,
     /// The changes of state that the old version made less often or with other constants, each with
     /// its name. They are more than a rearrangement.
-    pub(crate) new_state: Vec<(ChangedPlace, String)>,
+    pub(crate) new_state: Vec<(ChangedPlace, EventName)>,
     /// The old version's events that are gone or run in other circumstances.
     pub(crate) touched: Vec<Span>,
 }
@@ -39,9 +38,9 @@ pub(crate) struct FunctionChange<'w> {
 pub(crate) struct EventChange {
     pub(crate) kind: ChangeKind,
     /// The name of the event.
-    pub(crate) event: String,
+    pub(crate) event: EventName,
     /// The name of the most telling event behind it, if it is a call.
-    pub(crate) effect: Option<String>,
+    pub(crate) effect: Option<EventName>,
     /// The highest role of the event and its effects.
     pub(crate) role: Role,
     pub(crate) at: ChangedPlace,
@@ -58,7 +57,7 @@ pub(crate) enum ChangeKind {
     Gained(Qualifier),
     Lost(Qualifier),
     /// The event now comes before the one of this name.
-    MovedBefore(String),
+    MovedBefore(EventName),
 }
 
 /// A location in one version of the code.
@@ -205,7 +204,7 @@ impl<'w> FunctionChange<'w> {
             .iter()
             .filter(is_new_state)
             .chain(rewritten.map(|(_, new)| new))
-            .map(|event| (ChangedPlace::New(event.place()), event.name().to_owned()));
+            .map(|event| (ChangedPlace::New(event.place()), event.name().clone()));
         FunctionChange {
             before,
             after,
@@ -232,10 +231,10 @@ impl EventChange {
                 Edit::Removed(_) => ChangeKind::Removed,
                 Edit::Gained(_, gained) => ChangeKind::Gained(gained.qualifier.clone()),
                 Edit::Lost(_, lost) => ChangeKind::Lost(lost.qualifier.clone()),
-                Edit::Swapped(_, second) => ChangeKind::MovedBefore(second.name().to_owned()),
+                Edit::Swapped(_, second) => ChangeKind::MovedBefore(second.name().clone()),
             },
-            event: event.name().to_owned(),
-            effect: effect.map(|effect| effect.name().to_owned()),
+            event: event.name().clone(),
+            effect: effect.map(|effect| effect.name().clone()),
             role: event.strength(),
             at: ChangedPlace::of(alignment, event),
             is_synchronisation: alignment.changes_synchronisation(edit),
@@ -251,8 +250,8 @@ impl EventChange {
     /// Describes the change as the rest of a sentence about its function.
     pub(crate) fn predicate(&self) -> String {
         let event = match &self.effect {
-            Some(effect) => format!("{} ({})", quoted_event(&self.event), quoted_event(effect)),
-            None => quoted_event(&self.event),
+            Some(effect) => format!("{} ({})", self.event.quoted(), effect.quoted()),
+            None => self.event.quoted(),
         };
         match &self.kind {
             ChangeKind::Added => format!("now has {event}"),
@@ -265,7 +264,7 @@ impl EventChange {
             }
             ChangeKind::Lost(qualifier) => format!("no longer has {event} {qualifier}"),
             ChangeKind::MovedBefore(later) => {
-                format!("now has {event} before {}", quoted_event(later))
+                format!("now has {event} before {}", later.quoted())
             }
         }
     }

@@ -11,16 +11,15 @@ use interlock_source::{Node, NodeId, NodeKind};
 
 use super::qualifiers::is_spawn;
 use super::roles::{is_error_exit, is_tried};
-use super::{Event, Trace};
+use super::{Event, EventName, Trace};
 
 /// An order of named events.
-#[derive(Clone, Copy)]
-pub(crate) struct Order<'a> {
+pub(crate) struct Order {
     /// The event that starts the obligation, or `None` for the entry.
-    pub(crate) after: Option<&'a str>,
-    pub(crate) require: &'a [String],
+    pub(crate) after: Option<EventName>,
+    pub(crate) require: Vec<EventName>,
     /// The event that ends it, or `None` for the return.
-    pub(crate) before: Option<&'a str>,
+    pub(crate) before: Option<EventName>,
 }
 
 /// A place that a path reaches too early.
@@ -38,7 +37,7 @@ type Position = (usize, NodeId);
 
 struct Search<'a, 't> {
     trace: &'a Trace<'t>,
-    order: Order<'a>,
+    order: &'a Order,
     starts: BTreeSet<Position>,
     required: Vec<BTreeSet<Position>>,
     ends: BTreeSet<Position>,
@@ -54,15 +53,16 @@ struct Search<'a, 't> {
 }
 
 /// Returns the first place at which a path breaks the order.
-pub(crate) fn breach<'t>(trace: &Trace<'t>, order: Order<'_>) -> Option<Breach<'t>> {
+pub(crate) fn breach<'t>(trace: &Trace<'t>, order: &Order) -> Option<Breach<'t>> {
     let position = |event: Event<'_, 't>| (event.data().frame, event.node().id());
-    let positions = |name: &str| BTreeSet::from_iter(trace.meeting(name).into_iter().map(position));
+    let positions =
+        |name: &EventName| BTreeSet::from_iter(trace.meeting(name).into_iter().map(position));
     let mut search = Search {
         trace,
         order,
-        starts: order.after.map(positions).unwrap_or_default(),
-        required: order.require.iter().map(|name| positions(name)).collect(),
-        ends: order.before.map(positions).unwrap_or_default(),
+        starts: order.after.as_ref().map(positions).unwrap_or_default(),
+        required: order.require.iter().map(positions).collect(),
+        ends: order.before.as_ref().map(positions).unwrap_or_default(),
         callees: BTreeMap::new(),
         containers: Vec::new(),
         jumps: Vec::new(),
@@ -96,10 +96,23 @@ pub(crate) fn breach<'t>(trace: &Trace<'t>, order: Order<'_>) -> Option<Breach<'
     search.breach
 }
 
-impl<'a> Order<'a> {
-    pub(crate) fn events(self) -> impl Iterator<Item = &'a str> {
-        let required = self.require.iter().map(String::as_str);
-        self.after.into_iter().chain(required).chain(self.before)
+impl Order {
+    /// Reads the names of an `order` check.
+    pub(crate) fn parse(after: Option<&str>, require: &[String], before: Option<&str>) -> Order {
+        Order {
+            after: after.map(EventName::parse),
+            require: require.iter().map(|name| EventName::parse(name)).collect(),
+            before: before.map(EventName::parse),
+        }
+    }
+
+    pub(crate) fn events(&self) -> impl Iterator<Item = &EventName> {
+        self.after.iter().chain(&self.require).chain(&self.before)
+    }
+
+    /// Returns `true` if an event has an object. Without one, a manifest means the order of calls.
+    pub(crate) fn names_object(&self) -> bool {
+        self.events().any(|name| name.object.is_some())
     }
 }
 

@@ -12,7 +12,7 @@ use super::naming::function_name;
 use super::paths::{Order, breach};
 use super::qualifiers::{LOOP, PASSED_ON};
 use super::roles::{DROP, Role, UPDATE, is_memory_ordering, is_tried};
-use super::{Event, ON, Trace};
+use super::{Event, EventName};
 use crate::{Bound, EventRule, OrderRule, Qualifier, QualifierKey};
 
 /// The number of effects, qualifiers or neighbours of an event that are tried.
@@ -112,7 +112,7 @@ impl<'a, 't> Alignment<'a, 't> {
             let qualifiers = vec![QualifierKey::Via.of(added.name())];
             pins.rules = vec![
                 EventRule {
-                    event: event.name().to_owned(),
+                    event: event.name().to_string(),
                     qualifiers,
                     bound: Bound::AtLeast(1),
                 },
@@ -169,7 +169,7 @@ impl<'a, 't> Alignment<'a, 't> {
             .chain(later().take(1).chain(wait).map(|next| (event, next)));
 
         let forbidden = |event: Event<'a, 't>, qualifier| EventRule {
-            event: event.name().to_owned(),
+            event: event.name().to_string(),
             qualifiers: vec![qualifier],
             bound: Bound::AtMost(0),
         };
@@ -188,7 +188,7 @@ impl<'a, 't> Alignment<'a, 't> {
         if let (Role::Join, Some(handle)) = (event.role(), event.object()) {
             rules.push(forbidden(
                 event,
-                QualifierKey::After.of(format!("{DROP}{ON}{handle}")),
+                QualifierKey::After.of(EventName::on(DROP, handle)),
             ));
         }
         rules.retain(|rule| self.after.keeps(rule));
@@ -243,7 +243,7 @@ impl<'a, 't> Alignment<'a, 't> {
                 qualifiers.sort();
 
                 let mut rule = EventRule {
-                    event: event.name().to_owned(),
+                    event: event.name().to_string(),
                     qualifiers,
                     bound: bound(0),
                 };
@@ -288,23 +288,22 @@ impl<'a, 't> Alignment<'a, 't> {
     /// Returns the order if only the new version keeps it.
     fn order(
         &self,
-        after: Option<&str>,
-        required: &str,
-        before: Option<&str>,
+        after: Option<&EventName>,
+        required: &EventName,
+        before: Option<&EventName>,
     ) -> Option<OrderRule> {
-        let require = vec![required.to_owned()];
         let order = Order {
-            after,
-            require: &require,
-            before,
+            after: after.cloned(),
+            require: vec![required.clone()],
+            before: before.cloned(),
         };
-        let is_kept = |trace: &Trace<'t>| breach(trace, order).is_none();
-        // Without an object, a manifest means the order of calls.
-        let names_object = order.events().any(|name| name.contains(ON));
-        (names_object && is_kept(self.after) && !is_kept(self.before)).then(|| OrderRule::Stated {
-            after: after.map(str::to_owned),
-            require: require.clone(),
-            before: before.map(str::to_owned),
+        let is_new = order.names_object()
+            && breach(self.after, &order).is_none()
+            && breach(self.before, &order).is_some();
+        is_new.then(|| OrderRule::Stated {
+            after: after.map(EventName::to_string),
+            require: vec![required.to_string()],
+            before: before.map(EventName::to_string),
         })
     }
 }
@@ -333,17 +332,17 @@ fn essentials(event: Event<'_, '_>) -> Vec<Qualifier> {
 }
 
 /// Returns the name of an event that can oblige a function to `signal`.
-fn trigger(event: Event<'_, '_>, signal: Event<'_, '_>) -> Option<String> {
+fn trigger(event: Event<'_, '_>, signal: Event<'_, '_>) -> Option<EventName> {
     match event.role() {
         _ if signal.role() == Role::Flush => {
-            (event.object()? == signal.object()?).then(|| event.name().to_owned())
+            (event.object()? == signal.object()?).then(|| event.name().clone())
         }
-        role if role.changes_state() => Some(format!("{UPDATE}{ON}{}", event.object()?)),
+        role if role.changes_state() => Some(EventName::on(UPDATE, event.object()?)),
         role if role >= Role::Send
             || role == Role::Spawn
             || role == Role::Call && event.strength().is_signal() =>
         {
-            Some(event.name().to_owned())
+            Some(event.name().clone())
         }
         _ => None,
     }

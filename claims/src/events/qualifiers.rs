@@ -8,7 +8,7 @@ use super::naming::{function_name, literal};
 use super::roles::{
     PENDING, Role, is_cell, is_dropped, is_workspace_call, operation, passes_error_on, result_of,
 };
-use super::{Event, Trace};
+use super::{Event, EventName, Trace};
 use crate::{Bound, EventRule, Qualifier, QualifierKey};
 
 pub(crate) const TASK: &str = "task";
@@ -42,19 +42,18 @@ impl<'t> Trace<'t> {
     /// Returns the events that a rule counts.
     pub(crate) fn fitting(&self, rule: &EventRule) -> Vec<Event<'_, 't>> {
         let mut events = match rule.bound {
-            Bound::AtMost(_) => self.named(&rule.event),
-            _ => self.meeting(&rule.event),
+            Bound::AtMost(_) => self.named(&rule.name()),
+            _ => self.meeting(&rule.name()),
         };
         for qualifier in &rule.qualifiers {
             let value = qualifier.value.as_str();
             match qualifier.key {
                 QualifierKey::After => {
-                    let earlier = self.named(value);
+                    let earlier = self.named(&EventName::parse(value));
                     events.retain(|event| earlier.iter().any(|first| first.precedes(*event)));
                 }
-                QualifierKey::Via => {
-                    events.retain(|event| event.callers().any(|call| call.name() == value))
-                }
+                QualifierKey::Via => events
+                    .retain(|event| event.callers().any(|call| call.name().to_string() == value)),
                 QualifierKey::With if !matches!(rule.bound, Bound::AtMost(_)) => {
                     let stronger = stronger_orderings(value)
                         .iter()
@@ -80,7 +79,7 @@ impl<'t> Trace<'t> {
 
     pub(crate) fn keeps(&self, rule: &EventRule) -> bool {
         rule.bound
-            .allows(self.fitting(rule).len(), self.meeting(&rule.event).len())
+            .allows(self.fitting(rule).len(), self.meeting(&rule.name()).len())
     }
 }
 
@@ -265,7 +264,7 @@ impl<'a, 't> Event<'a, 't> {
         });
 
         // `ready!` hides the test of the `Pending` that it passes on.
-        if self.name() == PENDING
+        if self.data().operation.name == PENDING
             && conditions
                 .first()
                 .is_some_and(|nearest| nearest.variant == "Pending")

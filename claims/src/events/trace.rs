@@ -4,9 +4,11 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
 use interlock_source::internal::{NodeFacts, derivation, may_go_on};
-use interlock_source::{Function, Name, Node, NodeId, NodeKind, Trees, Workspace};
+use interlock_source::{
+    BodyId, Dispatch, Function, Name, Node, NodeId, NodeKind, PointKind, Trees, Workspace,
+};
 
-use super::ON;
+use super::EventName;
 use super::conditions::{Condition, EarlyExit, constant, is_jump};
 use super::naming::{Naming, Renames, UNKNOWN, function_name, may_be_one_object};
 use super::qualifiers::Circumstance;
@@ -49,7 +51,7 @@ pub(super) struct EventData<'t> {
     pub(super) operation: Operation<'t>,
     /// The frame of the function that the event calls.
     pub(super) callee: Option<usize>,
-    name: OnceCell<String>,
+    name: OnceCell<EventName>,
     pub(super) circumstances: OnceCell<Vec<Circumstance<'t>>>,
 }
 
@@ -66,10 +68,26 @@ impl<'t> Trace<'t> {
         Trace::with_renames(trees, Some(function), Renames::new())
     }
 
+    /// Like [`Trace::of`], but an unresolved call also leads to the workspace's only function of its name.
+    pub(crate) fn with_guesses(trees: &'t Trees<'t>, function: &Function) -> Trace<'t> {
+        Trace::build(trees, Some(function), Renames::new(), |event| {
+            resolved_callee(event).or_else(|| guessed_callee(trees.workspace(), event))
+        })
+    }
+
     pub(super) fn with_renames(
         trees: &'t Trees<'t>,
         function: Option<&Function>,
         renames: Renames,
+    ) -> Trace<'t> {
+        Trace::build(trees, function, renames, resolved_callee)
+    }
+
+    fn build(
+        trees: &'t Trees<'t>,
+        function: Option<&Function>,
+        renames: Renames,
+        callee_of: impl Fn(&EventData<'t>) -> Option<BodyId>,
     ) -> Trace<'t> {
         let root = function.and_then(|function| trees.of(*function.bodies.first()?));
         let mut trace = Trace {
@@ -84,7 +102,9 @@ impl<'t> Trace<'t> {
             let first = trace.events.len();
             trace.add_events(frame, trace.frames[frame].root);
             for idx in first..trace.events.len() {
-                trace.events[idx].callee = trace.add_callee(trees, idx);
+                if let Some(target) = callee_of(&trace.events[idx]) {
+                    trace.events[idx].callee = trace.add_callee(trees, idx, target);
+                }
             }
             frame += 1;
         }
@@ -96,19 +116,19 @@ impl<'t> Trace<'t> {
     }
 
     /// Returns the events that a manifest means by `name`.
-    pub(crate) fn named(&self, name: &str) -> Vec<Event<'_, 't>> {
+    pub(crate) fn named(&self, name: &EventName) -> Vec<Event<'_, 't>> {
         self.events()
             .filter(|event| event.role() != Role::Value && event.is_named(name))
             .collect()
     }
 
     /// Returns the events that meet a requirement of `name`.
-    pub(crate) fn meeting(&self, name: &str) -> Vec<Event<'_, 't>> {
+    pub(crate) fn meeting(&self, name: &EventName) -> Vec<Event<'_, 't>> {
         let mut events = self.named(name);
-        if let Some((operation, object)) = name.split_once(ON)
-            && let Some(operation) = stronger(operation)
+        if let Some(object) = &name.object
+            && let Some(operation) = stronger(&name.operation)
         {
-            events.extend(self.named(&format!("{operation}{ON}{object}")));
+            events.extend(self.named(&EventName::on(operation, object)));
         }
         events
     }
@@ -162,12 +182,9 @@ impl<'t> Trace<'t> {
         }
     }
 
-    /// Adds a frame for the only function that an event can call, and returns its index.
-    fn add_callee(&mut self, trees: &'t Trees<'t>, idx: usize) -> Option<usize> {
-        let event = Some(&self.events[idx]).filter(|event| event.operation.role == Role::Call)?;
-        let [target] = event.node.targets()[..] else {
-            return None;
-        };
+    /// Adds a frame for the function that an event calls, and returns its index.
+    fn add_callee(&mut self, trees: &'t Trees<'t>, idx: usize, target: BodyId) -> Option<usize> {
+        let event = &self.events[idx];
         let calls = [&self.frames[event.frame].calls[..], &[event.node]].concat();
         let is_recursive = calls
             .iter()
@@ -242,56 +259,61 @@ impl<'a, 't> Event<'a, 't> {
         )
     }
 
-    /// Returns `OPERATION on OBJECT`, or the name of the called function.
-    pub(crate) fn name(self) -> &'a str {
-        self.data().name.get_or_init(|| {
-            let (
-                node,
-                naming,
-                Operation {
-                    name,
-                    subject,
-                    role,
-                },
-            ) = (self.node(), self.naming(), self.data().operation);
-            match (node.acquisition(), subject) {
-                (Some(acquisition), _) => format!("{name}{ON}{}", naming.lock(acquisition)),
-                _ if role == Role::Call
-                    && node.kind() != NodeKind::ValueCall
-                    && is_workspace_call(node) =>
-                {
-                    naming.renamed(function_name(node.path().unwrap_or(name)).to_owned())
-                }
-                (None, Some(subject)) => format!("{name}{ON}{}", naming.object(subject)),
-                (None, None) => match node.segments() {
-                    [.., ty, _]
-                        if matches!(role, Role::Library | Role::Create | Role::Suspend)
-                            && ty.starts_with(char::is_uppercase) =>
-                    {
-                        format!("{ty}::{name}")
-                    }
-                    _ => name.to_owned(),
-                },
+    pub(crate) fn name(self) -> &'a EventName {
+        self.data().name.get_or_init(|| self.derive_name())
+    }
+
+    fn derive_name(self) -> EventName {
+        let node = self.node();
+        let naming = self.naming();
+        let Operation {
+            name,
+            subject,
+            role,
+        } = self.data().operation;
+        if let Some(acquisition) = node.acquisition() {
+            return EventName::on(name, naming.lock(acquisition));
+        }
+        if role == Role::Call && node.kind() != NodeKind::ValueCall && is_workspace_call(node) {
+            let function = function_name(node.path().unwrap_or(name));
+            return EventName::without_object(naming.renamed(function.to_owned()));
+        }
+        if let Some(subject) = subject {
+            return EventName::on(name, naming.object(subject));
+        }
+        match node.segments() {
+            [.., ty, _]
+                if matches!(role, Role::Library | Role::Create | Role::Suspend)
+                    && ty.starts_with(char::is_uppercase) =>
+            {
+                EventName::without_object(format!("{ty}::{name}"))
             }
-        })
+            _ => EventName::without_object(name),
+        }
     }
 
     /// Returns `true` if the event may be the one that `name` means.
-    pub(super) fn is_named(self, name: &str) -> bool {
-        let own = self.data().operation.name;
-        let Some((operation, object)) = name.split_once(ON) else {
-            return (own == bare_name(name) || self.role() == Role::Call) && self.name() == name;
+    pub(super) fn is_named(self, name: &EventName) -> bool {
+        // The operation is compared first, because a whole name costs far more.
+        let operation = self.data().operation.name;
+        let Some(wanted) = &name.object else {
+            return (operation == bare_name(&name.operation) || self.role() == Role::Call)
+                && self.name() == name;
         };
-        (own == operation || operation == UPDATE && self.role().changes_state())
+        (name.operation == operation || name.operation == UPDATE && self.role().changes_state())
             && self
                 .name()
-                .split_once(ON)
-                .is_some_and(|(_, own)| may_be_one_object(own, object))
+                .object
+                .as_ref()
+                .is_some_and(|object| may_be_one_object(object, wanted))
     }
 
     /// Returns the name of the object, if the event has a known one.
     pub(crate) fn object(self) -> Option<&'a str> {
-        Some(self.name().split_once(ON)?.1).filter(|object| *object != UNKNOWN)
+        self.name()
+            .object
+            .as_deref()
+            .filter(|object| *object != UNKNOWN)
     }
 
     /// Returns the expressions whose whole content the event's object is taken from.
@@ -386,5 +408,27 @@ impl<'a, 't> Event<'a, 't> {
         pairs
             .find(|(first, second)| first != second)
             .is_some_and(|(first, second)| first.precedes(second))
+    }
+}
+
+/// Returns the only function that an event can call.
+fn resolved_callee(event: &EventData<'_>) -> Option<BodyId> {
+    match event.node.targets()[..] {
+        [target] if event.operation.role == Role::Call => Some(target),
+        _ => None,
+    }
+}
+
+fn guessed_callee(workspace: &Workspace, event: &EventData<'_>) -> Option<BodyId> {
+    let PointKind::Call(call) = &event.node.point()?.kind else {
+        return None;
+    };
+    // A name such as `send` is far more often a library's.
+    if call.dispatch != Dispatch::Unknown || event.operation.role.synchronises() {
+        return None;
+    }
+    match workspace.find_functions(event.operation.name)[..] {
+        [function] => function.bodies.first().copied(),
+        _ => None,
     }
 }

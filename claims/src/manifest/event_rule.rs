@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::table::Table;
+use crate::events::EventName;
 
 /// A limit on the number of places at which a function has an event.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,10 +92,10 @@ impl QualifierKey {
         }
     }
 
-    pub(crate) fn of(self, value: impl Into<String>) -> Qualifier {
+    pub(crate) fn of(self, value: impl fmt::Display) -> Qualifier {
         Qualifier {
             key: self,
-            value: value.into(),
+            value: value.to_string(),
         }
     }
 }
@@ -111,19 +112,18 @@ impl Bound {
 }
 
 impl EventRule {
+    pub(crate) fn name(&self) -> EventName {
+        EventName::parse(&self.event)
+    }
+
     /// Describes the events that the rule counts.
     pub(crate) fn subject(&self) -> String {
         let qualifiers = self
             .qualifiers
             .iter()
             .map(|qualifier| format!(" {qualifier}"));
-        quoted_event(&self.event) + &String::from_iter(qualifiers)
+        self.name().quoted() + &String::from_iter(qualifiers)
     }
-}
-
-/// Returns an event's name with its operation and its object in backticks.
-pub(crate) fn quoted_event(name: &str) -> String {
-    format!("`{}`", name.replacen(crate::events::ON, "` on `", 1))
 }
 
 impl fmt::Display for Qualifier {
@@ -131,7 +131,7 @@ impl fmt::Display for Qualifier {
         let value = &self.value;
         match self.key {
             QualifierKey::Result => write!(f, "with its result {value}"),
-            QualifierKey::After => write!(f, "after {}", quoted_event(value)),
+            QualifierKey::After => write!(f, "after {}", EventName::parse(value).quoted()),
             QualifierKey::OnlyWhen => write!(f, "only when `{value}`"),
             QualifierKey::By => write!(f, "in `{value}` itself"),
             key => write!(f, "{} `{value}`", key.word()),

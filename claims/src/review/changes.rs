@@ -12,8 +12,7 @@ use super::outline::{Action, Outline, Outlines, is_action, own_node};
 use super::siblings::{self, N_NEIGHBOURS, Step};
 use super::{ReviewItem, ReviewTopic, Siblings, plans};
 use crate::events::difference::{ChangeKind, ChangedPlace, EventChange, FunctionChange};
-use crate::events::{Event, Role, TASK};
-use crate::manifest::quoted_event;
+use crate::events::{Event, EventName, Role, TASK};
 use crate::nearest::last_two_segments;
 use crate::{Place, QualifierKey};
 
@@ -99,7 +98,7 @@ fn of_event<'t>(
     // The callers of a removed function show what they have lost, but nothing calls a `drop`.
     if function.after.is_none() && !dropped_type.is_some_and(|ty| after.has_function_in(ty)) {
         let at = ChangedPlace::Old(Place::of_function(before.workspace(), newest));
-        let predicate = format!("is gone, with its {}", quoted_event(&change.event));
+        let predicate = format!("is gone, with its {}", change.event.quoted());
         return vec![item(&at, &predicate, Risk::Slight, None)];
     }
 
@@ -109,7 +108,7 @@ fn of_event<'t>(
         ChangedPlace::New(_) => after.get(newest),
     };
     let is_changed = |event: &Event<'_, 't>| {
-        event.node().span().range == place.range && event.name() == change.event
+        event.node().span().range == place.range && event.name() == &change.event
     };
     let found = outline
         .as_ref()
@@ -138,7 +137,7 @@ fn of_event<'t>(
     let Some(call) = event.callers().last() else {
         return vec![item(&change.at, &predicate, risk, siblings)];
     };
-    let through = format!("{predicate} via {}", quoted_event(call.name()));
+    let through = format!("{predicate} via {}", call.name().quoted());
     match change.at {
         ChangedPlace::Old(_) => vec![item(
             &ChangedPlace::Old(call.place()),
@@ -256,7 +255,7 @@ fn of_actions<'t>(
     };
     let planned = |code: &Outlines<'t>, entry: &Action<'t>| {
         let effect = entry.role.is_none().then(|| plans::effect(code, entry))??;
-        Some(format!("`{}` ({})", entry.name, quoted_event(&effect)))
+        Some(format!("`{}` ({})", entry.name, effect.quoted()))
     };
 
     let mut items = Vec::new();
@@ -292,11 +291,7 @@ fn of_actions<'t>(
         if !before.users(action).is_empty()
             && let Some((step, siblings)) = siblings::missing_step(after, outline, action)
         {
-            let predicate = format!(
-                "now has {} without {}",
-                quoted_event(&action.name),
-                quoted_event(&step)
-            );
+            let predicate = format!("now has {} without {}", action.name.quoted(), step.quoted());
             items.push(item(&at, &predicate, Risk::Outlier, Some(siblings)));
         }
     }
@@ -332,9 +327,9 @@ fn actions<'t>(
 
 /// Returns the actions that `own` has more often than `other`.
 fn surplus<'a, 't>(own: &'a [Placed<'t>], other: &'a [Placed<'t>]) -> Vec<&'a Placed<'t>> {
-    let names =
-        [own, other].map(|all| Vec::from_iter(all.iter().map(|(_, action)| action.name.as_str())));
-    let count = |side: usize, name: &str| names[side].iter().filter(|own| **own == name).count();
+    let names = [own, other].map(|all| Vec::from_iter(all.iter().map(|(_, action)| &action.name)));
+    let count =
+        |side: usize, name: &EventName| names[side].iter().filter(|own| **own == name).count();
     let edits = capture_diff_slices(Algorithm::Myers, &names[0], &names[1]);
     let unpaired = edits
         .iter()

@@ -9,7 +9,7 @@ use interlock_source::{Function, Name, Node, NodeKind, Trees, Workspace};
 
 use super::plans::planned_variant;
 use crate::Place;
-use crate::events::{Event, Role, Trace};
+use crate::events::{Event, EventName, Role, Trace};
 
 /// The most functions of one version that searches may read.
 const N_OUTLINES_MAX: usize = 1_000;
@@ -34,7 +34,7 @@ pub(super) struct Outline<'t> {
 /// A call that is made for its effect, or an entry of a [plan](super::plans).
 #[derive(Clone)]
 pub(super) struct Action<'t> {
-    pub(super) name: String,
+    pub(super) name: EventName,
     pub(super) node: Node<'t>,
     /// The strength of the event, or `None` for an entry of a plan.
     pub(super) role: Option<Role>,
@@ -107,7 +107,7 @@ impl<'t> Outlines<'t> {
                 .function(callee)
                 .map_or_else(Vec::new, |own| self.callers(own)),
             // An action that is no such call ends in the name of a field, static or variant.
-            None => self.mentioning(action.name.rsplit([':', ' ']).next().unwrap_or_default()),
+            None => self.mentioning(action.name.subject().rsplit(':').next().unwrap_or_default()),
         }
     }
 
@@ -177,15 +177,15 @@ impl<'t> Outline<'t> {
         all.into_iter().map(|(_, action)| action).collect()
     }
 
-    pub(super) fn named<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Action<'t>> {
-        self.actions.iter().filter(move |own| own.name == name)
+    pub(super) fn named<'a>(&'a self, name: &'a EventName) -> impl Iterator<Item = &'a Action<'t>> {
+        self.actions.iter().filter(move |own| own.name == *name)
     }
 }
 
 impl<'t> Action<'t> {
     pub(super) fn of(event: Event<'_, 't>) -> Action<'t> {
         Action {
-            name: event.name().to_owned(),
+            name: event.name().clone(),
             node: event.node(),
             role: Some(event.strength()),
             callee: event.callee(),

@@ -6,10 +6,10 @@ use interlock_source::internal::NodeFacts;
 use interlock_source::{Node, NodeKind};
 
 use super::outline::{Action, Outlines, own_node};
-use crate::events::Role;
+use crate::events::{EventName, Role};
 
 /// Returns `Enum::Variant` for a variant that is put into a list.
-pub(super) fn planned_variant(node: Node<'_>) -> Option<String> {
+pub(super) fn planned_variant(node: Node<'_>) -> Option<EventName> {
     let list = node.parent()?;
     let is_listed = match list.kind() {
         NodeKind::Tuple => list
@@ -27,7 +27,7 @@ pub(super) fn planned_variant(node: Node<'_>) -> Option<String> {
 }
 
 /// Returns the name of the nearest wait or signal in an arm that carries out an entry of a plan.
-pub(super) fn effect(code: &Outlines<'_>, entry: &Action<'_>) -> Option<String> {
+pub(super) fn effect(code: &Outlines<'_>, entry: &Action<'_>) -> Option<EventName> {
     code.users(entry).into_iter().find_map(|function| {
         let nodes = code.trees.of(*function.bodies.first()?)?.descendants();
         let patterns = nodes.filter(|node| {
@@ -46,17 +46,17 @@ pub(super) fn effect(code: &Outlines<'_>, entry: &Action<'_>) -> Option<String> 
                 .trace
                 .events()
                 .find(|event| event.role() > Role::Poll && arm.contains(own_node(*event)))?;
-            Some(signal.callers().last().unwrap_or(signal).name().to_owned())
+            Some(signal.callers().last().unwrap_or(signal).name().clone())
         })
     })
 }
 
-fn variant(node: Node<'_>) -> Option<String> {
+fn variant(node: Node<'_>) -> Option<EventName> {
     match node.segments() {
         [.., ty, name]
             if ty.starts_with(char::is_uppercase) && name.starts_with(char::is_uppercase) =>
         {
-            Some(format!("{ty}::{name}"))
+            Some(EventName::without_object(format!("{ty}::{name}")))
         }
         _ => None,
     }

@@ -13,8 +13,7 @@ use super::Siblings;
 use super::outline::{Action, Outline, Outlines, own_node};
 use super::plans;
 use crate::Qualifier;
-use crate::events::Role;
-use crate::manifest::quoted_event;
+use crate::events::{EventName, Role};
 
 /// The number of actions on each side of a step that may be its anchor.
 pub(super) const N_NEIGHBOURS: usize = 3;
@@ -29,7 +28,7 @@ const N_LACKING_EACH_MAX: usize = 3;
 #[derive(Clone, Copy)]
 pub(super) enum Step<'a> {
     /// An event or planned variant of this name on a path through the anchor.
-    Named(&'a str),
+    Named(&'a EventName),
     /// A guard that is held at the anchor.
     Guard(&'a Qualifier),
 }
@@ -78,7 +77,7 @@ pub(super) fn missing_step<'t>(
     code: &Outlines<'t>,
     outline: &Outline<'t>,
     anchor: &Action<'t>,
-) -> Option<(String, Siblings)> {
+) -> Option<(EventName, Siblings)> {
     let sites = other_sites(code, anchor);
     let near = sites
         .iter()
@@ -128,7 +127,7 @@ fn compare<'t>(
     having.sort();
     having.dedup();
     Siblings {
-        anchor: Some(quoted_event(&anchor.name)),
+        anchor: Some(anchor.name.quoted()),
         having,
         lacking,
     }
