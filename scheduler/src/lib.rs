@@ -2,20 +2,20 @@
 //! schedules.
 //!
 //! The binary is compiled with LLVM's `tsan` pass, which turns each atomic access, function entry
-//! and function exit into a call of [`hooks`]. The library also replaces the C library's threads,
+//! and function exit into a call of a hook. The library also replaces the C library's threads,
 //! futexes, clocks and waits. The test's threads are real, but only one runs at a time.
 //!
 //! Three processes take part, all forked before `main`:
 //!
 //! - the [`search`] plans executions and speaks the model protocol;
-//! - the [`fork_server`] stays as it was at the start, and forks once per execution;
+//! - the fork server stays as it was at the start, and forks once per execution;
 //! - the [`execution`] returns into `main`, and runs the test once.
 //!
 //! Each execution therefore starts with fresh statics. The processes exchange the plan and its
 //! result through [`shared`] memory. Without a request of the model protocol, the hooks do what the
 //! originals do.
 //!
-//! `model-runner/src/instrument` runs the user's own `cargo test --no-run`, with the command as the
+//! `model-runner/src/build/instrument` runs the user's own `cargo test --no-run`, with the command as the
 //! compiler's wrapper. The command embeds the scheduler (`build.rs`), and builds it on first use.
 //! It has no dependencies, so that this needs no registry: [`sys`] declares the C library, and the
 //! command reads the binary's symbols and lines for it.
@@ -31,44 +31,25 @@
     target_os = "linux",
     target_env = "gnu"
 ))]
+#![deny(unsafe_code)]
 
+#[forbid(unsafe_code)]
 mod class;
+#[forbid(unsafe_code)]
 mod execution;
-mod fork_server;
-mod hooks;
+#[forbid(unsafe_code)]
 mod json;
-mod kernel;
+#[forbid(unsafe_code)]
 mod known_functions;
+#[forbid(unsafe_code)]
 mod random;
+#[forbid(unsafe_code)]
 mod search;
+#[forbid(unsafe_code)]
 mod settings;
+#[forbid(unsafe_code)]
 mod shared;
+#[forbid(unsafe_code)]
 mod symbols;
+#[expect(unsafe_code, reason = "this is the platform layer")]
 mod sys;
-
-/// The entry that makes the dynamic loader call [`start`] before the test binary's `main`.
-#[cfg(not(test))]
-#[used]
-#[unsafe(link_section = ".init_array")]
-static START: extern "C" fn() = start;
-
-/// Starts the search if the model runner asks for one. Returns only in an execution, or if there is
-/// no request.
-#[cfg_attr(test, expect(dead_code, reason = "unit tests are not scheduled"))]
-extern "C" fn start() {
-    if !settings::is_requested() {
-        return;
-    }
-    fork_server::fix_addresses();
-    match fork_server::start() {
-        Ok(fork_server::Role::Execution(shared, symbols)) => execution::begin(shared, symbols),
-        Ok(fork_server::Role::Search(server, settings)) => {
-            search::answer(&settings, server);
-            kernel::exit(0)
-        }
-        Err(error) => {
-            eprintln!("failed to start the scheduler: {error}");
-            kernel::exit(101)
-        }
-    }
-}

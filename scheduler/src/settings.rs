@@ -1,11 +1,9 @@
 //! The runner's request (`model-runner/src/protocol/mod.rs`) and the overlay's options.
 
-use std::ffi::CString;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::json::Value;
-use crate::sys;
 
 const OUT: &str = "INTERLOCK_MODEL_OUT";
 const REQUEST: &str = "INTERLOCK_MODEL_REQUEST";
@@ -13,6 +11,10 @@ const OPTIONS: &str = "INTERLOCK_OVERLAY";
 const HINTS: &str = "INTERLOCK_OVERLAY_HINTS";
 const KEEP_ORDER: &str = "INTERLOCK_OVERLAY_KEEP_ORDER";
 const TURN: &str = "INTERLOCK_OVERLAY_TURN";
+
+/// The variables of the environment that every request sets, and all that one may set.
+pub(crate) const REQUIRED_VARIABLES: [&str; 3] = [OUT, REQUEST, OPTIONS];
+pub(crate) const VARIABLES: [&str; 6] = [OUT, REQUEST, OPTIONS, HINTS, KEEP_ORDER, TURN];
 
 /// The numbers of sampled schedules at the scales `ci` and `full`.
 const N_SCHEDULES: u64 = 1_000;
@@ -111,7 +113,10 @@ impl Settings {
                     spare: Duration::from_millis(turn["spare_ms"].as_u64()?),
                 })
             }),
-            tested_crates: list("crates").filter_map(text).chain(own_crate()).collect(),
+            tested_crates: list("crates")
+                .filter_map(text)
+                .chain(test_crate())
+                .collect(),
             symbolizer: list("symbolizer").filter_map(text).collect(),
             roll_call: list("roll_call").filter_map(text).collect(),
             has_native_code: options["native_code"] == true,
@@ -120,34 +125,10 @@ impl Settings {
                 .collect(),
         })
     }
-
-    /// Removes the request from the environment, so that programs which the test starts do not
-    /// answer it too.
-    ///
-    /// # Safety
-    /// The process must have only one thread.
-    pub(crate) unsafe fn hide_from_test() {
-        for name in [OUT, REQUEST, OPTIONS, HINTS, KEEP_ORDER, TURN] {
-            // SAFETY: no other thread reads the environment.
-            unsafe { std::env::remove_var(name) };
-        }
-        // SAFETY: as above. A backtrace takes longer than a hundred executions.
-        unsafe { std::env::set_var("RUST_BACKTRACE", "0") };
-    }
-}
-
-/// Returns `true` if the binary was started with a request. No value is copied to the heap.
-pub(crate) fn is_requested() -> bool {
-    // SAFETY: the name is a C string, and before `main` no other thread changes the environment.
-    let is_set = |name: CString| !unsafe { sys::getenv(name.as_ptr()) }.is_null();
-    [OUT, REQUEST, OPTIONS]
-        .into_iter()
-        .flat_map(CString::new)
-        .all(is_set)
 }
 
 /// Returns the name of the test's own crate, which may be that of a trusted library.
-fn own_crate() -> Option<String> {
+fn test_crate() -> Option<String> {
     let program = std::env::current_exe().ok()?;
     Some(
         program

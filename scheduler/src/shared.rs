@@ -94,7 +94,7 @@ pub(crate) struct Plan {
     /// The seed of the sampler, and of the random numbers that the test gets.
     pub(crate) seed: u64,
     pub(crate) strategy: Strategy,
-    pub(crate) grain: Grain,
+    pub(crate) granularity: Granularity,
     /// `true` if tokio's tasks run in parallel, even on a current-thread runtime.
     pub(crate) is_parallel: bool,
     /// `true` if the tasks of one thread run in tokio's own order, and yield only where they must.
@@ -104,7 +104,7 @@ pub(crate) struct Plan {
     /// `true` if the general limit holds only for an execution that mostly waits.
     pub(crate) is_unlimited: bool,
     /// `true` if time never speeds up.
-    pub(crate) is_unhurried: bool,
+    pub(crate) has_steady_clock: bool,
     /// The total time for which a sampler may hold threads back.
     pub(crate) max_delay_ns: u64,
     /// The expected number of choices between threads.
@@ -171,7 +171,7 @@ pub(crate) enum Strategy {
 /// The places at which an execution may switch threads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
-pub(crate) enum Grain {
+pub(crate) enum Granularity {
     /// Like `Operations`, except before unlocking and before cloning an `Arc`.
     #[default]
     Reduced,
@@ -281,7 +281,7 @@ impl Seen {
     /// Some choices were not offered, for the sake of fairness or because of a limit.
     pub(crate) const PRUNED: Seen = Seen(1 << 12);
     /// Time was sped up during a long computation, and a timer fired.
-    pub(crate) const HURRIED: Seen = Seen(1 << 13);
+    pub(crate) const CLOCK_SKEW: Seen = Seen(1 << 13);
     /// A task of tokio was polled.
     pub(crate) const TASKS: Seen = Seen(1 << 14);
     pub(crate) const BLOCKING_TASKS: Seen = Seen(1 << 15);

@@ -35,9 +35,8 @@ impl Functions {
         let file = program.with_extension("functions");
         let text = std::fs::read_to_string(&file)
             .map_err(|error| format!("{}: {error}", file.display()))?;
-        // SAFETY: `getauxval` has no preconditions.
-        let entry_point = unsafe { sys::getauxval(sys::AT_ENTRY) } as usize;
-        Functions::parse(&text, entry_point).ok_or_else(|| format!("{} is damaged", file.display()))
+        Functions::parse(&text, sys::entry_point())
+            .ok_or_else(|| format!("{} is damaged", file.display()))
     }
 
     fn parse(text: &str, entry_point: usize) -> Option<Functions> {
@@ -105,8 +104,7 @@ impl Symbols {
                 .for_each(|entries| symbols.set(entries, Class::default()));
         }
         // Each page that the process keeps makes every fork slower.
-        // SAFETY: `malloc_trim` has no preconditions.
-        unsafe { sys::malloc_trim(0) };
+        sys::trim_heap();
         Ok(symbols)
     }
 

@@ -3,7 +3,6 @@
 
 use super::Execution;
 use super::threads::State;
-use crate::kernel;
 use crate::random::mix;
 use crate::shared::{EventKind, Seen};
 use crate::sys;
@@ -29,7 +28,7 @@ pub(crate) struct Clock {
     n_busy_steps: u64,
     n_waiting_steps: u64,
     /// The time that was gained by speeding up although the threads did not seem to wait.
-    hurried_ns: u64,
+    skew_ns: u64,
     n_reads: u64,
     /// The last reading of the processor's clock.
     pub(crate) ticks: u64,
@@ -44,7 +43,7 @@ impl Clock {
             now_ns: mix(seed, 2) % 1_000_000,
             n_busy_steps: 0,
             n_waiting_steps: 0,
-            hurried_ns: 0,
+            skew_ns: 0,
             n_reads: 0,
             ticks: 0,
             alarms: Vec::new(),
@@ -71,19 +70,7 @@ impl Clock {
                 if *deadline_ns > now_ns {
                     return true;
                 }
-                let long_ago = [0_usize, 0, 0, 1];
-                let arguments = [
-                    *descriptor as usize,
-                    sys::TFD_TIMER_ABSTIME as usize,
-                    long_ago.as_ptr() as usize,
-                    0,
-                    0,
-                    0,
-                ];
-                // SAFETY: the array has the layout of an `itimerspec`.
-                if unsafe { kernel::call(sys::SYS_timerfd_settime, arguments) } == 0 {
-                    kernel::poll(&mut [kernel::readable(*descriptor)], 100);
-                }
+                sys::expire_timer(*descriptor);
                 *deadline_ns = now_ns.saturating_add(*period_ns);
                 *period_ns > 0
             });
@@ -166,7 +153,7 @@ impl Execution {
     fn busy_step_ns(&mut self) -> u64 {
         let clock = &mut self.clock;
         clock.n_busy_steps += 1;
-        if self.shared.plan.is_unhurried || clock.n_busy_steps <= BUSY_STEPS {
+        if self.shared.plan.has_steady_clock || clock.n_busy_steps <= BUSY_STEPS {
             return STEP_NS;
         }
         self.shared.outcome.seen.add(Seen::SPED_UP);
@@ -178,7 +165,7 @@ impl Execution {
         let is_capped =
             self.shared.plan.is_unlimited && !is_waiting && clock.n_busy_steps > LONG_BUSY_STEPS;
         let extra_ns = if is_capped { READ_NS } else { extra_ns };
-        clock.hurried_ns += if is_waiting { 0 } else { extra_ns };
+        clock.skew_ns += if is_waiting { 0 } else { extra_ns };
         STEP_NS + extra_ns
     }
 
@@ -198,8 +185,8 @@ impl Execution {
         {
             return;
         }
-        if self.clock.hurried_ns > 1_000_000 {
-            self.saw(Seen::HURRIED);
+        if self.clock.skew_ns > 1_000_000 {
+            self.saw(Seen::CLOCK_SKEW);
         }
         self.clock.ring_alarms();
         for thread in 0..self.threads.len() {

@@ -1,8 +1,8 @@
 //! The recording of events with their stack traces, for the table of steps of a failure.
 
 use super::{Access, Execution};
-use crate::shared::{EVENTS_MAX, Event, EventKind, FRAMES_MAX, Recording, Shared, THREADS_MAX};
-use crate::sys::{self, c_int, c_void};
+use crate::shared::{EVENTS_MAX, EventKind, Recording, Shared, THREADS_MAX};
+use crate::sys;
 
 /// The number of events that are recorded at the end of an execution, and at the end of each thread
 /// and task, which may have been stuck for long.
@@ -60,8 +60,7 @@ impl Execution {
         event.header = header.map_or(0, |(address, _)| *address);
         (event.number, event.n_frames) = (number, 0);
         if has_place {
-            // SAFETY: the event is borrowed for the duration of the call.
-            unsafe { sys::_Unwind_Backtrace(add_frame, std::ptr::from_mut(event).cast()) };
+            event.n_frames = sys::backtrace(&mut event.frames);
         }
         Some(index)
     }
@@ -79,13 +78,4 @@ impl Execution {
             operation.event = None;
         }
     }
-}
-
-/// Adds a frame to the stack trace of an [`Event`]. A result other than 0 ends the trace.
-unsafe extern "C" fn add_frame(frame: *mut c_void, event: *mut c_void) -> c_int {
-    // SAFETY: the unwinder passes its frame, and the event that `record` gave it.
-    let (address, event) = unsafe { (sys::_Unwind_GetIP(frame), &mut *event.cast::<Event>()) };
-    event.frames[event.n_frames] = address;
-    event.n_frames += 1;
-    c_int::from(event.n_frames == FRAMES_MAX)
 }

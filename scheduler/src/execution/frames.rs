@@ -5,7 +5,7 @@ use super::objects::OUTSIDE;
 use super::threads::{Pause, Wait, step, yield_now};
 use super::{Execution, N_PROCESSORS, block, switch, with};
 use crate::class::{Awaits, Class, Owner, Role};
-use crate::shared::{EventKind, Grain, Seen, Stop};
+use crate::shared::{EventKind, Granularity, Seen, Stop};
 
 /// The number of atomic accesses after which an operation is taken to be spinning.
 const ACCESSES_MAX: u32 = 2_000;
@@ -75,6 +75,25 @@ pub(crate) enum Access {
     Write,
 }
 
+/// The values of an atomic before and after an access.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Values {
+    pub(crate) before: u64,
+    pub(crate) after: u64,
+}
+
+impl Values {
+    /// The values of an access that has no hook, which counts as a change.
+    const UNKNOWN: Values = Values {
+        before: 0,
+        after: 1,
+    };
+
+    pub(super) fn has_changed(self) -> bool {
+        self.before != self.after
+    }
+}
+
 /// The action that a hook takes after it has updated the stack.
 enum Then {
     GoOn,
@@ -104,7 +123,7 @@ impl Then {
             Then::Switch => switch(Pause::Step),
             Then::Settle => _ = block(Wait::Others, None),
             Then::Yield => yield_now(),
-            Then::Access => access(0, Access::Write, || ((), true)),
+            Then::Access => access(0, Access::Write, || ((), Values::UNKNOWN)),
         }
     }
 }
@@ -124,13 +143,13 @@ pub(crate) fn leave(stack: usize) {
 }
 
 /// Performs an atomic access, with the steps that are due around it. `perform` returns its result,
-/// and `true` if it changed the value.
+/// and the values of the atomic.
 #[inline]
-pub(crate) fn access<T>(address: usize, kind: Access, perform: impl FnOnce() -> (T, bool)) -> T {
+pub(crate) fn access<T>(address: usize, kind: Access, perform: impl FnOnce() -> (T, Values)) -> T {
     Then::run(with(|execution, me| execution.before_access(me)));
-    let (result, has_changed) = perform();
+    let (result, values) = perform();
     Then::run(with(|execution, me| {
-        execution.after_access(me, address, kind, has_changed)
+        execution.after_access(me, address, kind, values)
     }));
     result
 }
@@ -169,7 +188,7 @@ impl Execution {
         self.unwind(me, stack + 1);
         self.shared.outcome.n_calls += 1;
         let class = self.symbols.class(address);
-        let is_coarse = self.shared.plan.grain != Grain::Inside;
+        let is_coarse = self.shared.plan.granularity != Granularity::Inside;
         match self.threads[me].frames.last() {
             Some(parent) if is_coarse && parent.includes(class) => Then::GoOn,
             _ => self.push_frame(me, class, caller, stack),
@@ -235,7 +254,8 @@ impl Execution {
         if class.owner == Owner::Library && parent.is_user {
             self.threads[me].operation = Operation {
                 is_due: class.role != Role::Logs,
-                commutes: class.role == Role::Commutes && self.shared.plan.grain == Grain::Reduced,
+                commutes: class.role == Role::Commutes
+                    && self.shared.plan.granularity == Granularity::Reduced,
                 ..Operation::default()
             };
         }
@@ -244,7 +264,7 @@ impl Execution {
             if me != self.shared.outcome.test_thread {
                 self.saw(Seen::THREADS);
             }
-            if self.shared.plan.grain == Grain::Around {
+            if self.shared.plan.granularity == Granularity::Around {
                 return Then::Switch;
             }
         }
@@ -375,7 +395,7 @@ impl Execution {
             // After a callback that took steps, the rest of the library's work is a new operation.
             (true, false)
                 if frame.n_operations != self.threads[me].n_operations
-                    || self.shared.plan.grain == Grain::Around =>
+                    || self.shared.plan.granularity == Granularity::Around =>
             {
                 self.threads[me].operation = Operation {
                     is_due: true,
@@ -384,7 +404,7 @@ impl Execution {
                 Then::GoOn
             }
             (false, true)
-                if self.shared.plan.grain == Grain::Around
+                if self.shared.plan.granularity == Granularity::Around
                     && self.threads[me].operation.has_stepped =>
             {
                 Then::Switch
@@ -406,7 +426,7 @@ impl Execution {
             Then::Step
         } else if operation.n_accesses.is_multiple_of(ACCESSES_MAX) && frame.has_user {
             Then::Yield
-        } else if self.shared.plan.grain == Grain::Inside
+        } else if self.shared.plan.granularity == Granularity::Inside
             && frame.has_user
             && operation.names_task.is_none()
         {
@@ -417,8 +437,8 @@ impl Execution {
     }
 
     #[inline]
-    fn after_access(&mut self, me: usize, address: usize, kind: Access, has_changed: bool) -> Then {
-        if has_changed {
+    fn after_access(&mut self, me: usize, address: usize, kind: Access, values: Values) -> Then {
+        if values.has_changed() {
             self.n_quiet_steps = 0;
         }
         if let Some(poll) = self.threads[me].operation.names_task.take() {
@@ -426,8 +446,8 @@ impl Execution {
         }
         self.locate_object(me, address, kind);
         self.touch(me, address, kind);
-        self.follow_access(me, address, has_changed);
-        match self.shared.plan.grain == Grain::Around && self.top(me).is_user {
+        self.follow_access(me, address, values);
+        match self.shared.plan.granularity == Granularity::Around && self.top(me).is_user {
             true => Then::Switch,
             false => Then::GoOn,
         }

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Execution;
 use super::threads::Wait;
+use super::{Execution, Values};
 use crate::class::{Awaits, Role};
 use crate::shared::{Certainty, EventKind, Seen, Stop};
 
@@ -140,18 +140,17 @@ impl Execution {
     }
 
     /// Follows an atomic access, which may name an awaited object or release a lock.
-    pub(super) fn follow_access(&mut self, me: usize, address: usize, has_changed: bool) {
+    pub(super) fn follow_access(&mut self, me: usize, address: usize, values: Values) {
         match self.top(me).awaits {
-            None if has_changed => _ = self.release(self.blocked_actor(me), address),
-            Some(Awaits::Attempt) if has_changed => {
+            None if values.has_changed() => _ = self.release(self.blocked_actor(me), address),
+            Some(Awaits::Attempt) if values.has_changed() => {
                 self.threads[me].awaited = Some(address);
                 self.acquired_alone(me);
             }
             Some(awaits) if self.threads[me].awaited.is_none() => {
                 self.threads[me].awaited = Some(address);
                 self.sampler.lets_go(me);
-                // SAFETY: the thread has just loaded the state of this lock, which has 32 bits.
-                if awaits == Awaits::StdRead && unsafe { (address as *const u32).read() } == 0 {
+                if awaits == Awaits::StdRead && values.after == 0 {
                     // The lock is free, so its holders forgot their guards of a former one.
                     self.locks.held.retain(|(own, _)| *own != address);
                 }

@@ -4,7 +4,6 @@
 //! hands its turn to another thread.
 
 mod clock;
-mod current;
 mod decisions;
 mod events;
 mod frames;
@@ -15,19 +14,19 @@ mod tasks;
 mod threads;
 mod waits;
 
-use std::cell::UnsafeCell;
 use std::collections::BTreeMap;
 
 use clock::Clock;
-pub(crate) use frames::{Access, access, enter, leave};
+pub(crate) use frames::{Access, Values, access, enter, leave};
 use sampler::Sampler;
 use threads::{Pause, Thread};
 pub(crate) use threads::{Wait, step_if_due, step_outside, yield_now};
 
-use crate::kernel::{self, Turn};
 use crate::random::{Random, mix};
-use crate::shared::{EventKind, Seen, Shared, Stop, THREADS_MAX};
+use crate::shared::{EventKind, Seen, Shared, Stop};
 use crate::symbols::Symbols;
+use crate::sys;
+pub(crate) use crate::sys::with;
 
 /// The number of processors that the test sees, and of the workers that a current-thread runtime is
 /// given.
@@ -62,87 +61,16 @@ pub(crate) struct Execution {
     n_waits: u64,
     /// The number of steps that waits for timers count as.
     n_timer_steps: u64,
-    patience: waits::Patience,
+    watchdog: waits::Watchdog,
     pub(crate) clock: Clock,
     sampler: Sampler,
     /// The random numbers that the test gets from the system.
     pub(crate) entropy: Random,
 }
 
-struct Global(UnsafeCell<Option<Execution>>);
-
-// SAFETY: only the thread that has the turn touches the value, and `Turn` orders the accesses.
-unsafe impl Sync for Global {}
-
-static EXECUTION: Global = Global(UnsafeCell::new(None));
-static TURNS: [Turn; THREADS_MAX] = [const { Turn::new() }; THREADS_MAX];
-
-/// Makes this process an execution, with the calling thread as its first.
-pub(crate) fn begin(shared: &'static mut Shared, symbols: Symbols) {
-    let (plan, end_of_code) = (shared.plan, symbols.end());
-    let mut execution = Execution {
-        shared,
-        symbols,
-        threads: Vec::new(),
-        last: 0,
-        streak: 0,
-        yielding: None,
-        n_quiet_steps: 0,
-        tasks: BTreeMap::new(),
-        n_polls: 0,
-        has_test_begun: false,
-        locks: locks::Locks::default(),
-        objects: objects::Objects::default(),
-        n_timer_steps: 0,
-        settles_since: None,
-        sockets: Vec::new(),
-        options: Vec::new(),
-        n_waits: 0,
-        patience: waits::Patience::default(),
-        clock: Clock::new(plan.seed),
-        sampler: Sampler::new(&plan),
-        entropy: Random(mix(plan.seed, 1)),
-    };
-    execution.add_thread();
-    // SAFETY: there is only one thread, and no hook looks at the value before its index is set.
-    unsafe { *EXECUTION.0.get() = Some(execution) };
-    crate::hooks::install(end_of_code);
-    current::replace(Some(0));
-}
-
-/// Calls `action` with the execution and the calling thread's index. Returns `None` if the thread
-/// is not scheduled. Hooks that `action` reaches, or that a signal handler does, have no effect.
-#[inline(always)]
-pub(crate) fn with<T>(action: impl FnOnce(&mut Execution, usize) -> T) -> Option<T> {
-    let me = current::replace(None)?;
-    // SAFETY: a thread whose index is set has the turn, and the index is unset during the borrow.
-    let execution = unsafe { (*EXECUTION.0.get()).as_mut() }?;
-    let result = action(execution, me);
-    current::replace(Some(me));
-    Some(result)
-}
-
 /// Lets the scheduler pick the next thread. Returns when it is the calling thread's turn again.
 fn switch(pause: Pause) {
-    let Some((me, next)) = with(|execution, me| (me, execution.pick(me, pause))) else {
-        return;
-    };
-    if next != me {
-        current::replace(None);
-        TURNS[next].give();
-        wait_for_turn(me);
-    }
-}
-
-/// Blocks the calling thread until it is picked.
-pub(crate) fn wait_for_turn(me: usize) {
-    TURNS[me].wait();
-    current::replace(Some(me));
-}
-
-/// Stops scheduling the calling thread, which is the only one of a process that the test forked.
-pub(crate) extern "C" fn leave_execution() {
-    current::replace(None);
+    sys::switch_to(|execution, me| execution.pick(me, pause));
 }
 
 /// Blocks the calling thread until its wait ends or the clock reaches `deadline_ns`. Returns `false`
@@ -161,6 +89,36 @@ pub(crate) fn end_thread() {
 }
 
 impl Execution {
+    /// Returns an execution with one thread.
+    pub(crate) fn new(shared: &'static mut Shared, symbols: Symbols) -> Execution {
+        let plan = shared.plan;
+        let mut execution = Execution {
+            shared,
+            symbols,
+            threads: Vec::new(),
+            last: 0,
+            streak: 0,
+            yielding: None,
+            n_quiet_steps: 0,
+            tasks: BTreeMap::new(),
+            n_polls: 0,
+            has_test_begun: false,
+            locks: locks::Locks::default(),
+            objects: objects::Objects::default(),
+            n_timer_steps: 0,
+            settles_since: None,
+            sockets: Vec::new(),
+            options: Vec::new(),
+            n_waits: 0,
+            watchdog: waits::Watchdog::default(),
+            clock: Clock::new(plan.seed),
+            sampler: Sampler::new(&plan),
+            entropy: Random(mix(plan.seed, 1)),
+        };
+        execution.add_thread();
+        execution
+    }
+
     pub(crate) fn saw(&mut self, seen: Seen) {
         self.shared.outcome.seen.add(seen);
     }
@@ -172,7 +130,7 @@ impl Execution {
     /// Ends the process.
     fn stop(&mut self, stop: Stop) -> ! {
         self.shared.outcome.stop = stop;
-        kernel::exit(0)
+        sys::exit(0)
     }
 
     /// Notes that a thread starts to unwind.

@@ -42,7 +42,7 @@ pub(super) struct Thread {
     pub(super) awaited: Option<usize>,
     /// `true` if a lock was held when that call began.
     pub(super) nests: bool,
-    pub(super) handle: sys::pthread_t,
+    pub(super) handle: sys::ThreadHandle,
     /// The value that the thread's start function returned.
     pub(super) result: usize,
 }
@@ -65,7 +65,7 @@ pub(super) enum State {
 pub(crate) enum Wait {
     Futex(usize),
     Thread(usize),
-    Descriptors(Vec<sys::pollfd>),
+    Descriptors(Vec<sys::PollRequest>),
     Time,
     /// A moment at which no other thread can run.
     Others,
@@ -154,7 +154,7 @@ impl Execution {
     }
 
     /// Stores the handle of a thread, or `None` if the system could not start it.
-    pub(crate) fn started(&mut self, thread: usize, handle: Option<sys::pthread_t>) {
+    pub(crate) fn started(&mut self, thread: usize, handle: Option<sys::ThreadHandle>) {
         match handle {
             Some(handle) => self.threads[thread].handle = handle,
             None => self.threads[thread].state = State::Finished,
@@ -162,7 +162,7 @@ impl Execution {
     }
 
     /// Returns the index of the thread with this handle.
-    pub(crate) fn thread_of(&self, handle: sys::pthread_t) -> Option<usize> {
+    pub(crate) fn thread_of(&self, handle: sys::ThreadHandle) -> Option<usize> {
         self.threads
             .iter()
             .position(|thread| thread.handle == handle)

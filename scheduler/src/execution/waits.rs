@@ -2,7 +2,6 @@
 
 use super::Execution;
 use super::threads::{State, Wait};
-use crate::kernel;
 use crate::shared::{Certainty, Choice, EventKind, Seen, Stop};
 use crate::sys;
 
@@ -20,7 +19,7 @@ const SOCKET_WAIT_MS: u64 = 250;
 
 /// The progress of the test's own thread.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Patience {
+pub(super) struct Watchdog {
     /// The time at which the thread last ran the code under test.
     since_ns: u64,
     /// The number of timers that were waited for since then.
@@ -70,7 +69,7 @@ impl Execution {
     /// task that shares its thread.
     pub(super) fn note_progress(&mut self, me: usize) {
         if me == self.shared.outcome.test_thread && self.top(me).task == 0 {
-            self.patience = Patience {
+            self.watchdog = Watchdog {
                 since_ns: self.clock.now_ns,
                 n_timers: 0,
             };
@@ -163,7 +162,7 @@ impl Execution {
                 wait: Wait::Descriptors(descriptors),
                 ..
             } = &mut self.threads[thread].state
-                && kernel::poll(descriptors, 0) > 0
+                && sys::poll(descriptors, 0) > 0
             {
                 self.wake(thread);
             }
@@ -179,8 +178,8 @@ impl Execution {
         let deadline_ns = self
             .next_deadline_ns()
             .filter(|deadline_ns| deadline_ns.saturating_sub(now_ns) <= NEVER_NS);
-        let waited_ns = now_ns - self.patience.since_ns;
-        let is_hopeless = (self.patience.n_timers >= TIMERS_MAX && waited_ns >= WAIT_MAX_NS)
+        let waited_ns = now_ns - self.watchdog.since_ns;
+        let is_stalled = (self.watchdog.n_timers >= TIMERS_MAX && waited_ns >= WAIT_MAX_NS)
             || waited_ns > 7 * NEVER_NS;
         let is_open = self
             .shared
@@ -198,27 +197,27 @@ impl Execution {
         let until_ms = deadline_ns.map_or(u64::MAX, |deadline_ns| {
             deadline_ns.saturating_sub(now_ns).div_ceil(1_000_000)
         });
-        let patience_ms = if is_open {
+        let timeout_ms = if is_open {
             until_ms.min(OUTSIDE_WAIT_MS)
         } else if self.sockets.iter().any(|socket| {
-            (deadline_ns.is_none() && cycle < Certainty::Likely) || has_unsent_data(*socket)
+            (deadline_ns.is_none() && cycle < Certainty::Likely) || sys::has_unsent_data(*socket)
         }) {
             until_ms.min(SOCKET_WAIT_MS)
         } else {
             0
         };
-        if patience_ms > 0 && self.wait_outside(patience_ms as i32) {
+        if timeout_ms > 0 && self.wait_outside(timeout_ms as i32) {
             return;
         }
-        match deadline_ns.filter(|_| !is_hopeless) {
+        match deadline_ns.filter(|_| !is_stalled) {
             Some(deadline_ns) => {
-                self.patience.n_timers += 1;
+                self.watchdog.n_timers += 1;
                 self.shared.outcome.n_steps += TIMER_STEPS;
                 self.n_timer_steps += TIMER_STEPS;
                 self.sleep_until(deadline_ns);
             }
             None if is_open => self.stop(Stop::WaitsOutside),
-            None if is_hopeless => self.stop(Stop::OnlyTimers),
+            None if is_stalled => self.stop(Stop::OnlyTimers),
             None => self.stop(Stop::Deadlock),
         }
     }
@@ -232,14 +231,7 @@ impl Execution {
             } => descriptors.as_slice(),
             _ => &[],
         });
-        let mut all: Vec<sys::pollfd> = all.copied().collect();
-        kernel::poll(&mut all, timeout_ms) != 0
+        let mut all: Vec<sys::PollRequest> = all.copied().collect();
+        sys::poll(&mut all, timeout_ms) != 0
     }
-}
-
-fn has_unsent_data(socket: i32) -> bool {
-    let mut n_bytes: i32 = 0;
-    // SAFETY: the request writes one integer, or fails if this is no TCP socket.
-    unsafe { sys::ioctl(socket, sys::SIOCOUTQNSD, &raw mut n_bytes) };
-    n_bytes > 0
 }

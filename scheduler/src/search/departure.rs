@@ -119,7 +119,7 @@ pub(super) fn compare(
 
 /// Returns `true` if nothing in a failure points at the code under test: the first panic is the test's,
 /// and no state of that code was used in another order.
-pub(super) fn concerns_only_the_test(failing: &[Row], departure: Option<&Departure>) -> bool {
+pub(super) fn involves_only_the_test(failing: &[Row], departure: Option<&Departure>) -> bool {
     let (before, after) = failing.split_at(departure.map_or(0, |own| own.row));
     let Some(panic) = after.iter().position(|row| row.what == "panics") else {
         return false;

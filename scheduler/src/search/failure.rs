@@ -9,7 +9,7 @@ use super::token::Schedule;
 use super::{departure, protocol};
 use crate::json::json;
 use crate::shared::{Choice, Seen};
-use crate::sys;
+use crate::sys::Signal;
 
 /// The time and the number of executions that are spent on simplifying a failure.
 const SIMPLIFY_TIME: Duration = Duration::from_secs(5);
@@ -174,7 +174,7 @@ fn fails_alike(runs: &mut Runs<'_>, run: &Run, schedule: &Schedule) -> Option<Ru
         (
             own.ending,
             own.has_cycle(),
-            own.outcome.seen.has(Seen::HURRIED),
+            own.outcome.seen.has(Seen::CLOCK_SKEW),
         )
     };
     runs.run(schedule)
@@ -209,7 +209,7 @@ fn write_recorded(runs: &mut Runs<'_>, run: &Run, nearest: Option<Schedule>) {
     let departure = nearest.and_then(|nearest| departure::compare(runs, &nearest, &rows));
     let mut table = table::render(&rows, departure.as_ref(), &threads);
     if changed_order(run).is_some()
-        && departure::concerns_only_the_test(&rows, departure.as_ref())
+        && departure::involves_only_the_test(&rows, departure.as_ref())
         && departure::is_settled_by_order(runs, run)
     {
         table.notes.push(ASSUMES_ORDER.to_owned());
@@ -310,7 +310,7 @@ pub(super) fn message(run: &Run, output: &str, test: &str) -> String {
         (Ending::Killed(signal), _) => {
             let last = output
                 .lines()
-                .rfind(|line| !line.trim().is_empty() && signal == sys::SIGABRT);
+                .rfind(|line| !line.trim().is_empty() && signal == Signal::ABORT);
             format!(
                 "the process died of {}{}",
                 signal_name(signal),
@@ -333,10 +333,12 @@ pub(super) fn message(run: &Run, output: &str, test: &str) -> String {
     message.chars().take(MESSAGE_CHARS_MAX).collect()
 }
 
-fn signal_name(signal: i32) -> String {
+fn signal_name(signal: Signal) -> String {
     match signal {
-        sys::SIGSEGV => "a segmentation fault (a bad pointer, or a stack overflow)".to_owned(),
-        sys::SIGABRT => "an abort".to_owned(),
+        Signal::SEGMENTATION_FAULT => {
+            "a segmentation fault (a bad pointer, or a stack overflow)".to_owned()
+        }
+        Signal::ABORT => "an abort".to_owned(),
         _ => format!("signal {signal}"),
     }
 }

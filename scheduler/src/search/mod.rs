@@ -21,11 +21,11 @@ use systematic::{Frontier, Searched};
 use token::Schedule;
 use verdict::Coverage;
 
-use crate::fork_server::ForkServer;
 use crate::json::Value;
 use crate::random::{Random, mix};
 use crate::settings::{N_EXECUTIONS_MIN, Settings};
-use crate::shared::{Grain, Plan, Seen, Strategy};
+use crate::shared::{Granularity, Plan, Seen, Strategy};
+use crate::sys::ForkServer;
 
 /// The number of schedules that are sampled before the systematic search, whatever that covers.
 const N_FIRST_SAMPLES: u64 = 200;
@@ -76,7 +76,7 @@ struct Search<'a> {
     coverage: Coverage,
     /// `true` if tokio's tasks may be run in parallel.
     is_parallel: bool,
-    /// For each grain, the number of choices in its latest execution.
+    /// For each granularity, the number of choices in its latest execution.
     n_choices: [u64; 4],
     /// The number of steps of the longest execution that ended.
     longest: Option<u64>,
@@ -170,16 +170,17 @@ impl Search<'_> {
             return self.sample(settings.n_schedules.min(n_seeds));
         }
         let again = self.judge(&first.schedule).map_err(Halt::after_pass)?;
-        self.coverage.is_erratic = !self.is_stress && again.outcome.digest != first.outcome.digest;
+        self.coverage.is_nondeterministic =
+            !self.is_stress && again.outcome.digest != first.outcome.digest;
         self.resume();
 
-        let with_grain = |grain| Plan {
+        let with_granularity = |granularity| Plan {
             strategy: Strategy::Systematic,
-            grain,
+            granularity,
             ..first.schedule.plan
         };
         if let Some(bound) = settings.preemptions {
-            return self.systematic(with_grain(Grain::Around), bound, u64::MAX);
+            return self.systematic(with_granularity(Granularity::Around), bound, u64::MAX);
         }
         if self.coverage.n_sampled < N_FIRST_HOLDING {
             self.sample(settings.n_schedules.min(N_FIRST_HOLDING))?;
@@ -191,14 +192,18 @@ impl Search<'_> {
         }
         // The coarse search gets further, but only the fine one can be complete.
         self.systematic(
-            with_grain(Grain::Reduced),
+            with_granularity(Granularity::Reduced),
             u32::MAX,
             settings.n_schedules / 2,
         )?;
         let is_small = self.coverage.is_complete();
         self.coverage.searched = Searched::Part;
         if is_small {
-            self.systematic(with_grain(Grain::Around), u32::MAX, settings.n_schedules)?;
+            self.systematic(
+                with_granularity(Granularity::Around),
+                u32::MAX,
+                settings.n_schedules,
+            )?;
         }
         if !self.coverage.is_complete() {
             self.sample(settings.n_schedules)?;
@@ -226,7 +231,7 @@ impl Search<'_> {
     fn first_run(&mut self) -> Result<Run, Halt> {
         let plan = Plan {
             seed: self.random.next(),
-            grain: Grain::Operations,
+            granularity: Granularity::Operations,
             keeps_order: self.runs.keeps_order(),
             ..Plan::default()
         };
@@ -304,14 +309,14 @@ impl Search<'_> {
             let run = self
                 .judge(&Schedule::of(plan))
                 .inspect_err(|_| self.random = before)?;
-            self.n_choices[plan.grain as usize] = run.outcome.n_choices;
+            self.n_choices[plan.granularity as usize] = run.outcome.n_choices;
             self.coverage.n_sampled += 1;
         }
         Ok(())
     }
 
     fn draw_plan(&mut self) -> Plan {
-        use Grain::{Around, Inside, Operations, Reduced};
+        use Granularity::{Around, Inside, Operations, Reduced};
         use Strategy::{Pct, Pos, Sites};
         let probes = self.probes();
         let n_sampled = self.coverage.n_sampled;
@@ -320,7 +325,7 @@ impl Search<'_> {
         let aims =
             holds && self.runs.aim() && (n_sampled < N_FIRST_HOLDING || self.random.one_in(2));
         let random = &mut self.random;
-        let grain = random.among(&[Reduced, Operations, Operations, Around, Around, Inside]);
+        let granularity = random.among(&[Reduced, Operations, Operations, Around, Around, Inside]);
         let allowed_ns = self.runs.settings.max_delay_ns;
         let max_delay_ns = match random.below(8) {
             _ if holds => HELD_NS,
@@ -336,10 +341,10 @@ impl Search<'_> {
                 false => random.among(&[Strategy::Random, Pct, Pos, Sites]),
             },
             keeps_order: self.runs.keeps_order(),
-            grain,
+            granularity,
             is_parallel: self.is_parallel && !random.one_in(3),
             max_delay_ns,
-            n_choices: self.n_choices[grain as usize],
+            n_choices: self.n_choices[granularity as usize],
             ..Plan::default()
         }
     }
@@ -354,12 +359,13 @@ impl Search<'_> {
         self.coverage.is_pruned = false;
         while let Some(deviations) = frontier.next() {
             let run = self.judge(&Schedule { plan, deviations })?;
-            self.coverage.is_erratic |= run.outcome.n_applied != run.schedule.deviations.len();
+            self.coverage.is_nondeterministic |=
+                run.outcome.n_applied != run.schedule.deviations.len();
             self.coverage.is_pruned |= run.outcome.seen.has(Seen::PRUNED);
             frontier.extend(&run.decisions);
             self.coverage.searched = frontier.searched();
-            // The samples cover the fine grain better than a part of its search would.
-            let is_pointless = plan.grain == Grain::Around && frontier.is_overfull();
+            // The samples cover the fine granularity better than a part of its search would.
+            let is_pointless = plan.granularity == Granularity::Around && frontier.is_overfull();
             if is_pointless || until.is_some_and(|until| Instant::now() > until) {
                 break;
             }
@@ -369,15 +375,15 @@ impl Search<'_> {
 
     /// Replaces a failure by a pass if it is only due to the speeding up of time. Busy threads that
     /// often read the clock look as if they waited for it.
-    fn without_hurry(&mut self, run: Run) -> Result<Run, Halt> {
+    fn retry_with_steady_clock(&mut self, run: Run) -> Result<Run, Halt> {
         let is_suspect =
             matches!(run.ending, Ending::Failed(_)) && run.outcome.seen.has(Seen::SPED_UP);
         if !is_suspect || run.outcome.delay_ns > self.runs.settings.max_delay_ns {
             return Ok(run);
         }
         let mut calm = run.schedule.clone();
-        (calm.plan.is_unhurried, calm.plan.is_unlimited) = (true, true);
-        let was_working = run.outcome.seen.has(Seen::HURRIED);
+        (calm.plan.has_steady_clock, calm.plan.is_unlimited) = (true, true);
+        let was_working = run.outcome.seen.has(Seen::CLOCK_SKEW);
         if !(was_working && run.schedule.plan.is_unlimited) {
             calm.plan.steps_max = LIVELOCK_FACTOR * run.outcome.n_steps;
         }
@@ -406,7 +412,7 @@ impl Search<'_> {
             schedule.plan.steps_max = STRESS_SAMPLE_STEPS;
         }
         let run = self.runs.run(&schedule).ok_or(Halt::OutOfTime)?;
-        let run = self.without_hurry(run)?;
+        let run = self.retry_with_steady_clock(run)?;
         self.runs.n_executions += 1;
         if run.outcome.has_new_order || is_shortened {
             self.last_new_order = self.runs.n_executions;
@@ -441,8 +447,8 @@ impl Search<'_> {
             Ending::Steps => return cut_off("steps"),
             Ending::Threads => return cut_off("threads"),
             Ending::WaitsOutside => return cut_off(&verdict::gap(&self.coverage)),
-            _ if run.outcome.seen.has(Seen::HURRIED) && may_be_cut => self.coverage.n_cut += 1,
-            _ if run.outcome.seen.has(Seen::HURRIED) => {
+            _ if run.outcome.seen.has(Seen::CLOCK_SKEW) && may_be_cut => self.coverage.n_cut += 1,
+            _ if run.outcome.seen.has(Seen::CLOCK_SKEW) => {
                 return cut_off("steps: a timer fired during a long computation");
             }
             _ => return Err(Halt::Failed(Box::new(run))),

@@ -3,7 +3,6 @@
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
-use std::ffi::CStr;
 use std::path::Path;
 
 use super::hints::Hints;
@@ -317,14 +316,5 @@ pub(super) fn function_at(address: usize) -> String {
     if let Some(name) = functions.and_then(|functions| functions.name_at(address)) {
         return name.path;
     }
-    // SAFETY: zero bytes are a valid `Dl_info`, whose names are null or C strings.
-    unsafe {
-        let mut info: sys::Dl_info = std::mem::zeroed();
-        sys::dladdr(address as *const _, &raw mut info);
-        let name = [info.dli_sname, info.dli_fname]
-            .into_iter()
-            .find(|name| !name.is_null());
-        name.map_or("?".into(), |name| CStr::from_ptr(name).to_string_lossy())
-            .into_owned()
-    }
+    sys::dynamic_symbol_at(address).unwrap_or_else(|| "?".to_owned())
 }

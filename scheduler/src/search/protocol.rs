@@ -5,8 +5,8 @@ use std::time::Instant;
 
 use super::runs::Runs;
 use crate::json::{Value, json};
-use crate::kernel;
 use crate::settings::Settings;
+use crate::sys;
 
 /// Appends a line. Ends the process if that fails, because the runner could not be told anything.
 pub(super) fn write(settings: &Settings, line: &Value) {
@@ -16,7 +16,7 @@ pub(super) fn write(settings: &Settings, line: &Value) {
         .open(&settings.out);
     if let Err(error) = file.and_then(|mut file| file.write_all(format!("{line}\n").as_bytes())) {
         eprintln!("failed to write {}: {error}", settings.out.display());
-        kernel::exit(101);
+        sys::exit(101);
     }
 }
 

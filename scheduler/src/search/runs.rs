@@ -1,16 +1,15 @@
 //! Single executions, as the search sees them.
 
-use std::os::unix::process::ExitStatusExt;
 use std::time::{Duration, Instant, SystemTime};
 
 use super::places::Places;
 use super::protocol;
 use super::token::Schedule;
-use crate::fork_server::ForkServer;
 use crate::settings::Settings;
 use crate::shared::{
     Certainty, DECISIONS_MAX, Decision, Deviation, Outcome, Plan, Recording, Stop, Strategy, Tally,
 };
+use crate::sys::{ForkServer, Signal};
 
 /// The executions of one test, with their time budget.
 pub(super) struct Runs<'a> {
@@ -44,7 +43,7 @@ pub(super) enum Ending {
     /// The test's process exited with this code.
     Failed(i32),
     /// The test's process was killed by this signal.
-    Killed(i32),
+    Killed(Signal),
     Deadlock,
     OnlyTimers,
     WaitsOutside,
@@ -206,7 +205,7 @@ fn ending(plan: &Plan, outcome: &Outcome, status: std::process::ExitStatus) -> E
         (Stop::None, _) if outcome.cycle >= Certainty::Likely => Ending::Deadlock,
         (Stop::None, Some(0)) => Ending::Passed,
         (Stop::None, Some(code)) => Ending::Failed(code),
-        (Stop::None, None) => Ending::Killed(status.signal().unwrap_or_default()),
+        (Stop::None, None) => Ending::Killed(Signal::of(status)),
         (Stop::Deadlock | Stop::Cycle, _) => Ending::Deadlock,
         (Stop::OnlyTimers, _) => Ending::OnlyTimers,
         (Stop::WaitsOutside, _) => Ending::WaitsOutside,

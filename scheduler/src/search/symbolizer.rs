@@ -56,8 +56,8 @@ impl<'a> Symbolizer<'a> {
 impl Connection {
     fn open(command: &[String]) -> io::Result<Connection> {
         let (program, arguments) = command.split_first().ok_or(io::ErrorKind::NotFound)?;
-        // SAFETY: no handler is installed. `std` would do this in `main`, which the search never reaches.
-        unsafe { sys::signal(sys::SIGPIPE, sys::SIG_IGN) };
+        // `std` would do this in `main`, which the search never reaches.
+        sys::ignore_broken_pipes();
         let child = Command::new(program)
             .args(arguments)
             .arg(std::env::current_exe()?)

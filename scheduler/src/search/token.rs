@@ -1,15 +1,15 @@
-//! Schedules, and their text: `is1:<grain><runtime>[u][c]:<seed>:<deviation>,..`. A deviation is a letter
+//! Schedules, and their text: `is1:<granularity><runtime>[u][c]:<seed>:<deviation>,..`. A deviation is a letter
 //! for its kind, then its thread, index and value, separated by dots. `u` lifts the limit on steps,
 //! and `c` keeps time from speeding up.
 
-use crate::shared::{Choice, Deviation, Grain, Key, Plan};
+use crate::shared::{Choice, Deviation, Granularity, Key, Plan};
 
 const VERSION: &str = "is1";
-const GRAINS: [(Grain, char); 4] = [
-    (Grain::Reduced, 'r'),
-    (Grain::Operations, 'o'),
-    (Grain::Around, 'a'),
-    (Grain::Inside, 'i'),
+const GRANULARITIES: [(Granularity, char); 4] = [
+    (Granularity::Reduced, 'r'),
+    (Granularity::Operations, 'o'),
+    (Granularity::Around, 'a'),
+    (Granularity::Inside, 'i'),
 ];
 const KINDS: [(Choice, char); Choice::COUNT] = [
     (Choice::Run, 'r'),
@@ -39,7 +39,7 @@ impl Schedule {
     pub(super) fn token(&self) -> String {
         let Plan {
             seed,
-            grain,
+            granularity,
             is_parallel,
             ..
         } = self.plan;
@@ -52,10 +52,10 @@ impl Schedule {
         let deviations: Vec<String> = self.deviations.iter().map(text).collect();
         let runtime = if is_parallel { 'p' } else { 'k' };
         let limit = if self.plan.is_unlimited { "u" } else { "" };
-        let pace = if self.plan.is_unhurried { "c" } else { "" };
+        let pace = if self.plan.has_steady_clock { "c" } else { "" };
         format!(
             "{VERSION}:{}{runtime}{limit}{pace}:{seed:x}:{}",
-            GRAINS[grain as usize].1,
+            GRANULARITIES[granularity as usize].1,
             deviations.join(",")
         )
     }
@@ -65,7 +65,7 @@ impl Schedule {
         else {
             return None;
         };
-        let (grain, runtime) = letter(&GRAINS, mode)?;
+        let (granularity, runtime) = letter(&GRANULARITIES, mode)?;
         let (is_parallel, flags @ ("" | "u" | "c" | "uc")) =
             letter(&[(true, 'p'), (false, 'k')], runtime)?
         else {
@@ -74,8 +74,8 @@ impl Schedule {
         let plan = Plan {
             seed: u64::from_str_radix(seed, 16).ok()?,
             is_unlimited: flags.contains('u'),
-            is_unhurried: flags.contains('c'),
-            grain,
+            has_steady_clock: flags.contains('c'),
+            granularity,
             is_parallel,
             ..Plan::default()
         };
@@ -121,10 +121,10 @@ mod tests {
         for _ in 0..2_000 {
             let plan = Plan {
                 seed: random.next(),
-                grain: random.among(&GRAINS).0,
+                granularity: random.among(&GRANULARITIES).0,
                 is_parallel: random.one_in(2),
                 is_unlimited: random.one_in(2),
-                is_unhurried: random.one_in(2),
+                has_steady_clock: random.one_in(2),
                 ..Plan::default()
             };
             let n = random.below(4);

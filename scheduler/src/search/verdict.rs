@@ -41,7 +41,7 @@ pub(super) struct Coverage {
     /// `true` if the systematic search was not offered every choice.
     pub(super) is_pruned: bool,
     /// `true` if one schedule gave two different executions.
-    pub(super) is_erratic: bool,
+    pub(super) is_nondeterministic: bool,
     /// The note on a failure that needs a longer delay than is allowed.
     pub(super) late_failure: Option<String>,
     /// The start function of a thread that foreign code started, or 0.
@@ -53,7 +53,7 @@ impl Coverage {
         self.searched == Searched::All
             && !self.has_native_code
             && !self.is_pruned
-            && !self.is_erratic
+            && !self.is_nondeterministic
             && !self.seen.has_any(&NOT_VARIED)
     }
 }
@@ -91,7 +91,7 @@ pub(super) fn passed(runs: &Runs<'_>, coverage: &Coverage) {
             json!({"kind": "sampled", "schedules": runs.n_executions})
         }
         (None, _) => json!({"kind": "sampled", "schedules": coverage.n_sampled}),
-        (Some(_), _) if coverage.is_erratic => {
+        (Some(_), _) if coverage.is_nondeterministic => {
             json!({"kind": "not-deterministic", "cause": ERRATIC})
         }
         (Some(bound), Searched::All) => json!({"kind": "complete-up-to", "preemptions": bound}),
@@ -124,7 +124,9 @@ pub(super) fn out_of_time(runs: &Runs<'_>, coverage: &Coverage) {
 /// Ends a search that did less than was asked.
 pub(super) fn cut_off(runs: &Runs<'_>, coverage: &Coverage, reason: &str) {
     let done = match coverage.searched {
-        Searched::UpTo(done) if runs.settings.preemptions.is_some() && !coverage.is_erratic => {
+        Searched::UpTo(done)
+            if runs.settings.preemptions.is_some() && !coverage.is_nondeterministic =>
+        {
             Some(done)
         }
         _ => None,
@@ -194,7 +196,7 @@ fn notes(runs: &Runs<'_>, coverage: &Coverage) -> Vec<String> {
             seen.has(Seen::PROCESS),
             "other processes ran outside the scheduler",
         ),
-        (coverage.is_erratic, ERRATIC),
+        (coverage.is_nondeterministic, ERRATIC),
         (
             runs.places.hints.are_lost,
             "the search is not aimed at findings: the analyser's hints could not be read",

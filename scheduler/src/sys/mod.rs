@@ -1,196 +1,21 @@
-//! The declarations of the C library, and the code that differs between processors.
+//! The platform layer: all `unsafe` code, and everything that names the system or the processor.
 //!
-//! The scheduler has no dependencies, so that it builds without a registry. A build of its tests
-//! compares each declaration here with that of the `libc` crate.
+//! Control enters the scheduler here, at [`start`] and through the [`hooks`]. The rest of the crate
+//! reaches the system only through the safe items that this module exports.
 
-#![expect(
-    non_camel_case_types,
-    non_upper_case_globals,
-    reason = "the names are those of the C headers"
-)]
+#[macro_use]
+mod declare;
 
-pub(crate) use std::ffi::{c_char, c_int, c_long, c_short, c_uint, c_ulong, c_void};
+mod arch;
+mod hooks;
+mod linux;
+mod running;
+mod start;
 
-/// Declares constants of one type.
-macro_rules! constants {
-    ($type:ty: $($name:ident = $value:expr),* $(,)?) => {$(
-        pub(crate) const $name: $type = $value;
-        #[cfg(test)]
-        const _: () = assert!($name == libc::$name);
-    )*};
-}
-
-/// Declares a structure. The fields after `..` only take up space.
-macro_rules! structure {
-    ($name:ident { $($field:ident: $type:ty,)* $(..$rest:ty)? }) => {
-        #[repr(C)]
-        #[derive(Clone, Copy)]
-        pub(crate) struct $name {
-            $(pub(crate) $field: $type,)*
-            $(rest: $rest,)?
-        }
-        #[cfg(test)]
-        const _: () = {
-            assert!(size_of::<$name>() == size_of::<libc::$name>());
-            assert!(align_of::<$name>() == align_of::<libc::$name>());
-            $(assert!(std::mem::offset_of!($name, $field) == std::mem::offset_of!(libc::$name, $field));)*
-        };
-    };
-}
-
-/// Makes a build of the tests fail unless the C function `$name` has this signature.
-macro_rules! assert_signature {
-    ($name:ident($($type:ty),*) -> $result:ty) => {
-        #[cfg(test)]
-        const _: () = {
-            use libc::*;
-            let _: unsafe extern "C" fn($($type),*) -> $result = $name;
-        };
-    };
-}
-pub(crate) use assert_signature;
-
-/// Declares functions.
-macro_rules! functions {
-    ($(fn $name:ident($($parameter:ident: $type:ty),*) -> $result:ty;)*) => {$(
-        unsafe extern "C" {
-            pub(crate) fn $name($($parameter: $type),*) -> $result;
-        }
-        assert_signature!($name($($type),*) -> $result);
-    )*};
-}
-
-#[cfg(target_arch = "aarch64")]
-mod aarch64;
-#[cfg(target_arch = "x86_64")]
-mod x86_64;
-
-#[cfg(target_arch = "aarch64")]
-pub(crate) use aarch64::*;
-#[cfg(target_arch = "x86_64")]
-pub(crate) use x86_64::*;
-
-pub(crate) type pid_t = i32;
-pub(crate) type pthread_key_t = c_uint;
-pub(crate) type pthread_t = c_ulong;
-pub(crate) type socklen_t = u32;
-
-// The scheduler only passes pointers to these on.
-pub(crate) type epoll_event = c_void;
-pub(crate) type iovec = c_void;
-pub(crate) type itimerspec = c_void;
-pub(crate) type msghdr = c_void;
-pub(crate) type posix_spawn_file_actions_t = c_void;
-pub(crate) type posix_spawnattr_t = c_void;
-pub(crate) type pthread_attr_t = c_void;
-pub(crate) type pthread_cond_t = c_void;
-pub(crate) type pthread_mutex_t = c_void;
-pub(crate) type sockaddr = c_void;
-pub(crate) type statx = c_void;
-
-structure! { cpu_set_t { ..[u64; 16] } }
-structure! { pollfd { fd: c_int, events: c_short, revents: c_short, } }
-structure! { rlimit { rlim_cur: u64, rlim_max: u64, } }
-structure! { siginfo_t { si_signo: c_int, si_errno: c_int, si_code: c_int, ..[u64; 14] } }
-structure! { sigset_t { ..[u64; 16] } }
-structure! { timespec { tv_sec: i64, tv_nsec: i64, } }
-structure! { timeval { tv_sec: i64, tv_usec: i64, } }
-
-impl cpu_set_t {
-    pub(crate) const ALL: cpu_set_t = cpu_set_t {
-        rest: [u64::MAX; 16],
-    };
-
-    /// Returns the set of one processor, unless its number is too high for a set.
-    pub(crate) fn only(processor: usize) -> Option<cpu_set_t> {
-        let mut rest = [0; 16];
-        *rest.get_mut(processor / 64)? = 1 << (processor % 64);
-        Some(cpu_set_t { rest })
-    }
-}
-
-impl siginfo_t {
-    /// Returns the child that `waitid` reports. It is the first field of the union.
-    pub(crate) fn si_pid(&self) -> pid_t {
-        self.rest[0] as pid_t
-    }
-}
-
-constants! { c_int:
-    ADDR_NO_RANDOMIZE = 0x4_0000,
-    CLOCK_REALTIME = 0, CLOCK_MONOTONIC = 1, CLOCK_REALTIME_COARSE = 5,
-    EINTR = 4, EAGAIN = 11, EWOULDBLOCK = 11, EBUSY = 16, EINVAL = 22, EDEADLK = 35, ETIMEDOUT = 110,
-    FUTEX_WAIT = 0, FUTEX_WAKE = 1, FUTEX_WAIT_BITSET = 9, FUTEX_WAKE_BITSET = 10,
-    FUTEX_PRIVATE_FLAG = 128, FUTEX_CLOCK_REALTIME = 256,
-    FUTEX_CMD_MASK = !0x780,
-    F_GETFL = 3, F_SETFL = 4,
-    LOCK_NB = 4,
-    MAP_SHARED = 1, MAP_ANONYMOUS = 0x20, PROT_READ = 1, PROT_WRITE = 2,
-    MSG_DONTWAIT = 0x40,
-    M_ARENA_MAX = -8,
-    O_WRONLY = 1, O_APPEND = 0x400, O_NONBLOCK = 0x800,
-    PR_SET_PDEATHSIG = 1,
-    SIGABRT = 6, SIGKILL = 9, SIGSEGV = 11, SIGPIPE = 13, SIGTERM = 15, SIG_BLOCK = 0,
-    SOL_SOCKET = 1, SO_RCVTIMEO = 20,
-    STDERR_FILENO = 2,
-    TFD_TIMER_ABSTIME = 1, TIMER_ABSTIME = 1,
-    WNOHANG = 1,
-}
-constants! { c_short: POLLIN = 1 }
-constants! { c_uint: MFD_CLOEXEC = 1, RLIMIT_CORE = 4 }
-constants! { c_ulong: AT_ENTRY = 9, SIOCOUTQNSD = 0x894b }
-constants! { usize: SIG_DFL = 0, SIG_IGN = 1 }
-pub(crate) const MAP_FAILED: *mut c_void = usize::MAX as *mut c_void;
-pub(crate) const RTLD_NEXT: *mut c_void = usize::MAX as *mut c_void;
-
-structure! { Dl_info { dli_fname: *const c_char, dli_fbase: *mut c_void, dli_sname: *const c_char, dli_saddr: *mut c_void, } }
-
-type Callback = Option<unsafe extern "C" fn()>;
-
-functions! {
-    fn __errno_location() -> *mut c_int;
-    fn _exit(code: c_int) -> !;
-    fn dladdr(address: *const c_void, info: *mut Dl_info) -> c_int;
-    fn dlsym(library: *mut c_void, name: *const c_char) -> *mut c_void;
-    fn dlvsym(library: *mut c_void, name: *const c_char, version: *const c_char) -> *mut c_void;
-    fn dup2(old: c_int, new: c_int) -> c_int;
-    fn execv(program: *const c_char, arguments: *const *const c_char) -> c_int;
-    fn fork() -> pid_t;
-    fn getauxval(key: c_ulong) -> c_ulong;
-    fn getenv(name: *const c_char) -> *mut c_char;
-    fn getpid() -> pid_t;
-    fn getsockopt(socket: c_int, level: c_int, name: c_int, value: *mut c_void, size: *mut socklen_t) -> c_int;
-    fn kill(process: pid_t, signal: c_int) -> c_int;
-    fn malloc_trim(padding: usize) -> c_int;
-    fn mallopt(option: c_int, value: c_int) -> c_int;
-    fn memfd_create(name: *const c_char, flags: c_uint) -> c_int;
-    fn mkdtemp(pattern: *mut c_char) -> *mut c_char;
-    fn mmap(address: *mut c_void, size: usize, access: c_int, flags: c_int, file: c_int, offset: i64) -> *mut c_void;
-    fn personality(flags: c_ulong) -> c_int;
-    fn pthread_atfork(before: Callback, in_parent: Callback, in_child: Callback) -> c_int;
-    fn pthread_key_create(key: *mut pthread_key_t, destructor: Option<unsafe extern "C" fn(*mut c_void)>) -> c_int;
-    fn pthread_mutex_trylock(mutex: *mut pthread_mutex_t) -> c_int;
-    fn pthread_setspecific(key: pthread_key_t, value: *const c_void) -> c_int;
-    fn pthread_sigmask(how: c_int, new: *const sigset_t, old: *mut sigset_t) -> c_int;
-    fn raise(signal: c_int) -> c_int;
-    fn sched_getcpu() -> c_int;
-    fn sched_setaffinity(process: pid_t, size: usize, set: *const cpu_set_t) -> c_int;
-    fn setpgid(process: pid_t, group: pid_t) -> c_int;
-    fn setrlimit(resource: c_uint, limit: *const rlimit) -> c_int;
-    fn sigismember(set: *const sigset_t, signal: c_int) -> c_int;
-    fn signal(signal: c_int, handler: usize) -> usize;
-    fn waitpid(process: pid_t, status: *mut c_int, options: c_int) -> pid_t;
-}
-
-unsafe extern "C" {
-    pub(crate) fn fcntl(descriptor: c_int, command: c_int, ...) -> c_int;
-    pub(crate) fn ioctl(descriptor: c_int, request: c_ulong, ...) -> c_int;
-    pub(crate) fn prctl(operation: c_int, ...) -> c_int;
-
-    // These two belong to the unwinder that `std` links.
-    pub(crate) fn _Unwind_Backtrace(
-        visit: unsafe extern "C" fn(*mut c_void, *mut c_void) -> c_int,
-        argument: *mut c_void,
-    ) -> c_int;
-    pub(crate) fn _Unwind_GetIP(frame: *mut c_void) -> usize;
-}
+pub(crate) use linux::c::{pollfd as PollRequest, pthread_t as ThreadHandle};
+pub(crate) use linux::fork_server::ForkServer;
+pub(crate) use linux::kernel::{expire_timer, has_unsent_data, poll};
+pub(crate) use linux::process::{
+    Signal, backtrace, dynamic_symbol_at, entry_point, exit, ignore_broken_pipes, trim_heap,
+};
+pub(crate) use running::{switch_to, with};

@@ -3,9 +3,9 @@
 
 use super::system_calls::deadline_on_either_clock;
 use crate::execution::{self, Wait, with};
-use crate::kernel::Original;
 use crate::shared::Seen;
-use crate::sys::{self, c_int, c_void, pthread_cond_t, pthread_mutex_t, timespec};
+use crate::sys::linux::c::{self, c_int, c_void, pthread_cond_t, pthread_mutex_t, timespec};
+use crate::sys::linux::kernel::Original;
 
 type Unary = unsafe extern "C" fn(*mut c_void) -> c_int;
 
@@ -24,8 +24,8 @@ unsafe extern "C" fn pthread_mutex_lock(mutex: *mut pthread_mutex_t) -> c_int {
     // SAFETY: the original has this signature, and the caller vouches for the mutex.
     unsafe {
         while is_imitated() {
-            match sys::pthread_mutex_trylock(mutex) {
-                sys::EBUSY => execution::block(Wait::Futex(mutex as usize), None),
+            match c::pthread_mutex_trylock(mutex) {
+                c::EBUSY => execution::block(Wait::Futex(mutex as usize), None),
                 result => return result,
             };
         }
@@ -96,6 +96,6 @@ unsafe fn wait(
         pthread_mutex_unlock(mutex);
         let is_woken = execution::block(Wait::Futex(condition as usize), deadline_ns);
         pthread_mutex_lock(mutex);
-        if is_woken { 0 } else { sys::ETIMEDOUT }
+        if is_woken { 0 } else { c::ETIMEDOUT }
     }
 }

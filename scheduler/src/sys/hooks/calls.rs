@@ -1,14 +1,15 @@
 //! The hooks at the entry and exit of each function, and at a panic.
 
 use crate::execution::{self, with};
-use crate::kernel::Original;
-use crate::sys::{self, c_int, c_void};
+use crate::sys::arch;
+use crate::sys::linux::c::{c_int, c_void};
+use crate::sys::linux::kernel::Original;
 
 /// Calls `entered` with the return address and the stack pointer added.
 #[unsafe(no_mangle)]
 #[unsafe(naked)]
 extern "C" fn __tsan_func_entry(caller: usize) {
-    std::arch::naked_asm!(sys::call_with_return_address_and_stack!(), sym entered)
+    std::arch::naked_asm!(arch::call_with_return_address_and_stack!(), sym entered)
 }
 
 extern "C" fn entered(caller: usize, address: usize, stack: usize) {
@@ -19,7 +20,7 @@ extern "C" fn entered(caller: usize, address: usize, stack: usize) {
 #[unsafe(no_mangle)]
 #[unsafe(naked)]
 extern "C" fn __tsan_func_exit() {
-    std::arch::naked_asm!(sys::call_with_stack!(), sym left)
+    std::arch::naked_asm!(arch::call_with_stack!(), sym left)
 }
 
 extern "C" fn left(stack: usize) {

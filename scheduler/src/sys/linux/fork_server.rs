@@ -16,11 +16,11 @@ use std::process::ExitStatus;
 use std::sync::OnceLock;
 
 use crate::json::{Value, json};
-use crate::kernel;
-use crate::settings::Settings;
+use crate::settings::{self, Settings};
 use crate::shared::Shared;
 use crate::symbols::Symbols;
-use crate::sys;
+use crate::sys::linux::c;
+use crate::sys::linux::kernel;
 
 /// The number of bytes that are read from the end of an execution's output.
 const OUTPUT_BYTES_MAX: u64 = 64 << 10;
@@ -37,7 +37,7 @@ pub(crate) enum Role {
 
 /// The search's connection to the fork server.
 pub(crate) struct ForkServer {
-    process: sys::pid_t,
+    process: c::pid_t,
     shared: *mut Shared,
     socket: UnixStream,
     /// The standard output and error of the last execution.
@@ -46,25 +46,32 @@ pub(crate) struct ForkServer {
 
 /// Restarts the program without address randomisation, if the system allows that. Code that hashes
 /// or orders addresses then replays in another process.
-pub(crate) fn fix_addresses() {
-    let fixed = sys::ADDR_NO_RANDOMIZE;
+///
+/// # Safety
+/// The process must have only one thread.
+pub(crate) unsafe fn fix_addresses() {
+    let fixed = c::ADDR_NO_RANDOMIZE;
     // SAFETY: `personality` only reads and sets flags of this process.
     let is_changed = unsafe {
-        let before = sys::personality(0xffff_ffff);
+        let before = c::personality(0xffff_ffff);
         before >= 0
             && before & fixed == 0
-            && sys::personality((before | fixed) as sys::c_ulong) >= 0
-            && sys::personality(0xffff_ffff) & fixed != 0
+            && c::personality((before | fixed) as c::c_ulong) >= 0
+            && c::personality(0xffff_ffff) & fixed != 0
     };
     if is_changed {
         // If this fails, the search goes on with random addresses.
-        restart();
+        // SAFETY: there is only one thread.
+        unsafe { restart() };
     }
 }
 
 /// Replaces the process by a new run of its program. Returns if that fails, as it does under an
 /// emulator; `Command::exec` would then have a shell interpret the binary.
-fn restart() -> Option<()> {
+///
+/// # Safety
+/// The process must have only one thread.
+unsafe fn restart() -> Option<()> {
     let program = std::env::current_exe().ok()?.into_os_string();
     let words = std::iter::once(program).chain(std::env::args_os().skip(1));
     let words: Vec<CString> = words
@@ -77,25 +84,28 @@ fn restart() -> Option<()> {
         // Adding these later would copy the environment to the heap.
         std::env::set_var("TMPDIR", std::env::temp_dir());
         std::env::set_var("RUST_BACKTRACE", "0");
-        sys::execv(pointers[0], pointers.as_ptr());
+        c::execv(pointers[0], pointers.as_ptr());
     }
     None
 }
 
 /// Forks the server. Returns once in this process, and once in each execution.
-pub(crate) fn start() -> Result<Role, String> {
+///
+/// # Safety
+/// The process must have only one thread.
+pub(crate) unsafe fn start() -> Result<Role, String> {
     let failed = |call: &str| format!("{call}: {}", std::io::Error::last_os_error());
     let (socket, theirs) = UnixStream::pair().map_err(|_| failed("socketpair"))?;
     let temporary = new_directory().ok_or_else(|| failed("a temporary directory"))?;
     let temporary = TEMPORARY.get_or_init(|| temporary);
     let (access, flags) = (
-        sys::PROT_READ | sys::PROT_WRITE,
-        sys::MAP_SHARED | sys::MAP_ANONYMOUS,
+        c::PROT_READ | c::PROT_WRITE,
+        c::MAP_SHARED | c::MAP_ANONYMOUS,
     );
     // SAFETY: the mapping and the descriptor are new. Before `main`, there is only one thread.
     unsafe {
         std::env::set_var("TMPDIR", temporary);
-        let shared = sys::mmap(
+        let shared = c::mmap(
             std::ptr::null_mut(),
             size_of::<Shared>(),
             access,
@@ -103,17 +113,22 @@ pub(crate) fn start() -> Result<Role, String> {
             -1,
             0,
         );
-        let output = sys::memfd_create(c"output".as_ptr(), sys::MFD_CLOEXEC);
-        if shared == sys::MAP_FAILED || output < 0 {
+        let output = c::memfd_create(c"output".as_ptr(), c::MFD_CLOEXEC);
+        if shared == c::MAP_FAILED || output < 0 {
             return Err(failed("shared memory"));
         }
-        sys::fcntl(output, sys::F_SETFL, sys::O_APPEND);
+        c::fcntl(output, c::F_SETFL, c::O_APPEND);
         let (shared, output) = (shared.cast::<Shared>(), File::from_raw_fd(output));
-        match sys::fork() {
+        match c::fork() {
             ..0 => Err(failed("fork")),
             0 => {
                 drop(socket);
-                Settings::hide_from_test();
+                // Programs that the test starts must not answer the request too.
+                for name in settings::VARIABLES {
+                    std::env::remove_var(name);
+                }
+                // A backtrace takes longer than a hundred executions.
+                std::env::set_var("RUST_BACKTRACE", "0");
                 let symbols = read_symbols(&theirs)?;
                 serve(theirs, &output);
                 Ok(Role::Execution(&mut *shared, symbols))
@@ -155,40 +170,43 @@ fn new_directory() -> Option<PathBuf> {
         .ok()?
         .into_bytes_with_nul();
     // SAFETY: the bytes are a C string, which the call rewrites in place.
-    unsafe { sys::mkdtemp(bytes.as_mut_ptr().cast()).as_ref() }?;
+    unsafe { c::mkdtemp(bytes.as_mut_ptr().cast()).as_ref() }?;
     bytes.pop();
     Some(OsString::from_vec(bytes).into())
 }
 
 /// Forks an execution for each byte received, and answers with its exit status. Returns only in the
 /// executions.
-fn serve(mut socket: UnixStream, output: &File) {
+///
+/// # Safety
+/// The process must have only one thread.
+unsafe fn serve(mut socket: UnixStream, output: &File) {
     // SAFETY: these calls take no pointers except to local variables, and there is only one thread.
     unsafe {
-        sys::setpgid(0, 0);
-        sys::signal(sys::SIGTERM, end_group as extern "C" fn(i32) as usize);
-        sys::prctl(sys::PR_SET_PDEATHSIG, sys::SIGTERM);
-        sys::setrlimit(
-            sys::RLIMIT_CORE,
-            &sys::rlimit {
+        c::setpgid(0, 0);
+        c::signal(c::SIGTERM, end_group as extern "C" fn(i32) as usize);
+        c::prctl(c::PR_SET_PDEATHSIG, c::SIGTERM);
+        c::setrlimit(
+            c::RLIMIT_CORE,
+            &c::rlimit {
                 rlim_cur: 0,
                 rlim_max: 0,
             },
         );
         // Only one thread runs at a time, and an arena per thread is slow to set up.
-        sys::mallopt(sys::M_ARENA_MAX, 1);
-        sys::dup2(output.as_raw_fd(), 1);
-        sys::dup2(output.as_raw_fd(), 2);
+        c::mallopt(c::M_ARENA_MAX, 1);
+        c::dup2(output.as_raw_fd(), 1);
+        c::dup2(output.as_raw_fd(), 2);
         let is_ready = socket.write_all(&[0]).is_ok();
         while is_ready && socket.read_exact(&mut [0]).is_ok() {
-            let mut status = sys::SIGKILL;
-            match sys::fork() {
+            let mut status = c::SIGKILL;
+            match c::fork() {
                 ..0 => {}
                 0 => {
-                    sys::signal(sys::SIGTERM, sys::SIG_DFL);
+                    c::signal(c::SIGTERM, c::SIG_DFL);
                     return stay_on_one_processor();
                 }
-                child => while sys::waitpid(child, &raw mut status, 0) < 0 {},
+                child => while c::waitpid(child, &raw mut status, 0) < 0 {},
             }
             if socket.write_all(&status.to_ne_bytes()).is_err() {
                 break;
@@ -196,7 +214,7 @@ fn serve(mut socket: UnixStream, output: &File) {
         }
     }
     end_group(0);
-    kernel::exit(0)
+    super::process::exit(0)
 }
 
 /// Removes the temporary directory, and kills the server, its execution, and the processes that
@@ -206,16 +224,16 @@ extern "C" fn end_group(_: i32) {
     // There is nobody to tell of a failure.
     let _ = TEMPORARY.get().map(std::fs::remove_dir_all);
     // SAFETY: the server leads the group of this number, or else there is no such group.
-    unsafe { sys::kill(-sys::getpid(), sys::SIGKILL) };
+    unsafe { c::kill(-c::getpid(), c::SIGKILL) };
 }
 
 /// Keeps the threads on the current processor, where a switch between them is several times as fast.
 fn stay_on_one_processor() {
     // SAFETY: the set is a local variable.
     unsafe {
-        let current = usize::try_from(sys::sched_getcpu()).ok();
-        if let Some(set) = current.and_then(sys::cpu_set_t::only) {
-            sys::sched_setaffinity(0, size_of_val(&set), &raw const set);
+        let current = usize::try_from(c::sched_getcpu()).ok();
+        if let Some(set) = current.and_then(c::cpu_set_t::only) {
+            c::sched_setaffinity(0, size_of_val(&set), &raw const set);
         }
     }
 }
@@ -284,8 +302,8 @@ impl Drop for ForkServer {
     fn drop(&mut self) {
         // SAFETY: the process is a child of this one, and has not been waited for.
         unsafe {
-            sys::kill(self.process, sys::SIGTERM);
-            sys::waitpid(self.process, std::ptr::null_mut(), 0);
+            c::kill(self.process, c::SIGTERM);
+            c::waitpid(self.process, std::ptr::null_mut(), 0);
         }
     }
 }

@@ -1,36 +1,43 @@
 //! The system calls, registers and instructions of aarch64.
 
 use std::arch::asm;
-use std::ffi::CStr;
+use std::ffi::{CStr, c_long};
 
-use super::c_long;
+/// The declarations of the C library that depend on the processor.
+#[expect(
+    non_upper_case_globals,
+    reason = "the names are those of the C headers"
+)]
+pub(crate) mod c {
+    use crate::sys::linux::c::c_long;
 
-constants! { c_long:
-    SYS_accept4 = 242,
-    SYS_clock_gettime = 113,
-    SYS_clock_nanosleep = 115,
-    SYS_epoll_pwait = 22,
-    SYS_epoll_pwait2 = 441,
-    SYS_flock = 32,
-    SYS_futex = 98,
-    SYS_getrandom = 278,
-    SYS_kill = 129,
-    SYS_nanosleep = 101,
-    SYS_ppoll = 73,
-    SYS_read = 63,
-    SYS_readv = 65,
-    SYS_recvfrom = 207,
-    SYS_recvmsg = 212,
-    SYS_sched_getaffinity = 123,
-    SYS_sched_yield = 124,
-    SYS_sendto = 206,
-    SYS_socket = 198,
-    SYS_statx = 291,
-    SYS_timerfd_settime = 86,
-    SYS_wait4 = 260,
-    SYS_waitid = 95,
-    SYS_write = 64,
-    SYS_writev = 66,
+    constants! { c_long:
+        SYS_accept4 = 242,
+        SYS_clock_gettime = 113,
+        SYS_clock_nanosleep = 115,
+        SYS_epoll_pwait = 22,
+        SYS_epoll_pwait2 = 441,
+        SYS_flock = 32,
+        SYS_futex = 98,
+        SYS_getrandom = 278,
+        SYS_kill = 129,
+        SYS_nanosleep = 101,
+        SYS_ppoll = 73,
+        SYS_read = 63,
+        SYS_readv = 65,
+        SYS_recvfrom = 207,
+        SYS_recvmsg = 212,
+        SYS_sched_getaffinity = 123,
+        SYS_sched_yield = 124,
+        SYS_sendto = 206,
+        SYS_socket = 198,
+        SYS_statx = 291,
+        SYS_timerfd_settime = 86,
+        SYS_wait4 = 260,
+        SYS_waitid = 95,
+        SYS_write = 64,
+        SYS_writev = 66,
+    }
 }
 
 /// The functions of condition variables have only one version here.
@@ -75,7 +82,7 @@ pub(crate) unsafe fn system_call(number: c_long, arguments: [usize; 6]) -> isize
     result
 }
 
-/// Replaces the thread-local word of `execution/current.rs`.
+/// Replaces the thread-local word of `running.rs`.
 #[inline(always)]
 pub(crate) fn replace_thread_word(after: usize) -> usize {
     let before;

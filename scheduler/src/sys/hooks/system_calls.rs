@@ -2,9 +2,9 @@
 //! whose result would differ between two executions.
 
 use crate::execution::{self, N_PROCESSORS, Wait, step_if_due, step_outside, with};
-use crate::kernel::{self, Arguments};
 use crate::shared::Seen;
-use crate::sys::{self, c_int, pollfd, timespec};
+use crate::sys::linux::c::{self, c_int, pollfd, timespec};
+use crate::sys::linux::kernel::{self, Arguments};
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// The reading of the monotonic clocks at the start of an execution.
@@ -25,58 +25,52 @@ pub(super) unsafe fn make(number: i64, arguments: Arguments) -> isize {
             return kernel::call(number, arguments);
         }
         match number {
-            sys::SYS_futex => futex(arguments),
-            sys::SYS_clock_gettime => read_clock(a as c_int, &mut *(b as *mut timespec)),
-            sys::SYS_nanosleep => sleep(after(a)),
-            sys::SYS_clock_nanosleep if b as c_int & sys::TIMER_ABSTIME == 0 => sleep(after(c)),
-            sys::SYS_clock_nanosleep => sleep(at(a as c_int, c)),
-            sys::SYS_sched_yield => yield_now(),
+            c::SYS_futex => futex(arguments),
+            c::SYS_clock_gettime => read_clock(a as c_int, &mut *(b as *mut timespec)),
+            c::SYS_nanosleep => sleep(after(a)),
+            c::SYS_clock_nanosleep if b as c_int & c::TIMER_ABSTIME == 0 => sleep(after(c)),
+            c::SYS_clock_nanosleep => sleep(at(a as c_int, c)),
+            c::SYS_sched_yield => yield_now(),
             // The kernel would pick a thread that waits for its turn, and run the handler at any time.
-            sys::SYS_kill if a as c_int == sys::getpid() && accepts_signal(b as c_int) => {
-                sys::raise(b as c_int) as isize
+            c::SYS_kill if a as c_int == c::getpid() && accepts_signal(b as c_int) => {
+                c::raise(b as c_int) as isize
             }
-            sys::SYS_getrandom => fill_random(a as *mut u8, b),
-            sys::SYS_sched_getaffinity => set_processors(b, c as *mut u8),
-            sys::SYS_timerfd_settime => set_alarm(arguments),
+            c::SYS_getrandom => fill_random(a as *mut u8, b),
+            c::SYS_sched_getaffinity => set_processors(b, c as *mut u8),
+            c::SYS_timerfd_settime => set_alarm(arguments),
             #[cfg(target_arch = "x86_64")]
-            sys::SYS_epoll_wait => epoll(arguments, after_ms(d as c_int)),
-            sys::SYS_epoll_pwait => epoll(arguments, after_ms(d as c_int)),
-            sys::SYS_epoll_pwait2 => epoll(arguments, after(d)),
+            c::SYS_epoll_wait => epoll(arguments, after_ms(d as c_int)),
+            c::SYS_epoll_pwait => epoll(arguments, after_ms(d as c_int)),
+            c::SYS_epoll_pwait2 => epoll(arguments, after(d)),
             #[cfg(target_arch = "x86_64")]
-            sys::SYS_poll => poll(a as *mut pollfd, b, after_ms(c as c_int)),
-            sys::SYS_ppoll => poll(a as *mut pollfd, b, after(c)),
-            sys::SYS_recvfrom if d as c_int & sys::MSG_DONTWAIT != 0 => {
-                kernel::call(number, arguments)
-            }
-            sys::SYS_recvmsg if c as c_int & sys::MSG_DONTWAIT != 0 => {
-                kernel::call(number, arguments)
-            }
-            sys::SYS_read | sys::SYS_readv | sys::SYS_recvfrom | sys::SYS_recvmsg => {
+            c::SYS_poll => poll(a as *mut pollfd, b, after_ms(c as c_int)),
+            c::SYS_ppoll => poll(a as *mut pollfd, b, after(c)),
+            c::SYS_recvfrom if d as c_int & c::MSG_DONTWAIT != 0 => kernel::call(number, arguments),
+            c::SYS_recvmsg if c as c_int & c::MSG_DONTWAIT != 0 => kernel::call(number, arguments),
+            c::SYS_read | c::SYS_readv | c::SYS_recvfrom | c::SYS_recvmsg => {
                 receive(number, arguments)
             }
-            sys::SYS_accept4 => opened(receive(number, arguments)),
-            sys::SYS_socket => opened(kernel::call(number, arguments)),
-            sys::SYS_write | sys::SYS_writev | sys::SYS_sendto
-                if a as c_int > sys::STDERR_FILENO =>
-            {
+            c::SYS_accept4 => opened(receive(number, arguments)),
+            c::SYS_socket => opened(kernel::call(number, arguments)),
+            c::SYS_write | c::SYS_writev | c::SYS_sendto if a as c_int > c::STDERR_FILENO => {
                 step_outside();
                 kernel::call(number, arguments)
             }
-            sys::SYS_statx => {
+            c::SYS_statx => {
                 step_outside();
                 kernel::call(number, arguments)
             }
-            sys::SYS_flock if b as c_int & sys::LOCK_NB == 0 => {
+            c::SYS_flock if b as c_int & c::LOCK_NB == 0 => {
                 step_outside();
-                let attempt = || kernel::call(number, [a, b | sys::LOCK_NB as usize, 0, 0, 0, 0]);
-                repeat_while(-sys::EWOULDBLOCK as isize, attempt)
+                let attempt = || kernel::call(number, [a, b | c::LOCK_NB as usize, 0, 0, 0, 0]);
+                repeat_while(-c::EWOULDBLOCK as isize, attempt)
             }
-            sys::SYS_wait4 if c as c_int & sys::WNOHANG == 0 => repeat_while(0, || {
-                kernel::call(number, [a, b, c | sys::WNOHANG as usize, d, 0, 0])
+            c::SYS_wait4 if c as c_int & c::WNOHANG == 0 => repeat_while(0, || {
+                kernel::call(number, [a, b, c | c::WNOHANG as usize, d, 0, 0])
             }),
-            sys::SYS_waitid if d as c_int & sys::WNOHANG == 0 && c != 0 => repeat_while(1, || {
-                let result = kernel::call(number, [a, b, c, d | sys::WNOHANG as usize, 0, 0]);
-                let is_running = result == 0 && (*(c as *const sys::siginfo_t)).si_pid() == 0;
+            c::SYS_waitid if d as c_int & c::WNOHANG == 0 && c != 0 => repeat_while(1, || {
+                let result = kernel::call(number, [a, b, c, d | c::WNOHANG as usize, 0, 0]);
+                let is_running = result == 0 && (*(c as *const c::siginfo_t)).si_pid() == 0;
                 if is_running { 1 } else { result }
             }),
             _ => kernel::call(number, arguments),
@@ -88,9 +82,9 @@ pub(super) unsafe fn make(number: i64, arguments: Arguments) -> isize {
 fn accepts_signal(signal: c_int) -> bool {
     // SAFETY: the set is a local variable, for which zero bytes are valid.
     unsafe {
-        let mut blocked: sys::sigset_t = std::mem::zeroed();
-        sys::pthread_sigmask(sys::SIG_BLOCK, std::ptr::null(), &raw mut blocked);
-        sys::sigismember(&raw const blocked, signal) == 0
+        let mut blocked: c::sigset_t = std::mem::zeroed();
+        c::pthread_sigmask(c::SIG_BLOCK, std::ptr::null(), &raw mut blocked);
+        c::sigismember(&raw const blocked, signal) == 0
     }
 }
 
@@ -101,7 +95,7 @@ fn now_ns() -> u64 {
 /// Returns a clock's reading at the start of the execution.
 fn start_ns(clock: c_int) -> u64 {
     match clock {
-        sys::CLOCK_REALTIME | sys::CLOCK_REALTIME_COARSE => {
+        c::CLOCK_REALTIME | c::CLOCK_REALTIME_COARSE => {
             with(|execution, _| execution.shared.epoch_s * SECOND_NS).unwrap_or(0)
         }
         _ => MONOTONIC_START_NS,
@@ -136,12 +130,12 @@ unsafe fn at(clock: c_int, time: usize) -> Option<u64> {
 pub(super) unsafe fn deadline_on_either_clock(time: usize) -> Option<u64> {
     // SAFETY: the caller passes null or a valid pointer.
     unsafe {
-        let is_real_time = nanoseconds(time)? > start_ns(sys::CLOCK_REALTIME) / 2;
+        let is_real_time = nanoseconds(time)? > start_ns(c::CLOCK_REALTIME) / 2;
         at(
             if is_real_time {
-                sys::CLOCK_REALTIME
+                c::CLOCK_REALTIME
             } else {
-                sys::CLOCK_MONOTONIC
+                c::CLOCK_MONOTONIC
             },
             time,
         )
@@ -209,26 +203,26 @@ fn yield_now() -> isize {
 unsafe fn futex(arguments: Arguments) -> isize {
     let [address, operation, value, timeout, ..] = arguments;
     let operation = operation as c_int;
-    let is_real_time = operation & sys::FUTEX_CLOCK_REALTIME != 0;
+    let is_real_time = operation & c::FUTEX_CLOCK_REALTIME != 0;
     let clock = if is_real_time {
-        sys::CLOCK_REALTIME
+        c::CLOCK_REALTIME
     } else {
-        sys::CLOCK_MONOTONIC
+        c::CLOCK_MONOTONIC
     };
     // SAFETY: the caller vouches for the futex and the timeout.
     unsafe {
-        let deadline_ns = match operation & sys::FUTEX_CMD_MASK {
-            sys::FUTEX_WAIT => after(timeout),
-            sys::FUTEX_WAIT_BITSET => at(clock, timeout),
-            sys::FUTEX_WAKE | sys::FUTEX_WAKE_BITSET => return wake(arguments),
-            _ => return kernel::call(sys::SYS_futex, arguments),
+        let deadline_ns = match operation & c::FUTEX_CMD_MASK {
+            c::FUTEX_WAIT => after(timeout),
+            c::FUTEX_WAIT_BITSET => at(clock, timeout),
+            c::FUTEX_WAKE | c::FUTEX_WAKE_BITSET => return wake(arguments),
+            _ => return kernel::call(c::SYS_futex, arguments),
         };
         if (address as *const u32).read_volatile() != value as u32 {
-            return -sys::EAGAIN as isize;
+            return -c::EAGAIN as isize;
         }
         match execution::block(Wait::Futex(address), deadline_ns) {
             true => 0,
-            false => -sys::ETIMEDOUT as isize,
+            false => -c::ETIMEDOUT as isize,
         }
     }
 }
@@ -246,7 +240,7 @@ unsafe fn wake(arguments: Arguments) -> isize {
     let (n_woken, has_foreign_thread) = woken.unwrap_or_default();
     if has_foreign_thread {
         // SAFETY: the caller vouches for the futex.
-        unsafe { kernel::call(sys::SYS_futex, arguments) };
+        unsafe { kernel::call(c::SYS_futex, arguments) };
     }
     n_woken as isize
 }
@@ -270,7 +264,7 @@ unsafe fn fill_random(buffer: *mut u8, length: usize) -> isize {
 
 unsafe fn set_processors(size: usize, set: *mut u8) -> isize {
     if size == 0 {
-        return -sys::EINVAL as isize;
+        return -c::EINVAL as isize;
     }
     // SAFETY: the caller passes a set of this size.
     unsafe {
@@ -284,16 +278,16 @@ unsafe fn set_alarm([descriptor, flags, times, before, ..]: Arguments) -> isize 
     let (disarmed, value) = ([0_usize; 4], times + size_of::<timespec>());
     // SAFETY: the caller passes an `itimerspec`, which is the period followed by the first expiry.
     unsafe {
-        let deadline_ns = match flags as c_int & sys::TFD_TIMER_ABSTIME {
+        let deadline_ns = match flags as c_int & c::TFD_TIMER_ABSTIME {
             0 => after(value),
-            _ => at(sys::CLOCK_MONOTONIC, value),
+            _ => at(c::CLOCK_MONOTONIC, value),
         };
         let times_ns = deadline_ns
             .zip(nanoseconds(times))
             .filter(|_| nanoseconds(value) != Some(0));
         with(|execution, _| execution.clock.set_alarm(descriptor as c_int, times_ns));
         kernel::call(
-            sys::SYS_timerfd_settime,
+            c::SYS_timerfd_settime,
             [descriptor, 0, disarmed.as_ptr() as usize, before, 0, 0],
         )
     }
@@ -313,19 +307,15 @@ fn retry(
         }
         execution::block(Wait::Descriptors(descriptors.to_vec()), deadline_ns);
         if with(|execution, me| execution.take_interruption(me)) == Some(true) {
-            return -sys::EINTR as isize;
+            return -c::EINTR as isize;
         }
     }
 }
 
 unsafe fn epoll([descriptor, events, n_events, ..]: Arguments, deadline_ns: Option<u64>) -> isize {
     // SAFETY: the caller vouches for the buffer.
-    let attempt = || unsafe {
-        kernel::call(
-            sys::SYS_epoll_pwait,
-            [descriptor, events, n_events, 0, 0, 0],
-        )
-    };
+    let attempt =
+        || unsafe { kernel::call(c::SYS_epoll_pwait, [descriptor, events, n_events, 0, 0, 0]) };
     retry(
         &[kernel::readable(descriptor as c_int)],
         deadline_ns,
@@ -369,7 +359,7 @@ unsafe fn receive(number: i64, arguments: Arguments) -> isize {
     match wait_for_input(arguments[0] as c_int) {
         // SAFETY: the caller vouches for the arguments.
         1.. => unsafe { kernel::call(number, arguments) },
-        0 => -sys::EAGAIN as isize,
+        0 => -c::EAGAIN as isize,
         error => error,
     }
 }
@@ -379,21 +369,21 @@ unsafe fn receive(number: i64, arguments: Arguments) -> isize {
 fn wait_for_input(descriptor: c_int) -> isize {
     let mut request = [kernel::readable(descriptor)];
     // SAFETY: `F_GETFL` takes no pointer.
-    let flags = || unsafe { sys::fcntl(descriptor, sys::F_GETFL) };
-    if kernel::poll(&mut request, 0) != 0 || flags() & (sys::O_NONBLOCK | sys::O_WRONLY) != 0 {
+    let flags = || unsafe { c::fcntl(descriptor, c::F_GETFL) };
+    if kernel::poll(&mut request, 0) != 0 || flags() & (c::O_NONBLOCK | c::O_WRONLY) != 0 {
         return 1;
     }
-    let mut timeout = sys::timeval {
+    let mut timeout = c::timeval {
         tv_sec: 0,
         tv_usec: 0,
     };
-    let mut size = size_of_val(&timeout) as sys::socklen_t;
+    let mut size = size_of_val(&timeout) as c::socklen_t;
     // SAFETY: both pointers are to local variables. The call fails for anything but a socket.
     unsafe {
-        sys::getsockopt(
+        c::getsockopt(
             descriptor,
-            sys::SOL_SOCKET,
-            sys::SO_RCVTIMEO,
+            c::SOL_SOCKET,
+            c::SO_RCVTIMEO,
             (&raw mut timeout).cast(),
             &raw mut size,
         )

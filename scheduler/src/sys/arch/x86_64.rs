@@ -1,53 +1,60 @@
 //! The system calls, registers and instructions of x86-64.
 
 use std::arch::asm;
-use std::ffi::CStr;
+use std::ffi::{CStr, c_long};
 
-use super::{c_int, c_long, c_ulong, c_void, sigset_t};
+/// The declarations of the C library that depend on the processor.
+#[expect(
+    non_upper_case_globals,
+    reason = "the names are those of the C headers"
+)]
+pub(crate) mod c {
+    use crate::sys::linux::c::{c_int, c_long, c_ulong, c_void, sigset_t};
 
-constants! { c_long:
-    SYS_accept4 = 288,
-    SYS_clock_gettime = 228,
-    SYS_clock_nanosleep = 230,
-    SYS_epoll_pwait = 281,
-    SYS_epoll_pwait2 = 441,
-    SYS_epoll_wait = 232,
-    SYS_flock = 73,
-    SYS_futex = 202,
-    SYS_getrandom = 318,
-    SYS_kill = 62,
-    SYS_nanosleep = 35,
-    SYS_poll = 7,
-    SYS_ppoll = 271,
-    SYS_read = 0,
-    SYS_readv = 19,
-    SYS_recvfrom = 45,
-    SYS_recvmsg = 47,
-    SYS_sched_getaffinity = 204,
-    SYS_sched_yield = 24,
-    SYS_sendto = 44,
-    SYS_socket = 41,
-    SYS_statx = 332,
-    SYS_timerfd_settime = 286,
-    SYS_wait4 = 61,
-    SYS_waitid = 247,
-    SYS_write = 1,
-    SYS_writev = 20,
-}
+    constants! { c_long:
+        SYS_accept4 = 288,
+        SYS_clock_gettime = 228,
+        SYS_clock_nanosleep = 230,
+        SYS_epoll_pwait = 281,
+        SYS_epoll_pwait2 = 441,
+        SYS_epoll_wait = 232,
+        SYS_flock = 73,
+        SYS_futex = 202,
+        SYS_getrandom = 318,
+        SYS_kill = 62,
+        SYS_nanosleep = 35,
+        SYS_poll = 7,
+        SYS_ppoll = 271,
+        SYS_read = 0,
+        SYS_readv = 19,
+        SYS_recvfrom = 45,
+        SYS_recvmsg = 47,
+        SYS_sched_getaffinity = 204,
+        SYS_sched_yield = 24,
+        SYS_sendto = 44,
+        SYS_socket = 41,
+        SYS_statx = 332,
+        SYS_timerfd_settime = 286,
+        SYS_wait4 = 61,
+        SYS_waitid = 247,
+        SYS_write = 1,
+        SYS_writev = 20,
+    }
 
-// The declarations for `hooks/traps.rs`.
-constants! { c_int:
-    PR_SET_TSC = 26, PR_TSC_ENABLE = 1, PR_TSC_SIGSEGV = 2,
-    REG_R8 = 0, REG_R9 = 1, REG_R10 = 2, REG_RDI = 8, REG_RSI = 9, REG_RDX = 12, REG_RAX = 13,
-    REG_RCX = 14, REG_RIP = 16,
-    SA_SIGINFO = 4, SA_NODEFER = 0x4000_0000,
-    SIGBUS = 7, SIGSYS = 31, SI_KERNEL = 0x80,
-}
-structure! { mcontext_t { gregs: [i64; 23], ..[u64; 9] } }
-structure! { sigaction { sa_sigaction: usize, sa_mask: sigset_t, sa_flags: c_int, ..usize } }
-structure! { ucontext_t { uc_flags: c_ulong, uc_link: *mut c_void, uc_stack: [usize; 3], uc_mcontext: mcontext_t, ..[u64; 84] } }
-functions! {
-    fn sigaction(signal: c_int, new: *const sigaction, old: *mut sigaction) -> c_int;
+    // The declarations for `hooks/traps.rs`.
+    constants! { c_int:
+        PR_SET_TSC = 26, PR_TSC_ENABLE = 1, PR_TSC_SIGSEGV = 2,
+        REG_R8 = 0, REG_R9 = 1, REG_R10 = 2, REG_RDI = 8, REG_RSI = 9, REG_RDX = 12, REG_RAX = 13,
+        REG_RCX = 14, REG_RIP = 16,
+        SA_SIGINFO = 4, SA_NODEFER = 0x4000_0000,
+        SIGBUS = 7, SIGSYS = 31, SI_KERNEL = 0x80,
+    }
+    structure! { mcontext_t { gregs: [i64; 23], ..[u64; 9] } }
+    structure! { sigaction { sa_sigaction: usize, sa_mask: sigset_t, sa_flags: c_int, ..usize } }
+    structure! { ucontext_t { uc_flags: c_ulong, uc_link: *mut c_void, uc_stack: [usize; 3], uc_mcontext: mcontext_t, ..[u64; 84] } }
+    functions! {
+        fn sigaction(signal: c_int, new: *const sigaction, old: *mut sigaction) -> c_int;
+    }
 }
 
 /// The current version of the functions of condition variables. `dlsym` would find an older one.
@@ -94,7 +101,7 @@ pub(crate) unsafe fn system_call(number: c_long, arguments: [usize; 6]) -> isize
     result
 }
 
-/// Replaces the thread-local word of `execution/current.rs`.
+/// Replaces the thread-local word of `running.rs`.
 #[inline(always)]
 pub(crate) fn replace_thread_word(after: usize) -> usize {
     let before;

@@ -2,11 +2,11 @@
 //! system call of its name, so it goes through [`system_calls`].
 
 use super::system_calls;
-use crate::kernel;
-use crate::sys::{
+use crate::sys::linux::c::{
     self, c_char, c_int, c_long, c_uint, c_ulong, c_void, cpu_set_t, epoll_event, iovec,
     itimerspec, msghdr, pid_t, pollfd, siginfo_t, sigset_t, sockaddr, socklen_t, statx, timespec,
 };
+use crate::sys::linux::kernel;
 
 /// The size of the kernel's set of signals, which is smaller than `sigset_t`.
 const SIGNAL_SET_BYTES: usize = 8;
@@ -17,7 +17,7 @@ fn with_errno(result: isize) -> isize {
         return result;
     }
     // SAFETY: the location of `errno` is valid for the calling thread.
-    unsafe { *sys::__errno_location() = -result as i32 };
+    unsafe { *c::__errno_location() = -result as i32 };
     -1
 }
 
@@ -35,7 +35,7 @@ macro_rules! replace {
         $(#[$attribute])*
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($($parameter: $type),*) -> $result $body
-        sys::assert_signature!($name($($type),*) -> $result);
+        assert_signature!($name($($type),*) -> $result);
     )*};
 }
 
@@ -45,7 +45,7 @@ macro_rules! system_calls {
         replace! {
             fn $name($($parameter: $type),*) -> $result {
                 // SAFETY: the caller vouches for the arguments.
-                unsafe { call(sys::$number, &[$($parameter as usize),*]) as $result }
+                unsafe { call(c::$number, &[$($parameter as usize),*]) as $result }
             }
         }
     )*};
@@ -81,7 +81,7 @@ replace! {
         let mut timeout = kernel::timeout_of(timeout_ms);
         let arguments = [start as usize, n as usize, kernel::address_of(&mut timeout)];
         // SAFETY: the caller vouches for the descriptors.
-        unsafe { call(sys::SYS_ppoll, &arguments) as c_int }
+        unsafe { call(c::SYS_ppoll, &arguments) as c_int }
     }
 
     fn ppoll(start: *mut pollfd, n: c_ulong, timeout: *const timespec, signals: *const sigset_t) -> c_int {
@@ -90,7 +90,7 @@ replace! {
             let mut timeout = timeout.as_ref().copied();
             let timeout = kernel::address_of(&mut timeout);
             let arguments = [start as usize, n as usize, timeout, signals as usize, SIGNAL_SET_BYTES];
-            call(sys::SYS_ppoll, &arguments) as c_int
+            call(c::SYS_ppoll, &arguments) as c_int
         }
     }
 
@@ -104,21 +104,21 @@ replace! {
         let (timeout, signals) = (timeout as usize, signals as usize);
         let arguments = [epoll as usize, events as usize, n as usize, timeout, signals, SIGNAL_SET_BYTES];
         // SAFETY: the caller vouches for the arguments.
-        unsafe { call(sys::SYS_epoll_pwait2, &arguments) as c_int }
+        unsafe { call(c::SYS_epoll_pwait2, &arguments) as c_int }
     }
 
     /// Sleeps. Unlike the others, this function returns the error's number.
     fn clock_nanosleep(clock: c_int, flags: c_int, time: *const timespec, left: *mut timespec) -> c_int {
         let arguments = [clock as usize, flags as usize, time as usize, left as usize, 0, 0];
         // SAFETY: the caller vouches for the arguments.
-        -unsafe { system_calls::make(sys::SYS_clock_nanosleep, arguments) } as c_int
+        -unsafe { system_calls::make(c::SYS_clock_nanosleep, arguments) } as c_int
     }
 
     fn sched_getaffinity(process: pid_t, size: usize, set: *mut cpu_set_t) -> c_int {
         // SAFETY: the caller passes a set of this size. The kernel fills only a part of it.
         unsafe {
             set.cast::<u8>().write_bytes(0, size);
-            call(sys::SYS_sched_getaffinity, &[process as usize, size, set as usize]).min(0) as c_int
+            call(c::SYS_sched_getaffinity, &[process as usize, size, set as usize]).min(0) as c_int
         }
     }
 }

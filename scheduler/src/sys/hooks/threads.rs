@@ -5,11 +5,12 @@ use std::sync::OnceLock;
 
 use super::traps;
 use crate::execution::{self, Wait, step_if_due, with};
-use crate::kernel::Original;
 use crate::shared::Seen;
-use crate::sys::{
+use crate::sys::linux::c::{
     self, cpu_set_t, posix_spawn_file_actions_t, posix_spawnattr_t, pthread_attr_t, pthread_t,
 };
+use crate::sys::linux::kernel::Original;
+use crate::sys::running;
 
 type StartFunction = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
 
@@ -17,7 +18,7 @@ type StartFunction = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
 const DESTRUCTOR_ROUNDS: usize = 4;
 
 /// The key of the thread-specific value whose destructor ends a thread.
-static END_KEY: OnceLock<sys::pthread_key_t> = OnceLock::new();
+static END_KEY: OnceLock<c::pthread_key_t> = OnceLock::new();
 
 /// The argument of [`run_thread`].
 struct Start {
@@ -31,12 +32,8 @@ pub(super) fn install() {
     let mut key = 0;
     // SAFETY: the key is a local variable, and the handlers have the required signatures.
     unsafe {
-        sys::pthread_key_create(&raw mut key, Some(count_round));
-        sys::pthread_atfork(
-            Some(prepare_process),
-            None,
-            Some(execution::leave_execution),
-        );
+        c::pthread_key_create(&raw mut key, Some(count_round));
+        c::pthread_atfork(Some(prepare_process), None, Some(running::leave));
     }
     END_KEY.get_or_init(|| key);
 }
@@ -44,7 +41,7 @@ pub(super) fn install() {
 fn set_round(round: usize) {
     if let Some(key) = END_KEY.get() {
         // SAFETY: the value is a number, and is never dereferenced.
-        unsafe { sys::pthread_setspecific(*key, round as *const c_void) };
+        unsafe { c::pthread_setspecific(*key, round as *const c_void) };
     }
 }
 
@@ -59,7 +56,7 @@ extern "C" fn count_round(round: *mut c_void) {
 unsafe extern "C" fn run_thread(start: *mut c_void) -> *mut c_void {
     // SAFETY: `pthread_create` passed a leaked `Start`.
     let start = unsafe { &*start.cast::<Start>() };
-    execution::wait_for_turn(start.thread);
+    running::wait_for_turn(start.thread);
     set_round(1);
     traps::trap_system_calls();
     // SAFETY: the creator of the thread vouches for the function and its argument.
@@ -123,7 +120,7 @@ unsafe extern "C" fn pthread_join(handle: pthread_t, result: *mut *mut c_void) -
         };
     };
     if thread == me {
-        return sys::EDEADLK;
+        return c::EDEADLK;
     }
     // A join only waits, so the other threads need no turn before it.
     with(|execution, me| execution.skip_step(me));
@@ -177,13 +174,13 @@ extern "C" fn prepare_process() {
     if with(|execution, _| execution.saw(Seen::PROCESS)).is_some() {
         traps::allow_processor_clock();
         // SAFETY: the size is that of the set.
-        unsafe { sys::sched_setaffinity(0, size_of::<cpu_set_t>(), &cpu_set_t::ALL) };
+        unsafe { c::sched_setaffinity(0, size_of::<cpu_set_t>(), &cpu_set_t::ALL) };
     }
 }
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn posix_spawnp(
-    process: *mut sys::pid_t,
+    process: *mut c::pid_t,
     program: *const c_char,
     actions: *const posix_spawn_file_actions_t,
     attributes: *const posix_spawnattr_t,

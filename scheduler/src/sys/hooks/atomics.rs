@@ -5,7 +5,7 @@ use std::ffi::c_int;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicU8, AtomicU16, AtomicU32, AtomicU64};
 
-use crate::execution::{Access, access};
+use crate::execution::{Access, Values, access};
 
 /// Defines the hook `__tsan_atomic<bits>_<name>`. The compiler passes a pointer to a live atomic,
 /// which has the representation of a reference.
@@ -17,7 +17,8 @@ macro_rules! hook {
                 access($atomic.as_ptr() as usize, Access::$kind, || {
                     let before = $atomic.load(SeqCst);
                     let result = $perform;
-                    (result, $atomic.load(SeqCst) != before)
+                    let after = $atomic.load(SeqCst);
+                    (result, Values { before: before.into(), after: after.into() })
                 })
             }
         };

@@ -1,0 +1,85 @@
+//! The running thread's exclusive access to the [`Execution`].
+//!
+//! There is one turn. [`begin`] creates it, and a thread gives it away only in [`switch_to`], after
+//! it has cleared its index. So at most one thread has its index set, whichever thread is picked.
+
+use std::arch::global_asm;
+use std::cell::UnsafeCell;
+
+use super::arch;
+use super::linux::kernel::Turn;
+use crate::execution::Execution;
+use crate::shared::THREADS_MAX;
+
+struct Global(UnsafeCell<Option<Execution>>);
+
+// SAFETY: only the thread that has the turn touches the value, and `Turn` orders the accesses.
+unsafe impl Sync for Global {}
+
+static EXECUTION: Global = Global(UnsafeCell::new(None));
+static TURNS: [Turn; THREADS_MAX] = [const { Turn::new() }; THREADS_MAX];
+
+// One word per thread: its index plus one while it has the turn and is outside the scheduler, and
+// otherwise zero. Every function call of the test reads it twice. In a shared library,
+// `thread_local!` would call the dynamic loader each time. This library is loaded at the start, so
+// it can use the initial-exec model (Drepper, "ELF Handling For Thread-Local Storage").
+global_asm!(
+    ".pushsection .tbss,\"awT\",@nobits",
+    ".balign 8",
+    ".globl interlock_current_thread",
+    ".hidden interlock_current_thread",
+    "interlock_current_thread: .zero 8",
+    ".popsection",
+);
+
+/// Makes this process an execution, and gives the turn to the calling thread.
+///
+/// # Safety
+/// The process must have only one thread, and must not be an execution yet.
+pub(super) unsafe fn begin(execution: Execution) {
+    // SAFETY: no hook looks at the value before an index is set.
+    unsafe { *EXECUTION.0.get() = Some(execution) };
+    replace_index(Some(0));
+}
+
+/// Calls `action` with the execution and the calling thread's index. Returns `None` if the thread
+/// is not scheduled. Hooks that `action` reaches, or that a signal handler does, have no effect.
+#[inline(always)]
+pub(crate) fn with<T>(action: impl FnOnce(&mut Execution, usize) -> T) -> Option<T> {
+    let me = replace_index(None)?;
+    // SAFETY: a thread whose index is set has the turn, and the index is unset during the borrow.
+    let execution = unsafe { (*EXECUTION.0.get()).as_mut() }?;
+    let result = action(execution, me);
+    replace_index(Some(me));
+    Some(result)
+}
+
+/// Gives the turn to the thread that `pick` returns, and blocks until the turn comes back.
+#[inline(always)]
+pub(crate) fn switch_to(pick: impl FnOnce(&mut Execution, usize) -> usize) {
+    let Some((me, next)) = with(|execution, me| (me, pick(execution, me))) else {
+        return;
+    };
+    if next != me {
+        replace_index(None);
+        TURNS[next].give();
+        wait_for_turn(me);
+    }
+}
+
+/// Blocks the calling thread until it is picked.
+pub(super) fn wait_for_turn(me: usize) {
+    TURNS[me].wait();
+    replace_index(Some(me));
+}
+
+/// Stops scheduling the calling thread, which is the only one of a process that the test forked.
+pub(super) extern "C" fn leave() {
+    replace_index(None);
+}
+
+/// Stores the calling thread's index, and returns the former one.
+#[inline(always)]
+fn replace_index(index: Option<usize>) -> Option<usize> {
+    arch::replace_thread_word(index.map_or(0, |index| index + 1)).checked_sub(1)
+}
