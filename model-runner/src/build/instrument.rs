@@ -7,12 +7,10 @@ mod demangle;
 pub(crate) mod environment;
 mod graph;
 pub(crate) mod guidance;
-pub(crate) mod library_copy;
 mod mirror;
 mod platform;
 pub(crate) mod scheduler;
 mod symbols;
-mod tokio_patch;
 mod wrapper;
 
 use std::collections::BTreeMap;
@@ -29,6 +27,7 @@ pub use wrapper::run_as_compiler;
 use self::canary::Subject;
 use self::platform::Platform;
 pub use self::platform::{SCHEDULED_PLATFORMS, can_instrument};
+use crate::build::patches::{self, Profile};
 use crate::build::{BuildOptions, TestBinary};
 use crate::stand_ins::{self, OverlaidFrom, Overlay, OverlayError, OverlayRequest};
 use crate::suite::cargo_flags::CargoFlags;
@@ -272,7 +271,7 @@ fn build_folder_name() -> String {
     let sources = digest([
         include_str!("instrument/demangle.rs"),
         include_str!("instrument/symbols.rs"),
-        include_str!("instrument/tokio_patch.rs"),
+        &patches::fingerprint(Profile::Schedule),
         include_str!("instrument/wrapper.rs"),
     ]);
     format!("instrumented-{}", &sources[..8])

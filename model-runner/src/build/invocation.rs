@@ -112,6 +112,16 @@ pub(crate) fn flag(start: &str, path: &Path) -> OsString {
     OsString::from_iter([start.as_ref(), path.as_os_str()])
 }
 
+/// Returns the flag that makes a program name the files below `from` as if they were below `to`.
+pub(crate) fn remap(from: &Path, to: &Path) -> OsString {
+    OsString::from_iter([
+        "--remap-path-prefix=".as_ref(),
+        from.as_os_str(),
+        "=".as_ref(),
+        to.as_os_str(),
+    ])
+}
+
 /// Runs a command, and returns a copy of its stderr. Each line is passed on at once, because cargo
 /// waits for one of them to start the crate's dependents.
 pub(crate) fn run_aloud(command: &mut Command) -> io::Result<(ExitStatus, Vec<u8>)> {

@@ -10,6 +10,7 @@ pub(crate) mod canary;
 pub(crate) mod instrument;
 pub(crate) mod invocation;
 pub(crate) mod optimised;
+mod patches;
 pub(crate) mod recording;
 
 use std::io::BufReader;

@@ -3,8 +3,6 @@
 
 mod blame;
 mod canary;
-mod libraries;
-mod rewrite;
 mod wrapper;
 
 use std::env::consts::EXE_SUFFIX;
@@ -18,6 +16,7 @@ use cargo_metadata::Message;
 pub use self::wrapper::run_as_recording_compiler;
 use crate::build::instrument::digest;
 use crate::build::instrument::scheduler::replace;
+use crate::build::patches::{self, Profile};
 
 /// The variable that names the folder of a process's record. An empty value turns recording off.
 pub const RECORD_VARIABLE: &str = "INTERLOCK_RECORD";
@@ -84,9 +83,8 @@ impl RecordedBuild {
         // Cargo does not notice a change of the runtime, the edits, the flags or the user's wrapper.
         let wrapper = RUSTC.users_choice(&configured);
         let edits = [
-            include_str!("recording/libraries.rs"),
-            include_str!("recording/rewrite.rs"),
             include_str!("recording/wrapper.rs"),
+            &patches::fingerprint(Profile::Record),
         ];
         let folder = parent.join(format!(
             "recorded-{}",

@@ -9,10 +9,10 @@ use cargo_metadata::Artifact;
 use cargo_metadata::semver::Version;
 use serde_json::json;
 
-use super::library_copy::LibraryCopy;
-use super::tokio_patch::{self, Purpose};
 use super::{Instrumented, OPTIONS_VARIABLE, symbols};
 use crate::build::canary::Canary;
+use crate::build::patches::tokio::schedule::{PARALLEL, RUNTIME_ORDER};
+use crate::build::patches::{self, LibraryCopy, Patch, Patched, Profile};
 use crate::build::{TestBinary, build_in, cargo};
 use crate::discover::FoundModel;
 use crate::protocol::shard::Shard;
@@ -61,7 +61,7 @@ struct Tokio<'a> {
     artifact: &'a Artifact,
     version: Version,
     /// The purposes of the edits that were made, or `None` for a tokio by path, which is not edited.
-    edits: Option<BTreeSet<Purpose>>,
+    edits: Option<Patched>,
 }
 
 /// A finished build of the user's tests.
@@ -136,8 +136,14 @@ impl<'a> Tokio<'a> {
             declared_version(artifact.manifest_path.as_ref()).unwrap_or(FULLY_KNOWN_TOKIO);
         let edits = (!artifact.package_id.repr.contains("path+file:")).then(|| {
             let copy = LibraryCopy::of(&[artifact.target.src_path.clone().into()]);
-            copy.map(|mut copy| tokio_patch::apply(&mut copy))
-                .unwrap_or_default()
+            copy.map(|mut copy| {
+                patches::apply(
+                    &patches::of(Profile::Schedule, "tokio"),
+                    &version,
+                    &mut copy,
+                )
+            })
+            .unwrap_or_default()
         });
         (version.major > 0).then_some(Tokio {
             artifact,
@@ -146,17 +152,15 @@ impl<'a> Tokio<'a> {
         })
     }
 
-    fn has_edit(&self, purpose: Purpose) -> bool {
+    fn has_edit(&self, patch: &Patch) -> bool {
         self.edits
             .as_ref()
-            .is_some_and(|edits| edits.contains(&purpose))
+            .is_some_and(|edits| edits.applied.contains(&patch.name))
     }
 
     /// Returns the features, with the one that the wrapper adds.
     fn features(&self) -> impl Iterator<Item = &str> {
-        let added = self
-            .has_edit(Purpose::Parallel)
-            .then_some("rt-multi-thread");
+        let added = self.has_edit(&PARALLEL).then_some("rt-multi-thread");
         self.artifact
             .features
             .iter()
@@ -179,15 +183,15 @@ fn check(subject: &Subject<'_>, tokio: Option<&Tokio<'_>>) -> io::Result<()> {
     let (mut probes, mut parts) = (STD_PROBES.to_vec(), vec!["std"]);
     if let Some(tokio) = tokio {
         if tokio.version >= FULLY_KNOWN_TOKIO {
-            if let Some(place) = tokio.edits.as_ref().and_then(tokio_patch::missing_place) {
+            if let Some(place) = tokio.edits.as_ref().and_then(|edits| edits.misfits.first()) {
                 return Err(io::Error::other(format!("edits of tokio: {place}")));
             }
             parts.extend(tokio.features());
         }
-        if tokio.has_edit(Purpose::Parallel) {
+        if tokio.has_edit(&PARALLEL) {
             probes.extend(PARALLEL_PROBES);
         }
-        if tokio.has_edit(Purpose::RuntimeOrder) {
+        if tokio.has_edit(&RUNTIME_ORDER) {
             probes.extend(ORDER_PROBES);
         }
     }

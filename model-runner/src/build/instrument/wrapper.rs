@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 
 use super::environment::{self, RUNNER_ARGUMENT};
-use super::library_copy::LibraryCopy;
+use super::mirror;
 use super::platform::AARCH64;
 use super::symbols::{SYMBOLIZER_ARGUMENT, symbolize};
-use super::{mirror, tokio_patch};
 use crate::build::canary::compile_in_users_root;
-use crate::build::invocation::Invocation;
+use crate::build::invocation::{Invocation, remap};
+use crate::build::patches::{self, LibraryCopy, Profile};
 
 /// The environment variable that makes the command act as the wrapper. It names the overlay's target
 /// directory.
@@ -156,21 +156,22 @@ fn patch_tokio(arguments: &mut Vec<OsString>, folder: &Path) -> io::Result<bool>
     let Some(mut copy) = LibraryCopy::of(arguments) else {
         return Ok(false);
     };
-    if tokio_patch::apply(&mut copy).is_empty() {
+    let version = std::env::var("CARGO_PKG_VERSION")
+        .unwrap_or_default()
+        .parse()
+        .map_err(io::Error::other)?;
+    if patches::apply(
+        &patches::of(Profile::Schedule, "tokio"),
+        &version,
+        &mut copy,
+    )
+    .applied
+    .is_empty()
+    {
         return Ok(false);
     }
     copy.substitute(&folder.join("tokio"), arguments)?;
-    arguments.push("--cfg=feature=\"rt-multi-thread\"".into());
     Ok(true)
-}
-
-pub(super) fn remap(from: &Path, to: &Path) -> OsString {
-    OsString::from_iter([
-        "--remap-path-prefix=".as_ref(),
-        from.as_os_str(),
-        "=".as_ref(),
-        to.as_os_str(),
-    ])
 }
 
 #[cfg(test)]

@@ -9,12 +9,12 @@ use std::process::{Command, ExitStatus};
 use cargo_metadata::semver::Version;
 
 use super::blame::blame;
-use super::{RUSTC, RUSTDOC, StandIn, libraries};
+use super::{RUSTC, RUSTDOC, StandIn};
 use crate::build::canary::compile_in_users_root;
 use crate::build::instrument::digest;
-use crate::build::instrument::library_copy::LibraryCopy;
 use crate::build::instrument::scheduler::replace;
 use crate::build::invocation::{Invocation, flag, run_aloud};
+use crate::build::patches::{self, LibraryCopy, Patch, Profile};
 
 /// The directory with a file `NAME@VERSION` for each library that could not be edited.
 pub(super) const UNINSTRUMENTED: &str = "uninstrumented";
@@ -73,7 +73,11 @@ fn compile(given: &[OsString], folder: &Path) -> io::Result<ExitStatus> {
     let mut recorded = plain.clone();
     recorded.arguments.push(link_as("std", &runtime));
 
-    if let Some(edit) = plain.value_of("--crate-name").and_then(libraries::edit_of) {
+    let patches = patches::of(
+        Profile::Record,
+        plain.value_of("--crate-name").unwrap_or_default(),
+    );
+    if !patches.is_empty() {
         let package = ["CARGO_PKG_NAME", "CARGO_PKG_VERSION"]
             .map(|own| std::env::var(own).unwrap_or_default());
         let note = folder.join(UNINSTRUMENTED).join(package.join("@"));
@@ -83,9 +87,7 @@ fn compile(given: &[OsString], folder: &Path) -> io::Result<ExitStatus> {
             edited
                 .arguments
                 .push(link_as("interlock_recorder", &runtime));
-            compile_edited(folder, edited, |copy| {
-                edit(copy, (version.major, version.minor))
-            })?
+            compile_edited(folder, edited, &patches, &version)?
         } else {
             Some("it is given by path, and cargo would not notice its changes in a copy\n".into())
         };
@@ -112,15 +114,15 @@ fn compile(given: &[OsString], folder: &Path) -> io::Result<ExitStatus> {
 fn compile_edited(
     folder: &Path,
     mut rustc: Invocation,
-    edit: impl FnOnce(&mut LibraryCopy) -> Option<()>,
+    patches: &[&Patch],
+    version: &Version,
 ) -> io::Result<Option<Vec<u8>>> {
-    let Some(copy) =
-        LibraryCopy::of(&rustc.arguments).and_then(|mut copy| edit(&mut copy).map(|()| copy))
-    else {
-        return Ok(Some(
-            "this release lacks code that the recorder edits\n".into(),
-        ));
+    let Some(mut copy) = LibraryCopy::of(&rustc.arguments) else {
+        return Ok(Some("it has no src/lib.rs\n".into()));
     };
+    if let Some(misfit) = patches::apply(patches, version, &mut copy).misfits.first() {
+        return Ok(Some(format!("{misfit}\n").into()));
+    }
     copy.substitute(&folder.join("libraries"), &mut rustc.arguments)?;
     let output = rustc.run(folder, Command::output)?;
     match output.status.code() {

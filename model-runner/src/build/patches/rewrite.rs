@@ -1,5 +1,5 @@
 //! Rewrites of functions and calls in a library's formatted source. They go by text, so that they fit
-//! many releases. The compiler checks the result, and a library that fails is named as not recorded.
+//! many releases. The compiler checks the result, and a library that fails is compiled without them.
 
 use std::ops::Range;
 
@@ -20,13 +20,15 @@ pub(super) fn functions(
     rewrite: impl Fn(Function<'_>) -> String,
 ) -> String {
     splice(text, start, |code, at| {
-        code[..at]
-            .trim_end_matches(' ')
-            .ends_with('\n')
-            .then_some(())?;
+        if !code[..at].trim_end_matches(' ').ends_with('\n') {
+            return None;
+        }
         let parameters = group(code, at + code[at..].find("fn ")?, ['(', ')'])?;
         let body = group(code, parameters.end, ['{', '}'])?;
-        let rest = Some(&text[parameters.end..body.start]).filter(|rest| !rest.contains(';'))?;
+        let rest = &text[parameters.end..body.start];
+        if rest.contains(';') {
+            return None;
+        }
         let output = rest.strip_prefix(" -> ");
         let head = &text[at..output.map_or(body.start, |_| parameters.end)];
         Some((
@@ -44,20 +46,21 @@ pub(super) fn functions(
 pub(super) fn calls(
     text: &str,
     field: &str,
-    rewrite: impl Fn(&str, &str) -> Option<String>,
+    mut rewrite: impl FnMut(&str, &str) -> Option<String>,
 ) -> String {
     splice(text, field, |code, at| {
-        let start = code.len()
-            - code[at + field.len()..]
-                .trim_start()
-                .strip_prefix('.')?
-                .len();
+        let after_dot = code[at + field.len()..].trim_start().strip_prefix('.')?;
+        let start = code.len() - after_dot.len();
         let arguments = group(code, start, ['(', ')'])?;
-        let call = start..arguments.end;
-        Some((
-            call.clone(),
-            rewrite(&code[start..arguments.start], &text[call])?,
-        ))
+        let method = &code[start..arguments.start];
+        if !method
+            .chars()
+            .all(|char| char.is_alphanumeric() || char == '_')
+        {
+            return None;
+        }
+        let replacement = rewrite(method, &text[start..arguments.end])?;
+        Some((start..arguments.end, replacement))
     })
 }
 
@@ -73,9 +76,11 @@ pub(super) fn literals(text: &str, start: &str, rewrite: impl Fn(&str) -> String
 fn splice(
     text: &str,
     needle: &str,
-    edit: impl Fn(&str, usize) -> Option<(Range<usize>, String)>,
+    mut edit: impl FnMut(&str, usize) -> Option<(Range<usize>, String)>,
 ) -> String {
-    let (code, mut new, mut end) = (only_code(text), String::new(), 0);
+    let code = only_code(text);
+    let mut new = String::new();
+    let mut end = 0;
     for (at, _) in code.match_indices(needle) {
         if let Some((range, replacement)) = edit(&code, at).filter(|_| at >= end) {
             new.extend([&text[end..range.start], &replacement]);
@@ -87,9 +92,10 @@ fn splice(
 
 /// Returns the first group in these brackets from `from` on.
 fn group(code: &str, from: usize, [open, close]: [char; 2]) -> Option<Range<usize>> {
-    let (start, mut depth) = (from + code[from..].find(open)?, 0);
-    let length = code[start..].find(|own| {
-        depth += i32::from(own == open) - i32::from(own == close);
+    let start = from + code[from..].find(open)?;
+    let mut depth = 0;
+    let length = code[start..].find(|char| {
+        depth += i32::from(char == open) - i32::from(char == close);
         depth == 0
     })?;
     Some(start..start + length + 1)
@@ -97,17 +103,20 @@ fn group(code: &str, from: usize, [open, close]: [char; 2]) -> Option<Range<usiz
 
 /// Returns the text with spaces for the bytes of its line comments and strings.
 fn only_code(text: &str) -> String {
-    let (mut code, mut end, mut is_escaped) = (String::new(), None, false);
-    for (at, own) in text.char_indices() {
+    let mut code = String::new();
+    // The character that ends the current comment or string.
+    let mut end = None;
+    let mut is_escaped = false;
+    for (at, char) in text.char_indices() {
         end = match end {
-            None if own == '"' => Some('"'),
+            None if char == '"' => Some('"'),
             None => text[at..].starts_with("//").then_some('\n'),
-            Some(end) => (own != end || is_escaped).then_some(end),
+            Some(end) => (char != end || is_escaped).then_some(end),
         };
-        is_escaped = end == Some('"') && own == '\\' && !is_escaped;
+        is_escaped = end == Some('"') && char == '\\' && !is_escaped;
         match end {
-            Some(_) => code.extend(std::iter::repeat_n(' ', own.len_utf8())),
-            None => code.push(own),
+            Some(_) => code.extend(std::iter::repeat_n(' ', char.len_utf8())),
+            None => code.push(char),
         }
     }
     code
@@ -120,8 +129,11 @@ mod tests {
     use super::*;
 
     fn shown(text: &str) -> String {
-        functions(text, "fn a", |own| {
-            format!("[{}|{:?}|{}]", own.head, own.output, own.body)
+        functions(text, "fn a", |function| {
+            format!(
+                "[{}|{:?}|{}]",
+                function.head, function.output, function.body
+            )
         })
     }
 
@@ -149,12 +161,12 @@ mod tests {
         let mut random = StdRng::seed_from_u64(1);
         for _ in 0..2_000 {
             let text = String::from_iter((0..16).map(|_| *pieces.choose(&mut random).unwrap()));
-            let same = |own: Function<'_>| {
+            let same = |function: Function<'_>| {
                 [
-                    own.head,
-                    own.output.map_or("", |_| " -> "),
-                    own.output.unwrap_or(""),
-                    own.body,
+                    function.head,
+                    function.output.map_or("", |_| " -> "),
+                    function.output.unwrap_or(""),
+                    function.body,
                 ]
                 .concat()
             };
