@@ -15,6 +15,8 @@ mod chromium;
 mod connections;
 #[cfg(unix)]
 mod in_browser;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod lock_table;
 mod model;
 mod model_command;
 mod model_failures;
