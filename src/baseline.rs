@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Instant;
 
-use interlock_lints::internal::AcceptedHolders;
-use interlock_lints::{Baseline, BaselineEntry, Level, Report};
+use interlock_lints::internal::{AcceptedHolders, Report};
+use interlock_lints::{Baseline, BaselineEntry, Level};
 use interlock_source::Workspace;
 
 use crate::args::{BaselineArgs, LevelArgs};
@@ -46,7 +46,7 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
     let is_wanted = |entry: &BaselineEntry| {
         entry.level > Level::Note || args.notes || settings.fail_on <= Level::Note
     };
-    let mut baseline = Baseline::of(&workspace, &report.findings);
+    let mut baseline = Baseline::of_findings(&workspace, &report.findings);
     let (gaps, mut n_new) = (&workspace.coverage().unparsed, 0);
     crate::run::note_gaps(&workspace);
     if let Some(old) = &old {

@@ -11,8 +11,8 @@ mod scope;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use interlock_lints::internal::{is_recorded, join_callers, sort_by_harm};
-use interlock_lints::{FindingWitnesses, Level, Report, may_have_fix};
+use interlock_lints::internal::{Report, is_recorded, join_callers, may_have_fix, sort_by_harm};
+use interlock_lints::{FindingWitnesses, Level};
 use interlock_reports::internal::worth_of_silence;
 use interlock_reports::stats;
 use interlock_source::Workspace;
@@ -25,7 +25,7 @@ use crate::exit_code::Outcome;
 use crate::levels::Levels;
 use crate::output::print_stderr;
 use crate::prove::records::Records;
-use crate::second_pass::{self, add_findings, features_of, join_places};
+use crate::second_pass::{self, add_findings, join_places};
 use fix::Fixer;
 use formats::{Checked, Format, asks_for_review, targets_of};
 use scope::Scope;
@@ -88,7 +88,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     remarks.extend(scope.narrow(&mut report, &workspace));
 
     let witnesses = match args.witness {
-        true => interlock_lints::run_witnesses(&workspace, &mut report),
+        true => interlock_lints::internal::run_witnesses(&workspace, &mut report),
         false => FindingWitnesses::default(),
     };
     remarks.extend(proofs.mark(&workspace, &levels, &mut report.findings));
@@ -206,10 +206,7 @@ fn review_advice(args: &CheckArgs) -> Option<String> {
 
 /// Returns a hint that counts the findings for which `--fix` has a rewrite to try.
 fn fix_advice(report: &Report, workspace: &Workspace) -> Option<String> {
-    let findings = report
-        .findings
-        .iter()
-        .filter(|own| features_of(own).is_none());
+    let findings = report.findings.iter().filter(|own| own.features.is_empty());
     let findings = match findings.filter(|own| may_have_fix(workspace, own)).count() {
         0 => return None,
         1 => "1 finding".to_owned(),

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use anyhow::Context;
-use interlock_lints::internal::{Joined, Record};
-use interlock_lints::{Finding, Level, Report};
+use interlock_lints::Level;
+use interlock_lints::internal::{Finding, Joined, Record, Report};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{LoadOptions, Sources, Span, Workspace};
 

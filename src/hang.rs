@@ -4,8 +4,10 @@ use std::io::Read;
 use std::path::Path;
 
 use anyhow::Context;
-use interlock_lints::{Dump, DumpError, HangVerdict, explain_hang};
-use interlock_reports::{Heading, hang_json, hang_text};
+use interlock_lints::internal::explain_hang;
+use interlock_lints::{Dump, DumpError, HangVerdict};
+use interlock_reports::Heading;
+use interlock_reports::internal::{hang_json, hang_text};
 
 use crate::args::HangArgs;
 use crate::documents::targets;

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use interlock_lints::internal::{Joined, run_joined};
-use interlock_lints::{Config, Finding, Level, Report};
+use interlock_lints::internal::{Finding, Joined, Report, run_joined};
+use interlock_lints::{Config, Level};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{FileId, Membership, Sources, Workspace};
 

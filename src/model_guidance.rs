@@ -66,7 +66,7 @@ fn add_analysis(args: &ModelBuildArgs, root: &Path, guidance: &mut Guidance) -> 
     let findings = run_joined(&workspace, &graph, &settings.lints, joined.as_ref()).findings;
     let goals = findings
         .iter()
-        .flat_map(|finding| ProofGoal::of(&workspace, finding));
+        .flat_map(|finding| ProofGoal::of_finding(&workspace, finding));
     guidance
         .aims
         .extend(goals.flat_map(|goal| waiting_lines(&workspace, &goal)));

@@ -9,10 +9,11 @@ use std::path::Path;
 use std::time::Instant;
 
 use interlock_claims::shell_word;
-use interlock_lints::internal::waiting_lines;
-use interlock_lints::{Finding, ProofGoal, join_places};
+use interlock_lints::ProofGoal;
+use interlock_lints::internal::{Finding, join_places, waiting_lines};
 use interlock_model_runner::{Failure, ModelRun, Verdict, can_instrument};
-use interlock_reports::{Heading, ProofReport, proof_json, proof_text, provable_text};
+use interlock_reports::internal::{proof_json, proof_text, provable_text};
+use interlock_reports::{Heading, ProofReport};
 use interlock_source::{FileId, Sources, Trials, Workspace};
 
 use self::bench::{Bench, Ran};
@@ -103,7 +104,7 @@ pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
     // The files are read first, so that an edit during the run makes the proof stale.
     let record = records.of_present(finding, &workspace);
     let mut report = ProofReport::default();
-    match ProofGoal::of(&workspace, finding) {
+    match ProofGoal::of_finding(&workspace, finding) {
         Err(reason) => report.obstacles.push(reason),
         Ok(goal) => {
             let attempt = Attempt {
@@ -156,7 +157,7 @@ fn list(findings: &[Finding], workspace: &Workspace) -> anyhow::Result<Outcome> 
         print_stderr("error: the workspace has no function to analyse");
         return Ok(Outcome::NothingAnalysed);
     }
-    let has_goal = |finding: &&Finding| ProofGoal::of(workspace, finding).is_ok();
+    let has_goal = |finding: &&Finding| ProofGoal::of_finding(workspace, finding).is_ok();
     let provable: Vec<&Finding> = findings.iter().filter(has_goal).collect();
     if provable.is_empty() {
         print_stderr("no finding can be proven");

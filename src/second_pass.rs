@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lints::{Finding, Level, Report};
+use interlock_lints::Level;
+use interlock_lints::internal::{Finding, HelpKind, Report};
 use interlock_source::internal::SecondPass;
 use interlock_source::{Span, Workspace};
 
@@ -14,10 +15,6 @@ use crate::output::print_stderr;
 
 /// The release that added the pass.
 const RELEASE: (u32, u32) = (0, 2);
-
-/// The text between a finding's message and its features. It has no backticks, because a baseline
-/// takes the first quoted name of a message for the finding's subject.
-const WITH_FEATURES: &str = " (with --features ";
 
 /// Analyses the code behind features that are off, unless the command line selects features.
 pub(crate) fn analyse(
@@ -122,28 +119,18 @@ pub(crate) fn merge(
     report.suppressed.extend(suppressed);
 }
 
-/// Returns the features that a finding of the second pass needs, separated by commas.
-pub(crate) fn features_of(finding: &Finding) -> Option<&str> {
-    finding
-        .message
-        .rsplit_once(WITH_FEATURES)?
-        .1
-        .split(')')
-        .next()
-}
-
 /// Merges findings by cause. Those of the second pass stay apart, so that they change no other
 /// finding's fingerprint.
 pub(crate) fn join_places(workspace: &Workspace, mut by_place: Report) -> Report {
-    let is_apart = |own: &mut Finding| features_of(own).is_some() && !own.locks.is_empty();
+    let is_apart = |own: &mut Finding| !own.features.is_empty() && !own.locks.is_empty();
     let second = Report {
         findings: by_place.findings.extract_if(.., is_apart).collect(),
         ..Report::default()
     };
-    let mut report = interlock_lints::join_places(workspace, by_place);
+    let mut report = interlock_lints::internal::join_places(workspace, by_place);
     report
         .findings
-        .extend(interlock_lints::join_places(workspace, second).findings);
+        .extend(interlock_lints::internal::join_places(workspace, second).findings);
     report
 }
 
@@ -168,15 +155,15 @@ fn of_features(pass: &SecondPass, settings: &Settings, mut finding: Finding) -> 
         return None;
     }
 
-    finding.message += &format!("{WITH_FEATURES}{})", features.join(","));
+    finding.message += &format!(" (with --features {})", features.join(","));
+    finding.features = features;
     let (cap, reason) = match settings.is_before(RELEASE) {
         true => (Level::Note, "the second pass is newer than `lints-as-of`"),
         false => (Level::Warn, "the feature is off"),
     };
     if finding.level > cap {
         let lowered = format!("lowered from {} because {reason}", finding.level);
-        let help = finding.help.take().into_iter().chain([lowered]);
-        finding.help = Some(Vec::from_iter(help).join("; "));
+        finding.help.push(HelpKind::Lowered, lowered);
     }
     Some(finding.at_most(cap))
 }

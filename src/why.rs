@@ -4,10 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use interlock_lints::internal::observations;
-use interlock_lints::{
-    Config, Fate, Level, LineQuestion, Lint, Report, WhyRun, find, lints, normalised_id,
-};
+use interlock_lints::internal::{Report, WhyRun, observations};
+use interlock_lints::{Config, Fate, Level, LineQuestion, Lint, find, lints, normalised_id};
 use interlock_reports::internal::{why_second_pass_text, why_text_with};
 use interlock_reports::{LevelSetting, why_unloaded_text};
 use interlock_source::internal::{LineState, RealPath, discover, line_states, query_without};
@@ -93,7 +91,7 @@ pub(crate) fn run(args: &WhyArgs) -> anyhow::Result<Outcome> {
     let packages = of_packages(&sources, &settings)?;
     let question = LineQuestion { file, line, lint };
     let run = Run::of(args, (sources, &settings), &workspace, question)?;
-    let answer = interlock_lints::why(&workspace, question, &run);
+    let answer = interlock_lints::internal::why(&workspace, question, &run);
 
     // The level matters for the lint in question, and wherever it hides or lowers a finding.
     let found = answer.findings.iter().filter(|(finding, fate)| {
@@ -144,17 +142,13 @@ fn ask_second_pass(
         .findings
         .retain(|own| second_pass::spans(own).any(is_here));
     let mut features = BTreeSet::from_iter(pass.features_of_line(file, line));
-    let of_findings = report.findings.iter().map(second_pass::features_of);
-    // A finding of the first pass needs the answer for the selected features.
-    let Some(of_findings) = of_findings.collect::<Option<Vec<_>>>() else {
-        return Ok(None);
-    };
-    features.extend(
-        of_findings
-            .iter()
-            .flat_map(|list| list.split(','))
-            .map(str::to_owned),
-    );
+    for finding in &report.findings {
+        // A finding of the first pass needs the answer for the selected features.
+        if finding.features.is_empty() {
+            return Ok(None);
+        }
+        features.extend(finding.features.iter().cloned());
+    }
     if features.is_empty() {
         return Ok(None);
     }

@@ -4,7 +4,8 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use interlock_lints::{Config, Finding, Level, Lint, Report, lints};
+use interlock_lints::internal::{Finding, Report};
+use interlock_lints::{Config, Level, Lint, lints};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Acquisition, LockClass, PointKind, Prover, Workspace};
 
@@ -89,7 +90,11 @@ impl<'w> Analysis<'w> {
                 false => Level::Allow,
             };
             let levels = lints().map(|own| (own.id.to_owned(), level(own))).collect();
-            interlock_lints::run_by_place(self.workspace, self.graph(), &Config { levels })
+            interlock_lints::internal::run_by_place(
+                self.workspace,
+                self.graph(),
+                &Config { levels },
+            )
         });
         let suppressed = report
             .suppressed

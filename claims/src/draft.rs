@@ -15,7 +15,8 @@ mod suspects;
 
 use std::collections::BTreeSet;
 
-use interlock_lints::{Finding, Level};
+use interlock_lints::Level;
+use interlock_lints::internal::Finding;
 use interlock_source::{SourceFile, Workspace};
 
 use crate::analysis::Analysis;
@@ -118,7 +119,8 @@ impl Draft {
     /// Proposes a claim for each of the most severe findings at `warn` or `deny`, at most `limit`,
     /// and one for the lock order. A finding's claim is refuted until its bug is fixed.
     #[must_use]
-    pub fn of_findings(
+    #[doc(hidden)]
+    pub fn from_findings(
         workspace: &Workspace,
         findings: &[Finding],
         head: Option<&Head<'_>>,

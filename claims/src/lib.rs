@@ -34,6 +34,7 @@ mod audit;
 mod callee;
 mod check;
 mod checks;
+mod compat;
 mod context;
 mod control;
 mod copies;

@@ -1,6 +1,7 @@
 //! The outcome of a check: its status, the code locations examined, and the evidence.
 
-use interlock_lints::{Certainty, Finding};
+use interlock_lints::Certainty;
+use interlock_lints::internal::Finding;
 use interlock_source::internal::INITIALISER;
 use interlock_source::{ChainStep, Function, Subject, Workspace};
 
@@ -142,7 +143,7 @@ impl Evidence {
         let steps = finding.steps.iter();
         let steps = steps.map(|step| EvidenceStep {
             place: place(&step.place),
-            message: step.message.clone(),
+            message: step.message(),
         });
         Evidence {
             steps: steps.collect(),

@@ -8,7 +8,8 @@ mod siblings;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_lints::{Finding, Level};
+use interlock_lints::Level;
+use interlock_lints::internal::Finding;
 use interlock_lockgraph::{GraphChange, LockGraph, Nesting, Revision};
 use interlock_source::{LineCol, TextRange, Workspace};
 

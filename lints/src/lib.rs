@@ -11,36 +11,44 @@ mod queries;
 mod recorded;
 mod rules;
 
+pub use compat::finding::{Finding, Report, Step};
+pub use compat::functions::{join_places, may_have_fix, run, run_by_place, run_witnesses};
+pub use compat::hang::{Hang, explain_hang};
+pub use compat::runs::{FixRun, LineAnswer, WhyRun, fix, why};
 pub use driver::baseline::{Baseline, BaselineEntry, BaselineError};
 pub use driver::registry::{UnknownLint, find, latest_release, lints, lints_after, subject};
-pub use driver::run::{join_places, run, run_by_place};
 pub use explain::hang::{
-    BlockerKind, DetectedCycle, Dump, DumpError, DumpFormat, DumpGap, Hang, HangBlocker,
-    HangConfidence, HangCycle, HangEdge, HangFrame, HangGuard, HangLock, HangParty, HangState,
-    HangSuspension, HangVerdict, HangWait, explain_hang,
+    BlockerKind, DetectedCycle, Dump, DumpError, DumpFormat, DumpGap, HangBlocker, HangConfidence,
+    HangCycle, HangEdge, HangFrame, HangGuard, HangLock, HangParty, HangState, HangSuspension,
+    HangVerdict, HangWait,
 };
 pub use explain::proof::{ProofGoal, ProofRecord, StuckTask, TaskAt};
 pub use explain::rings::inverted_rings;
-pub use explain::silence::{Fate, LineAnswer, LineQuestion, Lowering, WhyRun, why};
-pub use explain::witness::{
-    FindingWitness, FindingWitnesses, WitnessStep, WitnessVerdict, run_witnesses,
-};
+pub use explain::silence::{Fate, LineQuestion, Lowering};
+pub use explain::witness::{FindingWitness, FindingWitnesses, WitnessStep, WitnessVerdict};
 pub use findings::config::Config;
 pub use findings::context::LintContext;
-pub use findings::finding::{Certainty, Finding, Level, Place, Step};
+pub use findings::finding::{Certainty, Level, Place};
 pub use findings::lint::normalised_id;
 pub use findings::lint::{Lint, Subject};
-pub use findings::report::Report;
-pub use fixes::{AppliedFix, FixRun, Fixes, RefusedFix, automatic_fix, fix, may_have_fix};
+pub use fixes::{AppliedFix, Fixes, RefusedFix, automatic_fix};
 
 /// Items that only the crates of this workspace use. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::driver::causes::join_callers;
-    pub use crate::driver::run::run_joined;
+    pub use crate::driver::run::{join_places, run, run_by_place, run_joined};
     pub use crate::driver::shared_suppressions::AcceptedHolders;
+    pub use crate::explain::hang::{Hang, explain_hang};
     pub use crate::explain::proof::aims::{SourceLines, locking_lines, waiting_lines};
     pub use crate::explain::silence::observations::observations;
+    pub use crate::explain::silence::{LineAnswer, WhyRun, why};
+    pub use crate::explain::witness::run_witnesses;
+    pub use crate::findings::finding::Finding;
+    pub use crate::findings::help::{Help, HelpKind};
     pub use crate::findings::levels::sort_by_harm;
+    pub use crate::findings::report::Report;
+    pub use crate::findings::step::{Observation, Step, StepKind};
+    pub use crate::fixes::{FixRun, fix, may_have_fix};
     pub use crate::recorded::{Joined, Record, RecordError, is_recorded, lock_names};
 }

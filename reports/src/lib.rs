@@ -5,6 +5,7 @@
 //! its input in the given order, and the same input always produces the same bytes.
 
 mod audit;
+mod compat;
 mod explain;
 mod findings;
 mod graph;
@@ -24,22 +25,18 @@ pub use audit::overview::{audit_diff_json, audit_diff_markdown, audit_overview};
 pub use audit::report::{AuditReport, claim_override, claim_reason};
 pub use audit::sarif::audit_sarif;
 pub use audit::summary::audit_github_summary;
-pub use explain::hang::{hang_json, hang_text};
-pub use explain::proof::{ProofReport, proof_json, proof_text, provable_text};
-pub use explain::why::{LevelSetting, why_text, why_unloaded_text};
+pub use compat::findings::{
+    github, gitlab, hang_json, hang_text, html, human, json, json_with_witnesses, junit, markdown,
+    markdown_with_witnesses, overview, overview_with_witnesses, proof_json, proof_text,
+    provable_text, rustc_json, sarif, short, steps_table, steps_table_with_witnesses, why_text,
+};
+pub use explain::proof::ProofReport;
+pub use explain::why::{LevelSetting, why_unloaded_text};
 pub use findings::fix_text::{fix_diff, fix_text};
-pub use findings::github::{github, model_github};
-pub use findings::gitlab::gitlab;
-pub use findings::human::{HumanStyle, human};
-pub use findings::json::{json, json_with_witnesses};
-pub use findings::junit::junit;
-pub use findings::markdown::{markdown, markdown_with_witnesses};
-pub use findings::overview::{overview, overview_with_witnesses, short};
+pub use findings::github::model_github;
+pub use findings::human::HumanStyle;
 pub use findings::proposals::{order_table, proposals};
-pub use findings::rustc_json::rustc_json;
-pub use findings::sarif::sarif;
 pub use findings::stats_text::stats;
-pub use findings::steps_table::{steps_table, steps_table_with_witnesses};
 pub use graph::dot::graph_dot;
 pub use graph::drawing::{graph_mermaid, graph_svg};
 pub use graph::json::graph_json;
@@ -51,7 +48,7 @@ pub use model::json::model_json;
 pub use model::junit::model_junit;
 pub use model::markdown::model_markdown;
 pub use model::text::{ModelTextStyle, model_steps_text, model_text};
-pub use page::{graph_html, html};
+pub use page::graph_html;
 pub use text::place::{Files, RepositoryFiles};
 pub use text::visible::visible;
 
@@ -67,11 +64,23 @@ pub mod internal {
     pub use crate::audit::report::AuditPage;
     pub use crate::audit::sarif::pages_sarif;
     pub use crate::audit::summary::pages_github_summary;
+    pub use crate::explain::hang::{hang_json, hang_text};
+    pub use crate::explain::proof::{proof_json, proof_text, provable_text};
     pub use crate::explain::why::{why_second_pass_text, why_text_with};
     pub use crate::findings::coverage_text::{counted, worth_of_silence};
-    pub use crate::findings::overview::first_screen;
+    pub use crate::findings::github::github;
+    pub use crate::findings::gitlab::gitlab;
+    pub use crate::findings::human::human;
+    pub use crate::findings::json::json_with_witnesses;
+    pub use crate::findings::junit::junit;
+    pub use crate::findings::markdown::markdown_with_witnesses;
+    pub use crate::findings::overview::{first_screen, overview_with_witnesses, short};
     pub use crate::findings::review::review_markdown;
+    pub use crate::findings::rustc_json::rustc_json;
+    pub use crate::findings::sarif::sarif;
+    pub use crate::findings::steps_table::steps_table_with_witnesses;
     pub use crate::model::words::STEPS_SHOWN;
+    pub use crate::page::html;
     pub use crate::text::visible::{visible_line, without_commands};
 }
 

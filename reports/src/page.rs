@@ -56,12 +56,13 @@ mod order_findings;
 mod witness;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use interlock_lints::{FindingWitnesses, Report};
+use interlock_lints::FindingWitnesses;
+use interlock_lints::internal::Report;
 use interlock_lockgraph::LockGraph;
 use sha2::{Digest, Sha256};
 
 use self::code::{Excerpts, prose};
-use crate::findings::coverage_text::{counted, coverage_lines, verdict};
+use crate::findings::coverage_text::{counted, coverage_facts, verdict};
 use crate::graph::drawing::diagram::Diagram;
 use crate::graph::drawing::markup::escaped;
 use crate::graph::drawing::svg;
@@ -180,7 +181,7 @@ fn document(heading: Heading<'_>, summary: &str, sections: &[Section]) -> String
 /// Returns the table of the code that was and was not analysed.
 fn coverage(report: &Report) -> String {
     let coverage = &report.coverage;
-    let mut lines = coverage_lines(coverage);
+    let mut lines = coverage_facts(coverage);
     let causes = [
         ("unknown receivers", &coverage.unknown_receivers),
         ("unknown targets", &coverage.unknown_calls),
@@ -189,7 +190,7 @@ fn coverage(report: &Report) -> String {
         let counts = causes
             .iter()
             .map(|it| (it.cause, counted(it.count, "place")));
-        lines.extend(counts.map(|(cause, count)| format!("{topic}: {cause}: {count}")));
+        lines.extend(counts.map(|(cause, count)| (topic, format!("{cause}: {count}"))));
     }
 
     let mut markup = String::from(
@@ -197,9 +198,8 @@ fn coverage(report: &Report) -> String {
          can hide findings.</p>\n<dl class=\"facts\">\n",
     );
     let mut previous = "";
-    for line in lines.iter().take(N_ENTRIES_MAX) {
-        let (topic, fact) = line.split_once(": ").unwrap_or(("note", line));
-        if std::mem::replace(&mut previous, topic) != topic {
+    for (topic, fact) in lines.iter().take(N_ENTRIES_MAX) {
+        if std::mem::replace(&mut previous, topic) != *topic {
             markup += &format!("<dt>{}</dt>", escaped(topic));
         }
         markup += &format!("<dd>{}</dd>\n", prose(fact));

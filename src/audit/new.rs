@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::Context;
 use interlock_claims::internal::{Terms, parse_with_terms, run_with_listings};
 use interlock_claims::{Build, Draft, Head, Manifest, Means};
-use interlock_lints::join_places;
+use interlock_lints::internal::join_places;
 use interlock_reports::audit_draft;
 use interlock_source::internal::RealPath;
 use interlock_source::{SourceFile, Workspace};
@@ -142,7 +142,7 @@ fn first_draft(today: &Workspace, levels: &Levels, limit: usize) -> Draft {
     let root = today.root().real_path().unwrap_or_default();
     let commit = repository_root(&root).and_then(|own| Some((own, commit_of(own, "HEAD")?)));
     let Some((repository, id)) = commit else {
-        return Draft::of_findings(today, &findings, None, limit);
+        return Draft::from_findings(today, &findings, None, limit);
     };
     // The content is compared here, because `git status` would run the repository's filters.
     let has_file = |file: &SourceFile| {
@@ -156,7 +156,7 @@ fn first_draft(today: &Workspace, levels: &Levels, limit: usize) -> Draft {
         id: &id,
         has_file: &has_file,
     };
-    Draft::of_findings(today, &findings, Some(&head), limit)
+    Draft::from_findings(today, &findings, Some(&head), limit)
 }
 
 /// Prints the verdict of each claim in the working tree, with the audit's advice.

@@ -22,7 +22,7 @@ use std::io::IsTerminal;
 use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
-use interlock_lints::{Finding, FixRun, Report};
+use interlock_lints::internal::{Finding, FixRun, Report};
 use interlock_reports::{fix_diff, fix_text, visible};
 use interlock_source::{FileId, Sources, Workspace};
 
@@ -104,7 +104,7 @@ pub(super) fn check_version_control(sources: &Sources, args: &FixArgs) -> anyhow
 impl Fixer<'_> {
     /// Makes the edits, or prints them in a dry run. Returns the edited workspace if files changed.
     pub(super) fn apply(&self, original: &Workspace) -> anyhow::Result<Option<Workspace>> {
-        let fixes = interlock_lints::fix(original, self);
+        let fixes = interlock_lints::internal::fix(original, self);
         let edited = fixes.workspace.as_ref().unwrap_or(original);
         let files: BTreeSet<FileId> = fixes.applied.iter().map(|fix| fix.file).collect();
         let files = files

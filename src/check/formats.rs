@@ -1,11 +1,13 @@
 //! The output formats of `check`.
 
 use interlock_claims::internal::Review;
-use interlock_lints::internal::sort_by_harm;
-use interlock_lints::{FindingWitnesses, Level, Report};
+use interlock_lints::internal::{Report, sort_by_harm};
+use interlock_lints::{FindingWitnesses, Level};
 use interlock_lockgraph::LockGraph;
-use interlock_reports::internal::{first_screen, review_markdown, visible_line, without_commands};
-use interlock_reports::{self as reports, Heading, HumanStyle, RepositoryFiles};
+use interlock_reports::internal::{
+    self as reports, first_screen, review_markdown, visible_line, without_commands,
+};
+use interlock_reports::{Heading, HumanStyle, RepositoryFiles};
 use interlock_source::Workspace;
 
 use crate::args::{CheckArgs, Color};

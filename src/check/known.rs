@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lints::internal::AcceptedHolders;
-use interlock_lints::{Baseline, BaselineEntry, Finding, Level, Report};
+use interlock_lints::internal::{AcceptedHolders, Finding, Report};
+use interlock_lints::{Baseline, BaselineEntry, Level};
 use interlock_source::{Sources, Workspace};
 
 use super::change::Change;
@@ -82,7 +82,7 @@ impl KnownFindings {
                 if accepted.is_some() {
                     holders[0].report_later_ones(&before, &mut report);
                 }
-                let baseline = Baseline::of(&before, &report.findings);
+                let baseline = Baseline::of_findings(&before, &report.findings);
                 let reviewed =
                     with_features.map(|wide| Earlier::new(before, wide, report.findings));
                 (baseline, reviewed)
@@ -107,7 +107,7 @@ impl KnownFindings {
         workspace: &Workspace,
     ) -> Option<Earlier> {
         let (mut reviewed, (earlier, _)) = self.reviewed.take().zip(self.earlier.as_ref())?;
-        let today = Baseline::of(workspace, findings);
+        let today = Baseline::of_findings(workspace, findings);
         let left = remaining(earlier, &today, earlier.positions_of(&today), workspace);
         let gone = (0..)
             .zip(reviewed.findings)
@@ -140,7 +140,7 @@ impl KnownFindings {
         if self.is_empty() {
             return Vec::new();
         }
-        let today = Baseline::of(workspace, findings);
+        let today = Baseline::of_findings(workspace, findings);
         let (mut old, mut remarks) = (BTreeSet::new(), Vec::new());
 
         if let Some((earlier, before)) = &self.earlier {
@@ -186,7 +186,7 @@ impl KnownFindings {
         {
             findings
                 .iter_mut()
-                .for_each(|finding| known.point_to_new_places(finding));
+                .for_each(|finding| known.point_to_new_holders(finding));
         }
         remarks
     }

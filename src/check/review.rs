@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 
 use interlock_claims::internal::{Review, ReviewedVersion};
-use interlock_lints::Finding;
-use interlock_lints::Report;
-use interlock_lints::internal::{join_callers, sort_by_harm};
+use interlock_lints::internal::{Finding, Report, join_callers, sort_by_harm};
 use interlock_source::{FileId, Workspace};
 
 use super::scope::Scope;

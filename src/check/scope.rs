@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use interlock_lints::{Finding, Report};
+use interlock_lints::internal::{Finding, Report};
 use interlock_source::internal::{RealPath, SecondPass};
 use interlock_source::{FileId, LoadError, LoadOptions, Sources, Workspace};
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use interlock_lints::{Certainty, Finding, Level, ProofRecord};
+use interlock_lints::internal::{Finding, HelpKind};
+use interlock_lints::{Certainty, Level, ProofRecord};
 use interlock_source::{Project, Sources, Workspace};
 
 use crate::args::WorkspaceArgs;
@@ -72,9 +73,8 @@ impl Records {
             let level = configured.copied().unwrap_or(Level::Deny);
             if level > finding.level {
                 let raised = format!("raised from {} because a run hung here", finding.level);
-                let help = finding.help.iter().flat_map(|help| help.split("; "));
-                let help = help.filter(|part| !part.starts_with("lowered "));
-                finding.help = Some(Vec::from_iter(help.chain([&*raised])).join("; "));
+                finding.help.remove_lowerings();
+                finding.help.push(HelpKind::Raised, raised);
                 finding.level = level;
             }
         }

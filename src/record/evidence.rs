@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::Command;
 
 use interlock_claims::internal::Recording;
-use interlock_lints::internal::{Joined, Record, is_recorded, run_joined};
-use interlock_lints::{Config, Finding, Level};
+use interlock_lints::internal::{Finding, Joined, Record, is_recorded, run_joined};
+use interlock_lints::{Config, Level};
 use interlock_lockgraph::LockGraph;
 use interlock_model_runner::{ModelWorkspace, TestTarget, TestVerdict};
 use interlock_source::Workspace;

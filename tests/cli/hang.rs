@@ -580,3 +580,19 @@ Total number in stack:
             .assert_exit(1, "suspect: lock-order-inversion");
     }
 }
+
+#[test]
+fn a_recursive_read_waits_for_its_own_write_guard() {
+    let scratch = package("own-write-guard");
+    let source = "static TABLE: parking_lot::RwLock<u8> = parking_lot::RwLock::new(0);
+fn main() {
+    let _write = TABLE.write();
+    let _read = TABLE.read_recursive();
+}";
+    let stack = "#0  syscall ()
+#1  0x0000000000000001 in parking_lot::raw_rwlock::RawRwLock::lock_shared_slow ()
+#2  0x0000000000000002 in hung::main () at src/main.rs:4
+";
+    scratch.write("src/main.rs", source);
+    assert_eq!(Explained::of(&scratch, stack).json["verdict"], "deadlock");
+}

@@ -31,6 +31,7 @@ mod page;
 mod recipes;
 mod records;
 mod review;
+mod reworded_findings;
 mod robustness;
 #[cfg(unix)]
 mod sandbox;

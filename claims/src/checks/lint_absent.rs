@@ -8,7 +8,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use interlock_lints::{Certainty, Finding, Subject, subject};
+use interlock_lints::internal::Finding;
+use interlock_lints::{Certainty, Subject, subject};
 use interlock_source::{Acquisition, Function, Goal, LockFamily, Point, PointKind, Workspace};
 
 use crate::Assumed;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lints::{Finding, Place};
+use interlock_lints::Place;
+use interlock_lints::internal::{Finding, Step, StepKind};
 use interlock_source::Workspace;
 
 use super::candidates::Candidate;
@@ -54,8 +55,10 @@ pub(super) fn candidate(
         claim.assumption = (!is_exhaustive).then(|| Assumed::Call(lint.to_owned()));
         claim.symptom = Some(finding.message.clone());
         claim.root_cause = Some(root_cause(workspace, finding));
-        let help = finding.help.iter().map(|help| format!("\nHelp: {help}"));
-        let help: String = help.collect();
+        let help = finding
+            .help
+            .text()
+            .map_or_else(String::new, |help| format!("\nHelp: {help}"));
         claim.notes = Some(format!("`{lint}` reported {at}.{help}"));
     }
     Some(Candidate(claims))
@@ -65,21 +68,21 @@ pub(super) fn candidate(
 pub(super) fn root_cause(workspace: &Workspace, finding: &Finding) -> String {
     let line = |place, text: &str| format!("\n{}: {text}", location(workspace, place));
     // A step names its function, unless an earlier one has led there.
-    let (mut steps, mut known) = (String::new(), "");
+    let mut steps = String::new();
+    let mut previous: Option<&Step> = None;
     for step in finding.story().0 {
-        let item = step.place.item.as_str();
-        let is_known = item == known || steps.ends_with(&format!("`{item}`"));
-        steps += &match is_known {
-            true => line(&step.place, &step.message),
-            false => line(
-                &step.place,
-                &format!(
-                    "in `{item}`, {}",
-                    step.message.trim_start_matches(".. and ")
-                ),
-            ),
+        let item = &step.place.item;
+        let is_known = previous.map_or(item.is_empty(), |previous| {
+            previous.place.item == *item
+                || matches!(&previous.kind, StepKind::Call(callee) if callee == item)
+        });
+        let text = if is_known {
+            step.message()
+        } else {
+            format!("in `{item}`, {}", step.description)
         };
-        known = item;
+        steps += &line(&step.place, &text);
+        previous = Some(step);
     }
     match steps.is_empty() {
         true => finding.message.clone() + &line(&finding.primary, finding.lint.summary),

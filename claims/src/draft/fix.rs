@@ -8,7 +8,8 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-use interlock_lints::{Finding, Level};
+use interlock_lints::Level;
+use interlock_lints::internal::Finding;
 use interlock_source::{Function, Workspace, in_pool};
 
 use super::history::{Blame, BlamedLines, History};

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lints::Finding;
+use interlock_lints::internal::Finding;
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Function, LockClass, Wait, Workspace};
 

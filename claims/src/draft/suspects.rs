@@ -7,7 +7,8 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lints::{Certainty, Finding, Level};
+use interlock_lints::internal::Finding;
+use interlock_lints::{Certainty, Level};
 use interlock_source::Span;
 
 use super::bugs::{Bug, Kind};

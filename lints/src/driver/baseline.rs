@@ -9,8 +9,10 @@ use std::fmt;
 use interlock_source::{Function, Span, Workspace};
 
 use crate::driver::run::fingerprint;
+use crate::findings::finding::Finding;
 use crate::findings::identity::{functions, holders, identity};
-use crate::{Finding, Level, Step, normalised_id};
+use crate::findings::step::Step;
+use crate::{Level, normalised_id};
 
 const HEADER: &str = "# cargo-interlock baseline ";
 const FORMAT: &str = "1";
@@ -39,7 +41,7 @@ pub struct BaselineEntry {
     /// The functions that hold and acquire the locks. For a lock cycle, a function appears once for
     /// each of its locations in the cycle.
     pub functions: Vec<String>,
-    /// The locks involved or, for a finding without locks, the first name in its message.
+    /// The locks involved or, for a finding without locks, the name that it is about.
     pub subjects: Vec<String>,
     /// Digests of the bodies of `functions`. Empty in an entry parsed from a file.
     bodies: Vec<String>,
@@ -76,8 +78,9 @@ type EntryKey = fn(&BaselineEntry) -> Option<&str>;
 
 impl Baseline {
     /// Creates a baseline with one entry per finding of [`crate::run_by_place`], in the same order.
+    #[doc(hidden)]
     #[must_use]
-    pub fn of(workspace: &Workspace, findings: &[Finding]) -> Baseline {
+    pub fn of_findings(workspace: &Workspace, findings: &[Finding]) -> Baseline {
         let by_path: BTreeMap<&str, &Function> = workspace
             .functions()
             .iter()
@@ -105,9 +108,8 @@ impl Baseline {
             functions: functions(finding).into_iter().map(escape_name).collect(),
             subjects: match finding.locks.as_slice() {
                 [] => finding
-                    .message
-                    .split('`')
-                    .nth(1)
+                    .subject
+                    .as_deref()
                     .map(escape_name)
                     .into_iter()
                     .filter(|name| !name.is_empty())
@@ -279,7 +281,8 @@ impl Baseline {
 
     /// If `finding` is a known lock cycle that has grown, moves its primary location to the first
     /// new function and lists the new functions in its message.
-    pub fn point_to_new_places(&self, finding: &mut Finding) {
+    #[doc(hidden)]
+    pub fn point_to_new_holders(&self, finding: &mut Finding) {
         let is_part = |entry: &&BaselineEntry| {
             entry.is_cycle()
                 && finding

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::Span;
 
-use crate::findings::finding::{Finding, Place, Step};
+use crate::findings::finding::{Finding, Place};
 use crate::findings::levels::sort_by_harm;
+use crate::findings::step::Step;
 
 /// The maximum number of locks per cycle that are compared when findings are merged. For a longer
 /// cycle, these are enough to find a lock that it shares with a related cycle.

@@ -3,13 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{Certainty, Finding};
+use crate::Certainty;
+use crate::findings::finding::Finding;
 
 /// The maximum number of functions that one lint reports for the same locks.
 const MAX_FUNCTIONS: usize = 64;
-
-/// The message prefix of a step that carries a coverage note.
-const NOTE: &str = "also note: ";
 
 /// The functions that hold one set of locks, split into reported and omitted ones.
 #[derive(Default)]
@@ -23,7 +21,7 @@ struct Holders {
 pub(crate) fn cut(mut findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
     let of_lints: BTreeSet<String> = findings
         .iter_mut()
-        .filter_map(|finding| finding.take_carried(NOTE))
+        .filter_map(|finding| finding.coverage_note.take())
         .collect();
 
     let mut holders: BTreeMap<(&str, Vec<String>), Holders> = BTreeMap::new();
@@ -52,27 +50,6 @@ pub(crate) fn cut(mut findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
         )
     });
     (kept, notes.chain(of_lints).collect())
-}
-
-impl Finding {
-    /// Attaches a note that says the lint reached a limit. The note is stored as a step until
-    /// [`cut`] extracts it for the report's coverage section.
-    pub(crate) fn with_coverage_note(self, note: Option<String>) -> Finding {
-        let place = self.primary.clone();
-        match note {
-            Some(note) => self.because(place, format!("{NOTE}{note}")),
-            None => self,
-        }
-    }
-
-    /// Removes the step that carries a text behind `prefix`, and returns that text.
-    pub(crate) fn take_carried(&mut self, prefix: &str) -> Option<String> {
-        let at = self
-            .steps
-            .iter()
-            .position(|step| step.message.starts_with(prefix))?;
-        Some(self.steps.remove(at).message.split_off(prefix.len()))
-    }
 }
 
 impl Holders {

@@ -7,7 +7,9 @@
 use interlock_source::Trees;
 use interlock_source::internal::{MAX_BRANCHING_CALLS, is_near_root, node_at, path_conditions};
 
-use crate::{Certainty, Config, Finding, Level, Step};
+use crate::findings::finding::Finding;
+use crate::findings::step::Step;
+use crate::{Certainty, Config, Level};
 
 /// Caps a finding at `warn` if it is remote, unless the user has asked for `deny`.
 pub(super) fn cap_if_remote(trees: &Trees<'_>, config: &Config, finding: Finding) -> Finding {

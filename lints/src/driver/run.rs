@@ -10,11 +10,15 @@ use sha2::{Digest, Sha256};
 
 use crate::driver::remoteness::cap_if_remote;
 use crate::driver::{causes, limits, suppressions};
+use crate::findings::finding::Finding;
+use crate::findings::help::{Help, HelpKind};
 use crate::findings::identity::identity_with;
 use crate::findings::levels::set_level;
+use crate::findings::report::Report;
+use crate::findings::step::Step;
 use crate::recorded::Joined;
 use crate::rules::RULES;
-use crate::{Certainty, Config, Finding, Level, LintContext, Report, Step};
+use crate::{Certainty, Config, Level, LintContext};
 
 /// Runs all enabled lints and returns their findings, merged by cause.
 #[must_use]
@@ -137,7 +141,7 @@ fn use_written_names(trees: &Trees<'_>, finding: &mut Finding) {
         for text in finding
             .steps
             .iter_mut()
-            .map(|step| &mut step.message)
+            .map(|step| &mut step.description)
             .chain([&mut finding.message])
         {
             *text = text.replace(&format!("`{class}`"), &format!("`{name}`"));
@@ -160,9 +164,13 @@ fn demote_if_unused(workspace: &Workspace, finding: Finding) -> Finding {
     }
 
     match reason_if_unused(workspace, &finding) {
-        Some(reason) => finding
-            .at_most(Level::Note)
-            .with_help(format!("lowered to a note because {reason}")),
+        Some(reason) => Finding {
+            help: Help::new(
+                HelpKind::Unused,
+                format!("lowered to a note because {reason}"),
+            ),
+            ..finding.at_most(Level::Note)
+        },
         None => finding,
     }
 }
@@ -215,6 +223,9 @@ pub(crate) fn reason_if_unused(workspace: &Workspace, finding: &Finding) -> Opti
 
 /// Sorts findings by file, start, lint and explanation. Removes duplicates, which arise when two
 /// targets include the same file.
+///
+/// The alphabetical order of the texts breaks ties at one location. Fingerprints count equal
+/// identities in this order, so another one could exchange stored fingerprints.
 fn sort(findings: &mut Vec<Finding>) {
     findings.sort_by(|a, b| {
         (

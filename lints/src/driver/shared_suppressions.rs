@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_source::{Span, Workspace};
 
 use crate::driver::suppressions::{Accepted, accepted};
-use crate::{Baseline, BaselineEntry, Level, Report};
+use crate::findings::report::Report;
+use crate::{Baseline, BaselineEntry, Level};
 
 /// The maximum number of holders that a remark names.
 const MAX_NAMED: usize = 8;
@@ -24,7 +25,7 @@ impl AcceptedHolders {
     pub fn of(workspace: &Workspace, report: &Report) -> AcceptedHolders {
         let findings = in_callees(workspace, report)
             .map(|accepted| accepted.finding.clone().at_most(Level::Allow));
-        AcceptedHolders(Baseline::of(workspace, &Vec::from_iter(findings)))
+        AcceptedHolders(Baseline::of_findings(workspace, &Vec::from_iter(findings)))
     }
 
     /// Moves the holders out of a parsed baseline.

@@ -9,8 +9,9 @@ use interlock_source::{FileId, LineGap, Span, Workspace};
 
 use crate::findings::allow_comments::{Suppression, covers, holder_spans, in_file};
 use crate::findings::finding::{Certainty, Finding, Level, Place};
+use crate::findings::report::Report;
 use crate::rules::{suppression_without_reason, unused_suppression};
-use crate::{Config, Lint, Report};
+use crate::{Config, Lint};
 
 /// The comments that concern one finding, as positions in the list of all comments.
 #[derive(Default)]
@@ -156,7 +157,7 @@ fn all(workspace: &Workspace) -> Vec<Suppression<'_>> {
 }
 
 fn report_faults(suppression: &Suppression<'_>, config: &Config, findings: &mut Vec<Finding>) {
-    let mut push = |lint: &'static Lint, message: String| {
+    let mut push = |lint: &'static Lint, subject: Option<&str>, message: String| {
         let level = config.level(lint);
         if level > Level::Allow {
             let place = Place {
@@ -165,14 +166,18 @@ fn report_faults(suppression: &Suppression<'_>, config: &Config, findings: &mut 
             };
             let mut finding = Finding::new(lint, Certainty::Derived, place, message);
             finding.level = level;
+            finding.subject = subject.map(str::to_owned);
             findings.push(finding);
         }
     };
 
     if suppression.ids.is_empty() {
         let said = &suppression.directive.text;
+        // Baselines have the comment up to its first backtick.
+        let subject = said.split('`').next();
         push(
             &unused_suppression::LINT,
+            subject,
             format!("`{said}` is no suppression: write `allow(lint-id): reason`"),
         );
         return;
@@ -180,13 +185,18 @@ fn report_faults(suppression: &Suppression<'_>, config: &Config, findings: &mut 
 
     for id in &suppression.ids {
         if let Err(unknown) = crate::find(id) {
-            push(&unused_suppression::LINT, unknown.to_string());
+            push(
+                &unused_suppression::LINT,
+                Some(&unknown.id),
+                unknown.to_string(),
+            );
         }
     }
 
     if suppression.reason.is_empty() {
         push(
             &suppression_without_reason::LINT,
+            None,
             "this suppression gives no reason".to_owned(),
         );
     } else if !suppression.used
@@ -197,6 +207,7 @@ fn report_faults(suppression: &Suppression<'_>, config: &Config, findings: &mut 
     {
         push(
             &unused_suppression::LINT,
+            None,
             "this suppression suppresses nothing".to_owned(),
         );
     }

@@ -38,7 +38,8 @@ use self::dump::Stack;
 pub use self::dump::{Dump, DumpError, DumpFormat};
 use self::placing::Code;
 use self::stack_groups::{Called, StackGroup};
-use crate::{Config, Finding, Level};
+use crate::findings::finding::Finding;
+use crate::{Config, Level};
 
 /// Explains a dump of a program that was built from `workspace`.
 ///
@@ -138,7 +139,7 @@ pub fn explain_hang(workspace: &Workspace, dump: &Dump) -> Result<Hang, DumpErro
 /// Returns the findings that may be hangs. A suppression or a level does not keep a bug from
 /// happening, so neither counts.
 fn all_findings(workspace: &Workspace, graph: &LockGraph) -> Vec<Finding> {
-    let report = crate::run(workspace, graph, &Config::default());
+    let report = crate::driver::run::run(workspace, graph, &Config::default());
     let suppressed = report.suppressed.into_iter().map(|(finding, _)| finding);
     let all = report.findings.into_iter().chain(suppressed);
     all.filter(|finding| finding.lint.level >= Level::Warn)

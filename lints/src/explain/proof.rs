@@ -23,11 +23,12 @@ use interlock_source::internal::node_around;
 use interlock_source::{FileId, NodeKind, PointKind, Span, TrialPlan, TrialSchedule, Workspace};
 
 pub use self::record::ProofRecord;
+use crate::findings::finding::Finding;
+use crate::findings::step::Step;
 use crate::rules::{
     dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, lock_order_inversion,
     recursive_read, reentrant_lock,
 };
-use crate::{Finding, Step};
 
 /// The hang that proves a finding.
 #[derive(Clone, Debug)]
@@ -78,7 +79,8 @@ impl ProofGoal {
     ///
     /// # Errors
     /// Fails with the reason if the finding describes no threads that wait for locks.
-    pub fn of(workspace: &Workspace, finding: &Finding) -> Result<ProofGoal, String> {
+    #[doc(hidden)]
+    pub fn of_finding(workspace: &Workspace, finding: &Finding) -> Result<ProofGoal, String> {
         let is_opponent =
             |step: &&Step| finding.raised_by.as_ref() == Some(*step) || step.queues_readers();
         let (opponents, mut own): (Vec<&Step>, Vec<&Step>) =

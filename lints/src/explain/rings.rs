@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use interlock_lockgraph::LockGraph;
 use interlock_source::{LockClass, Workspace};
 
+use crate::driver::run::run_by_place;
+use crate::findings::finding::Finding;
 use crate::queries::deadlock_cycles::{DeadlockCycle, Excluded, cycles};
 use crate::rules::lock_order_inversion;
-use crate::{Config, Finding, Level, LintContext, lints, run_by_place};
+use crate::{Config, Level, LintContext, lints};
 
 /// Returns the rings of the graph that `lock-order-inversion` finds able to deadlock, as
 /// [`LockGraph::rings`] gives them. Each has the level of its finding, which is `allow` if the lint

@@ -12,8 +12,12 @@ use std::collections::BTreeSet;
 
 use interlock_source::{Body, Condition, FileId, LineGap, Point, PointKind, Span, Workspace};
 
+use crate::driver::run::join_places;
 use crate::driver::{run, suppressions};
-use crate::{Certainty, Config, Finding, Level, Lint, Report, join_places};
+use crate::findings::finding::Finding;
+use crate::findings::help::HelpKind;
+use crate::findings::report::Report;
+use crate::{Certainty, Config, Level, Lint};
 
 /// A line, and the lint that a question about it concerns.
 #[derive(Clone, Copy, Debug)]
@@ -224,7 +228,7 @@ impl LineQuestion {
                     let config = run.config(finding.primary.span.file);
                     Fate::Reported(lowering(workspace, &finding, config))
                 }
-                Some(step) if is_asked => Fate::Step(step.message.clone()),
+                Some(step) if is_asked => Fate::Step(step.message()),
                 // A finding can be merged into one of another lint, but only if they share a lock.
                 _ if is_asked || open.iter().any(|other| is_merged_into(other, &finding)) => {
                     Fate::Merged
@@ -316,14 +320,7 @@ fn lowering(workspace: &Workspace, finding: &Finding, config: &Config) -> Option
     }
     let unused = run::reason_if_unused(workspace, finding);
     Some(match (unused, &finding.certainty) {
-        (Some(reason), _)
-            if finding
-                .help
-                .as_ref()
-                .is_some_and(|help| help.ends_with(&reason)) =>
-        {
-            Lowering::Unused(reason)
-        }
+        (Some(reason), _) if finding.help.has(HelpKind::Unused) => Lowering::Unused(reason),
         (_, Certainty::Assumed(assumption)) if finding.level == Level::Warn => {
             Lowering::Assumed(assumption.clone())
         }

@@ -65,13 +65,17 @@ use interlock_source::{Trees, Workspace};
 
 use self::builder::ProgramBuilder;
 use self::parties::Facts;
+use crate::findings::finding::Finding;
+use crate::findings::help::HelpKind;
+use crate::findings::report::Report;
+use crate::findings::step::Step;
 use crate::queries::waits::Waits;
 use crate::rules::{
     dashmap_guard_reentry, dashmap_mutation_in_iteration, futurelock, guard_across_await,
     guard_held_over_blocking_wait, lock_order_inversion, lost_wakeup, recursive_read,
     reentrant_lock, wait_cycle,
 };
-use crate::{Certainty, Finding, Level, Place, Report, Step};
+use crate::{Certainty, Level, Place};
 
 /// The maximum number of states that the search for one witness visits.
 const MAX_STATES: usize = 50_000;
@@ -222,14 +226,17 @@ pub fn run_witnesses(workspace: &Workspace, report: &mut Report) -> FindingWitne
         let witness = witness(finding, staged);
         if matches!(witness.verdict, WitnessVerdict::CannotGetStuck(_)) {
             finding.level = finding.level.min(Level::Note);
-            let help = [witness.summary()].into_iter().chain(finding.help.take());
-            finding.help = Some(Vec::from_iter(help).join("; "));
+            finding
+                .help
+                .clauses
+                .insert(0, (HelpKind::Advice, witness.summary()));
         }
         witnesses.insert(finding.fingerprint.clone(), witness);
     }
 
     let note = counts(&witnesses, report.findings.len());
     report.coverage.notes.push(note);
+    report.are_witnesses_searched = true;
     witnesses
 }
 

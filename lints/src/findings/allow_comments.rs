@@ -2,7 +2,8 @@
 
 use interlock_source::{Directive, FileId, Span, Workspace};
 
-use crate::{Finding, Lint};
+use crate::Lint;
+use crate::findings::finding::Finding;
 
 /// A parsed suppression comment.
 pub(crate) struct Suppression<'a> {

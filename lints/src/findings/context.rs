@@ -12,7 +12,8 @@ use interlock_source::{
     TextRange, Trees, Wait, Workspace,
 };
 
-use crate::{Certainty, Config, Finding, Level};
+use crate::findings::finding::Finding;
+use crate::{Certainty, Config, Level};
 
 /// The maximum length of a call chain that includes an assumed call target. A finding with a longer
 /// chain is only a note.

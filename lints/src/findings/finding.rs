@@ -1,10 +1,12 @@
-//! Findings and their parts: level, certainty and steps.
+//! Findings and their parts: level, certainty and location.
 
 use std::fmt;
 
 use interlock_source::{ChainStep, Construct, Held, Kept, LockClass, Node, Span};
 
 use crate::Lint;
+use crate::findings::help::{Help, HelpKind};
+use crate::findings::step::{Step, StepKind};
 
 /// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -81,90 +83,6 @@ pub struct Place {
     pub item: String,
 }
 
-/// One step in the explanation of a finding.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Step {
-    /// The source location of the step.
-    pub place: Place,
-    /// A description of the step, as a lower-case fragment.
-    pub message: String,
-}
-
-/// Message prefixes that identify the kind of a step.
-const CALLS: &str = "calls `";
-const HOLDS: &str = "holds ";
-const FURTHER: &str = "also";
-const IN_MACRO: &str = "the macro has ";
-const PRIMARY: &str = "reported here";
-
-impl Step {
-    /// Returns `true` if the step is an additional location with the same cause, rather than part
-    /// of the explanation.
-    #[must_use]
-    pub fn is_further(&self) -> bool {
-        self.message.starts_with(FURTHER)
-    }
-
-    pub(crate) fn item(&self) -> &str {
-        &self.place.item
-    }
-
-    /// Returns `true` if the step is a call in a call chain.
-    #[must_use]
-    pub fn calls(&self) -> bool {
-        self.message.starts_with(CALLS)
-    }
-
-    /// Returns `true` if the step shows a function holding one lock of a cycle.
-    pub(crate) fn holds(&self) -> bool {
-        self.message.starts_with(HOLDS)
-    }
-
-    /// Returns `true` if the step is the last of one thread of a cycle.
-    pub(crate) fn ends_thread(&self) -> bool {
-        self.message.starts_with(".. and waits")
-    }
-
-    /// Returns `true` if the step shows a waiting writer that blocks a reader of a cycle.
-    pub(crate) fn queues_readers(&self) -> bool {
-        self.message.contains("readers queue behind it")
-    }
-
-    /// Returns `true` if the step exists only to show the primary location.
-    pub(crate) fn only_marks_primary(&self) -> bool {
-        self.message == PRIMARY
-    }
-
-    /// Returns `true` if the step is an additional location that holds some lock of a cycle.
-    pub(crate) fn is_further_holder(&self) -> bool {
-        self.message.starts_with(&format!("{FURTHER} {HOLDS}"))
-    }
-
-    /// Returns `true` if the step is an additional location of a cycle that holds `lock`.
-    pub(crate) fn also_holds(&self, lock: &str) -> bool {
-        self.message
-            .starts_with(&format!("{FURTHER} {HOLDS}`{lock}`"))
-    }
-
-    /// Returns `true` if the step points into the definition of the macro that the previous step
-    /// invokes.
-    pub(crate) fn is_in_macro(&self) -> bool {
-        self.message.starts_with(IN_MACRO)
-    }
-
-    /// Marks the step as an additional location, for use in another finding with the same cause.
-    pub(crate) fn further(self) -> Step {
-        if self.is_further() {
-            self
-        } else {
-            Step {
-                message: format!("{FURTHER}: {}", self.message),
-                ..self
-            }
-        }
-    }
-}
-
 /// One problem reported by a lint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
@@ -185,14 +103,23 @@ pub struct Finding {
     /// The step that raises the level, if any. It also appears in `steps` but does not affect the
     /// fingerprint.
     pub raised_by: Option<Step>,
-    /// A suggested fix.
-    pub help: Option<String>,
+    /// A suggested fix, and the reasons for the level.
+    pub help: Help,
     /// The lock classes involved, as text, sorted.
     pub locks: Vec<String>,
     /// A hash that identifies the finding across versions. It covers the lint, the lock classes,
     /// the items and the tokens of the primary statement, but no line numbers. The lint runner
     /// computes it, and includes any text that the lint has stored here.
     pub fingerprint: String,
+    /// The name that a finding without locks is about. Baselines store it, so a lint must not
+    /// change, add or remove it.
+    pub subject: Option<String>,
+    /// The features that the code needs, if the selected build lacks them.
+    pub features: Vec<String>,
+    /// The reason for a lint's cap on `level`, until the lint runner puts it into the help.
+    pub cap_reason: Option<String>,
+    /// A remark on a limit that the lint reached, until it moves to the report's coverage.
+    pub coverage_note: Option<String>,
 }
 
 impl Finding {
@@ -212,19 +139,52 @@ impl Finding {
             message: message.into(),
             steps: Vec::new(),
             raised_by: None,
-            help: None,
+            help: Help::default(),
             locks: Vec::new(),
             fingerprint: String::new(),
+            subject: None,
+            features: Vec::new(),
+            cap_reason: None,
+            coverage_note: None,
         }
     }
 
     /// Appends a step to the explanation.
     #[must_use]
-    pub fn because(mut self, place: Place, message: impl Into<String>) -> Finding {
-        self.steps.push(Step {
+    pub fn because(self, place: Place, description: impl Into<String>) -> Finding {
+        self.with_step(StepKind::Plain, place, description)
+    }
+
+    /// Appends a step with a role that later stages need to know.
+    #[must_use]
+    pub fn with_step(
+        mut self,
+        kind: StepKind,
+        place: Place,
+        description: impl Into<String>,
+    ) -> Finding {
+        self.steps.push(Step::new(kind, place, description));
+        self
+    }
+
+    /// Appends one call of a call chain.
+    pub(crate) fn calling(self, place: Place, callee: &str) -> Finding {
+        self.with_step(
+            StepKind::Call(callee.to_owned()),
             place,
-            message: message.into(),
-        });
+            format!("calls `{callee}`"),
+        )
+    }
+
+    /// Sets [`Finding::subject`].
+    pub(crate) fn with_subject(mut self, name: impl Into<String>) -> Finding {
+        self.subject = Some(name.into());
+        self
+    }
+
+    /// Sets [`Finding::coverage_note`].
+    pub(crate) fn with_coverage_note(mut self, note: Option<String>) -> Finding {
+        self.coverage_note = note;
         self
     }
 
@@ -236,7 +196,7 @@ impl Finding {
                 span: step.span,
                 item: step.item.to_string(),
             };
-            self = self.because(place, format!("{CALLS}{}`", step.callee));
+            self = self.calling(place, &step.callee);
         }
         self
     }
@@ -244,7 +204,7 @@ impl Finding {
     /// Sets the suggested fix.
     #[must_use]
     pub fn with_help(mut self, help: impl Into<String>) -> Finding {
-        self.help = Some(help.into());
+        self.help = Help::new(HelpKind::Advice, help);
         self
     }
 
@@ -268,9 +228,9 @@ impl Finding {
     /// appends the reason as a step. A level set by the user is not raised, and an `assumed`
     /// finding is never `deny`.
     #[must_use]
-    pub fn raised_because(mut self, place: Place, message: impl Into<String>) -> Finding {
-        self = self.because(place, message);
-        self.raised_by = self.steps.last().cloned();
+    pub fn raised_because(mut self, reason: Step) -> Finding {
+        self.steps.push(reason.clone());
+        self.raised_by = Some(reason);
         self
     }
 }
@@ -308,10 +268,7 @@ impl Finding {
             let at = self.steps.len() - usize::from(self.raised_by.is_some());
             self.steps.insert(
                 at,
-                Step {
-                    place: self.primary.clone(),
-                    message: PRIMARY.to_owned(),
-                },
+                Step::new(StepKind::Primary, self.primary.clone(), "reported here"),
             );
         }
         self
@@ -336,13 +293,14 @@ impl Finding {
     /// Adds detail to the last step, which shows the acquisition of `held`. The detail names the
     /// construct that keeps the guard alive, and the calls that returned the guard.
     pub(crate) fn through_held(mut self, held: &Held) -> Finding {
-        if let (Some(step), Some(by)) = (self.steps.last_mut(), held.kept_by) {
-            let (text, end) = step
-                .message
-                .split_once(" ..")
-                .map_or((&*step.message, ""), |(text, _)| (text, " .."));
-            step.message = format!("{text}, {}{end}", kept(by, step.place.span));
+        if let Some(step) = self.steps.last_mut() {
+            step.description += &keeper_clause(held, step.place.span);
         }
+        self.through_guard_calls(held)
+    }
+
+    /// Adds the calls and the macro that acquire `held` around the last step, which shows it.
+    pub(crate) fn through_guard_calls(mut self, held: &Held) -> Finding {
         // The calls lead to the acquisition, so they come before it.
         let acquisition = self.steps.pop();
         self = self.through(&held.chain);
@@ -352,9 +310,10 @@ impl Finding {
             .unwrap_or_default();
         self.steps.extend(acquisition);
         match held.acquisition.in_macro {
-            Some(at) => self.because(
+            Some(at) => self.with_step(
+                StepKind::InMacro,
                 place(at, &item),
-                format!("{IN_MACRO}`{}` here", held.acquisition.operation),
+                format!("the macro has `{}` here", held.acquisition.operation),
             ),
             None => self,
         }
@@ -379,6 +338,12 @@ pub(crate) fn from_guard<'a>(
         .filter(|_| n_common > 0)
         .map_or(item, |last| last.callee.as_str());
     (place(held.acquisition.span, holder), &chain[n_common..])
+}
+
+/// Returns the clause that follows the acquisition of a temporary guard. It is empty for others.
+pub(crate) fn keeper_clause(held: &Held, acquired: Span) -> String {
+    held.kept_by
+        .map_or_else(String::new, |by| format!(", {}", kept(by, acquired)))
 }
 
 /// Describes which construct keeps a temporary guard alive, and for how long.

@@ -2,7 +2,8 @@
 
 use interlock_source::Workspace;
 
-use crate::{Finding, Step};
+use crate::findings::finding::Finding;
+use crate::findings::step::Step;
 
 /// Returns the text from which a finding's fingerprint is computed. It excludes lines, columns and
 /// the step that raised the level, so that unrelated edits do not change it.

@@ -2,10 +2,9 @@
 
 use std::cmp::{Ordering, Reverse};
 
-use crate::{Certainty, Config, Finding, Level};
-
-/// The message prefix of a step that carries the reason for a cap to [`set_level`].
-const CAPPED: &str = "also capped: ";
+use crate::findings::finding::Finding;
+use crate::findings::help::HelpKind;
+use crate::{Certainty, Config, Level};
 
 /// Lints by the harm of their bug. The first group hangs on one thread whenever the code runs, and
 /// the second if two threads meet. All other lints follow.
@@ -30,10 +29,8 @@ impl Finding {
         if level >= self.level {
             return self;
         }
-        self.take_carried(CAPPED);
-        let place = self.primary.clone();
+        self.cap_reason = Some(reason.to_owned());
         self.at_most(level)
-            .because(place, format!("{CAPPED}{reason}"))
     }
 }
 
@@ -49,7 +46,7 @@ pub(crate) fn set_level(mut finding: Finding, config: &Config) -> Finding {
         ),
         false => (configured, "of a setting or flag"),
     };
-    let capped = finding.take_carried(CAPPED);
+    let capped = finding.cap_reason.take();
     let cap = (
         finding.level,
         capped.as_deref().unwrap_or("this form does less harm"),
@@ -65,13 +62,17 @@ pub(crate) fn set_level(mut finding: Finding, config: &Config) -> Finding {
     } else {
         finding.lint.level
     };
-    let change = match level.cmp(&usual) {
-        Ordering::Less => Some(format!("lowered from {usual} because {reason}")),
-        Ordering::Equal => None,
-        Ordering::Greater => Some(format!("raised from {usual} because {}", start.1)),
-    };
-    let help = finding.help.take().into_iter().chain(change);
-    finding.help = help.reduce(|help, change| format!("{help}; {change}"));
+    match level.cmp(&usual) {
+        Ordering::Less => {
+            let text = format!("lowered from {usual} because {reason}");
+            finding.help.push(HelpKind::Lowered, text);
+        }
+        Ordering::Equal => {}
+        Ordering::Greater => {
+            let text = format!("raised from {usual} because {}", start.1);
+            finding.help.push(HelpKind::Raised, text);
+        }
+    }
     finding.level = level;
     finding
 }

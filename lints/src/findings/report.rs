@@ -2,7 +2,7 @@
 
 use interlock_source::Coverage;
 
-use crate::Finding;
+use crate::findings::finding::Finding;
 
 /// The result of a run.
 #[derive(Clone, Debug, Default)]
@@ -13,4 +13,6 @@ pub struct Report {
     pub suppressed: Vec<(Finding, String)>,
     /// Counts of the code that was and was not analysed.
     pub coverage: Coverage,
+    /// `true` if witnesses were searched for, even if no finding has one.
+    pub are_witnesses_searched: bool,
 }

@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use interlock_lockgraph::LockGraph;
 use interlock_source::Workspace;
 
-use crate::{Config, Finding, Level, Report, lints, run_by_place};
+use crate::driver::run::run_by_place;
+use crate::findings::finding::Finding;
+use crate::findings::report::Report;
+use crate::{Config, Level, lints};
 
 /// The lint, locks and functions of a finding. Unlike a fingerprint, it ignores the code.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

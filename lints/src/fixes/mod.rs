@@ -18,7 +18,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{FileId, Rewrite, Span, Workspace};
 
-use crate::{Finding, Lint, Report};
+use crate::Lint;
+use crate::findings::finding::Finding;
+use crate::findings::report::Report;
 use counts::{FindingCounts, Identity};
 
 pub use targets::{automatic_fix, may_have_fix};

@@ -2,11 +2,12 @@
 
 use interlock_source::{Body, Held, Point, PointKind, RewriteKind, Span, Workspace};
 
+use crate::Lint;
+use crate::findings::finding::Finding;
 use crate::rules::{
     dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, let_underscore_guard,
     lock_order_inversion, recursive_read, reentrant_lock, temporary_guard_extended,
 };
-use crate::{Finding, Lint};
 
 /// The lints about code that runs under a guard. A shorter temporary guard can fix any of them.
 static UNDER_GUARD: [&Lint; 5] = [

@@ -39,8 +39,8 @@ use interlock_source::{
     Wait, Workspace,
 };
 
-pub(crate) use self::fit::{Conditions, Meeting, SAME_OBJECTS};
-use self::fit::{Fit, RUN_CONCURRENTLY, TWO_RUNS};
+pub(crate) use self::fit::{Conditions, Meeting, Premise};
+use self::fit::{CycleAssumption, Fit};
 use crate::findings::context::is_dropped_by_callee;
 use crate::findings::finding::place;
 use crate::queries::holders::ObjectOrigins;
@@ -313,7 +313,7 @@ impl Search<'_> {
             .choose(links, |fit| fit == Fit::Surely)
             .or_else(|| {
                 self.choose(links, |fit| {
-                    matches!(fit, Fit::Surely | Fit::Perhaps(SAME_OBJECTS))
+                    matches!(fit, Fit::Surely | Fit::Perhaps(Premise::SameObjects))
                 })
             })
             .or_else(|| self.choose(links, excludes))
@@ -331,7 +331,7 @@ impl Search<'_> {
                 .map(|own| own.lock.path.as_ref().map(|path| &path.root));
             held.is_some() && held == wanted
         };
-        let is_through_element = cycle.certainty == Certainty::Assumed(SAME_OBJECTS.to_owned())
+        let is_through_element = self.rests_on(&chosen, Premise::SameObjects)
             && chosen.iter().all(has_one_root)
             && !cycle.is_unlikely;
         (cycle.certainty == Certainty::Derived || is_through_element).then_some(cycle)
@@ -387,14 +387,15 @@ impl Search<'_> {
         // for that purpose.
         let is_given = |witness: &Witness| self.workspace.is_passed_to_external_code(witness.body);
         // Two functions that each lock both themselves are worth mending before they meet.
-        let is_plain = certainty == Certainty::Assumed(RUN_CONCURRENTLY.to_owned())
+        let is_plain = self.rests_on(chosen, Premise::RunConcurrently)
             && chosen.iter().all(|witness| {
                 witness.acquired.chain.is_empty() && self.workspace.is_seen_to_run(witness.body)
             });
+        let needs_two_runs = self.rests_on(chosen, Premise::TwoRuns);
         let run_together = |one: &Witness, other: &Witness| match self.concurrency(one, other) {
             Fit::Surely => true,
-            Fit::Perhaps(TWO_RUNS) => certainty == Certainty::Assumed(TWO_RUNS.to_owned()),
-            Fit::Perhaps(RUN_CONCURRENTLY) => is_given(one) || is_given(other) || is_plain,
+            Fit::Perhaps(Premise::TwoRuns) => needs_two_runs,
+            Fit::Perhaps(Premise::RunConcurrently) => is_given(one) || is_given(other) || is_plain,
             _ => false,
         };
         let are_concurrent = (0..chosen.len()).all(|at| {
@@ -546,6 +547,18 @@ impl Search<'_> {
     /// Returns the certainty of the cycle. It is `derived` only if no edge needs an assumption and
     /// the two locks of each edge belong to the same object.
     fn certainty(&self, chosen: &[&Witness]) -> Certainty {
+        match self.assumption(chosen) {
+            None => Certainty::Derived,
+            Some(CycleAssumption::OfPath(text)) => Certainty::Assumed(text),
+            Some(CycleAssumption::OfPair(premise)) => premise.certainty(),
+        }
+    }
+
+    fn rests_on(&self, chosen: &[&Witness], premise: Premise) -> bool {
+        matches!(self.assumption(chosen), Some(CycleAssumption::OfPair(first)) if first == premise)
+    }
+
+    fn assumption(&self, chosen: &[&Witness]) -> Option<CycleAssumption> {
         let assumed = |witness: &&Witness| {
             let of_held = witness.held.acquisition.assumption();
             let of_acquired = self.workspace.assumption_of(&witness.acquired);
@@ -554,27 +567,22 @@ impl Search<'_> {
                 .or_else(|| self.undecided.get(&ends(witness)).cloned())
         };
         if let Some(assumption) = chosen.iter().find_map(assumed) {
-            return Certainty::Assumed(assumption);
+            return Some(CycleAssumption::OfPath(assumption));
         }
         if chosen.iter().any(|witness| !witness.held.must) {
-            return Certainty::Assumed("a guard is held on only some of the paths".to_owned());
+            let text = "a guard is held on only some of the paths";
+            return Some(CycleAssumption::OfPath(text.to_owned()));
         }
         if !chosen.iter().all(|witness| has_one_owner(witness)) {
-            return Certainty::Assumed(SAME_OBJECTS.to_owned());
+            return Some(CycleAssumption::OfPair(Premise::SameObjects));
         }
         let pairs = (0..chosen.len()).map(|at| (chosen[at], chosen[(at + 1) % chosen.len()]));
         let mut fits = pairs.flat_map(|(first, second)| {
             [self.blocks(first, second), self.concurrency(first, second)]
         });
-        let doubt = fits.find_map(|fit| {
-            if let Fit::Perhaps(doubt) = fit {
-                Some(doubt)
-            } else {
-                None
-            }
-        });
-        doubt.map_or(Certainty::Derived, |doubt| {
-            Certainty::Assumed(doubt.to_owned())
+        fits.find_map(|fit| match fit {
+            Fit::Perhaps(premise) => Some(CycleAssumption::OfPair(premise)),
+            _ => None,
         })
     }
 }

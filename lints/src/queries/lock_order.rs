@@ -4,8 +4,8 @@ use interlock_lockgraph::Witness;
 use interlock_source::Workspace;
 
 use crate::findings::context::{MAX_ASSUMED_CHAIN, is_dropped_by_callee};
-use crate::findings::finding::{from_guard, place};
-use crate::{Certainty, Finding, Level, Lint};
+use crate::findings::finding::{Finding, from_guard, place};
+use crate::{Certainty, Level, Lint};
 
 /// Creates a finding for one place of an edge. It is reported where the holder of the guard makes
 /// the call or acquisition.

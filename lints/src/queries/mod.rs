@@ -13,6 +13,7 @@ pub(crate) mod joined_tasks;
 pub(crate) mod late_tasks;
 pub(crate) mod lock_order;
 pub(crate) mod looping_tasks;
+pub(crate) mod modes;
 pub(crate) mod opponents;
 pub(crate) mod polled;
 pub(crate) mod pools;

@@ -10,10 +10,11 @@ use interlock_source::{
     Overlap, Point, PointKind, Root, Span, Wait, Workspace,
 };
 
-use crate::findings::finding::place;
+use crate::findings::finding::{Finding, place};
+use crate::findings::step::{Step, StepKind};
 use crate::queries::gates::{Guarded, gate_between};
 use crate::queries::holders::{ObjectOrigins, owner};
-use crate::{Finding, Level, Place};
+use crate::{Level, Place};
 
 /// An index of all acquisitions outside tests that can wait for a lock.
 pub(crate) struct Opponents<'a> {
@@ -408,6 +409,16 @@ impl Finding {
     /// the opponent is uncertain, the level stays below `deny`. Returns `None` if no other code can
     /// wait for the lock.
     pub(crate) fn against(self, opponent: Opponent, message: &str) -> Option<Finding> {
+        self.against_as(StepKind::Plain, opponent, message)
+    }
+
+    /// Like [`Finding::against`], for a step with a role.
+    pub(crate) fn against_as(
+        self,
+        kind: StepKind,
+        opponent: Opponent,
+        message: &str,
+    ) -> Option<Finding> {
         let (party, level, reason) = match opponent {
             Opponent::Nobody => return None,
             Opponent::ExclusiveBorrowers => (
@@ -431,7 +442,7 @@ impl Finding {
         let found = match party {
             Some(party) => {
                 let message = format!("{} {message}", party.subject());
-                self.raised_because(party.place, message)
+                self.raised_because(Step::new(kind, party.place, message))
             }
             None => self,
         };

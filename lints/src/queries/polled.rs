@@ -5,8 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use interlock_source::internal::{CallBudget, Object};
 use interlock_source::{Body, BodyId, BodyKind, Node, NodeKind, PointKind, Trees};
 
-use crate::Finding;
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::branches::spawns;
 
 /// A node and the calls that lead to it, outermost first.
@@ -36,12 +35,17 @@ impl<'t> Reached<'t> {
 
 impl Finding {
     /// Appends one step for each call that leads to a node, and one for the node.
-    pub(crate) fn reaching(mut self, reached: &Reached<'_>, message: impl Into<String>) -> Finding {
+    pub(crate) fn reaching(self, reached: &Reached<'_>, message: impl Into<String>) -> Finding {
+        self.through_calls_to(reached)
+            .because(place_of(reached.node), message)
+    }
+
+    /// Appends one step for each call that leads to a node.
+    pub(crate) fn through_calls_to(mut self, reached: &Reached<'_>) -> Finding {
         for call in &reached.calls {
-            let callee = call.path().unwrap_or(call.name());
-            self = self.because(place_of(*call), format!("calls `{callee}`"));
+            self = self.calling(place_of(*call), call.path().unwrap_or(call.name()));
         }
-        self.because(place_of(reached.node), message)
+        self
     }
 }
 

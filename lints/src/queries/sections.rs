@@ -9,8 +9,7 @@ use interlock_source::{
     NodeKind, Overlap, Point, PointKind, Trees, Workspace,
 };
 
-use crate::Finding;
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::branches::{bindings, controls};
 use crate::queries::calls::with_callers;
 use crate::queries::words::IS_ONE_OBJECT;

@@ -3,7 +3,7 @@
 use interlock_source::internal::{inputs, path_conditions};
 use interlock_source::{Node, NodeKind, Operation, Primitive, Trees};
 
-use crate::Finding;
+use crate::findings::finding::Finding;
 use crate::queries::words::{
     RUN_WORDS, STOP_WORDS, has_word, is_stop_name, mentions, mentions_stop,
 };

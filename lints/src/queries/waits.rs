@@ -131,6 +131,14 @@ impl Wait<'_> {
             Awaited::Arrival => format!("the other parties of {name}"),
         }
     }
+
+    /// Returns the name of the awaited object. A joined task has none.
+    pub(crate) fn subject(&self, trees: &Trees<'_>) -> Option<String> {
+        match self.awaited {
+            Awaited::End => None,
+            _ => Some(bare_name(trees.node(self.operation.subject)).to_owned()),
+        }
+    }
 }
 
 impl<'t> Waits<'t> {
@@ -434,6 +442,10 @@ pub(crate) fn has_timeout(point: &Point) -> bool {
 
 /// Returns the quoted name of the field or variable that an expression starts from.
 pub(crate) fn name_of(value: Node<'_>) -> String {
+    format!("`{}`", bare_name(value))
+}
+
+fn bare_name(value: Node<'_>) -> &str {
     let mut parts = std::iter::successors(Some(value), |node| node.child(0));
     let named = parts.find(|node| {
         matches!(
@@ -441,7 +453,7 @@ pub(crate) fn name_of(value: Node<'_>) -> String {
             NodeKind::Field | NodeKind::Variable | NodeKind::Path
         )
     });
-    format!("`{}`", named.unwrap_or(value).name())
+    named.unwrap_or(value).name()
 }
 
 fn is_production(trees: &Trees<'_>, operation: &Operation) -> bool {

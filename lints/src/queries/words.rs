@@ -2,7 +2,8 @@
 
 use interlock_source::Node;
 
-use crate::{Certainty, Finding};
+use crate::Certainty;
+use crate::findings::finding::Finding;
 
 /// The words of a signal that is set to stop a task, or of a function that stops something.
 pub(crate) const STOP_WORDS: &[&str] = &[

@@ -6,15 +6,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_lockgraph::internal::rings;
 use interlock_source::internal::count_cut;
 use interlock_source::{LockClass, Span};
+use interlock_waits::internal::Mode;
 
-use super::edges::{Edge, access};
-use super::record::{Access, Sample};
+use super::edges::Edge;
+use super::record::Sample;
 use super::sites::is_named;
 use super::{Joined, Observed};
 use crate::Certainty;
+use crate::findings::help::HelpKind;
 use crate::queries::deadlock_cycles::{
-    Conditions, DeadlockCycle, Link, Meeting, SAME_OBJECTS, Writer, has_one_owner,
+    Conditions, DeadlockCycle, Link, Meeting, Premise, Writer, has_one_owner,
 };
+use crate::queries::modes::{may_wait_for, mode_of};
 use crate::rules::lock_order_inversion;
 
 /// The most combinations of parties that are tried for one cycle.
@@ -54,7 +57,7 @@ pub(super) fn findings(joined: &Joined<'_>) -> Vec<Observed> {
         }
         let Some(run) = &edge.run else { continue };
         for sample in run.samples.iter().filter(|sample| {
-            !sample.locks[1..].contains(&sample.locks[0]) || edge.wanted == Access::Upgrade
+            !sample.locks[1..].contains(&sample.locks[0]) || edge.wanted == Mode::Upgrade
         }) {
             let objects = [run.held_idx, 0].map(|at| (sample.process, sample.locks[at]));
             let parties = by_object.entry(objects).or_default();
@@ -220,7 +223,7 @@ impl<'j> Search<'j> {
             }
 
             let free = neighbours(&chosen)
-                .filter(|(one, next)| !one.edge.wanted.waits_for(next.edge.held));
+                .filter(|(one, next)| !may_wait_for(one.edge.wanted, next.edge.held));
             match Vec::from_iter(free)[..] {
                 [] if accept(&chosen) => return Some(chosen),
                 [(one, next)]
@@ -277,23 +280,20 @@ impl<'j> Search<'j> {
     /// Returns `true` if both hold one lock, in modes that exclude each other.
     fn have_gate(&self, one: &Party<'_>, other: &Party<'_>, by_object: bool) -> bool {
         let others = self.guards(other);
-        self.guards(one).iter().any(|(access, class, object)| {
+        self.guards(one).iter().any(|(mode, class, object)| {
             others.iter().any(|other| {
                 let is_same = if by_object {
                     *object == other.2
                 } else {
                     class.is_some() && *class == other.1
                 };
-                is_same && access.waits_for(other.0)
+                is_same && may_wait_for(*mode, other.0)
             })
         })
     }
 
     /// Returns the mode, merged class and object of each guard of a party.
-    fn guards<'e>(
-        &'e self,
-        party: &Party<'e>,
-    ) -> Vec<(Access, Option<&'e LockClass>, Option<u32>)> {
+    fn guards<'e>(&'e self, party: &Party<'e>) -> Vec<(Mode, Option<&'e LockClass>, Option<u32>)> {
         let (sites, witness) = (&self.joined.sites, &party.edge.witness);
         let Some((run, sample)) = party.edge.run.as_ref().zip(party.sample) else {
             let guards = witness
@@ -302,22 +302,22 @@ impl<'j> Search<'j> {
                 .chain([&witness.held])
                 .map(|held| &held.acquisition);
             return guards
-                .map(|guard| (access(guard), Some(sites.merged(&guard.lock.class)), None))
+                .map(|guard| (mode_of(guard), Some(sites.merged(&guard.lock.class)), None))
                 .collect();
         };
         let guard = |at: usize| {
             let class = sites
                 .get(run.shape.sites[at])
                 .map(|located| sites.merged(&located.acquisition.lock.class));
-            (run.sites[at].access, class, Some(sample.locks[at]))
+            (run.sites[at].mode, class, Some(sample.locks[at]))
         };
         (1..run.sites.len()).map(guard).collect()
     }
 
     /// Returns the writer behind which one reader waits for another.
     fn writer(&self, wants: &Party<'_>, holds: &Party<'_>) -> Option<Writer> {
-        let are_readers = wants.edge.wanted == Access::Read
-            && matches!(holds.edge.held, Access::Read | Access::RecursiveRead);
+        let are_readers = wants.edge.wanted == Mode::Read
+            && matches!(holds.edge.held, Mode::Read | Mode::RecursiveRead);
         let writer = self
             .joined
             .sites
@@ -351,7 +351,7 @@ impl<'j> Search<'j> {
         } else if witnesses.all(has_one_owner) {
             Certainty::Derived
         } else {
-            Certainty::Assumed(SAME_OBJECTS.to_owned())
+            Premise::SameObjects.certainty()
         }
     }
 
@@ -381,8 +381,9 @@ impl<'j> Search<'j> {
         let mut finding = lock_order_inversion::finding(&[whole]);
         for (one, next) in neighbours(&cycle) {
             let (wanted, held) = (one.edge.classes()[1], next.edge.classes()[0]);
-            if let Some(help) = finding.help.as_mut().filter(|_| wanted != held) {
-                *help += &format!("; in the run, `{wanted}` and `{held}` were one lock");
+            if wanted != held {
+                let text = format!("in the run, `{wanted}` and `{held}` were one lock");
+                finding.help.push(HelpKind::Advice, text);
             }
         }
         let parties = cycle

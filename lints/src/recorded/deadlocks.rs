@@ -1,15 +1,17 @@
 //! The findings for the deadlocks that happened in a run.
 
 use interlock_source::Extent;
+use interlock_waits::internal::LockKind;
 
-use super::record::{Kind, Stuck};
+use super::record::Stuck;
 use super::{Joined, Observed};
-use crate::findings::finding::place;
+use crate::findings::finding::{Finding, place};
+use crate::findings::step::{Step, StepKind};
 use crate::rules::{
     dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, lock_order_inversion,
     recursive_read, reentrant_init, reentrant_lock, wait_cycle,
 };
-use crate::{Certainty, Finding, Lint};
+use crate::{Certainty, Lint};
 
 pub(super) fn findings(joined: &Joined<'_>) -> Vec<Observed> {
     let deadlocks = joined.record.deadlocks.iter();
@@ -34,54 +36,58 @@ fn observed(joined: &Joined<'_>, parties: &[Stuck], test: &str) -> Option<Observ
             } else {
                 ".."
             };
-            steps.push((held.place(), format!("holds `{class}` {rest}")));
+            steps.push(Step::new(
+                StepKind::Hold(class.to_string()),
+                held.place(),
+                format!("holds `{class}` {rest}"),
+            ));
             locks.push(class);
             acquisitions.push(held.acquisition.span);
         }
 
-        let waits = if held.is_some() {
-            ".. and waits"
-        } else {
-            "another party waits"
-        };
-        match own {
+        let (at, lock) = match own {
             Stuck::Guard { wanted, .. } | Stuck::Queue(wanted) => {
                 let Some(wanted) = joined.sites.get(*wanted) else {
                     continue;
                 };
-                steps.push((
-                    wanted.place(),
-                    format!("{waits} here for `{}`", wanted.acquisition.lock.class),
-                ));
                 acquisitions.extend(held.map(|_| wanted.acquisition.span));
+                (
+                    wanted.place(),
+                    Some(wanted.acquisition.lock.class.to_string()),
+                )
             }
             Stuck::Join(position) => {
-                steps.extend(joined.sites.caller_at(position).map(|(body, span)| {
-                    (
-                        place(span, &body.item),
-                        format!("{waits} here for the end of a thread or task"),
-                    )
-                }))
+                let Some((body, span)) = joined.sites.caller_at(position) else {
+                    continue;
+                };
+                (place(span, &body.item), None)
             }
-            Stuck::Thread => {}
-        }
+            Stuck::Thread => continue,
+        };
+        let wait = match &lock {
+            Some(lock) => format!("waits here for `{lock}`"),
+            None => "waits here for the end of a thread or task".to_owned(),
+        };
+        steps.push(if held.is_some() {
+            Step::new(StepKind::WaitWhileHolding(lock), at, wait)
+        } else {
+            Step::new(StepKind::Wait(lock), at, format!("another party {wait}"))
+        });
     }
 
-    let primary = steps.iter().map(|(place, _)| place).max()?.clone();
+    let primary = steps.iter().map(|step| &step.place).max()?.clone();
     let ran = steps
         .iter()
-        .map(|(place, _)| (place.span, test.to_owned()))
+        .map(|step| (step.place.span, test.to_owned()))
         .collect();
     acquisitions.extend(acquisitions.is_empty().then_some(primary.span));
     let message = match locks.iter().min() {
         Some(class) => format!("the run deadlocked on `{class}`"),
         None => "the run deadlocked on a cycle of joins".to_owned(),
     };
-    let finding =
+    let mut finding =
         Finding::new(lint(joined, parties), Certainty::Proven, primary, message).about(locks);
-    let finding = steps.into_iter().fold(finding, |finding, (place, text)| {
-        finding.because(place, text)
-    });
+    finding.steps = steps;
     Some(Observed {
         finding,
         acquisitions,
@@ -99,8 +105,8 @@ fn lint(joined: &Joined<'_>, parties: &[Stuck]) -> &'static Lint {
             Some(held) if held.acquisition.extent == Extent::Iteration => {
                 &dashmap_mutation_in_iteration::LINT
             }
-            Some(held) if held.site.kind == Kind::Map => &dashmap_guard_reentry::LINT,
-            Some(held) if held.site.kind == Kind::Once => &reentrant_init::LINT,
+            Some(held) if held.site.kind == LockKind::Map => &dashmap_guard_reentry::LINT,
+            Some(held) if held.site.kind == LockKind::Once => &reentrant_init::LINT,
             _ => &reentrant_lock::LINT,
         },
         _ => &lock_order_inversion::LINT,

@@ -3,18 +3,18 @@
 use std::sync::Arc;
 
 use interlock_lockgraph::Witness;
-use interlock_source::{
-    Acquisition, Body, ChainStep, Effect, Held, LockClass, LockFamily, Mode, Point, PointKind, Span,
-};
+use interlock_source::{Body, ChainStep, Effect, Held, LockClass, Point, PointKind, Span};
+use interlock_waits::internal::{LockKind, Mode};
 
-use super::record::{Access, Kind, Record, Sample, Shape, Site};
+use super::record::{Record, Sample, Shape, Site};
 use super::sites::{Located, Sites};
+use crate::queries::modes::mode_of;
 
 /// Code that holds one lock and waits for another.
 pub(super) struct Edge<'a> {
     pub(super) witness: Witness,
-    pub(super) held: Access,
-    pub(super) wanted: Access,
+    pub(super) held: Mode,
+    pub(super) wanted: Mode,
     /// `None` if only the source has the edge.
     pub(super) run: Option<Run<'a>>,
     pub(super) is_in_source: bool,
@@ -60,15 +60,14 @@ pub(super) fn of<'a>(sites: &Sites<'a>, record: &'a Record) -> Vec<Edge<'a>> {
         for (held_idx, site_idx) in shape.sites.iter().enumerate().skip(1) {
             let Some(held) = sites
                 .get(*site_idx)
-                .filter(|located| located.site.access != Access::Permit)
+                .filter(|located| located.site.mode != Mode::Permit)
             else {
                 continue;
             };
             let holder = holder(sites, &frames, held, wanted);
             // A task's guard may belong to another branch of a `join!`, which goes on meanwhile. A
             // guard that moves may have left before the acquisition.
-            if holder.is_none()
-                && (wanted.site.kind == Kind::Async || record.moved.contains(site_idx))
+            if holder.is_none() && (wanted.site.kind.is_async() || record.moved.contains(site_idx))
             {
                 continue;
             }
@@ -86,8 +85,8 @@ pub(super) fn of<'a>(sites: &Sites<'a>, record: &'a Record) -> Vec<Edge<'a>> {
                     .workspace
                     .is_non_production(sites.workspace.body(witness.body)),
                 witness,
-                held: held.site.access,
-                wanted: wanted.site.access,
+                held: held.site.mode,
+                wanted: wanted.site.mode,
                 run: Some(Run {
                     shape,
                     sites: all_sites,
@@ -268,8 +267,8 @@ fn effect_through(frames: &[Frame<'_>], wanted: &Located<'_>) -> Effect {
 impl Edge<'_> {
     pub(super) fn of_source(witness: Witness) -> Edge<'static> {
         let (held, wanted) = (
-            access(&witness.held.acquisition),
-            access(&witness.acquired.acquisition),
+            mode_of(&witness.held.acquisition),
+            mode_of(&witness.acquired.acquisition),
         );
         Edge {
             witness,
@@ -299,18 +298,7 @@ impl Edge<'_> {
         self.run.as_ref().is_some_and(|run| {
             [0, run.held_idx]
                 .iter()
-                .any(|at| run.sites[*at].kind == Kind::Once)
+                .any(|at| run.sites[*at].kind == LockKind::Once)
         })
-    }
-}
-
-pub(super) fn access(acquisition: &Acquisition) -> Access {
-    match acquisition.mode {
-        Mode::Exclusive => Access::Write,
-        Mode::Shared if acquisition.upgradable => Access::Upgradable,
-        Mode::Shared if acquisition.reentrant || acquisition.family == LockFamily::Map => {
-            Access::RecursiveRead
-        }
-        Mode::Shared => Access::Read,
     }
 }

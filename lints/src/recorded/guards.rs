@@ -3,18 +3,19 @@
 use std::collections::BTreeMap;
 
 use interlock_source::BodyKind;
+use interlock_waits::internal::{LockKind, Mode};
 
 use super::edges::Edge;
-use super::record::{Access, Kind};
 use super::sites::{Located, is_named};
 use super::{Joined, Observed};
 use crate::findings::context::Reentry;
+use crate::findings::finding::Finding;
 use crate::queries::opponents::Opponents;
 use crate::rules::{
     dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, recursive_read,
     reentrant_lock,
 };
-use crate::{Certainty, Finding, Level};
+use crate::{Certainty, Level};
 
 pub(super) fn findings(joined: &Joined<'_>) -> Vec<Observed> {
     let opponents = Opponents::of(joined.workspace);
@@ -53,7 +54,7 @@ fn reentry(joined: &Joined<'_>, opponents: &Opponents<'_>, edge: &Edge<'_>) -> O
     let [held, wanted] = edge.classes().map(|class| joined.sites.merged(class));
     // With another key or seed, two shards are one. An iterator takes the next shard under the
     // last.
-    let may_be_one_shard = run.sites[0].kind == Kind::Map
+    let may_be_one_shard = run.sites[0].kind == LockKind::Map
         && held == wanted
         && is_named(joined.workspace, held)
         && run.sites[0].position != run.sites[run.held_idx].position;
@@ -77,11 +78,11 @@ fn reentry(joined: &Joined<'_>, opponents: &Opponents<'_>, edge: &Edge<'_>) -> O
     };
 
     let finding = match (edge.held, edge.wanted, run.sites[0].kind) {
-        (Access::Read | Access::RecursiveRead, Access::Read, _) => {
+        (Mode::Read | Mode::RecursiveRead, Mode::Read, _) => {
             second_read(joined, opponents, &reentry)?
         }
-        (_, Access::Reentrant, _) | (_, _, Kind::Once) => return None,
-        (held, wanted, _) if !wanted.waits_for(held) => return None,
+        (_, _, LockKind::Once) => return None,
+        (held, wanted, _) if !wanted.conflicts_with_own(held) => return None,
         _ if dashmap_mutation_in_iteration::mutates(
             &witness.held.acquisition,
             &witness.acquired.acquisition,
@@ -89,7 +90,7 @@ fn reentry(joined: &Joined<'_>, opponents: &Opponents<'_>, edge: &Edge<'_>) -> O
         {
             dashmap_mutation_in_iteration::finding(&reentry)
         }
-        (_, _, Kind::Map) => dashmap_guard_reentry::finding(&reentry),
+        (_, _, LockKind::Map) => dashmap_guard_reentry::finding(&reentry),
         _ => reentrant_lock::finding(&reentry),
     };
     let test = &same.unwrap_or(&run.samples[0]).test;

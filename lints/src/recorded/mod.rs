@@ -17,14 +17,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::{LockGraph, Witness, internal::with_witnesses};
 use interlock_source::{LockFamily, PointKind, Span, Workspace};
+use interlock_waits::internal::{LockKind, Mode};
 
 use self::edges::Edge;
-use self::record::{Access, Kind};
 pub use self::record::{Record, RecordError};
 use self::sites::Sites;
 pub use self::sites::lock_names;
+use crate::findings::finding::Finding;
 use crate::findings::levels::set_level;
-use crate::{Certainty, Config, Finding, Level};
+use crate::findings::step::Observation;
+use crate::{Certainty, Config, Level};
 
 /// A record, resolved against a workspace.
 pub struct Joined<'a> {
@@ -45,10 +47,6 @@ struct Observed {
     /// `false` if the run only confirms a finding of the source.
     stands_alone: bool,
 }
-
-const RAN: &str = " (ran in `";
-const RAN_APART: &str = " (ran at another time)";
-const NOT_RUN: &str = " (from the source)";
 
 impl<'a> Joined<'a> {
     /// Names the record's locks, and finds the code of its nestings.
@@ -120,7 +118,7 @@ impl<'a> Joined<'a> {
     #[must_use]
     pub fn doubt(&self) -> Option<String> {
         let mut sites = self.record.sites.iter();
-        if sites.all(|site| site.kind == Kind::Once || site.access == Access::Permit) {
+        if sites.all(|site| site.kind == LockKind::Once || site.mode == Mode::Permit) {
             return Some("the recorded run acquired no lock".to_owned());
         }
         let cut = "the record was cut, because too many objects or threads nested locks";
@@ -178,10 +176,9 @@ impl<'a> Joined<'a> {
             if let Some(known) = known {
                 mark_steps(known, &self.sites, &observed.ran);
                 if is_proven || (new.level == Level::Deny && known.level < Level::Deny) {
-                    known.help = new
-                        .help
-                        .filter(|_| known.level != new.level)
-                        .or(known.help.take());
+                    if known.level != new.level && !new.help.clauses.is_empty() {
+                        known.help = new.help;
+                    }
                     (known.level, known.certainty) = (new.level.max(known.level), new.certainty);
                 }
             } else if observed.stands_alone && new.level > Level::Allow {
@@ -225,12 +222,7 @@ impl<'a> Joined<'a> {
 /// Returns `true` if a recorded run supports the finding.
 #[must_use]
 pub fn is_recorded(finding: &Finding) -> bool {
-    let mut steps = finding.steps.iter();
-    steps.any(|step| {
-        [RAN, RAN_APART, NOT_RUN]
-            .iter()
-            .any(|mark| step.message.contains(mark))
-    })
+    finding.steps.iter().any(|step| step.observation.is_some())
 }
 
 /// Returns `true` if the finding is about these acquisitions. Those of its opponent do not count.
@@ -244,17 +236,16 @@ fn has_all(finding: &Finding, acquisitions: &[Span]) -> bool {
 
 fn mark_steps(finding: &mut Finding, sites: &Sites<'_>, ran: &BTreeMap<Span, String>) {
     let steps = finding.steps.iter_mut().chain(&mut finding.raised_by);
-    for step in steps.filter(|step| !step.message.contains(RAN) && !step.only_marks_primary()) {
-        let text = step
-            .message
-            .trim_end_matches(NOT_RUN)
-            .trim_end_matches(RAN_APART);
-        step.message = match ran.get(&step.place.span) {
-            Some(test) => format!("{text}{RAN}{test}`)"),
+    for step in steps {
+        if matches!(step.observation, Some(Observation::RanIn(_))) || step.only_marks_primary() {
+            continue;
+        }
+        step.observation = Some(match ran.get(&step.place.span) {
+            Some(test) => Observation::RanIn(test.clone()),
             None if step.is_further() => continue,
-            None if sites.has_run(step.place.span) => format!("{text}{RAN_APART}"),
-            None => format!("{text}{NOT_RUN}"),
-        };
+            None if sites.has_run(step.place.span) => Observation::RanApart,
+            None => Observation::NotRun,
+        });
     }
 }
 

@@ -21,6 +21,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::LineCol;
+use interlock_waits::internal::{LockKind, Mode};
 
 const HEADING: &str = "cargo interlock record ";
 
@@ -72,30 +73,10 @@ pub(super) struct Position {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Site {
     pub(super) position: Position,
-    pub(super) access: Access,
-    pub(super) kind: Kind,
+    pub(super) mode: Mode,
+    pub(super) kind: LockKind,
     pub(super) waits: bool,
     pub(super) guarded: String,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Access {
-    Write,
-    Read,
-    /// A read that does not queue behind a waiting writer.
-    RecursiveRead,
-    Upgradable,
-    Upgrade,
-    Reentrant,
-    Permit,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Kind {
-    Blocking,
-    Once,
-    Map,
-    Async,
 }
 
 /// The code of a nesting.
@@ -178,11 +159,11 @@ impl Record {
     fn add_fact<'t>(&mut self, process: &mut Process<'t>, fields: &[&'t str]) -> Option<()> {
         match *fields {
             ["source", digest] => _ = self.sources.insert(digest.to_owned()),
-            ["site", number, position, access, kind, waits, guarded] => {
+            ["site", number, position, mode, kind, waits, guarded] => {
                 let site = Site {
                     position: Position::parse(position)?,
-                    access: Access::parse(access)?,
-                    kind: Kind::parse(kind)?,
+                    mode: parse_mode(mode)?,
+                    kind: parse_kind(kind)?,
                     waits: waits.parse().ok()?,
                     guarded: guarded.to_owned(),
                 };
@@ -301,41 +282,28 @@ impl Position {
     }
 }
 
-impl Access {
-    fn parse(text: &str) -> Option<Access> {
-        use Access::{Permit, Read, RecursiveRead, Reentrant, Upgradable, Upgrade, Write};
-        let all = [
-            Write,
-            Read,
-            RecursiveRead,
-            Upgradable,
-            Upgrade,
-            Reentrant,
-            Permit,
-        ];
-        all.into_iter().find(|access| format!("{access:?}") == text)
-    }
-
-    /// Returns `true` if this access may wait for another thread's guard.
-    pub(super) fn waits_for(self, held: Access) -> bool {
-        use Access::{Read, RecursiveRead, Upgradable, Upgrade};
-        !matches!(
-            (self, held),
-            (Read | RecursiveRead | Upgradable, Read | RecursiveRead)
-                | (Read | RecursiveRead | Upgrade, Upgradable)
-        )
+fn parse_mode(text: &str) -> Option<Mode> {
+    match text {
+        "Write" => Some(Mode::Write),
+        "Read" => Some(Mode::Read),
+        "RecursiveRead" => Some(Mode::RecursiveRead),
+        "Upgradable" => Some(Mode::Upgradable),
+        "Upgrade" => Some(Mode::Upgrade),
+        "Reentrant" => Some(Mode::Reentrant),
+        "Permit" => Some(Mode::Permit),
+        _ => None,
     }
 }
 
-impl Kind {
-    fn parse(text: &str) -> Option<Kind> {
-        match text {
-            "Std" | "Raw" => Some(Kind::Blocking),
-            "Once" => Some(Kind::Once),
-            "Map" => Some(Kind::Map),
-            "Async" | "Owned" => Some(Kind::Async),
-            _ => None,
-        }
+fn parse_kind(text: &str) -> Option<LockKind> {
+    match text {
+        "Std" => Some(LockKind::Std),
+        "Once" => Some(LockKind::Once),
+        "Raw" => Some(LockKind::Raw),
+        "Map" => Some(LockKind::Map),
+        "Async" => Some(LockKind::Async),
+        "Owned" => Some(LockKind::Owned),
+        _ => None,
     }
 }
 

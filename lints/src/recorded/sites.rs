@@ -6,14 +6,16 @@ use std::sync::Arc;
 
 use interlock_source::internal::node_around;
 use interlock_source::{
-    Acquisition, Body, ChainStep, Extent, LineCol, LockClass, LockFamily, LockRef, Mode, NodeKind,
+    Acquisition, Body, ChainStep, Extent, LineCol, LockClass, LockFamily, LockRef, NodeKind,
     PointKind, Root, Span, TextRange, Trees, Wait, Workspace,
 };
+use interlock_waits::internal::{LockKind, Mode};
 
 use super::columns;
-use super::record::{Access, Kind, Position, Record, Site};
+use super::record::{Position, Record, Site};
 use crate::Place;
 use crate::findings::finding::place;
+use crate::queries::modes::may_wait_for;
 
 /// The recorded sites in the source.
 pub(super) struct Sites<'a> {
@@ -155,7 +157,7 @@ impl<'a> Sites<'a> {
                  acquisition,
              }| {
                 let (lock, at) = (&acquisition.lock, acquisition.span);
-                matches!(site.access, Access::Write | Access::Upgrade)
+                Mode::Read.queues_behind(site.mode)
                     && site.waits
                     && !body.is_test
                     && self.merged(&lock.class) == self.merged(class)
@@ -223,15 +225,17 @@ impl<'a> Sites<'a> {
             .points
             .iter()
             .filter(|point| point.span.range.contains(span.range));
-        let known = near.filter(|_| site.kind != Kind::Once).find_map(|point| {
-            let mut effects = self.workspace.effects(body, point).into_iter();
-            let effect =
-                effects.find(|effect| is_site(site, span, &effect.acquisition, &effect.chain))?;
-            Some(Acquisition {
-                span: effect.begins_at(),
-                ..Acquisition::clone(&effect.acquisition)
-            })
-        });
+        let known = near
+            .filter(|_| site.kind != LockKind::Once)
+            .find_map(|point| {
+                let mut effects = self.workspace.effects(body, point).into_iter();
+                let effect = effects
+                    .find(|effect| is_site(site, span, &effect.acquisition, &effect.chain))?;
+                Some(Acquisition {
+                    span: effect.begins_at(),
+                    ..Acquisition::clone(&effect.acquisition)
+                })
+            });
         let acquisition = Arc::new(known.unwrap_or_else(|| unknown_acquisition(site, body, span)));
         Some(Located {
             site,
@@ -296,7 +300,7 @@ impl Located<'_> {
 fn is_site(site: &Site, at: Span, acquisition: &Acquisition, chain: &[ChainStep]) -> bool {
     let mut spans = chain.iter().map(|call| call.span).chain([acquisition.span]);
     // A wrapper or a macro has one line for several locks, which their types tell apart.
-    let guarded = acquisition.guarded.filter(|_| site.kind != Kind::Map);
+    let guarded = acquisition.guarded.filter(|_| site.kind != LockKind::Map);
     let name = guarded.and_then(|path| path.as_str().rsplit("::").next());
     acquisition.family != LockFamily::Cell
         && spans.any(|span| (span.file, span.range.start) == (at.file, at.range.start))
@@ -304,7 +308,7 @@ fn is_site(site: &Site, at: Span, acquisition: &Acquisition, chain: &[ChainStep]
 }
 
 fn unknown_acquisition(site: &Site, body: &Body, span: Span) -> Acquisition {
-    let is_shared = !site.access.waits_for(Access::Read);
+    let is_shared = !may_wait_for(site.mode, Mode::Read);
     let path = site.guarded.split('<').next().unwrap_or_default();
     let name = format!("<lock of {}>", path.rsplit("::").next().unwrap_or_default());
     Acquisition {
@@ -318,24 +322,24 @@ fn unknown_acquisition(site: &Site, body: &Body, span: Span) -> Acquisition {
         lock_type: "recorded lock".into(),
         guarded: None,
         family: match site.kind {
-            Kind::Map => LockFamily::Map,
+            LockKind::Map => LockFamily::Map,
             _ if is_shared => LockFamily::RwLock,
             _ => LockFamily::Mutex,
         },
         mode: if is_shared {
-            Mode::Shared
+            interlock_source::Mode::Shared
         } else {
-            Mode::Exclusive
+            interlock_source::Mode::Exclusive
         },
-        wait: if site.kind == Kind::Async {
+        wait: if site.kind.is_async() {
             Wait::Task
         } else {
             Wait::Thread
         },
-        blocking_guard: site.kind != Kind::Async,
-        reentrant: matches!(site.access, Access::Reentrant | Access::RecursiveRead),
-        upgradable: site.access == Access::Upgradable,
-        extent: if site.kind == Kind::Map {
+        blocking_guard: !site.kind.is_async(),
+        reentrant: matches!(site.mode, Mode::Reentrant | Mode::RecursiveRead),
+        upgradable: site.mode == Mode::Upgradable,
+        extent: if site.kind == LockKind::Map {
             Extent::Shard
         } else {
             Extent::Whole

@@ -9,9 +9,9 @@ use interlock_source::{
     Primitive, Span, Trees, Workspace,
 };
 
-use crate::findings::finding::{place, place_of};
+use crate::findings::finding::{Finding, place, place_of};
 use crate::queries::io_calls::{is_set_nearby, library_call};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -371,7 +371,7 @@ fn report(route: &Route<'_>, body: &Body, span: Span, name: &str, harm: &str) ->
         primary,
         format!("`{name}` {harm}"),
     )
-    .through(&route.chain)
+    .with_subject(name).through(&route.chain)
     .because(blocking, format!("`{name}` blocks here"))
     .with_help("await an async counterpart, or move the call into `spawn_blocking`")
 }

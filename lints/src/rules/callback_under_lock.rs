@@ -9,13 +9,13 @@ use interlock_source::{
 };
 
 use crate::findings::context::blocks;
-use crate::findings::finding::{place, place_of};
+use crate::findings::finding::{Finding, place, place_of};
 use crate::queries::branches::bindings;
 use crate::queries::calls::{owner_and_name, run_by};
 use crate::queries::routes::{guarded_points, is_guard};
 use crate::queries::sections::{Sections, is_among};
 use crate::queries::words::IS_ONE_OBJECT;
-use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -61,8 +61,28 @@ declare_lint! {
     }
 }
 
-const CALLBACK: &str = "a callback runs";
-const SETTER: &str = "a callback that calls this setter waits for its own caller";
+/// A call that may run code which it does not name.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ForeignCall { Callback, Wake, DropOfTasks, DropOfUpgraded }
+
+impl ForeignCall { fn description(self) -> &'static str { match self { ForeignCall::Callback => "a callback runs",
+ForeignCall::Wake => "a task is woken",
+ForeignCall::DropOfTasks => "queued tasks are dropped",
+ForeignCall::DropOfUpgraded => "an upgraded `Weak` is dropped",
+ } } }
+
+/// The code that needs the lock during a [`ForeignCall`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Contender { WokenTask, Closure, Waker, Drop, Listener, Setter, Workers }
+
+impl Contender { fn description(self) -> &'static str { match self { Contender::WokenTask => "the woken task only tries the lock here, fails, and is not woken again",
+Contender::Closure => "a registered closure takes the lock here, and waits for its own caller",
+Contender::Waker => "the waker takes the lock here, and waits for its own caller",
+Contender::Drop => "if that was the last reference, `Drop` waits for the lock here for ever",
+Contender::Listener => "a listener takes the lock here, and waits for its own caller",
+Contender::Setter => "a callback that calls this setter waits for its own caller",
+Contender::Workers => "the other workers wait for the queue here, so one job runs at a time",
+ } } }
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
@@ -89,22 +109,22 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 let wanted = &effect.acquisition;
                 let is_new =
                     taker.id != holder.id && !reentries.contains(&(guard.span, wanted.span));
-                let step = is_new.then(|| harm(&trees, (call, what, held), taker, effect))??;
-                Some((place(wanted.span, &effect.item), step))
+                let contender = is_new.then(|| harm(&trees, (call, what, held), taker, effect))??;
+                Some((place(wanted.span, &effect.item), contender))
             });
-            let Some((opponent, step)) = opponent.or_else(|| job_queue(call, held)) else {
+            let Some((opponent, contender)) = opponent.or_else(|| job_queue(call, held)) else {
                 continue;
             };
             // A file usually repeats the design of its setters.
-            if !seen.insert((call.span().file, (step != SETTER).then_some(call.id()))) {
+            if !seen.insert((call.span().file, (contender != Contender::Setter).then_some(call.id()))) {
                 continue;
             }
 
             let slot = call
                 .child(0)
-                .filter(|_| what == CALLBACK)
+                .filter(|_| what == ForeignCall::Callback)
                 .and_then(Object::containing);
-            let finding = Finding::new(
+            let what = what.description(); let finding = Finding::new(
                 &LINT,
                 Certainty::Derived,
                 place_of(call),
@@ -113,7 +133,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             .because(place(guard.span, &holder.item), "guard acquired here")
             .through_held(held)
             .because(place_of(call), format!("{what} here"))
-            .because(opponent, step)
+            .because(opponent, contender.description())
             .by_name(slot.map(|slot| slot.name()), IS_ONE_OBJECT)
             .with_help("take the value out under the lock, and use it after the guard is dropped");
             findings.push(finding.about([class]));
@@ -126,7 +146,7 @@ fn foreign_calls<'t>(
     trees: &'t Trees<'_>,
     holder: &Body,
     point: &Point,
-) -> Vec<(Node<'t>, &'static str)> {
+) -> Vec<(Node<'t>, ForeignCall)> {
     let workspace = trees.workspace();
     let callees = point
         .certain_target()
@@ -156,22 +176,22 @@ fn foreign_calls<'t>(
             });
             let node = || trees.at(body, point);
             let what = match call.name.as_str() {
-                "wake" | "wake_by_ref" => "a task is woken",
+                "wake" | "wake_by_ref" => ForeignCall::Wake,
                 "clear" | "drain" | "pop" | "pop_front" | "retain" if body == holder.id => {
-                    "queued tasks are dropped"
+                    ForeignCall::DropOfTasks
                 }
                 "and_then" | "filter_map" | "upgrade" if upgrades(node()?) => {
-                    "an upgraded `Weak` is dropped"
+                    ForeignCall::DropOfUpgraded
                 }
                 _ if is_listener
                     && node()?.child(0)?.ty().walk().any(|ty| ty.is_trait_object()) =>
                 {
-                    CALLBACK
+                    ForeignCall::Callback
                 }
                 _ if call.dispatch == Dispatch::Unknown
                     && node()?.kind() == NodeKind::ValueCall =>
                 {
-                    CALLBACK
+                    ForeignCall::Callback
                 }
                 _ => return None,
             };
@@ -180,13 +200,13 @@ fn foreign_calls<'t>(
     foreign.collect()
 }
 
-/// Describes the harm if `call` may run `taker`, which takes the held lock with `effect`.
+/// Returns the role of `taker` if `call` may run it. It takes the held lock with `effect`.
 fn harm<'t>(
     trees: &'t Trees<'_>,
-    (call, what, held): (Node<'t>, &str, &Held),
+    (call, what, held): (Node<'t>, ForeignCall, &Held),
     taker: &Body,
     effect: &Effect,
-) -> Option<&'static str> {
+) -> Option<Contender> {
     let ((owner, name), value) = (owner_and_name(taker), call.child(0)?);
     let wakes = call.name().starts_with("wake");
     let drops_owner =
@@ -201,21 +221,21 @@ fn harm<'t>(
     match name {
         _ if wakes && effect.acquisition.wait == Wait::Never => name
             .starts_with("poll")
-            .then_some("the woken task only tries the lock here, fails, and is not woken again"),
+            .then_some(Contender::WokenTask),
         _ if !blocks(&held.acquisition, &effect.acquisition) => None,
         _ if taker.kind == BodyKind::Closure => (call.kind() == NodeKind::ValueCall
             && is_stored(code()?))
-        .then_some("a registered closure takes the lock here, and waits for its own caller"),
+        .then_some(Contender::Closure),
         // A dropped future may wake another task.
         "wake" | "wake_by_ref" => (code()?.child(0)?.ty().name() == "Arc"
             && (wakes || drops_owner()))
-        .then_some("the waker takes the lock here, and waits for its own caller"),
+        .then_some(Contender::Waker),
         "drop" => (upgrades(call) && drops_owner())
-            .then_some("if that was the last reference, `Drop` waits for the lock here for ever"),
-        _ if what != CALLBACK => None,
+            .then_some(Contender::Drop),
+        _ if what != ForeignCall::Callback => None,
         _ if call.targets().contains(&taker.id) => derivation(value)
             .any(|source| is_guard(source, held))
-            .then_some("a listener takes the lock here, and waits for its own caller"),
+            .then_some(Contender::Listener),
         _ if !call.targets().is_empty() || trees.workspace().is_called(taker.id) => None,
         _ => {
             let mut parameters = code()?
@@ -224,13 +244,13 @@ fn harm<'t>(
             (effect.chain.len() <= 1
                 && code()?.is_in_public_function()
                 && parameters.any(is_stored))
-            .then_some(SETTER)
+            .then_some(Contender::Setter)
         }
     }
 }
 
 /// Finds the other workers of a pool, if the callback is a job from the guarded channel.
-fn job_queue(call: Node<'_>, held: &Held) -> Option<(Place, &'static str)> {
+fn job_queue(call: Node<'_>, held: &Held) -> Option<(Place, Contender)> {
     let mut sources = derivation(
         call.child(0)
             .filter(|_| call.kind() == NodeKind::ValueCall)?,
@@ -239,7 +259,7 @@ fn job_queue(call: Node<'_>, held: &Held) -> Option<(Place, &'static str)> {
     sources.find(|source| is_guard(*source, held))?;
     Some((
         place_of(receive),
-        "the other workers wait for the queue here, so one job runs at a time",
+        Contender::Workers,
     ))
 }
 

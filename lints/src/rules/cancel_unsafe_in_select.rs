@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use interlock_source::internal::{NodeFacts, Object, creation};
 use interlock_source::{Node, NodeKind, Primitive, Trees};
 
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::calls::callers;
 use crate::queries::polled::{
     Reached, awaits, bound_to, is_timeout, leaves, other_branches, polling_functions, reach,
@@ -14,7 +14,7 @@ use crate::queries::polled::{
 use crate::queries::retries::is_retried;
 use crate::queries::taken_values::pause_with_value;
 use crate::queries::words::is_signal_name;
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -87,6 +87,8 @@ struct Cancellation<'t> {
 struct Loss<'t> {
     start: Reached<'t>,
     message: String,
+/// The call or object whose progress is lost.
+subject: String,
     /// The await at which the future is dropped, unless it is `start` itself.
     pause: Option<Node<'t>>,
     help: &'static str,
@@ -229,7 +231,7 @@ fn lost_progress<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> O
         };
         Some(Loss {
             start,
-            message,
+            message, subject: name.to_owned(),
             pause,
             help: "keep the future across turns, or race only a step that is cancel safe",
         })
@@ -353,7 +355,7 @@ fn lost_undo<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> Optio
         })?;
         Some(Loss {
             start: start.clone(),
-            message: format!("the change to `{}` is never undone", object.name()),
+            message: format!("the change to `{}` is never undone", object.name()), subject: object.name().to_owned(),
             pause: Some(pause),
             help: "undo the change in the `Drop` of a guard",
         })
@@ -364,7 +366,7 @@ fn finding(cancellation: &Cancellation<'_>, loss: &Loss<'_>) -> Finding {
     let assumption = Certainty::Assumed("the future is dropped half-way".to_owned());
     let message = format!("{} when its future is dropped", loss.message);
     let mut finding = Finding::new(&LINT, assumption, place_of(loss.start.node), message)
-        .reaching(&loss.start, &loss.message);
+        .with_subject(&loss.subject).reaching(&loss.start, &loss.message);
     if let Some(pause) = loss.pause {
         finding = finding.because(place_of(pause), "the future is suspended here");
     }

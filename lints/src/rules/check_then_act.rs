@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use interlock_source::internal::{NodeFacts, derivation, inputs, is_view};
 use interlock_source::{LockFamily, Node, NodeKind, Primitive, Trees};
 
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::branches::{controls, is_claimed, neighbours, spawns};
 use crate::queries::polled::awaits;
 use crate::queries::sections::{Access, Sections, is_among};
 use crate::queries::stop_signals::is_join;
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

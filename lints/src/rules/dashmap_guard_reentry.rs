@@ -3,9 +3,9 @@
 use interlock_source::{Acquisition, Extent, LockFamily, Wait};
 
 use crate::findings::context::{Reentry, exclusive_on_either_side};
-use crate::findings::finding::place;
+use crate::findings::finding::{Finding, place};
 use crate::rules::dashmap_mutation_in_iteration;
-use crate::{Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -3,8 +3,8 @@
 use interlock_source::{Acquisition, Extent, LockFamily, Mode, Wait};
 
 use crate::findings::context::Reentry;
-use crate::findings::finding::place;
-use crate::{Finding, Level, LintContext, Subject, declare_lint};
+use crate::findings::finding::{Finding, place};
+use crate::{Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -2,8 +2,9 @@
 
 use interlock_source::OrderStep;
 
-use crate::findings::finding::place;
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::findings::step::StepKind;
+use crate::findings::finding::{Finding, place};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -69,11 +70,17 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 at(&breach.at),
                 &breach.at.message,
             );
-            finding.fingerprint.clone_from(&order.id);
+            finding.fingerprint.clone_from(&order.id); finding.subject = quoted_name(&breach.at);
             for step in &breach.steps {
-                finding = finding.because(at(step), &step.message);
+                finding = finding.with_step(kind_of(step), at(step), &step.message);
             }
             findings.push(finding.with_help(&help));
         }
     }
 }
+
+/// Returns the event or callee that a step names. An `OrderStep` has it only in its text.
+fn quoted_name(step: &OrderStep) -> Option<String> { step.message.split('`').nth(1).map(str::to_owned) }
+
+fn kind_of(step: &OrderStep) -> StepKind {
+match quoted_name(step) { Some(callee) if step.message.starts_with("calls `") => StepKind::Call(callee), _ => StepKind::Plain } }

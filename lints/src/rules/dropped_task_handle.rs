@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_source::internal::{NodeFacts, creations, derivation};
 use interlock_source::{Node, NodeKind, Operation, Primitive, Span, Trees, Workspace};
 
+use crate::findings::step::StepKind;
 use super::task_outlives_owner::{self, Enders, enders, outliving};
 use crate::findings::allow_comments::is_allowed;
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::calls::{calls_of, function_of, owner_and_name, run_by};
 use crate::queries::handle_uses::HandleUse;
 use crate::queries::looping_tasks::{LoopingTask, exits};
@@ -29,7 +30,7 @@ use crate::queries::task_sets::{
     distant_filling_loop, filling_loop, hides_failure, set_creation, set_spawns,
 };
 use crate::queries::words::{SHUTS_DOWN, TEST_WORDS, has_word};
-use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -115,7 +116,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             is_accepted(at.span).then_some(at.span),
         );
         let group = match groups.remove(&key) {
-            Some(first) => Finding::because(first, at, "also this task"),
+            Some(first) => Finding::with_step(first, StepKind::Further, at, "also this task"),
             None => {
                 taken.insert(at.span);
                 finding
@@ -281,7 +282,7 @@ fn blocks_exit<'t>(
         .any(|(kind, at)| *kind == HandleUse::Other && (at.precedes(exit) || exit.contains(*at)));
     (!is_joined).then(|| {
         let message = "this blocking task keeps the process alive after `main` has returned";
-        report(task.spawn, message, "run the loop in a thread of its own")
+        report(task.spawn, message, "run the loop in a thread of its own").with_subject("main")
             .because(place_of(exit), "the program may fail here")
             .because(
                 place_of(looping.main_loop),
@@ -403,13 +404,10 @@ fn owned<'t>(
         return None;
     }
 
-    // A baseline's entry for a dropped handle has no subject, which a quoted name would become.
-    let message = if is_dropped {
-        found.message.replace('`', "")
-    } else {
-        found.message
-    };
-    let mut finding = report(task.spawn, &message, &found.help?);
+    let mut finding = report(task.spawn, &found.message, &found.help.text()?);
+// A baseline's entry for a dropped handle has no subject. The released `Finding` shows that by
+// quoting no name.
+if is_dropped { finding.message.retain(|char| char != '`'); } else { finding.subject = found.subject; }
     finding.steps.extend(found.steps);
     finding.certainty = found.certainty;
     Some(finding)
@@ -493,11 +491,8 @@ fn unguarded<'t>(
         return None;
     }
 
-    let message = format!(
-        "dropping `{}` only detaches this task",
-        owner.rsplit("::").next()?
-    );
-    let finding = report(task.spawn, &message, "stop the task in `Drop`").because(
+    let name = owner.rsplit("::").next()?; let message = format!("dropping `{name}` only detaches this task");
+    let finding = report(task.spawn, &message, "stop the task in `Drop`").with_subject(name).because(
         place_of(field),
         "the handle is kept here, by a type without `Drop`",
     );

@@ -3,7 +3,7 @@
 use interlock_source::internal::{NodeFacts, creation, stores};
 use interlock_source::{LockClass, Node, NodeKind, Operation, Trees};
 
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::branches::neighbours;
 use crate::queries::calls::{calls_in_task, owner_and_name};
 use crate::queries::polled::bound_to;
@@ -11,7 +11,7 @@ use crate::queries::stop_signals::is_join;
 use crate::queries::wait_graph::touches_before;
 use crate::queries::waits::{Task, Waits, drain_loop, is_receive, is_send};
 use crate::queries::words::{SHUTS_DOWN, STOP_WORDS, has_word};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -155,7 +155,7 @@ fn open_channel<'t>(
         "this waits until a channel closes, but its sender `{name}` is still alive: the wait never ends"
     );
     let at = |node: Node<'t>| place_of(node.child(0).filter(|_| node.is_loop()).unwrap_or(node));
-    let finding = Finding::new(&LINT, Certainty::Derived, at(waiter), message)
+    let finding = Finding::new(&LINT, Certainty::Derived, at(waiter), message).with_subject(name)
         .because(place_of(holder), "this sender is still alive")
         .because(
             at(drain),

@@ -4,13 +4,14 @@
 use interlock_source::internal::{NodeFacts, creations};
 use interlock_source::{LockFamily, Mode, Node, NodeKind, Primitive, Trees, Wait};
 
-use crate::findings::finding::place_of;
+use crate::findings::step::StepKind;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::polled::{
     Reached, awaits, bound_to, branch_polling, is_timeout, leaves, other_branches,
     polling_functions, reach, timeout_handler,
 };
 use crate::queries::siblings::{Blocked, blocked_siblings, is_buffer};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -57,8 +58,7 @@ declare_lint! {
     }
 }
 
-/// The step of a future that blocks the task of its siblings.
-pub(crate) const BLOCKS: &str = "another blocks the task here, for ever";
+
 
 /// Adapters that do not poll their stream while they await the future of their closure.
 const CONSUMERS: [&str; 7] = [
@@ -118,7 +118,7 @@ fn blocked_finding(blocked: &Blocked<'_>) -> Finding {
             &blocked.holder,
             format!("one holds `{lock}` or is queued for it"),
         )
-        .reaching(&blocked.block, BLOCKS)
+        .through_calls_to(&blocked.block).with_step(StepKind::BlockedTask, place_of(blocked.block.node), "another blocks the task here, for ever").with_subject(lock)
         .with_help("await the lock, or spawn each future as a task of its own")
 }
 
@@ -355,7 +355,7 @@ fn finding<'t>(trees: &'t Trees<'_>, pause: &Pause<'t>) -> Option<Finding> {
     let assumption = format!("`{object}` is exhausted when the polling stops");
     let message = format!("the task waits for `{object}` behind a future that it no longer polls");
     let primary = place_of(wait.outermost());
-    let finding = Finding::new(&LINT, Certainty::Assumed(assumption), primary, message)
+    let finding = Finding::new(&LINT, Certainty::Assumed(assumption), primary, message).with_subject(&object)
         .reaching(
             holder,
             format!("a future holds `{object}` or is queued for it"),

@@ -8,10 +8,11 @@ use interlock_source::{
     Workspace,
 };
 
+use crate::findings::step::StepKind;
 use crate::findings::context::exclusive_on_either_side;
-use crate::findings::finding::place;
+use crate::findings::finding::{Finding, place};
 use crate::queries::opponents::{Opponent, Opponents};
-use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -106,8 +107,7 @@ declare_lint! {
     }
 }
 
-/// The step of a waiter that is only delayed.
-pub(crate) const ONLY_DELAYS: &str = "waits meanwhile, on a thread that the holder does not need";
+
 
 /// Libraries whose guards are not `Send`.
 const STAYS_ON_THREAD: [&str; 2] = ["std::", "parking_lot::"];
@@ -153,14 +153,14 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 Harm::Delay => "the other party is only delayed",
                 _ => "no waiter is seen to block a thread that the holder needs",
             };
-            let step_message = match harm {
-                Harm::Delay => ONLY_DELAYS,
-                _ => "waits meanwhile, and blocks the thread that the holder may need to go on",
+            let (kind, step_message) = match harm {
+                Harm::Delay => (StepKind::DelayedWaiter, "waits meanwhile, on a thread that the holder does not need"),
+                _ => (StepKind::Plain, "waits meanwhile, and blocks the thread that the holder may need to go on"),
             };
             findings.extend(
                 finding(body, held, &parked)
                     .capped(level, reason)
-                    .against(opponent, step_message),
+                    .against_as(kind, opponent, step_message),
             );
         }
     }

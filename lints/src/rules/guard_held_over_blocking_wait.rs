@@ -6,11 +6,11 @@ use interlock_source::{
 };
 
 use crate::findings::context::exclusive_on_either_side;
-use crate::findings::finding::{place, place_of};
+use crate::findings::finding::{Finding, place, place_of};
 use crate::queries::pools::{Pool, jobs, scoped_threads, waits_for_rayon};
 use crate::queries::routes::{GuardedEvent, under_guards};
 use crate::queries::waits::{Awaited, Wait, Waits, first_effect, is_waited_out};
-use crate::{Certainty, Finding, LintContext, Place, Subject, declare_lint};
+use crate::{Certainty, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -7,7 +7,7 @@ use interlock_source::internal::{NodeFacts, argument, derivation};
 use interlock_source::{Acquisition, Body, LockClass, LockFamily, Node, NodeKind, Point, Trees};
 
 use crate::findings::context::exclusive_on_either_side;
-use crate::findings::finding::{place, place_of};
+use crate::findings::finding::{Finding, place, place_of};
 use crate::queries::branches::neighbours;
 use crate::queries::io_calls::{IoTarget, io_target, is_set_nearby, known_io_target, library_call};
 use crate::queries::opponents::{Opponent, Opponents};
@@ -16,7 +16,7 @@ use crate::queries::routes::{GuardedEvent, is_guard, under_guards};
 use crate::queries::sections::{ADDERS, is_among};
 use crate::queries::waits::has_timeout;
 use crate::queries::words::has_verb;
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -7,12 +7,12 @@ use interlock_source::{
     Body, Node, NodeId, NodeKind, Operation, Point, PointKind, Primitive, Trees,
 };
 
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::waits::task_at;
 use crate::queries::words::{
     OPENING_VERBS, SHUTS_DOWN, STOP_WORDS, has_verb, is_closing_name, mentions, users_name,
 };
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -112,7 +112,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         if let Some((cause, later, need)) = found.filter(|(_, later, _)| seen.insert(later.id())) {
             let (step, shutdown) = (later.name(), closer.name());
             let message = format!("`{step}` cannot do its work after `{shutdown}`");
-            let finding = Finding::new(&LINT, Certainty::Derived, place_of(later), message)
+            let finding = Finding::new(&LINT, Certainty::Derived, place_of(later), message).with_subject(step)
                 .because(place_of(cause), "the shutdown takes effect here")
                 .because(place_of(need), "this then finds the object shut down")
                 .by_name(users_name(closer), SHUTS_DOWN)

@@ -6,9 +6,9 @@ use interlock_source::{
 };
 
 use crate::findings::context::exclusive_on_either_side;
-use crate::findings::finding::place;
+use crate::findings::finding::{Finding, place};
 use crate::queries::opponents::{Opponent, Opponents};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -8,11 +8,12 @@ use std::collections::BTreeSet;
 use interlock_lockgraph::Witness;
 use interlock_source::{LockClass, Name, Span};
 
+use crate::findings::step::{Step, StepKind};
 use crate::findings::allow_comments::{holder_spans, is_allowed};
-use crate::findings::finding::{from_guard, place};
+use crate::findings::finding::{Finding, from_guard, keeper_clause, place};
 use crate::findings::identity::identity;
 use crate::queries::deadlock_cycles::{DeadlockCycle, Excluded, Link, cycles};
-use crate::{Finding, Level, LintContext, Place, Subject, declare_lint};
+use crate::{Level, LintContext, Subject, declare_lint};
 
 /// The maximum number of additional locations listed per finding. The rest are only counted.
 const MAX_FURTHER: usize = 24;
@@ -327,26 +328,18 @@ fn with_thread_steps(found: Finding, link: &Link, next: &Link) -> Finding {
         ..
     } = &link.witness;
     let (held_at, calls) = from_guard(held, item, &acquired.chain);
-    let found = found
-        .because(
-            held_at,
-            format!("holds `{}` ..", held.acquisition.lock.class),
-        )
-        .through_held(held)
-        .through(calls);
-    let (wanted, at) = (
-        &acquired.acquisition.lock.class,
-        place(acquired.acquisition.span, &acquired.item),
-    );
-    match &next.writer {
-        None => found.because(at, format!(".. and waits here for `{wanted}`")),
-        Some(writer) => found
-            .because(
-                writer.place.clone(),
-                format!("`{}` waits here for the readers of `{wanted}`, and later readers queue behind it", writer.operation),
-            )
-            .because(at, format!(".. and waits here for `{wanted}`, behind that writer")),
-    }
+    let class = held.acquisition.lock.class.to_string();
+let hold = format!("holds `{class}`{} ..", keeper_clause(held, held_at.span));
+let mut found = found.with_step(StepKind::Hold(class), held_at, hold).through_guard_calls(held).through(calls);
+
+let wanted = acquired.acquisition.lock.class.to_string();
+let mut wait = format!("waits here for `{wanted}`");
+if let Some(writer) = &next.writer {
+let queue = format!("`{}` waits here for the readers of `{wanted}`, and later readers queue behind it", writer.operation);
+found = found.with_step(StepKind::QueuedWriter(wanted.clone()), writer.place.clone(), queue);
+wait += ", behind that writer"; }
+let at = place(acquired.acquisition.span, &acquired.item);
+found.with_step(StepKind::WaitWhileHolding(Some(wanted)), at, wait)
 }
 
 /// Appends steps for the other locations that also cause one of the cycles, without duplicates.
@@ -357,10 +350,7 @@ fn further(mut found: Finding, cycles: &[DeadlockCycle]) -> Finding {
     let mut n_further = 0;
 
     for witness in links.flat_map(|link| std::iter::once(&link.witness).chain(&link.others)) {
-        let steps: Vec<(Place, String)> = further_steps(witness)
-            .into_iter()
-            .filter(|(place, _)| !known.contains(&place.span))
-            .collect();
+        let mut steps = further_steps(witness); steps.retain(|step| !known.contains(&step.place.span));
         if steps.is_empty() {
             continue;
         }
@@ -369,15 +359,11 @@ fn further(mut found: Finding, cycles: &[DeadlockCycle]) -> Finding {
             continue;
         }
         n_further += 1;
-        known.extend(steps.iter().map(|(place, _)| place.span));
-        found = steps.into_iter().fold(found, |found, (place, message)| {
-            found.because(place, message)
-        });
+        known.extend(steps.iter().map(|step| step.place.span)); found.steps.extend(steps);
     }
 
     match found.steps.last_mut() {
-        Some(last) if n_more > 0 => last
-            .message
+        Some(last) if n_more > 0 => last.description
             .push_str(&format!("; {n_more} more places close a ring")),
         _ => {}
     }
@@ -386,7 +372,7 @@ fn further(mut found: Finding, cycles: &[DeadlockCycle]) -> Finding {
 
 /// Returns the steps for an additional location: the guard's acquisition, the call made under it,
 /// and the acquisition that waits.
-fn further_steps(witness: &Witness) -> Vec<(Place, String)> {
+fn further_steps(witness: &Witness) -> Vec<Step> {
     let Witness {
         item,
         held,
@@ -401,20 +387,20 @@ fn further_steps(witness: &Witness) -> Vec<(Place, String)> {
         .chain
         .first()
         .map_or(held.acquisition.span, |step| step.span);
-    let mut steps = vec![(place(got, item), format!("also holds `{from}` .."))];
+    let mut steps = vec![Step::new(StepKind::FurtherHold(from.to_string()), place(got, item), format!("also holds `{from}` .."))];
     if !held.chain.is_empty() {
-        steps.push((
+        steps.push(Step::new(StepKind::Further,
             place(held.acquisition.span, item),
             format!("also acquires `{from}` here"),
         ));
     }
     if let Some(call) = acquired.chain.first() {
-        steps.push((
+        steps.push(Step::new(StepKind::Further,
             place(call.span, item),
             format!("also calls `{}`, which waits for `{to}`", call.callee),
         ));
     }
-    steps.push((
+    steps.push(Step::new(StepKind::Further,
         place(acquired.acquisition.span, &acquired.item),
         format!("also waits here for `{to}`"),
     ));

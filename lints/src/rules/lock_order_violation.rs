@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use interlock_lockgraph::{DeclaredRanks, Nesting, Precedence};
 
+use crate::findings::finding::Finding;
 use crate::queries::lock_order::edge_finding;
-use crate::{Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -3,7 +3,7 @@
 use interlock_source::internal::{NodeFacts, creation, creations, derivation, is_store};
 use interlock_source::{Node, NodeKind, Operation, Primitive, Trees};
 
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::calls::{Gap, N_NEAR_CALLS, calls_of, gaps};
 use crate::queries::io_calls::is_set_nearby;
 use crate::queries::looping_tasks::{LoopingTask, exits, is_race, looping_tasks};
@@ -13,7 +13,7 @@ use crate::queries::stop_signals::{
     flag_written, is_behind_read, is_on_signal, is_read, is_request, operations_below,
 };
 use crate::queries::words::{WAKE_WORDS, has_word};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -3,7 +3,8 @@
 use interlock_source::internal::{NodeFacts, Object, creation, is_unwrap};
 use interlock_source::{Body, BodyKind, Node, NodeKind, Operation, PointKind, Primitive, Trees};
 
-use crate::findings::finding::place_of;
+use crate::findings::step::StepKind;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::calls::callers;
 use crate::queries::conditions::{
     Access, accesses, changes_before, conditions, run_on_several_threads, tested_by,
@@ -13,7 +14,7 @@ use crate::queries::polled::{
     awaits, bound_to, branch_polling, is_timeout, leaves, other_branches, reach,
 };
 use crate::queries::words::IS_ONE_OBJECT;
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -69,11 +70,10 @@ declare_lint! {
     }
 }
 
-/// The step that starts a late waiter.
-pub(crate) const SPAWNED: &str = "the task is spawned here";
+
 
 /// The step of a notification that is not stored.
-pub(crate) const ONLY_LISTENERS: &str = "this wakes only those that already listen";
+const ONLY_LISTENERS: &str = "this wakes only those that already listen";
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
@@ -146,8 +146,8 @@ fn unstarted_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -
     let message = "a task that does not listen yet misses the notification";
     let finding = finding_at(notifier, message)
         .by_name(stop, "tells a task to stop")
-        .because(place_of(spawn), SPAWNED)
-        .because(place_of(notifier), ONLY_LISTENERS)
+        .with_step(StepKind::ListenerSpawn, place_of(spawn), "the task is spawned here")
+        .with_step(StepKind::Notification, place_of(notifier), ONLY_LISTENERS)
         .because(place_of(listen), "the task only listens from here on");
     Some(finding.with_help("use a `watch` channel or a token, which keeps its state"))
 }
@@ -227,10 +227,10 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
     let is_traced = changes
         .iter()
         .any(|change| check.namesake(trees, change).is_none());
-    let finding = finding_at(listen, message)
+    let finding = finding_at(listen, message).with_subject(check.name)
         .by_name((!is_traced).then_some(check.name), IS_ONE_OBJECT)
         .reaching(&check.at, format!("`{}` is checked here", check.name))
-        .because(place_of(notifier), ONLY_LISTENERS)
+        .with_step(StepKind::Notification, place_of(notifier), ONLY_LISTENERS)
         .because(place_of(listen), "the waiter only listens from here on");
     Some(finding.with_help("call `notified()` before the check, and await it afterwards"))
 }
@@ -270,7 +270,7 @@ fn renewed_listener(listen: Node<'_>, notifier: Node<'_>) -> Option<Finding> {
     )
     .because(place_of(listen), "the waiter is made anew in each turn")
     .because(place_of(pause), "nothing listens during this await")
-    .because(place_of(notifier), ONLY_LISTENERS);
+    .with_step(StepKind::Notification, place_of(notifier), ONLY_LISTENERS);
     Some(finding.with_help("create the future before the loop, or use a `watch` channel or token"))
 }
 
@@ -293,14 +293,14 @@ fn unguarded_wait(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
     let is_tested = conditions(wait.scope()).any(is_between);
     let is_repeated = wait.enclosing().any(Node::is_loop)
         || callers(trees, wait).any(|call| call.enclosing().any(Node::is_loop));
-    let (message, outcome) = if !is_tested {
+    let (message, kind, outcome) = if !is_tested {
         (
-            "the wait tests no condition under its mutex",
+            "the wait tests no condition under its mutex", StepKind::Notification,
             ONLY_LISTENERS,
         )
     } else if !is_repeated && operation.ty == "std::sync::Condvar" {
         (
-            "the condition is not tested again after the wait",
+            "the condition is not tested again after the wait", StepKind::Plain,
             "the wait may end without this, or after another thread has used up the change",
         )
     } else {
@@ -308,7 +308,7 @@ fn unguarded_wait(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
     };
     let finding = finding_at(wait, message)
         .because(place_of(wait), "waits here")
-        .because(place_of(notifier), outcome);
+        .with_step(kind, place_of(notifier), outcome);
     Some(finding.with_help("test the condition under the mutex in a loop, as `wait_while` does"))
 }
 
@@ -392,11 +392,11 @@ fn unlocked_change(trees: &Trees<'_>, notify: Node<'_>, wait: Node<'_>) -> Optio
     let is_locked = changes.iter().any(is_other_lock)
         || callers(trees, notify).any(|call| !call.held().is_empty());
     let message = format!("`{}` changes without the mutex of its waiter", change.name);
-    let finding = finding_at(notify, message)
+    let finding = finding_at(notify, message).with_subject(change.name)
         .by_name(check.namesake(trees, change), IS_ONE_OBJECT)
         .reaching(&check.at, format!("the waiter tests `{}`", check.name))
         .reaching(&change.at, format!("it changes here, without `{mutex}`"))
-        .because(place_of(notify), ONLY_LISTENERS)
+        .with_step(StepKind::Notification, place_of(notify), ONLY_LISTENERS)
         .because(place_of(wait), "the waiter then sleeps for ever")
         .with_help(format!(
             "lock `{mutex}` between the change and the notification"

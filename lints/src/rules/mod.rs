@@ -1,7 +1,8 @@
 //! The list of lints. Each line expands to the lint's module and to an entry with its declaration
 //! and check.
 
-use crate::{Finding, Lint, LintContext};
+use crate::findings::finding::Finding;
+use crate::{Lint, LintContext};
 
 /// The function that finds the instances of one lint.
 pub(crate) type Check = fn(&LintContext<'_>, &mut Vec<Finding>);

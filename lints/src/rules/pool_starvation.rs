@@ -5,10 +5,10 @@ use interlock_source::internal::CallGraph;
 use interlock_source::{Acquisition, Body, Effect, Held, LockFamily, Wait as LockWait};
 
 use crate::findings::context::Reentry;
-use crate::findings::finding::{from_guard, place, place_of};
+use crate::findings::finding::{Finding, from_guard, place, place_of};
 use crate::queries::pools::{Pool, jobs};
 use crate::queries::waits::{Awaited, Reached, Waits};
-use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -140,9 +140,9 @@ fn waits_for_job<'t>(waits: &Waits<'t>, reached: Reached<'t>, jobs: &[&Body]) ->
         "a job of a thread pool waits for {object}, which needs another thread of that pool: when all threads wait, nothing runs"
     );
     let certainty = Certainty::Assumed("both jobs run on the same pool".to_owned());
-    let finding = Finding::new(&LINT, certainty, place_of(wait.node), message)
+    let mut finding = Finding::new(&LINT, certainty, place_of(wait.node), message)
         .through(&waits.chain(reached))
         .because(place_of(wait.node), "waits here, and keeps its thread")
-        .because(place_of(other), "this needs a free thread of the pool");
+        .because(place_of(other), "this needs a free thread of the pool"); finding.subject = wait.subject(waits.trees);
     Some(finding.with_help("do the inner work on the same thread, or on a thread outside the pool"))
 }

@@ -9,12 +9,12 @@ use interlock_source::{
     Trees,
 };
 
-use crate::findings::finding::{place, place_of};
+use crate::findings::finding::{Finding, place, place_of};
 use crate::queries::cache_loads::{is_cache_path, repeated_load};
 use crate::queries::io_calls::library_call;
 use crate::queries::polled::bound_to;
 use crate::queries::waits::CELL_WAITS;
-use crate::{Certainty, Finding, Level, LintContext, Place, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -267,7 +267,7 @@ fn search<'t>(
 fn finding(cell: &impl Display, first: Place, chain: &[ChainStep], second: Node<'_>) -> Finding {
     let message = format!("`{cell}` is needed while it is being initialised");
     let certainty = Certainty::Assumed("the initialiser takes this path".to_owned());
-    Finding::new(&LINT, certainty, first.clone(), message)
+    Finding::new(&LINT, certainty, first.clone(), message).with_subject(cell.to_string())
         .because(first, "the initialiser starts here")
         .through(chain)
         .because(place_of(second), "needed again here: it waits for itself")

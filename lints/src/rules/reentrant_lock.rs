@@ -3,9 +3,9 @@
 use interlock_source::{Acquisition, LockFamily, Mode, Wait};
 
 use crate::findings::context::{Reentry, exclusive_on_either_side};
-use crate::findings::finding::{from_guard, place};
+use crate::findings::finding::{Finding, from_guard, place};
 use crate::queries::joined_tasks::{JoinedTask, joined_tasks};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use interlock_source::{Body, Held, LockClass, LockFamily, Overlap, PointKind, Workspace};
 
 use crate::findings::context::blocks;
-use crate::findings::finding::place;
+use crate::findings::finding::{Finding, place};
 use crate::queries::sections::{Section, Sections};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -5,13 +5,13 @@ use interlock_source::internal::{
 };
 use interlock_source::{Node, NodeKind, Operation, Primitive, Trees};
 
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::branches::{controls, neighbours};
 use crate::queries::calls::{call_chains, calls_of, gaps, owner_and_name};
 use crate::queries::looping_tasks::{LoopingTask, looping_tasks};
 use crate::queries::polled::reach;
 use crate::queries::words::{REPEAT_WORDS, has_word, is_stop_name, users_name};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use interlock_source::internal::{NodeFacts, derivation, inputs};
 use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Primitive, Workspace};
 
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::branches::{controls, is_claimed, is_discarded, neighbours, spawns};
 use crate::queries::sections::{ADDERS, Access, Section, Sections, is_among};
 use crate::queries::words::{SENDING_VERBS, SHUTS_DOWN, has_verb, is_closing_name, users_name};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -1,6 +1,7 @@
 //! `suppression-without-reason`: a suppression comment gives no reason.
 
-use crate::{Finding, Level, LintContext, Subject, declare_lint};
+use crate::findings::finding::Finding;
+use crate::{Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use interlock_source::internal::{CallBudget, NodeFacts, Object};
 use interlock_source::{Body, Node, NodeId, NodeKind, Point, PointKind, Trees};
 
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::calls::owner_and_name;
 use crate::queries::io_calls::{IoTarget, io_target};
 use crate::queries::words::{
     ACK_VERBS, DIRTY_WORDS, SHUTS_DOWN, STORING_VERBS, UNRELATED_ERRORS, has_verb, has_word,
     is_closing_name, named, users_name,
 };
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -52,7 +52,17 @@ declare_lint! {
     }
 }
 
-const LAST_CHANCE: &str = "this is the last chance to store the data";
+/// The reason why a swallowed error does harm.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Loss { Success, Timeout, OtherOutcome, MarkedStored, LastChance, BackgroundLoop }
+
+impl Loss { fn description(self) -> &'static str { match self { Loss::Success => "this reports success regardless",
+Loss::Timeout => "this wait's timeout has the same outcome",
+Loss::OtherOutcome => "this outcome hides the cause",
+Loss::MarkedStored => "this treats the data as stored regardless",
+Loss::LastChance => "this is the last chance to store the data",
+Loss::BackgroundLoop => "this background loop can fail in every round unnoticed",
+ } } }
 
 /// The end of an error.
 enum Fate<'t> {
@@ -159,7 +169,7 @@ fn follow<'t>(
         Fate::Dropped(by) => match success_after(by) {
             Some(end) => (
                 format!("the error of `{name}` is dropped, and success is reported"),
-                Some((end, "this reports success regardless")),
+                Some((end, Loss::Success)),
             ),
             None => (
                 format!("the error of `{name}` is dropped, so data is lost without a trace"),
@@ -168,11 +178,11 @@ fn follow<'t>(
         },
         Fate::Tested(test) => (
             format!("the error of `{name}` cannot be told from a timeout"),
-            timed_wait(test).map(|end| (end, "this wait's timeout has the same outcome")),
+            timed_wait(test).map(|end| (end, Loss::Timeout)),
         ),
         Fate::Replaced(outcome) => (
             format!("the error of `{name}` is reported as `{}`", outcome.name()),
-            Some((outcome, "this outcome hides the cause")),
+            Some((outcome, Loss::OtherOutcome)),
         ),
     };
     // A helper that writes in passing is often meant to be best effort.
@@ -181,14 +191,14 @@ fn follow<'t>(
         && io_target(trees.workspace(), write) == IoTarget::File;
     let is_storing = call == write || has_verb(name, STORING_VERBS) || writes_stream;
     let end = end.filter(|_| is_storing);
-    findings.extend(end.map(|(end, remark)| {
-        Finding::new(&LINT, Certainty::Derived, place_of(call), message)
+    findings.extend(end.map(|(end, loss)| {
+        Finding::new(&LINT, Certainty::Derived, place_of(call), message).with_subject(name)
             .because(place_of(write), format!("`{}` can fail here", write.name()))
-            .because(place_of(end), remark)
+            .because(place_of(end), loss.description())
             .by_name(users_name(call), "is meant to store data")
             .by_name(
                 Some(owner_and_name(call.body()).1)
-                    .filter(|name| remark == LAST_CHANCE && *name != "drop"),
+                    .filter(|name| loss == Loss::LastChance && *name != "drop"),
                 SHUTS_DOWN,
             )
             .by_name(
@@ -205,12 +215,12 @@ fn follow<'t>(
     }));
 }
 
-/// Returns the code that turns an error that `by` drops into a loss of data, with a remark on it.
+/// Returns the code that turns an error that `by` drops into a loss of data.
 fn silent_loss<'t>(
     trees: &Trees<'_>,
     (write, call): (Node<'t>, Node<'t>),
     by: Node<'t>,
-) -> Option<(Node<'t>, &'static str)> {
+) -> Option<(Node<'t>, Loss)> {
     let is_sync = write.name().starts_with("sync_");
     if !is_sync && io_target(trees.workspace(), write) != IoTarget::File {
         return None;
@@ -221,7 +231,7 @@ fn silent_loss<'t>(
         .own_descendants()
         .filter(|node| by.precedes(*node));
     if let Some(mark) = later.find(|node| forgets(*node, call)) {
-        return Some((mark, "this treats the data as stored regardless"));
+        return Some((mark, Loss::MarkedStored));
     }
 
     // A bare flush at the end is what the standard library's own writers do.
@@ -230,7 +240,7 @@ fn silent_loss<'t>(
     }
     let body = call.body();
     if owner_and_name(body).1 == "drop" || is_closing_name(owner_and_name(body).1) {
-        return Some((by, LAST_CHANCE));
+        return Some((by, Loss::LastChance));
     }
     trees.workspace().started_in(body.id)?;
     let repeated = call
@@ -238,7 +248,7 @@ fn silent_loss<'t>(
         .find(|outer| matches!(outer.kind(), NodeKind::Loop | NodeKind::While))?;
     Some((
         repeated,
-        "this background loop can fail in every round unnoticed",
+        Loss::BackgroundLoop,
     ))
 }
 

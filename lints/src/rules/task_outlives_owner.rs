@@ -8,7 +8,7 @@ use interlock_source::{
     Workspace,
 };
 
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::calls::{
     calls_of, function_of, operations_of, owner_and_name, run_by, with_callees,
 };
@@ -16,7 +16,7 @@ use crate::queries::looping_tasks::{LoopingTask, exits, looping_tasks, wrapped_t
 use crate::queries::stop_signals::is_request;
 use crate::queries::task_owners::{abandonment, closing_read, constructed, held_publisher};
 use crate::queries::words::{SHUTS_DOWN, is_closing_name, is_stop_name};
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -210,7 +210,7 @@ fn kept_alive(
         task,
         message,
         "give the task a `Weak`, and upgrade it in each turn",
-    );
+    ).with_subject(short(owner));
     let finding = finding.because(place_of(reference), "the task holds this strong reference");
     Some(finding.because(place_of(ender), how))
 }
@@ -306,7 +306,7 @@ fn detached(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Optio
         task,
         message,
         "stop the task in `Drop`, or keep it in a `JoinSet`",
-    );
+    ).with_subject(short(owner));
     let step = format!("this loop goes on when the handle in `{field}` is dropped");
     Some(finding.because(place_of(task.main_loop), step))
 }
@@ -392,7 +392,7 @@ fn per_object(trees: &Trees<'_>, task: &LoopingTask<'_>) -> Option<Finding> {
         task,
         message,
         "abort the task in `Drop`, or let it hold a `Weak` and end with it",
-    );
+    ).with_subject(short(owner));
     let finding = finding.because(place_of(task.main_loop), "this loop has no exit");
     Some(finding.because(
         place_of(end),

@@ -9,13 +9,13 @@ use interlock_source::{
 };
 
 use crate::findings::context::exclusive_on_either_side;
-use crate::findings::finding::place;
+use crate::findings::finding::{Finding, place};
 use crate::queries::opponents::{Opponent, Opponents};
 use crate::rules::{
     dashmap_guard_reentry, dashmap_mutation_in_iteration, guard_across_await, lock_order_inversion,
     recursive_read, reentrant_lock,
 };
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -3,8 +3,8 @@
 use interlock_source::internal::node_around;
 use interlock_source::{Node, NodeKind, PointKind};
 
-use crate::findings::finding::place;
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::findings::finding::{Finding, place};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -64,7 +64,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             true => Certainty::Assumed("the call returns, in a test that is to panic".to_owned()),
             false => Certainty::Derived,
         };
-        let finding = Finding::new(&LINT, certainty, place(*made, &body.item), message);
+        let finding = Finding::new(&LINT, certainty, place(*made, &body.item), message).with_subject(callee.as_str());
         findings.push(
             finding.with_help("await it, spawn it, or remove the call: as written it does nothing"),
         );

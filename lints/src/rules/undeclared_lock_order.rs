@@ -2,8 +2,9 @@
 
 use interlock_lockgraph::{DeclaredRanks, Nesting};
 
+use crate::findings::finding::Finding;
 use crate::queries::lock_order::edge_finding;
-use crate::{Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

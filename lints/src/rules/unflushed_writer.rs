@@ -4,10 +4,10 @@ use interlock_source::internal::{CallBudget, derivation, is_unwrap};
 use interlock_source::{Body, Node, NodeKind, Point, Trees};
 
 use super::swallowed_io_error::success_after;
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::io_calls::{IoTarget, known_io_target, library_call};
 use crate::queries::words::has_verb;
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

@@ -3,7 +3,7 @@
 use interlock_source::internal::{CallBudget, NodeFacts, inputs};
 use interlock_source::{Node, NodeKind, Operation, Point, PointKind, Trees, Workspace};
 
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::calls::{calls_of, operations_of, owner_and_name};
 use crate::queries::looping_tasks::{LoopingTask, exits, is_race, looping_tasks};
 use crate::queries::stop_signals::{is_on_signal, is_read, is_request, operations_below};
@@ -11,7 +11,7 @@ use crate::queries::words::{
     BRIEF_WORDS, LIMIT_WORDS, PAUSE_WORDS, PERIODS, has_word, is_stop_name, mentions, named,
     users_name,
 };
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 /// The functions that wait for a time.
 const SLEEPS: [&str; 2] = ["sleep", "tick"];

@@ -1,6 +1,7 @@
 //! `unused-suppression`: a suppression that suppresses nothing.
 
-use crate::{Finding, Level, LintContext, Subject, declare_lint};
+use crate::findings::finding::Finding;
+use crate::{Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds

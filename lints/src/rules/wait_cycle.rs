@@ -1,9 +1,9 @@
 //! `wait-cycle`: tasks or threads wait for each other through channels and joins.
 
-use crate::findings::finding::place_of;
+use crate::findings::finding::{Finding, place_of};
 use crate::queries::wait_graph::{Edge, cycles};
 use crate::queries::waits::Waits;
-use crate::{Certainty, Finding, Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -68,7 +68,7 @@ fn finding<'t>(waits: &Waits<'t>, cycle: &[Edge<'t>]) -> Option<Finding> {
     };
     let certainty = Certainty::Assumed("all of these waits happen at the same time".to_owned());
 
-    let mut finding = Finding::new(&LINT, certainty, place_of(last.node), message);
+    let mut finding = Finding::new(&LINT, certainty, place_of(last.node), message); finding.subject = last.subject(waits.trees);
     for edge in cycle {
         let wait = &waits.all[edge.to.wait];
         finding = finding

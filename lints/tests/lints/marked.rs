@@ -1,6 +1,7 @@
 //! Compares a lint's findings with the marks in a source text.
 
-use interlock_lints::{Config, Level, lints, run_by_place};
+use interlock_lints::internal::{Step, run_by_place};
+use interlock_lints::{Config, Level, lints};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{DeclaredOrder, Edition, ListedLock, LockOrder, Sources, Workspace};
 
@@ -56,8 +57,19 @@ pub(crate) fn check_at(lint: &str, level: Option<Level>, text: &str) {
     assert_eq!(found, expected, "{messages:#?}");
 
     for (finding, words) in report.findings.iter().zip(words) {
-        let steps = finding.steps.iter().map(|step| step.message.as_str());
-        let all: Vec<&str> = steps.chain([finding.message.as_str()]).collect();
+        // Stored baselines have the first name of the released message.
+        if finding.locks.is_empty() {
+            let released = interlock_lints::Finding::from(finding.clone());
+            assert_eq!(
+                finding.subject,
+                released.to_internal().subject,
+                "{}",
+                finding.message
+            );
+        }
+
+        let steps = finding.steps.iter().map(Step::message);
+        let all: Vec<String> = steps.chain([finding.message.clone()]).collect();
         assert!(
             all.iter().any(|text| text.contains(words)),
             "no `{words}` in {all:#?}"

@@ -185,7 +185,7 @@ fn of_workspace(workspace: &Workspace, config: &Config) -> Facts {
     }
 
     let graph = LockGraph::build(workspace);
-    let report = interlock_lints::run(workspace, &graph, config);
+    let report = interlock_lints::internal::run(workspace, &graph, config);
     let found = report.findings.iter().map(|finding| {
         let (file, line) = place(workspace, finding.primary.span);
         let words = format!("{file}:{line}: {}", finding.message);

@@ -1,7 +1,7 @@
 //! Renders the result of an attempt to prove a finding, for a terminal or as JSON
 //! (`docs/schema/prove-1.json`).
 
-use interlock_lints::Finding;
+use interlock_lints::internal::Finding;
 use interlock_model_runner::{Failure, FailureStep};
 use serde_json::{Value, json};
 

@@ -23,7 +23,8 @@
 //! | `second pass` | the line or its finding is behind a feature; the answer for that feature follows |
 //! | `facts` | the line's acquisitions, calls, awaits and spawns, with the guards held at each |
 
-use interlock_lints::{Certainty, Fate, Finding, Level, LineAnswer, LineQuestion, Lint, Lowering};
+use interlock_lints::internal::{Finding, LineAnswer};
+use interlock_lints::{Certainty, Fate, Level, LineQuestion, Lint, Lowering};
 use interlock_source::{
     Acquisition, Body, Call, Condition, Dispatch, Held, LineGap, Mode, Point, PointKind,
     ReceiverKind, Workspace,
@@ -47,18 +48,7 @@ pub struct LevelSetting {
 }
 
 /// Renders the findings that involve a line, the levels of their lints, the gaps in the line's
-/// analysis, and its facts.
-#[must_use]
-pub fn why_text(
-    question: LineQuestion,
-    answer: &LineAnswer<'_>,
-    levels: &[LevelSetting],
-    workspace: &Workspace,
-) -> String {
-    why_text_with(question, answer, levels, &[], workspace)
-}
-
-/// Like [`why_text`], with observations that each follow their label.
+/// analysis, the observations with their labels, and the line's facts.
 #[must_use]
 pub fn why_text_with(
     question: LineQuestion,
@@ -86,7 +76,7 @@ pub fn why_text_with(
     }
 
     let gaps = gap_lines(question, answer, workspace);
-    let is_skipped = gaps.iter().any(|line| line.starts_with(SKIPPED));
+    let is_skipped = answer.gaps.iter().any(hides_line);
     if answer.findings.is_empty() && !is_skipped {
         lines.push(no_finding(question, levels));
     }
@@ -229,7 +219,10 @@ fn fate_lines(finding: &Finding, fate: &Fate, workspace: &Workspace) -> Vec<Stri
     let detail = detail.map(|detail| format!("  {detail}"));
     let mut lines = Vec::from_iter(std::iter::once(headline).chain(detail));
     if finding.level == Level::Note && !level.is_empty() {
-        let reason = lowered(finding).filter(|_| !matches!(fate, Fate::Reported(_)));
+        let reason = finding
+            .help
+            .lowering()
+            .filter(|_| !matches!(fate, Fate::Reported(_)));
         lines.extend(reason.map(|reason| format!("  {reason}")));
         if let Certainty::Assumed(assumption) = &finding.certainty {
             lines.push(format!("  it assumes that {assumption}"));
@@ -243,19 +236,12 @@ fn lowering_text(finding: &Finding, lowering: &Lowering) -> String {
         Lowering::Unused(reason) => format!("lowered because {reason}"),
         Lowering::Assumed(assumption) => format!("lowered because it assumes that {assumption}"),
         Lowering::Condition(condition) => format!("lowered by {}", condition_text(*condition)),
-        _ => lowered(finding)
+        _ => finding
+            .help
+            .lowering()
             .unwrap_or("lowered because the lint rates this form of its pattern as less serious")
             .to_owned(),
     }
-}
-
-/// Returns the part of a finding's help that says why its level was lowered.
-fn lowered(finding: &Finding) -> Option<&str> {
-    finding
-        .help
-        .as_ref()?
-        .rsplit("; ")
-        .find(|part| part.starts_with("lowered "))
 }
 
 fn ruled_out_text(conditions: &[Condition]) -> String {
@@ -276,6 +262,14 @@ fn condition_text(condition: Condition) -> String {
         Condition::Owners => "a dropped value must exist and be the last owner",
     };
     format!("the condition `{}` ({text})", condition.name())
+}
+
+/// Returns `true` if the lints never see a line with this gap.
+fn hides_line(gap: &LineGap) -> bool {
+    !matches!(
+        gap,
+        LineGap::Test | LineGap::UnexpandedMacro(_) | LineGap::UnknownCall(..)
+    )
 }
 
 fn gap_lines(

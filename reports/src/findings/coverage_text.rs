@@ -1,6 +1,7 @@
 //! Sentences that describe what was and was not analysed, shared by the human-readable formats.
 
-use interlock_lints::{Config, Finding, Level, Report, lints};
+use interlock_lints::internal::{Finding, Report};
+use interlock_lints::{Config, Level, lints};
 use interlock_source::Coverage;
 
 /// The levels that are shown, most severe first.
@@ -82,35 +83,47 @@ fn suppressed(report: &Report) -> String {
 /// Returns sentences that count the analysed files and calls, followed by one for each part that
 /// was not analysed.
 pub(crate) fn coverage_lines(coverage: &Coverage) -> Vec<String> {
-    let mut lines = vec![read(coverage), receivers(coverage), calls(coverage)];
-    lines.extend(unread(coverage));
-    lines.extend(
-        coverage
-            .unparsed
-            .iter()
-            .map(|gap| format!("not read: {}:{}: {}", gap.file, gap.line, gap.reason)),
-    );
-    lines.extend(coverage.notes.iter().map(|note| format!("note: {note}")));
-    lines
+    coverage_facts(coverage)
+        .iter()
+        .map(|(topic, fact)| format!("{topic}: {fact}"))
+        .collect()
+}
+
+/// Returns the topic and the text of each of the [`coverage_lines`].
+pub(crate) fn coverage_facts(coverage: &Coverage) -> Vec<(&'static str, String)> {
+    let mut facts = vec![
+        ("read", read(coverage)),
+        ("lock-like calls", receivers(coverage)),
+        ("calls", calls(coverage)),
+    ];
+    facts.extend(unread(coverage).map(|counts| ("left out", counts)));
+    for gap in &coverage.unparsed {
+        facts.push((
+            "not read",
+            format!("{}:{}: {}", gap.file, gap.line, gap.reason),
+        ));
+    }
+    facts.extend(coverage.notes.iter().map(|note| ("note", note.clone())));
+    facts
 }
 
 fn read(coverage: &Coverage) -> String {
     let files = counted(coverage.n_files, "file");
     let lines = counted(coverage.n_lines, "line");
     let bodies = counted_as(coverage.n_bodies, "function body", "function bodies");
-    format!("read: {files}, {lines}, {bodies}")
+    format!("{files}, {lines}, {bodies}")
 }
 
 fn receivers(coverage: &Coverage) -> String {
     format!(
-        "lock-like calls: {} on locks, {} on other types, {} on unknown types",
+        "{} on locks, {} on other types, {} on unknown types",
         coverage.n_receivers_lock, coverage.n_receivers_other, coverage.n_receivers_unknown
     )
 }
 
 fn calls(coverage: &Coverage) -> String {
     let (resolved, unknown) = (coverage.n_calls_resolved, coverage.n_calls_unknown);
-    let counts = format!("calls: {resolved} resolved, {unknown} with an unknown target");
+    let counts = format!("{resolved} resolved, {unknown} with an unknown target");
     let crates = coverage
         .unknown_calls
         .iter()
@@ -155,7 +168,7 @@ fn unread(coverage: &Coverage) -> Option<String> {
     let named: Vec<_> = named
         .map(|(n, one, many)| counted_as(*n, one, many))
         .collect();
-    (!named.is_empty()).then(|| format!("left out: {}", named.join(", ")))
+    (!named.is_empty()).then(|| named.join(", "))
 }
 
 /// Formats a count with its noun: `1 file`, `2 files`.

@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use interlock_lints::{Certainty, Finding, Step};
+use interlock_lints::Certainty;
+use interlock_lints::internal::{Finding, Step};
 
 use crate::text::place::{Files, format_location};
 use crate::text::visible::visible_line;
@@ -147,7 +148,7 @@ pub(crate) fn plain_explanation(finding: &Finding, files: &dyn Files) -> String 
         format!(
             "{number}. {}: {}",
             format_location(step.place.span, files),
-            short(&step.message)
+            short(&step.message())
         )
     }));
     lines.extend(further(finding, files).map(|further| format!("also: {further}")));
@@ -155,8 +156,8 @@ pub(crate) fn plain_explanation(finding: &Finding, files: &dyn Files) -> String 
     lines.extend(
         finding
             .help
-            .iter()
-            .map(|help| format!("help: {}", short(help))),
+            .text()
+            .map(|help| format!("help: {}", short(&help))),
     );
     lines.join("\n")
 }
@@ -184,14 +185,16 @@ pub(crate) fn assumption(finding: &Finding) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use interlock_lints::internal::StepKind;
+
     use super::*;
     use crate::sample::{self, Sample};
 
-    /// Returns the sample's first finding, with `n_steps` more steps that have this message.
-    fn with(n_steps: usize, message: &str) -> Finding {
+    /// Returns the sample's first finding, with `n_steps` more steps of this kind.
+    fn with(n_steps: usize, kind: StepKind) -> Finding {
         let mut finding = sample::report().findings.remove(0);
         let more = Step {
-            message: message.to_owned(),
+            kind,
             ..finding.steps[2].clone()
         };
         finding.steps.extend(vec![more; n_steps]);
@@ -200,14 +203,14 @@ mod tests {
 
     #[test]
     fn the_middle_of_many_calls_is_left_out() {
-        let finding = with(20, "calls `f`");
+        let finding = with(20, StepKind::Call("f".to_owned()));
         let omitted = parts(&finding).into_iter().filter_map(|part| match part {
             Part::Omitted(steps) => Some(steps),
             Part::Steps(_) => None,
         });
         assert_eq!(omitted.collect::<Vec<_>>(), [7..=20]);
         assert!(
-            !parts(&with(6, "calls `f`"))
+            !parts(&with(6, StepKind::Call("f".to_owned())))
                 .iter()
                 .any(|part| matches!(part, Part::Omitted(_)))
         );
@@ -215,11 +218,11 @@ mod tests {
 
     #[test]
     fn further_places_are_no_part_of_the_argument_and_cut_with_their_number() {
-        let finding = with(400, "also: locked here");
-        assert_eq!(parts(&finding), parts(&with(0, "")));
+        let finding = with(400, StepKind::Further);
+        assert_eq!(parts(&finding), parts(&with(0, StepKind::Plain)));
         let text = further(&finding, &Sample).unwrap();
         assert_eq!(text, "src/store.rs:3 and 388 more places");
-        assert_eq!(further(&with(0, ""), &Sample), None);
+        assert_eq!(further(&with(0, StepKind::Plain), &Sample), None);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Renders findings and failed model-checker tests as GitHub Actions workflow commands, which
 //! GitHub shows as annotations.
 
-use interlock_lints::{Finding, Report};
+use interlock_lints::internal::{Finding, Report};
 use interlock_model_runner::ModelReport;
 
 use crate::findings::coverage_text::{LEVELS, verdict};

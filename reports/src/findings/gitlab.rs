@@ -1,6 +1,7 @@
 //! Findings as a Code Quality report of GitLab.
 
-use interlock_lints::{Finding, Level, Report};
+use interlock_lints::Level;
+use interlock_lints::internal::{Finding, Report};
 use serde_json::{Value, json};
 
 use crate::findings::explanation::headline;

@@ -5,7 +5,8 @@
 
 use std::fmt::Write as _;
 
-use interlock_lints::{Certainty, Finding, Level, Report};
+use interlock_lints::internal::{Finding, Report};
+use interlock_lints::{Certainty, Level};
 use interlock_source::Span;
 use miette::{GraphicalReportHandler, GraphicalTheme, Severity};
 
@@ -90,7 +91,7 @@ pub(crate) fn push_finding(
         push_wrapped(text, "  also: ", &further, style);
     }
     push_wrapped(text, "  certainty: ", &certainty(&finding.certainty), style);
-    if let Some(help) = &finding.help {
+    if let Some(help) = &finding.help.text() {
         push_wrapped(text, "  help: ", &short(help), style);
     }
     push_wrapped(text, "  id: ", short_id(finding), style);
@@ -178,7 +179,7 @@ fn labels(steps: &[Numbered<'_>]) -> Vec<(Span, String)> {
     let label = |(position, step): &Numbered<'_>| {
         (
             step.place.span,
-            format!("{position}. {}", short(&step.message)),
+            format!("{position}. {}", short(&step.message())),
         )
     };
     steps.iter().map(label).collect()

@@ -22,9 +22,8 @@
 //! Within a schema version, fields and reasons are only added. A reader must ignore those that it
 //! does not know.
 
-use interlock_lints::{
-    Certainty, Finding, FindingWitness, FindingWitnesses, Place, Report, Step, WitnessStep,
-};
+use interlock_lints::internal::{Finding, Report, Step};
+use interlock_lints::{Certainty, FindingWitness, FindingWitnesses, Place, WitnessStep};
 use interlock_source::{Cause, Coverage, Span};
 use serde::Serialize;
 
@@ -58,7 +57,7 @@ struct FindingLine<'a> {
     primary: PlaceObject<'a>,
     steps: Vec<StepObject<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    help: Option<&'a str>,
+    help: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     assumption: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -113,7 +112,7 @@ struct PlaceObject<'a> {
 struct StepObject<'a> {
     #[serde(flatten)]
     place: PlaceObject<'a>,
-    message: &'a str,
+    message: String,
 }
 
 #[derive(Serialize)]
@@ -160,13 +159,7 @@ struct CauseObject<'a> {
     count: usize,
 }
 
-/// Renders the report as JSON lines.
-#[must_use]
-pub fn json(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String {
-    json_with_witnesses(report, &FindingWitnesses::new(), heading, files)
-}
-
-/// Renders the report like [`json`], with a `witness` in each finding that has one.
+/// Renders the report as JSON lines, with a `witness` in each finding that has one.
 #[must_use]
 pub fn json_with_witnesses(
     report: &Report,
@@ -232,7 +225,7 @@ fn finding_line<'a>(finding: &'a Finding, files: &'a dyn Files) -> FindingLine<'
             .iter()
             .map(|step| step_object(step, files))
             .collect(),
-        help: finding.help.as_deref(),
+        help: finding.help.text(),
         assumption,
         witness: None,
     }
@@ -242,7 +235,7 @@ fn witness_object<'a>(witness: &'a FindingWitness, files: &'a dyn Files) -> Witn
     let step = |step: &'a WitnessStep| WitnessStepObject {
         step: StepObject {
             place: place_object(&step.place, files),
-            message: &step.what,
+            message: step.what.clone(),
         },
         task: step.task_idx,
         stuck: step.is_stuck,
@@ -262,7 +255,7 @@ fn witness_object<'a>(witness: &'a FindingWitness, files: &'a dyn Files) -> Witn
 fn step_object<'a>(step: &'a Step, files: &'a dyn Files) -> StepObject<'a> {
     StepObject {
         place: place_object(&step.place, files),
-        message: &step.message,
+        message: step.message(),
     }
 }
 
@@ -340,13 +333,23 @@ mod tests {
     /// Changing an existing field requires a new schema version.
     #[test]
     fn the_schema_is_this() {
-        let text = json(&sample::report(), HEADING, &Sample);
+        let text = json_with_witnesses(
+            &sample::report(),
+            &FindingWitnesses::new(),
+            HEADING,
+            &Sample,
+        );
         sample::check_document(&text, include_str!("../expected/report.jsonl"));
     }
 
     #[test]
     fn an_empty_report_still_says_what_was_seen() {
-        let text = json(&Report::default(), HEADING, &Sample);
+        let text = json_with_witnesses(
+            &Report::default(),
+            &FindingWitnesses::new(),
+            HEADING,
+            &Sample,
+        );
         let reasons: Vec<_> = text
             .lines()
             .map(|line| line.split('"').nth(3).unwrap())

@@ -1,6 +1,7 @@
 //! Findings as JUnit XML: one test case per finding, and one for the analysis itself.
 
-use interlock_lints::{Finding, Level, Report};
+use interlock_lints::Level;
+use interlock_lints::internal::{Finding, Report};
 
 use crate::Heading;
 use crate::findings::coverage_text::{coverage_lines, verdict};

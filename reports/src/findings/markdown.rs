@@ -2,7 +2,8 @@
 
 use std::cmp::Reverse;
 
-use interlock_lints::{Certainty, Finding, FindingWitnesses, Level, Place, Report};
+use interlock_lints::internal::{Finding, Report};
+use interlock_lints::{Certainty, FindingWitnesses, Level, Place};
 use interlock_source::{Cause, Coverage};
 
 use crate::Heading;
@@ -15,13 +16,7 @@ use crate::text::place::{Files, clipped, excerpt_lines, format_location, is_too_
 /// The maximum number of lines in the excerpt of one location.
 const N_LINES_MAX: usize = 8;
 
-/// Renders the report as Markdown.
-#[must_use]
-pub fn markdown(report: &Report, heading: Heading<'_>, files: &dyn Files) -> String {
-    markdown_with_witnesses(report, &FindingWitnesses::new(), heading, files)
-}
-
-/// Renders the report like [`markdown`], with each finding's witness as a table.
+/// Renders the report as Markdown, with each finding's witness as a table.
 #[must_use]
 pub fn markdown_with_witnesses(
     report: &Report,
@@ -135,7 +130,7 @@ fn push_finding(text: &mut String, position: usize, finding: &Finding, files: &d
     ));
     text.push_str(&source(&finding.primary, files, 0));
     push_steps(text, finding, files);
-    if let Some(help) = &finding.help {
+    if let Some(help) = &finding.help.text() {
         text.push_str(&format!("\n**Help:** {}\n", prose(help)));
     }
 }
@@ -162,7 +157,7 @@ fn push_steps(text: &mut String, finding: &Finding, files: &dyn Files) {
 
 fn push_step(text: &mut String, (position, step): Numbered<'_>, files: &dyn Files) {
     let marker = format!("{position}. ");
-    let (place, message) = (place(&step.place, files), prose(&step.message));
+    let (place, message) = (place(&step.place, files), prose(&step.message()));
     text.push_str(&format!("{marker}{place}: {message}\n\n"));
     text.push_str(&source(&step.place, files, marker.len()));
 }
@@ -248,13 +243,23 @@ mod tests {
 
     #[test]
     fn a_report_reads_like_this() {
-        let text = markdown(&sample::report(), HEADING, &Sample);
+        let text = markdown_with_witnesses(
+            &sample::report(),
+            &FindingWitnesses::new(),
+            HEADING,
+            &Sample,
+        );
         sample::check_document(&text, include_str!("../expected/report.md"));
     }
 
     #[test]
     fn an_empty_report_has_its_coverage_only() {
-        let text = markdown(&Report::default(), HEADING, &Sample);
+        let text = markdown_with_witnesses(
+            &Report::default(),
+            &FindingWitnesses::new(),
+            HEADING,
+            &Sample,
+        );
         let headings: Vec<_> = text.lines().filter(|line| line.starts_with('#')).collect();
         assert_eq!(
             headings,

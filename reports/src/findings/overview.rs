@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use interlock_lints::internal::sort_by_harm;
-use interlock_lints::{Finding, FindingWitnesses, Level, Report, WitnessVerdict};
+use interlock_lints::internal::{Finding, Report, sort_by_harm};
+use interlock_lints::{FindingWitnesses, Level, WitnessVerdict};
 
 use crate::findings::coverage_text::{LEVELS, counted, coverage_lines, verdict};
 use crate::findings::explanation::{N_STEPS_FOLDED, N_STEPS_MAX, headline, short_id};
@@ -91,21 +91,7 @@ pub fn first_screen(
     text + &end
 }
 
-/// Renders the report for a terminal. A finding below the level `in_full` gets one line, and the
-/// others are shown with their source. The coverage, the counts and `remarks` follow.
-#[must_use]
-pub fn overview(
-    report: &Report,
-    files: &dyn Files,
-    style: HumanStyle,
-    in_full: Level,
-    remarks: &[String],
-) -> String {
-    let witnesses = FindingWitnesses::new();
-    overview_with_witnesses(report, &witnesses, files, style, in_full, remarks)
-}
-
-/// Renders the report like [`overview`], with the witness under each finding that is shown in full
+/// Renders the report for a terminal, with the witness under each finding that is shown in full
 /// or cannot get stuck.
 #[must_use]
 pub fn overview_with_witnesses(

@@ -1,6 +1,6 @@
 //! Findings as the lines of `cargo check --message-format json`, for editors.
 
-use interlock_lints::{Finding, Report};
+use interlock_lints::internal::{Finding, Report};
 use interlock_source::{FileId, Span, Workspace};
 use serde_json::{Value, json};
 
@@ -46,15 +46,15 @@ fn diagnostic(finding: &Finding, workspace: &Workspace, style: HumanStyle) -> Va
     let steps = (1..=N_STEPS_MAX).zip(&finding.steps).map(|(number, step)| {
         child(
             "note",
-            format!("{number}. {}", short(&step.message)),
+            format!("{number}. {}", short(&step.message())),
             vec![span(step.place.span, workspace)],
         )
     });
     let assumed = assumption(finding).map(|text| child("note", text, Vec::new()));
     let help = finding
         .help
-        .iter()
-        .map(|help| child("help", short(help), Vec::new()));
+        .text()
+        .map(|help| child("help", short(&help), Vec::new()));
 
     let mut rendered = String::new();
     push_finding(

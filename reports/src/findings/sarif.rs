@@ -3,7 +3,8 @@
 
 use std::cmp::Reverse;
 
-use interlock_lints::{Finding, Level, Lint, Report, Step, lints};
+use interlock_lints::internal::{Finding, Report, Step};
+use interlock_lints::{Level, Lint, lints};
 use interlock_source::Span;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
@@ -84,14 +85,14 @@ fn rule(lint: &Lint) -> Value {
 fn result(finding: &Finding, files: &dyn Files) -> Value {
     let help = finding
         .help
-        .iter()
-        .map(|help| format!("help: {}", short(help)));
+        .text()
+        .map(|help| format!("help: {}", short(&help)));
     let sentences: Vec<String> = [short(&finding.message)]
         .into_iter()
         .chain(assumption(finding))
         .chain(help)
         .collect();
-    let step = |step: &Step| json!({ "physicalLocation": location(step.place.span, files), "message": message(&short(&step.message)) });
+    let step = |step: &Step| json!({ "physicalLocation": location(step.place.span, files), "message": message(&short(&step.message())) });
     let numbered = |(id, own): (usize, &Step)| {
         let mut related = step(own);
         related["id"] = id.into();

@@ -1,7 +1,8 @@
 //! Renders findings as tables of steps. A row shows a function's action and its location. If the
 //! function waits for a lock, the row also names the lock's holder.
 
-use interlock_lints::{Finding, FindingWitnesses, Report, Step};
+use interlock_lints::FindingWitnesses;
+use interlock_lints::internal::{Finding, Report, Step};
 
 use crate::findings::coverage_text::verdict;
 use crate::findings::explanation::{Part, further, headline, parts, short};
@@ -10,16 +11,7 @@ use crate::findings::witness_table::push_witness;
 use crate::model::text::table;
 use crate::text::place::{Files, format_location};
 
-/// The text that precedes the name of the lock that a step waits for.
-const WAITS_FOR: &str = "waits here for ";
-
-/// Renders the report as one short table per finding.
-#[must_use]
-pub fn steps_table(report: &Report, files: &dyn Files, style: HumanStyle) -> String {
-    steps_table_with_witnesses(report, &FindingWitnesses::new(), files, style)
-}
-
-/// Renders the report like [`steps_table`], with each finding's witness under its table.
+/// Renders the report as one short table per finding, with each finding's witness under its table.
 #[must_use]
 pub fn steps_table_with_witnesses(
     report: &Report,
@@ -94,7 +86,7 @@ fn row(position: usize, step: &Step, finding: &Finding, files: &dyn Files) -> [S
         position.to_string(),
         function(step).to_owned(),
         place,
-        short(&step.message),
+        short(&step.message()),
         holder(step, finding),
     ]
 }
@@ -108,14 +100,9 @@ fn function(step: &Step) -> &str {
 /// If `step` waits for a lock, returns the function that holds the lock and the number of that
 /// function's step. Otherwise returns an empty string.
 fn holder(step: &Step, finding: &Finding) -> String {
-    let wanted = step
-        .message
-        .split_once(WAITS_FOR)
-        .and_then(|(_, rest)| rest.split('`').nth(1));
-    let holds = |other: &Step| {
-        wanted.is_some_and(|wanted| other.message.starts_with(&format!("holds `{wanted}`")))
-    };
-    let found = (1..).zip(finding.story().0).find(|(_, other)| holds(other));
+    let found = (1..)
+        .zip(finding.story().0)
+        .find(|(_, other)| step.waits_for(other));
     found.map_or_else(String::new, |(position, other)| {
         format!("{}, step {position}", function(other))
     })
@@ -123,6 +110,8 @@ fn holder(step: &Step, finding: &Finding) -> String {
 
 #[cfg(test)]
 mod tests {
+    use interlock_lints::internal::StepKind;
+
     use super::*;
     use crate::sample::{self, Sample};
 
@@ -130,11 +119,15 @@ mod tests {
     fn a_report_reads_like_this() {
         let mut report = sample::report();
         let steps = &mut report.findings[0].steps;
-        steps[0].message = "holds `a::Node::raft` ..".to_owned();
-        steps[2].message = ".. and waits here for `a::Node::raft`".to_owned();
+        let lock = "a::Node::raft".to_owned();
+        steps[0].kind = StepKind::Hold(lock.clone());
+        steps[0].description = "holds `a::Node::raft` ..".to_owned();
+        steps[2].kind = StepKind::WaitWhileHolding(Some(lock));
+        steps[2].description = "waits here for `a::Node::raft`".to_owned();
         sample::check_document(
-            &steps_table(
+            &steps_table_with_witnesses(
                 &report,
+                &FindingWitnesses::new(),
                 &Sample,
                 HumanStyle {
                     color: false,

@@ -1,6 +1,7 @@
 //! Renders the witness of a finding: its verdict, and a table with one row for each step.
 
-use interlock_lints::{Finding, FindingWitness, WitnessStep};
+use interlock_lints::internal::Finding;
+use interlock_lints::{FindingWitness, WitnessStep};
 
 use crate::findings::explanation::short;
 use crate::findings::human::{HumanStyle, push_wrapped};

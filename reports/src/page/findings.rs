@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use interlock_lints::{Certainty, Finding, FindingWitness, FindingWitnesses, Report, Step};
+use interlock_lints::internal::{Finding, Report, Step};
+use interlock_lints::{Certainty, FindingWitness, FindingWitnesses};
 
 use super::code::{Excerpts, name, prose};
 use super::{N_ENTRIES_MAX, left_out, witness};
@@ -93,9 +94,7 @@ fn introduction(report: &Report, witnesses: &FindingWitnesses) -> String {
         );
     }
     let mut markup = include_str!("findings_tools.html").to_owned();
-    // The search leaves its counts in a note, even if no finding has a witness.
-    let notes = &report.coverage.notes;
-    if witnesses.is_empty() && !notes.iter().any(|note| note.starts_with("witnesses:")) {
+    if witnesses.is_empty() && !report.are_witnesses_searched {
         markup += "<p class=\"remark\">This page has no witnesses. For findings of deadlocks, \
                    <code>check --witness</code> searches for an interleaving that gets stuck.</p>\n";
     }
@@ -146,7 +145,8 @@ fn parties(finding: &Finding, excerpts: &Excerpts<'_>) -> String {
         }
         markup += "<ol class=\"steps\">\n";
         for run in steps.chunk_by(|a, b| number(a).is_none() && number(b).is_none()) {
-            let Step { place, message } = run[0];
+            let place = &run[0].place;
+            let message = &run[0].message();
             markup += &match number(run[0]) {
                 Some(number) => {
                     let step = excerpts.step(&prose(message), place.span, &place.item);
@@ -180,7 +180,7 @@ fn facts(finding: &Finding, drawn: &BTreeMap<String, usize>, excerpts: &Excerpts
     let locks = locks.collect::<Vec<_>>().join(", ");
 
     let facts = [
-        ("help", finding.help.as_deref().map(prose)),
+        ("help", finding.help.text().as_deref().map(prose)),
         ("assumed", assumption),
         (
             "also at",

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lints::{Finding, Report};
+use interlock_lints::internal::{Finding, Report};
 use interlock_lockgraph::{Cycle, LockGraph};
 
 /// The lint that decides which cycles can deadlock.

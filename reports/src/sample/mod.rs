@@ -4,7 +4,8 @@ pub(crate) mod audit;
 pub(crate) mod graph;
 pub(crate) mod model;
 
-use interlock_lints::{Certainty, Finding, Level, Lint, Place, Report, Step};
+use interlock_lints::internal::{Finding, Help, HelpKind, Report, Step, StepKind};
+use interlock_lints::{Certainty, Level, Lint, Place};
 use interlock_source::{Cause, Coverage, FileId, LineCol, Span, TextRange, Unparsed};
 
 use crate::{Files, Heading};
@@ -85,10 +86,7 @@ fn place(span: Span) -> Place {
 }
 
 fn step(span: Span, message: &str) -> Step {
-    Step {
-        place: place(span),
-        message: message.to_owned(),
-    }
+    Step::new(StepKind::Plain, place(span), message)
 }
 
 fn reentrant() -> Finding {
@@ -104,10 +102,14 @@ fn reentrant() -> Finding {
             step(span(0, 4, 20, 32), "called from here"),
             step(acquired_again, "acquired again here"),
         ],
-        help: Some("use the guard already held: `node`".to_owned()),
+        help: Help::new(HelpKind::Advice, "use the guard already held: `node`"),
         locks: vec!["mycrate::Cluster::raft_node".to_owned()],
         fingerprint: "9f2c".to_owned(),
         raised_by: None,
+        subject: None,
+        features: Vec::new(),
+        cap_reason: None,
+        coverage_note: None,
     }
 }
 
@@ -119,10 +121,14 @@ fn held_over_io() -> Finding {
         primary: place(span(0, 4, 20, 32)),
         message: "guard of `raft_node` is live while `flush` writes a Vec<u8>".to_owned(),
         steps: vec![step(span(0, 3, 35, 41), "guard acquired here")],
-        help: None,
+        help: Help::default(),
         locks: vec!["mycrate::Cluster::raft_node".to_owned()],
         fingerprint: "77aa".to_owned(),
         raised_by: None,
+        subject: None,
+        features: Vec::new(),
+        cap_reason: None,
+        coverage_note: None,
     }
 }
 
@@ -181,6 +187,7 @@ pub(crate) fn report() -> Report {
         findings: vec![reentrant(), held_over_io()],
         suppressed: vec![(held_over_io(), "the disk is a | ramdisk".to_owned())],
         coverage: coverage(),
+        are_witnesses_searched: false,
     }
 }
 

@@ -1,10 +1,11 @@
 //! Chooses the lock that each stack waits for, and finds who keeps it and the cycles of such waits.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{
-    Acquisition, LockClass, LockFamily, LockRef, Mode, PointKind, Projection, Workspace,
+    Acquisition, LockClass, LockFamily, LockRef, PointKind, Projection, Workspace,
 };
+use interlock_waits::internal::{Mode, disjoint_cycles};
 
 use super::candidates::{Candidate, Evidence, Guard};
 use super::diagnosis::{
@@ -12,7 +13,9 @@ use super::diagnosis::{
 };
 use super::dump::{Dump, Stack};
 use super::naming::{Named, Sameness};
-use crate::{Finding, Place};
+use crate::Place;
+use crate::findings::finding::Finding;
+use crate::queries::modes::{may_wait_for, mode_of};
 
 /// The most locks that may fit a stack equally well. With more, none is named.
 const MAX_TIES: usize = 4;
@@ -194,10 +197,15 @@ fn may_be_one(workspace: &Workspace, a: &LockRef, b: &LockRef) -> bool {
 }
 
 fn excludes(held: &Acquisition, wanted: &Acquisition) -> bool {
-    held.mode == Mode::Exclusive
-        || wanted.mode == Mode::Exclusive
-        || wanted.family == LockFamily::Semaphore
-        || (held.upgradable && wanted.upgradable)
+    may_wait_for(wanted_mode(wanted), mode_of(held))
+}
+
+fn wanted_mode(wanted: &Acquisition) -> Mode {
+    if wanted.family == LockFamily::Semaphore {
+        Mode::Permit
+    } else {
+        mode_of(wanted)
+    }
 }
 
 /// Returns the parties that keep the lock from the one at `party_idx`. Certainty presumes that the
@@ -212,12 +220,14 @@ pub(super) fn blockers(
         return Vec::new();
     };
     let lock = wanted.named.lock();
+    // A party with several stacks may wait for the guard of another of them.
+    let passes_own_guards = mode_of(&wanted.acquisition) == Mode::Reentrant && own.n_stacks == 1;
     let guards = all.iter().enumerate();
     let guards = guards.flat_map(|(idx, other)| other.guards.iter().map(move |guard| (idx, guard)));
     let mut held: Vec<(usize, &Guard)> = guards
         .filter(|(_, guard)| may_be_one(workspace, guard.named.lock(), lock))
         .filter(|(_, guard)| excludes(&guard.acquisition, &wanted.acquisition))
-        .filter(|(idx, _)| *idx != party_idx || !wanted.acquisition.reentrant || own.n_stacks > 1)
+        .filter(|(idx, _)| *idx != party_idx || !passes_own_guards)
         .collect();
     if let Some(container) = wanted
         .named
@@ -294,12 +304,13 @@ fn is_one_object(a: &Named, b: &Named, workspace: &Workspace) -> bool {
 fn queued_writers(workspace: &Workspace, all: &[Chosen], party_idx: usize) -> Vec<HangBlocker> {
     let wanted = &all[party_idx].best[0];
     let reader = &wanted.acquisition;
-    if reader.family != LockFamily::RwLock || reader.mode != Mode::Shared || reader.reentrant {
+    // A lock that prefers readers has no queue, not even for an upgradable read.
+    if reader.family != LockFamily::RwLock || reader.reentrant {
         return Vec::new();
     }
     let writers = all.iter().enumerate().filter_map(|(idx, other)| {
         let write = other.best.first()?;
-        let is_writer = write.acquisition.mode == Mode::Exclusive
+        let is_writer = mode_of(reader).queues_behind(mode_of(&write.acquisition))
             && may_be_one(workspace, write.named.lock(), wanted.named.lock());
         is_writer.then(|| HangBlocker {
             party: idx,
@@ -343,52 +354,27 @@ pub(super) fn cycles(parties: &[HangParty], all: &[Chosen]) -> Vec<HangCycle> {
     let mut cycles: Vec<HangCycle> = Vec::new();
     let mut taken = BTreeSet::new();
     for is_certain in [true, false] {
-        let next = |party_idx: usize| -> Vec<usize> {
+        let found = disjoint_cycles(0..parties.len(), |party_idx| {
             let wait = parties[party_idx].wait.as_ref();
-            let Some(wait) = wait.filter(|_| !all[party_idx].is_guess) else {
+            let Some(wait) =
+                wait.filter(|_| !all[party_idx].is_guess && !taken.contains(&party_idx))
+            else {
                 return Vec::new();
             };
             let is_sure = wait.confidence == HangConfidence::Certain && !wait.can_end;
-            let blockers = wait.blockers.iter();
-            let usable = blockers.filter(|blocker| !is_certain || (is_sure && blocker.is_certain));
-            usable.map(|blocker| blocker.party).collect()
-        };
-        for start in 0..parties.len() {
-            if let Some(parties) = shortest_cycle(start, &taken, next) {
-                taken.extend(parties.iter().copied());
-                cycles.push(HangCycle {
-                    parties,
-                    is_certain,
-                });
-            }
-        }
-    }
-    cycles
-}
-
-fn shortest_cycle(
-    start: usize,
-    taken: &BTreeSet<usize>,
-    next: impl Fn(usize) -> Vec<usize>,
-) -> Option<Vec<usize>> {
-    let mut before = BTreeMap::new();
-    let mut open = VecDeque::from([start]);
-    while let Some(last) = open.pop_front() {
-        for party in next(last)
-            .into_iter()
-            .filter(|party| !taken.contains(party))
-        {
-            if party == start {
-                let back = std::iter::successors(Some(last), |party| before.get(party).copied());
-                let mut cycle: Vec<usize> = back.collect();
-                cycle.reverse();
-                return Some(cycle);
-            }
-            before.entry(party).or_insert_with(|| {
-                open.push_back(party);
-                last
+            wait.blockers
+                .iter()
+                .filter(|blocker| !is_certain || (is_sure && blocker.is_certain))
+                .map(|blocker| blocker.party)
+                .collect()
+        });
+        for parties in found {
+            taken.extend(parties.iter().copied());
+            cycles.push(HangCycle {
+                parties,
+                is_certain,
             });
         }
     }
-    None
+    cycles
 }

@@ -5,7 +5,8 @@ use interlock_source::{BodyKind, LockClass, Mode, Span};
 use super::blocking::HangState;
 use super::deloxide::DetectedCycle;
 use super::dump::DumpFormat;
-use crate::{Finding, Place};
+use crate::Place;
+use crate::findings::finding::Finding;
 
 /// The explanation of a dump.
 #[derive(Clone, Debug)]

@@ -9,7 +9,8 @@ use interlock_source::internal::{NodeFacts, is_unwrap, node_around, type_text};
 use interlock_source::{Body, LockRef, Mode, Node, NodeKind, Point, Span, Trees, Workspace};
 
 use super::{Fate, LineAnswer, LineQuestion};
-use crate::{Finding, Level};
+use crate::Level;
+use crate::findings::finding::Finding;
 
 /// The maximum number of names in a list, and of observations on one topic.
 pub(super) const MAX_LISTED: usize = 4;

@@ -8,8 +8,8 @@ use interlock_source::{AccessPath, LockClass, LockFamily, Mode, Projection};
 use super::builder::{Caption, ProgramBuilder};
 use super::parties::{Facts, Party, Taken};
 use super::{MAX_TASKS, NO_FACTS, Staged, acts, waits};
-use crate::rules::guard_across_await::ONLY_DELAYS;
-use crate::{Finding, Step};
+use crate::findings::finding::Finding;
+use crate::findings::step::{Step, StepKind};
 
 /// The identity of an outer lock: its class and, unless it is a static, a lock of the cycle and the
 /// path from that lock's owner to the outer lock.
@@ -103,7 +103,8 @@ pub(super) fn across_await(facts: &Facts<'_>, finding: &Finding) -> Staged {
         return Err("a re-entrant lock admits the other tasks of its thread".to_owned());
     }
     let mut waiter = finding.raised_by.iter();
-    if facts.is_on_own_thread(&held.place) || waiter.any(|step| step.message.ends_with(ONLY_DELAYS))
+    if facts.is_on_own_thread(&held.place)
+        || waiter.any(|step| step.kind == StepKind::DelayedWaiter)
     {
         return Err("the holder or its waiter has a thread of its own".to_owned());
     }

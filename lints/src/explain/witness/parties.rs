@@ -8,9 +8,10 @@ use interlock_source::{
     Trees, Wait, Workspace,
 };
 
-use crate::findings::finding::place;
+use crate::Place;
+use crate::findings::finding::{Finding, place};
+use crate::findings::step::Step;
 use crate::queries::polled::{branch_polling, other_branches};
-use crate::{Finding, Place, Step};
 
 /// The facts of a workspace, by the function that a step names.
 pub(super) struct Facts<'t> {

@@ -7,10 +7,10 @@ use interlock_lockgraph::program::{Access, Channel, Op, Policy, Wait};
 use super::builder::{Caption, ProgramBuilder};
 use super::parties::Facts;
 use super::{NO_FACTS, Staged, acts};
+use crate::Place;
+use crate::findings::finding::Finding;
+use crate::findings::step::{Step, StepKind};
 use crate::queries::waits::{self, Awaited, Waits};
-use crate::rules::futurelock::BLOCKS;
-use crate::rules::lost_wakeup::{ONLY_LISTENERS, SPAWNED};
-use crate::{Finding, Place, Step};
 
 /// Returns the program of a `guard-held-over-blocking-wait`.
 pub(super) fn under_guard(facts: &Facts<'_>, waits: &Waits<'_>, finding: &Finding) -> Staged {
@@ -58,12 +58,12 @@ pub(super) fn futurelock(finding: &Finding) -> Staged {
     let [first, second, wait] = acts(finding)[..] else {
         return Err(NO_FACTS.to_owned());
     };
-    let name = finding.message.split('`').nth(1).ok_or(NO_FACTS)?;
+    let name = finding.subject.as_deref().ok_or(NO_FACTS)?;
     let take = |step: &Step| Caption::of_verb(&step.place, "take", &format!("`{name}`"));
 
     let mut builder = ProgramBuilder::default();
     let (lock, task) = (builder.lock(name, Policy::Fifo), builder.task());
-    let (future, holder, how) = if wait.message == BLOCKS {
+    let (future, holder, how) = if wait.kind == StepKind::BlockedTask {
         let sibling = builder.task();
         builder.share_worker();
         (sibling, second, Wait::Thread)
@@ -84,7 +84,9 @@ pub(super) fn futurelock(finding: &Finding) -> Staged {
 /// Returns the program of a `lost-wakeup` whose notification precedes the wait.
 pub(super) fn lost_wakeup(finding: &Finding) -> Staged {
     let acts = acts(finding);
-    let at = acts.iter().position(|step| step.message == ONLY_LISTENERS);
+    let at = acts
+        .iter()
+        .position(|step| step.kind == StepKind::Notification);
     let at = at.ok_or("no program describes this kind of lost wake-up")?;
     let notify = &acts[at].place;
 
@@ -97,7 +99,7 @@ pub(super) fn lost_wakeup(finding: &Finding) -> Staged {
             builder.push(waiter, Op::Await, caption);
             listen
         }
-        ([spawn], [listen]) if spawn.message == SPAWNED => {
+        ([spawn], [listen]) if spawn.kind == StepKind::ListenerSpawn => {
             let caption = Caption::new(&spawn.place, "spawns the waiter");
             builder.push(notifier, Op::Spawn(waiter), caption);
             listen
@@ -177,7 +179,7 @@ fn add_wait(
         // A scope, a pool's job and the holder of a permit also release their waiter by ending.
         Some((_, Awaited::End)) | None => (Op::Join(provider, Wait::Thread), None),
     };
-    builder.push(waiter, op, Caption::new(&step.place, &step.message));
+    builder.push(waiter, op, Caption::new(&step.place, &step.message()));
     provide
 }
 

@@ -9,6 +9,7 @@ use interlock_source::{
 
 use super::flags::follows_by_flag;
 use super::{ObjectOrigins, Search, Writer, has_unshared_lock};
+use crate::Certainty;
 use crate::findings::context::exclusive_on_either_side;
 use crate::queries::gates::{Guarded, gate_between};
 
@@ -16,7 +17,7 @@ use crate::queries::gates::{Guarded, gate_between};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fit {
     Never,
-    Perhaps(&'static str),
+    Perhaps(Premise),
     /// Two readers, which block each other only if a writer is queued between them.
     BehindWriter,
     Surely,
@@ -34,10 +35,36 @@ enum Receiver {
     Unshared,
 }
 
-pub(super) const RUN_CONCURRENTLY: &str = "both places run at the same time";
-pub(super) const TWO_RUNS: &str = "the one function that leads to both places runs twice at once";
-pub(crate) const SAME_OBJECTS: &str = "both places mean the same objects";
-const TWO_OWNERS: &str = "two objects of one type share these locks";
+/// A circumstance that two code locations need in order to deadlock, and that the source leaves open.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Premise {
+    SameObjects,
+    RunConcurrently,
+    TwoGates,
+    TwoRuns,
+    TwoOwners,
+}
+
+/// The first thing that a cycle takes for granted.
+pub(super) enum CycleAssumption {
+    /// A condition on the path of one thread, in words.
+    OfPath(String),
+    /// A condition on two threads.
+    OfPair(Premise),
+}
+
+impl Premise {
+    pub(crate) fn certainty(self) -> Certainty {
+        let text = match self {
+            Premise::SameObjects => "both places mean the same objects",
+            Premise::RunConcurrently => "both places run at the same time",
+            Premise::TwoGates => "the lock that both places hold besides is two objects",
+            Premise::TwoRuns => "the one function that leads to both places runs twice at once",
+            Premise::TwoOwners => "two objects of one type share these locks",
+        };
+        Certainty::Assumed(text.to_owned())
+    }
+}
 
 /// The source's conditions on threads, gates and exclusive access, for witnesses from a run.
 pub(crate) struct Conditions<'a>(Search<'a>);
@@ -65,7 +92,7 @@ impl<'a> Conditions<'a> {
         let is_exclusive = |witness| has_unshared_lock(self.0.workspace, witness);
         match self.0.concurrency(first, second) {
             Fit::Never => Meeting::Never,
-            Fit::Perhaps(TWO_OWNERS) => Meeting::OnlyWithSecondOwner,
+            Fit::Perhaps(Premise::TwoOwners) => Meeting::OnlyWithSecondOwner,
             _ if is_exclusive(first) || is_exclusive(second) => Meeting::OnlyWithSecondOwner,
             _ => Meeting::Possible,
         }
@@ -146,20 +173,18 @@ impl Search<'_> {
             .max(self.gate_around(first, second))
         {
             Some(Fit::Surely) => Fit::Never,
-            Some(Fit::Perhaps(_)) => {
-                Fit::Perhaps("the lock that both places hold besides is two objects")
-            }
+            Some(Fit::Perhaps(_)) => Fit::Perhaps(Premise::TwoGates),
             _ if self.borrows_against(&receivers.0, second)
                 || self.borrows_against(&receivers.1, first) =>
             {
-                Fit::Perhaps(TWO_OWNERS)
+                Fit::Perhaps(Premise::TwoOwners)
             }
-            _ if concurrency == Overlap::Perhaps => Fit::Perhaps(RUN_CONCURRENTLY),
+            _ if concurrency == Overlap::Perhaps => Fit::Perhaps(Premise::RunConcurrently),
             _ if self
                 .workspace
                 .have_common_dominator(first.body, second.body) =>
             {
-                Fit::Perhaps(TWO_RUNS)
+                Fit::Perhaps(Premise::TwoRuns)
             }
             _ => Fit::Surely,
         }
@@ -188,7 +213,7 @@ impl Search<'_> {
         };
         gate_between(self.workspace, &first, &second).map(|meeting| match meeting {
             Aliasing::Certain => Fit::Surely,
-            Aliasing::Assumed(_) => Fit::Perhaps(SAME_OBJECTS),
+            Aliasing::Assumed(_) => Fit::Perhaps(Premise::SameObjects),
         })
     }
 
@@ -300,7 +325,7 @@ fn gates(first: &Witness, gate: &Held, second: &Witness, other: &Held) -> Fit {
     if is_owned || fit == Fit::Never {
         fit
     } else {
-        Fit::Perhaps(SAME_OBJECTS)
+        Fit::Perhaps(Premise::SameObjects)
     }
 }
 
@@ -316,7 +341,7 @@ fn shares_root_with_lock(witness: &Witness, gate: &Acquisition) -> bool {
 /// access paths lead to them from one variable through different fields.
 fn meeting(first: &Witness, lock: &LockRef, second: &Witness, other: &LockRef) -> Fit {
     let (Some(path), Some(known)) = (&lock.path, &other.path) else {
-        return Fit::Perhaps(SAME_OBJECTS);
+        return Fit::Perhaps(Premise::SameObjects);
     };
 
     let equal = path.projections == known.projections;
@@ -327,7 +352,7 @@ fn meeting(first: &Witness, lock: &LockRef, second: &Witness, other: &LockRef) -
         } else if exact {
             Fit::Never
         } else {
-            Fit::Perhaps(SAME_OBJECTS)
+            Fit::Perhaps(Premise::SameObjects)
         };
     }
 
@@ -343,6 +368,6 @@ fn meeting(first: &Witness, lock: &LockRef, second: &Witness, other: &LockRef) -
     if fits {
         Fit::Surely
     } else {
-        Fit::Perhaps(SAME_OBJECTS)
+        Fit::Perhaps(Premise::SameObjects)
     }
 }

@@ -4,8 +4,8 @@ use interlock_source::{Body, PointKind, Span, UnnoticedProblem};
 
 use super::LINT;
 use crate::findings::allow_comments::is_allowed;
-use crate::findings::finding::place;
-use crate::{Certainty, Finding, Level, LintContext, Place};
+use crate::findings::finding::{Finding, place};
+use crate::{Certainty, Level, LintContext, Place};
 
 /// Lists every dropped handle, and every endless task that its owner's drop only detaches, if the
 /// user has set a level. Otherwise lists those with a suppression, so that it counts as used.
@@ -70,7 +70,7 @@ fn is_dropped(body: &Body, at: Span) -> bool {
 fn kept(owner: &str, primary: Place) -> Finding {
     let message = format!("this task never ends, and dropping `{owner}` only detaches it");
     Finding::new(&LINT, Certainty::Derived, primary, message)
-        .with_help(format!(
+        .with_subject(owner).with_help(format!(
             "abort the task where `{owner}` is dropped, or join it before"
         ))
         .at_most(Level::Warn)

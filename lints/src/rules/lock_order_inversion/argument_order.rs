@@ -9,10 +9,11 @@ use interlock_source::{
     PointKind, Root, Span, Wait,
 };
 
+use crate::findings::step::StepKind;
 use crate::findings::context::exclusive_on_either_side;
-use crate::findings::finding::place;
+use crate::findings::finding::{Finding, place};
 use crate::rules::lock_order_inversion::LINT;
-use crate::{Certainty, Finding, Level, LintContext};
+use crate::{Certainty, Level, LintContext};
 
 const ASSUMED: &str = "two callers name the same two objects, in different orders";
 
@@ -224,14 +225,12 @@ fn finding(body: &Body, held: &Held, wanted: &Acquisition) -> Finding {
     let primary = place(wanted.span, &body.item);
     let message =
         format!("`{class}` of two objects is locked in the order in which each caller names them");
-    Finding::new(&LINT, Certainty::Assumed(ASSUMED.to_owned()), primary.clone(), message)
-        .because(place(held.acquisition.span, &body.item), format!("holds `{first}` .."))
-        .because(
-            primary,
-            format!(
-                ".. and waits here for `{second}`: who names them the other way round holds that, and waits for `{first}`"
-            ),
-        )
-        .about([class])
+    let hold = format!("holds `{first}` ..");
+    let wait = format!(
+        "waits here for `{second}`: who names them the other way round holds that, and waits for `{first}`"
+    );
+Finding::new(&LINT, Certainty::Assumed(ASSUMED.to_owned()), primary.clone(), message)
+.with_step(StepKind::Hold(first), place(held.acquisition.span, &body.item), hold)
+.with_step(StepKind::WaitWhileHolding(Some(second)), primary, wait).about([class])
         .with_help("lock the two objects in one order, whoever calls: by an id, or by their addresses")
 }

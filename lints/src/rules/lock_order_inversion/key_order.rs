@@ -8,9 +8,9 @@ use interlock_source::{
     Point, PointKind, Root, Span, Wait,
 };
 
-use crate::findings::finding::place;
+use crate::findings::finding::{Finding, place};
 use crate::rules::lock_order_inversion::LINT;
-use crate::{Certainty, Finding, LintContext};
+use crate::{Certainty, LintContext};
 
 const ASSUMED: &str = "two callers give keys that both have, in different orders";
 

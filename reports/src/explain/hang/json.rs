@@ -1,8 +1,8 @@
 //! The explanation of a hung process as one JSON object, as `docs/schema/hang-1.json` describes it.
 
+use interlock_lints::internal::{Finding, Hang};
 use interlock_lints::{
-    BlockerKind, DumpFormat, Finding, Hang, HangConfidence, HangLock, HangParty, HangState,
-    HangVerdict, HangWait,
+    BlockerKind, DumpFormat, HangConfidence, HangLock, HangParty, HangState, HangVerdict, HangWait,
 };
 use interlock_source::Mode;
 use serde_json::{Value, json};

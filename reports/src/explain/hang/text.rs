@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use interlock_lints::internal::{Finding, Hang};
 use interlock_lints::{
-    BlockerKind, Finding, Hang, HangBlocker, HangConfidence, HangCycle, HangFrame, HangLock,
-    HangParty, HangState, HangWait,
+    BlockerKind, HangBlocker, HangConfidence, HangCycle, HangFrame, HangLock, HangParty, HangState,
+    HangWait,
 };
 use interlock_source::{BodyKind, LockClass, Mode, Span};
 

@@ -1,0 +1,3 @@
+//! Released items that the tool itself no longer uses.
+
+mod findings;
