@@ -4,6 +4,7 @@
 //! executions. In all other code, each atomic access is a step.
 
 use crate::known_functions::tokio_role;
+use crate::lock_methods::LockRole;
 
 /// The crates whose operations are single steps, unless they are under test.
 const TRUSTED: [&str; 5] = [
@@ -30,6 +31,7 @@ const STANDARD_SYNC: [&str; 5] = [
 pub(crate) struct Class {
     pub(crate) owner: Owner,
     pub(crate) role: Role,
+    pub(crate) lock: LockRole,
 }
 
 /// The kind of code that a function belongs to.
@@ -80,7 +82,12 @@ pub(crate) enum Role {
     ReadsOutside,
     /// A call that uses files or pipes, or changes the environment.
     UsesOutside,
-    Awaits(Awaits),
+    /// The poll of a `JoinHandle`.
+    JoinsTask,
+    /// The poll of a future that is no `async` block, and so may wait for several things at once.
+    Combines,
+    /// The drop of a runtime or `LocalSet`, which cancels its tasks.
+    CancelsTasks,
     /// The bookkeeping of threads or a runtime, which touches no object of the test.
     Manages,
     /// A call that affects or observes another thread, task or future without a common atomic.
@@ -97,38 +104,27 @@ pub(crate) enum Role {
     Elapses,
 }
 
-/// The object that a call may wait for. A write lock counts as a mutex.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Awaits {
-    StdMutex,
-    StdRead,
-    /// A lock of `lock_api`, on which `parking_lot` and `dashmap` are built.
-    Mutex,
-    Read,
-    /// An exclusive lock that is only taken if it is free.
-    Attempt,
-    AsyncLock,
-    Task,
-}
-
 /// A demangled name without generic arguments.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Name {
     /// The path of the function. For a method of a trait, it is that of the implementing type.
     pub(crate) path: String,
     /// The path of the implemented trait, or nothing.
-    implemented: String,
+    pub(crate) implemented: String,
 }
 
 impl Name {
     /// Parses `a::f<T>`, `<a::B<T>>::f` or `<a::B as c::D>::f`.
     pub(crate) fn parse(demangled: &str) -> Name {
-        let (mut path, mut implemented) = (String::new(), String::new());
+        let mut path = String::new();
+        let mut implemented = String::new();
         let (rest, mut is_qualified) = match demangled.strip_prefix('<') {
             Some(rest) => (rest, true),
             None => (demangled, false),
         };
-        let (mut depth, mut is_trait, mut before) = (0_u32, false, ' ');
+        let mut depth = 0_u32;
+        let mut is_trait = false;
+        let mut before = ' ';
         for char in rest.chars() {
             match char {
                 '<' => depth += 1,
@@ -174,31 +170,29 @@ impl Name {
         self.segments().nth(1).unwrap_or_default()
     }
 
-    /// Returns `true` if the function releases a lock.
-    pub(crate) fn is_unlock(&self) -> bool {
-        self.function() == "drop" && self.parent().ends_with("Guard")
+    /// Returns `true` for a closure, and for the body of an `async` block or function.
+    pub(crate) fn is_closure(&self) -> bool {
+        self.path.ends_with('}')
+    }
+
+    /// Returns `true` if the function drops the guard of a blocking lock.
+    pub(crate) fn is_blocking_unlock(&self) -> bool {
+        (self.path.starts_with("std::") || self.path.starts_with("lock_api::"))
+            && self.function() == "drop"
+            && self.parent().ends_with("Guard")
     }
 
     /// Returns the function's owner. `tested` lists the crates that are never trusted.
     pub(crate) fn owner(&self, tested: &[String]) -> Owner {
-        let of = |path: &str| match path.split_once("::") {
-            None => Owner::Caller,
-            Some((name, _)) if tested.iter().any(|tested| tested == name) => Owner::User,
-            Some((name, _)) if TRUSTED.contains(&name) || LOGGERS.contains(&name) => Owner::Library,
-            Some((name, _)) if STANDARD.contains(&name) => standard_owner(path),
-            Some(_) => Owner::User,
-        };
         // The type of `<T as Trait>::f` or `<u8 as Trait>::f` names no crate.
         let has_crate = self.implemented.is_empty()
             || self.path.matches("::").count() > 1 + self.path.matches("::{").count();
-        match (
-            if has_crate {
-                of(&self.path)
-            } else {
-                Owner::Caller
-            },
-            of(&self.implemented),
-        ) {
+        let of_type = if has_crate {
+            owner_of(&self.path, tested)
+        } else {
+            Owner::Caller
+        };
+        match (of_type, owner_of(&self.implemented, tested)) {
             (Owner::User, _) | (_, Owner::User) => Owner::User,
             (Owner::Library, _) | (_, Owner::Library) => Owner::Library,
             (Owner::Caller, Owner::Caller) => Owner::Caller,
@@ -213,20 +207,34 @@ impl Name {
                 Role::Test
             }
             Some((name, _)) if owner == Owner::Library && LOGGERS.contains(&name) => Role::Logs,
-            Some(("tokio", _)) => tokio_role(&self.path).unwrap_or(Role::Composite),
+            Some(("tokio", _)) => tokio_role(&self.path).unwrap_or_else(|| self.other_tokio_role()),
             _ if owner == Owner::Library => self.library_role(),
             _ => self.general_role(),
         };
-        Class { owner, role }
+        let lock = if owner == Owner::Caller {
+            LockRole::None
+        } else {
+            self.lock_role()
+        };
+        Class { owner, role, lock }
+    }
+
+    fn other_tokio_role(&self) -> Role {
+        match (self.parent(), self.function()) {
+            ("Runtime" | "LocalRuntime" | "LocalSet", "drop") => Role::CancelsTasks,
+            // Older releases have a `poll_fn` of their own for `select!` and `join!`.
+            ("PollFn", "poll") => Role::Combines,
+            _ => Role::Composite,
+        }
     }
 
     fn library_role(&self) -> Role {
-        let (parent, function) = (self.parent(), self.function());
+        let parent = self.parent();
+        let function = self.function();
         let is_counted = matches!(parent, "Arc" | "Weak");
-        let is_blocking = self.path.starts_with("std::") || self.path.starts_with("lock_api::");
         if parent == "ReentrantLockGuard" && function == "drop" && self.path.starts_with("std::") {
             Role::UnlocksOutput
-        } else if (is_counted && function == "clone") || (is_blocking && self.is_unlock()) {
+        } else if (is_counted && function == "clone") || self.is_blocking_unlock() {
             Role::Commutes
         } else if parent == "Condvar" && function.starts_with("wait") {
             Role::Opaque
@@ -239,22 +247,7 @@ impl Name {
                 _ => Role::None,
             }
         } else {
-            self.blocking_lock()
-                .filter(|_| is_blocking)
-                .map_or(Role::None, Role::Awaits)
-        }
-    }
-
-    fn blocking_lock(&self) -> Option<Awaits> {
-        let (mutex, read) = match self.path.starts_with("std::") {
-            true => (Awaits::StdMutex, Awaits::StdRead),
-            false => (Awaits::Mutex, Awaits::Read),
-        };
-        match (self.parent(), self.function()) {
-            ("Mutex", "lock") | ("RwLock", "write") => Some(mutex),
-            ("RwLock", "read") => Some(read),
-            ("Mutex", "try_lock") | ("RwLock", "try_write") => Some(Awaits::Attempt),
-            _ => None,
+            Role::None
         }
     }
 
@@ -279,16 +272,30 @@ impl Name {
                 Role::Communicates
             }
             ("random", "gen_index") => Role::Draws,
+            (parent, "poll") if parent != "Pin" && self.implemented.ends_with("::Future") => {
+                Role::Combines
+            }
             _ => Role::None,
         }
     }
 }
 
+fn owner_of(path: &str, tested: &[String]) -> Owner {
+    match path.split_once("::") {
+        None => Owner::Caller,
+        Some((name, _)) if tested.iter().any(|tested| tested == name) => Owner::User,
+        Some((name, _)) if TRUSTED.contains(&name) || LOGGERS.contains(&name) => Owner::Library,
+        Some((name, _)) if STANDARD.contains(&name) => standard_owner(path),
+        Some(_) => Owner::User,
+    }
+}
+
 fn standard_owner(path: &str) -> Owner {
     let is_sync = STANDARD_SYNC.iter().any(|module| path.starts_with(module));
-    match is_sync && !path.contains("::LocalKey::") {
-        true => Owner::Library,
-        false => Owner::Caller,
+    if is_sync && !path.contains("::LocalKey::") {
+        Owner::Library
+    } else {
+        Owner::Caller
     }
 }
 
@@ -299,10 +306,8 @@ mod tests {
 
     #[track_caller]
     fn check(name: &str, owner: Owner, role: Role) {
-        assert_eq!(
-            Name::parse(name).class(&["mio".to_owned()], "tests::it"),
-            Class { owner, role }
-        );
+        let class = Name::parse(name).class(&["mio".to_owned()], "tests::it");
+        assert_eq!((class.owner, class.role), (owner, role));
     }
 
     #[test]

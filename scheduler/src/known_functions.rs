@@ -3,7 +3,9 @@
 //!
 //! `docs/private-names.md` lists the names here that are no public interface.
 
-use crate::class::{Awaits, Role};
+use crate::class::{Class, Role};
+use crate::lock_methods::LockRole;
+use crate::waits::internal::{Action, LockKind, Mode};
 
 /// A function that has a role.
 struct KnownFunction {
@@ -18,12 +20,10 @@ const fn known(part: &'static str, paths: &'static [&'static str], role: Role) -
     KnownFunction { part, paths, role }
 }
 
-/// The functions of `std`. `class.rs` finds them by their types and methods, which `lock_api` shares.
+/// The functions of `std`. `class.rs` finds them by their types and methods.
 #[rustfmt::skip]
-const STD: [KnownFunction; 10] = [
+const STD: [KnownFunction; 8] = [
     known("std", &["the test function"], Role::Test),
-    known("std", &["std::sync::Mutex::lock"], Role::Awaits(Awaits::StdMutex)),
-    known("std", &["std::sync::RwLock::read"], Role::Awaits(Awaits::StdRead)),
     known("std", &["std::sync::Condvar::wait"], Role::Opaque),
     known("std", &["std::sync::ReentrantLockGuard::drop"], Role::UnlocksOutput),
     known("std", &["std::thread::scope"], Role::Scopes),
@@ -35,20 +35,19 @@ const STD: [KnownFunction; 10] = [
 
 /// The functions of tokio. The first match counts.
 #[rustfmt::skip]
-const TOKIO: [KnownFunction; 18] = [
+const TOKIO: [KnownFunction; 17] = [
     known("rt", &["tokio::*::LocalNotified::run", "tokio::runtime::task::Notified::run"], Role::PollsTask),
     known("rt", &["tokio::*::Harness::complete"], Role::EndsTask),
     known("rt", &["tokio::*::UnownedTask::run"], Role::RunsBlockingTask),
     known("rt", &["tokio::*::new_task"], Role::CreatesTask),
     known("rt", &["tokio::task::*yield_now"], Role::Yields),
     known("rt", &["tokio::*::Handle::spawn_blocking"], Role::SpawnsBlockingTask),
-    known("rt", &["tokio::*::JoinHandle::poll"], Role::Awaits(Awaits::Task)),
+    known("rt", &["tokio::*::JoinHandle::poll"], Role::JoinsTask),
     known("rt", &["tokio::*::block_on"], Role::Manages),
     known("rt-multi-thread", &["tokio::*::Launch::launch"], Role::StartsWorkers),
     known("rt-multi-thread", &["tokio::*::worker::run"], Role::RunsWorker),
     known("macros", &["tokio::macros::*thread_rng_n"], Role::Draws),
     known("macros", &["tokio::*::maybe_done"], Role::JoinsFutures),
-    known("sync", &["tokio::sync*::Mutex::lock*}", "tokio::sync*::RwLock::read*}", "tokio::sync*::RwLock::write*}"], Role::Awaits(Awaits::AsyncLock)),
     known("test-util", &["tokio::time::clock::pause"], Role::PausesTime),
     known("time", &["tokio::*::Elapsed::new"], Role::Elapses),
     known("time", &["tokio::*::Timeout::poll"], Role::PollsTimeout),
@@ -56,36 +55,58 @@ const TOKIO: [KnownFunction; 18] = [
     known("time", &["tokio::time::instant::*", "tokio::time*::Instant::*"], Role::ReadsClock),
 ];
 
+/// Samples of the table of lock operations, each with its part.
+#[rustfmt::skip]
+const LOCKS: [(&str, &str, LockKind, Mode); 3] = [
+    ("std", "std::sync::Mutex::lock", LockKind::Std, Mode::Write),
+    ("std", "std::sync::RwLock::read", LockKind::Std, Mode::Read),
+    ("sync", "tokio::sync::Mutex::lock", LockKind::Async, Mode::Write),
+];
+
 /// The known functions that the executions so far have entered. Zero bytes are a valid value.
 pub(crate) struct RollCall {
     pub(crate) is_on: bool,
-    is_present: [bool; STD.len() + TOKIO.len()],
+    is_present: [bool; STD.len() + TOKIO.len() + LOCKS.len()],
 }
 
 impl RollCall {
-    /// Notes that a function of this role was entered.
-    pub(crate) fn answer(&mut self, role: Role) {
-        for (function, is_present) in STD.iter().chain(&TOKIO).zip(&mut self.is_present) {
-            *is_present |= function.role == role;
+    /// Notes that a function of this class was entered.
+    pub(crate) fn answer(&mut self, class: Class) {
+        let roles = STD
+            .iter()
+            .chain(&TOKIO)
+            .map(|function| function.role == class.role);
+        let locks = LOCKS.map(|(_, _, kind, mode)| {
+matches!(class.lock, LockRole::Operation(method) if (method.kind, method.action) == (kind, Action::Acquire(mode)))
+});
+        for (is_entered, is_present) in roles.chain(locks).zip(&mut self.is_present) {
+            *is_present |= is_entered;
         }
     }
 
     /// Returns the functions of these parts that were not entered.
     pub(crate) fn absent(&self, parts: &[String]) -> Vec<&'static str> {
-        let all = STD.iter().chain(&TOKIO).zip(self.is_present);
-        all.filter(|(function, is_present)| {
-            !is_present && parts.iter().any(|part| part == function.part)
-        })
-        .map(|(function, _)| function.paths[0])
-        .collect()
+        let roles = STD
+            .iter()
+            .chain(&TOKIO)
+            .map(|function| (function.part, function.paths[0]));
+        let locks = LOCKS.map(|(part, path, ..)| (part, path));
+        let mut absent = Vec::new();
+        for ((part, path), is_present) in roles.chain(locks).zip(self.is_present) {
+            if !is_present && parts.iter().any(|wanted| wanted == part) {
+                absent.push(path);
+            }
+        }
+        absent
     }
 }
 
 /// Returns the role of a function of tokio.
 pub(crate) fn tokio_role(path: &str) -> Option<Role> {
-    let has_path =
-        |function: &&KnownFunction| function.paths.iter().any(|pattern| matches(pattern, path));
-    TOKIO.iter().find(has_path).map(|function| function.role)
+    TOKIO
+        .iter()
+        .find(|function| function.paths.iter().any(|pattern| matches(pattern, path)))
+        .map(|function| function.role)
 }
 
 fn matches(pattern: &str, text: &str) -> bool {
@@ -116,17 +137,6 @@ mod tests {
             tokio_role("tokio::moved::Harness::complete::{{closure}}"),
             None
         );
-    }
-
-    #[test]
-    fn an_async_lock_is_taken_by_its_future() {
-        let role = Some(Role::Awaits(Awaits::AsyncLock));
-        assert_eq!(
-            tokio_role("tokio::sync::mutex::Mutex::lock_owned::{closure#0}"),
-            role
-        );
-        assert_eq!(tokio_role("tokio::sync::mutex::Mutex::lock_owned"), None);
-        assert_eq!(tokio_role("tokio::loom::Mutex::lock::{closure#0}"), None);
     }
 
     #[test]

@@ -42,6 +42,8 @@ mod json;
 #[forbid(unsafe_code)]
 mod known_functions;
 #[forbid(unsafe_code)]
+mod lock_methods;
+#[forbid(unsafe_code)]
 mod random;
 #[forbid(unsafe_code)]
 mod search;
@@ -53,3 +55,11 @@ mod shared;
 mod symbols;
 #[expect(unsafe_code, reason = "this is the platform layer")]
 mod sys;
+#[forbid(unsafe_code)]
+#[allow(
+    dead_code,
+    unreachable_pub,
+    reason = "the other runtimes use other parts"
+)]
+#[path = "../../waits/src/lib.rs"]
+mod waits;

@@ -2,6 +2,7 @@
 //! writes as it goes, so the result survives a crash. All zero bytes are a valid value of each type.
 
 use crate::known_functions::RollCall;
+use crate::waits::internal::{self as waits, Mode, WaitGraph};
 
 /// The number of decisions that one execution can be given, and can report.
 pub(crate) const DECISIONS_MAX: usize = 1 << 19;
@@ -15,6 +16,8 @@ pub(crate) const THREADS_MAX: usize = 1_024;
 pub(crate) const ORDER_WORDS: usize = 1 << 11;
 /// The number of calls that are known to take a lock.
 const ACQUISITIONS_MAX: usize = 1 << 13;
+/// The number of addresses that one note is made from.
+const NOTED_MAX: usize = 32;
 
 /// The whole shared memory.
 pub(crate) struct Shared {
@@ -38,6 +41,36 @@ pub(crate) struct Shared {
     pub(crate) orders: [u64; ORDER_WORDS],
     pub(crate) acquisitions: Acquisitions,
     pub(crate) roll_call: RollCall,
+    /// The methods of locks that had an effect, but neither have a row nor called one that has.
+    pub(crate) unknown_methods: CodeAddresses,
+    /// The calls that waited in a doubtful cycle at the end of some execution.
+    pub(crate) left_waits: CodeAddresses,
+}
+
+/// A small set of addresses in the test's code.
+pub(crate) struct CodeAddresses {
+    n_addresses: usize,
+    addresses: [usize; NOTED_MAX],
+    /// `true` if an address found no room.
+    pub(crate) is_cut: bool,
+}
+
+impl CodeAddresses {
+    pub(crate) fn all(&self) -> &[usize] {
+        &self.addresses[..self.n_addresses]
+    }
+
+    pub(crate) fn add(&mut self, address: usize) {
+        if self.all().contains(&address) {
+            return;
+        }
+        if self.n_addresses == NOTED_MAX {
+            self.is_cut = true;
+        } else {
+            self.addresses[self.n_addresses] = address;
+            self.n_addresses += 1;
+        }
+    }
 }
 
 /// The calls through which the executions so far have taken a lock.
@@ -227,9 +260,9 @@ pub(crate) struct Outcome {
 pub(crate) enum Certainty {
     #[default]
     None,
-    /// An `await` takes part, which can be cancelled or be one of several.
+    /// An `await` that may be one of several takes part, or an owned guard, or the join of a task.
     Possible,
-    /// A lock of `lock_api` takes part, whose guard can be sent to another thread.
+    /// A lock of `lock_api` or tokio takes part, whose guard can be sent to another thread.
     Likely,
     Certain,
 }
@@ -409,10 +442,60 @@ pub(crate) enum EventKind {
     Suspends,
     /// The thread or task ended.
     Ends,
-    /// The last operation got an async lock.
-    Acquires,
-    /// The last operation found an async lock held.
-    Awaits,
-    /// The next operation releases an async lock.
-    Releases,
+    /// An event of the wait-for graph.
+    Lock(LockEvent),
+}
+
+/// An event of the wait-for graph. Objects go by their addresses.
+pub(crate) type LockEvent = waits::Event<Actor, usize, Site>;
+
+/// The subject of an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Actor {
+    Thread(usize),
+    /// A task of tokio, by the number of its first poll.
+    Task(usize),
+    /// The virtual clock, which acts only in the table of steps.
+    Clock,
+}
+
+impl Actor {
+    /// Returns the task that a thread polls, or the thread if `task` is 0.
+    pub(crate) fn of(thread: usize, task: usize) -> Actor {
+        if task == 0 {
+            Actor::Thread(thread)
+        } else {
+            Actor::Task(task)
+        }
+    }
+}
+
+/// The circumstances of a wait or of a guard.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Site {
+    /// The most that a cycle through this wait or guard can have.
+    pub(crate) certainty: Certainty,
+    pub(crate) is_async: bool,
+    pub(crate) is_once: bool,
+    /// `true` if the guard counts as a thread's, but belongs to one of its tasks.
+    pub(crate) is_of_local_task: bool,
+    /// The mode in which the guard lets the future of `block_on` yield.
+    pub(crate) yields_in: Option<Mode>,
+    /// The position of an async wait among all waits.
+    pub(crate) order: u64,
+    /// The return address of a wait in the code under test.
+    pub(crate) call: usize,
+}
+
+/// Applies an event that the hooks have seen. They miss the release of a leaked guard, and the one in
+/// `Condvar::wait`, so an exclusive acquisition also ends all earlier guards.
+pub(crate) fn apply_observed<S: Copy>(
+    graph: &mut WaitGraph<Actor, usize, S>,
+    actor: Actor,
+    event: waits::Event<Actor, usize, S>,
+) {
+    if let waits::Event::Acquire(lock, Mode::Write | Mode::Reentrant, _) = event {
+        graph.forget_holds(lock);
+    }
+    graph.apply(actor, event);
 }

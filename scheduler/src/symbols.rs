@@ -13,7 +13,10 @@ const GRANULE: usize = 8;
 pub(crate) struct Symbols {
     /// The address of the first byte of code.
     pub(crate) start: usize,
-    classes: Vec<Class>,
+    /// For each granule, the index of its class. Small entries keep the forks cheap.
+    classes: Vec<u16>,
+    /// The classes that occur, beginning with the default one.
+    distinct: Vec<Class>,
     /// The addresses of the functions of `std`, sorted. One of them starts its threads.
     of_std: Vec<usize>,
 }
@@ -69,7 +72,8 @@ impl Symbols {
         let Functions { code, all, .. } = Functions::of_executable()?;
         let mut symbols = Symbols {
             start: code.start,
-            classes: vec![Class::default(); code.len().div_ceil(GRANULE)],
+            classes: vec![0; code.len().div_ceil(GRANULE)],
+            distinct: vec![Class::default()],
             of_std: Vec::new(),
         };
 
@@ -109,16 +113,21 @@ impl Symbols {
     }
 
     fn set(&mut self, entries: Range<usize>, class: Class) {
+        let class_idx = self.distinct.iter().position(|known| *known == class);
+        let class_idx = class_idx.unwrap_or_else(|| {
+            self.distinct.push(class);
+            self.distinct.len() - 1
+        });
         self.classes
             .get_mut(entries)
             .unwrap_or_default()
-            .fill(class);
+            .fill(class_idx as u16);
     }
 
     /// Returns the class of the function that contains `address`.
-    pub(crate) fn class(&self, address: usize) -> Class {
+    pub(crate) fn class(&self, address: usize) -> &Class {
         let entry = address.wrapping_sub(self.start) / GRANULE;
-        self.classes.get(entry).copied().unwrap_or_default()
+        &self.distinct[usize::from(self.classes.get(entry).copied().unwrap_or(0))]
     }
 
     /// Returns the address after the last byte of code.

@@ -1,4 +1,8 @@
 //! The table of lock operations: what each method of a library's lock does.
+//!
+//! The scheduler finds a row by a function's symbol, and the recorder's patches put a hook into the
+//! method that it names. A method that only calls others of the table, as `blocking_lock` and
+//! `with_upgraded` do, needs no row.
 
 use super::event::LockKind::{self, Async, Once, Owned, Raw, Std};
 use super::event::Mode::{
@@ -186,6 +190,7 @@ pub const OPERATIONS: &[Operation] = &[
 
     row("tokio", "RwLockWriteGuard", "downgrade", Async, Downgrade(Read)),
     row("tokio", "RwLockWriteGuard", "downgrade_map", Async, Downgrade(Read)),
+    row("tokio", "RwLockWriteGuard", "try_downgrade_map", Async, Downgrade(Read)),
 
     row("tokio", "Mutex", "lock_owned", Owned, Acquire(Write)),
     row("tokio", "Mutex", "try_lock_owned", Owned, Try(Write)),
@@ -202,6 +207,7 @@ pub const OPERATIONS: &[Operation] = &[
 
     row("tokio", "OwnedRwLockWriteGuard", "downgrade", Owned, Downgrade(Read)),
     row("tokio", "OwnedRwLockWriteGuard", "downgrade_map", Owned, Downgrade(Read)),
+    row("tokio", "OwnedRwLockWriteGuard", "try_downgrade_map", Owned, Downgrade(Read)),
 ];
 
 impl Operation {

@@ -1,26 +1,32 @@
 //! The recording of events with their stack traces, for the table of steps of a failure.
 
 use super::{Access, Execution};
-use crate::shared::{EVENTS_MAX, EventKind, Recording, Shared, THREADS_MAX};
+use crate::shared::{EVENTS_MAX, EventKind, LockEvent, Recording, Shared, THREADS_MAX};
 use crate::sys;
 
 /// The number of events that are recorded at the end of an execution, and at the end of each thread
 /// and task, which may have been stuck for long.
 const LAST_EVENTS: usize = EVENTS_MAX / 4;
-const LAST_OWN_EVENTS: usize = 24;
+const LAST_EVENTS_PER_ACTOR: usize = 48;
 /// The number of events that are recorded before the focus. `LAST_EVENTS` follow it.
 const EARLIER_EVENTS: usize = 512;
 
 impl Execution {
     /// Records an event of the calling thread if the plan asks for that, and returns its index.
+    #[inline]
     pub(super) fn record(&mut self, me: usize, kind: EventKind, value: u64) -> Option<usize> {
         if self.shared.plan.recording == Recording::Off {
             return None;
         }
+        self.count_and_store(me, kind, value)
+    }
+
+    #[cold]
+    fn count_and_store(&mut self, me: usize, kind: EventKind, value: u64) -> Option<usize> {
         let frame = self.top(me);
         let has_place = !matches!(
             kind,
-            EventKind::Ends | EventKind::Suspends | EventKind::Releases
+            EventKind::Ends | EventKind::Suspends | EventKind::Lock(LockEvent::Release(_))
         );
         if has_place && !frame.has_user && kind != EventKind::Delay {
             return None;
@@ -42,7 +48,7 @@ impl Execution {
         tally.each[actor] += 1;
         let index = outcome.n_events;
         let is_late = tally.all + LAST_EVENTS > totals.all;
-        let is_actors_last = tally.each[actor] + LAST_OWN_EVENTS > totals.each[actor]
+        let is_actors_last = tally.each[actor] + LAST_EVENTS_PER_ACTOR > totals.each[actor]
             && index < EVENTS_MAX - 2 * LAST_EVENTS - EARLIER_EVENTS;
         let number = tally.all;
         let is_in_focus =
@@ -55,10 +61,14 @@ impl Execution {
         }
         self.shared.outcome.n_events += 1;
         let event = &mut self.shared.events[index];
-        (event.kind, event.thread, event.task, event.value) = (kind, me, frame.task, value);
+        event.kind = kind;
+        event.thread = me;
+        event.task = frame.task;
+        event.value = value;
         let header = self.tasks.iter().find(|(_, task)| **task == frame.task);
         event.header = header.map_or(0, |(address, _)| *address);
-        (event.number, event.n_frames) = (number, 0);
+        event.number = number;
+        event.n_frames = 0;
         if has_place {
             event.n_frames = sys::backtrace(&mut event.frames);
         }

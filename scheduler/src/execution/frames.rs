@@ -1,10 +1,11 @@
 //! Each thread's stack of instrumented functions. It tells where an operation of a trusted library
 //! begins and ends, and so at which atomic accesses a step is due.
 
+use super::locks::LockContext;
 use super::objects::OUTSIDE;
 use super::threads::{Pause, Wait, step, yield_now};
 use super::{Execution, N_PROCESSORS, block, switch, with};
-use crate::class::{Awaits, Class, Owner, Role};
+use crate::class::{Class, Owner, Role};
 use crate::shared::{EventKind, Granularity, Seen, Stop};
 
 /// The number of atomic accesses after which an operation is taken to be spinning.
@@ -31,8 +32,9 @@ pub(super) struct Frame {
     pub(super) user_call: usize,
     /// `true` if atomic accesses are to the test's objects, and not to a runtime's or a logger's.
     pub(super) touches: bool,
-    /// The object that the innermost acquisition or join of the code under test is after.
-    pub(super) awaits: Option<Awaits>,
+    pub(super) context: LockContext,
+    /// `true` if this function began that context.
+    begins_context: bool,
     /// The tokio task that is being polled, or 0.
     pub(super) task: usize,
     pub(super) role: Role,
@@ -43,10 +45,12 @@ pub(super) struct Frame {
 impl Frame {
     /// Returns `true` if a callee needs no frame, because it would inherit everything. Most do.
     #[inline]
-    fn includes(&self, callee: Class) -> bool {
+    fn includes(&self, callee: &Class) -> bool {
         match (callee.owner, callee.role) {
             (Owner::Caller, Role::None) => !self.is_owned && self.role != Role::UsesOutside,
-            (Owner::Library, Role::None | Role::Composite) => !self.is_user,
+            (Owner::Library, Role::None | Role::Composite) => {
+                !self.is_user && !self.context.is_interested_in(callee.lock)
+            }
             _ => false,
         }
     }
@@ -191,13 +195,15 @@ impl Execution {
         let is_coarse = self.shared.plan.granularity != Granularity::Inside;
         match self.threads[me].frames.last() {
             Some(parent) if is_coarse && parent.includes(class) => Then::GoOn,
-            _ => self.push_frame(me, class, caller, stack),
+            _ => self.push_frame(me, caller, address, stack),
         }
     }
 
     #[inline(never)]
-    fn push_frame(&mut self, me: usize, class: Class, caller: usize, stack: usize) -> Then {
-        let (is_user, parent) = (class.owner == Owner::User, self.top(me));
+    fn push_frame(&mut self, me: usize, caller: usize, address: usize, stack: usize) -> Then {
+        let class = *self.symbols.class(address);
+        let is_user = class.owner == Owner::User;
+        let parent = self.top(me);
         if me == 0 {
             self.saw(Seen::INSTRUMENTED);
         }
@@ -206,7 +212,7 @@ impl Execution {
             self.shared.outcome.test_thread = me;
         }
         if self.shared.roll_call.is_on {
-            self.shared.roll_call.answer(class.role);
+            self.shared.roll_call.answer(class);
         }
         // The first caller is in the C library, whose address differs between machines.
         let offset = if parent.stack == 0 {
@@ -214,6 +220,7 @@ impl Execution {
         } else {
             caller.wrapping_sub(self.symbols.start)
         };
+        let begun = LockContext::begun_by(class, &parent);
         let n_operations = self.threads[me].n_operations;
         self.threads[me].frames.push(Frame {
             n_operations,
@@ -243,14 +250,15 @@ impl Execution {
                             | Role::SpawnsScoped
                             | Role::PollsTask
                     )),
-            awaits: match class.role {
-                Role::Awaits(awaits) if parent.is_user => Some(awaits),
-                _ => parent.awaits,
-            },
+            context: begun.unwrap_or(parent.context.inherited_by(class.owner)),
+            begins_context: begun.is_some(),
             task: parent.task,
             role: class.role,
         });
 
+        if begun.is_some() {
+            self.begin_lock_call(me, class.lock, address);
+        }
         if class.owner == Owner::Library && parent.is_user {
             self.threads[me].operation = Operation {
                 is_due: class.role != Role::Logs,
@@ -278,14 +286,11 @@ impl Execution {
         match class.role {
             Role::Opaque if self.threads[me].operation.is_due => {
                 self.saw(Seen::SHARING);
-                self.enters_condition(me);
                 return Then::Step;
             }
-            Role::Awaits(awaits) if parent.is_user => {
-                if matches!(awaits, Awaits::AsyncLock | Awaits::Task) {
-                    self.saw(Seen::TOKIO);
-                }
-                self.starts_awaiting(me, awaits);
+            Role::CancelsTasks if parent.is_user && self.runs_test_function(me) => {
+                self.saw(Seen::TOKIO);
+                self.check_cycles_at_shutdown();
             }
             Role::Communicates | Role::CreatesTask | Role::JoinsFutures
                 if parent.touches && !self.is_within(me, Role::StartsWorkers) =>
@@ -334,7 +339,7 @@ impl Execution {
             }
             Role::EndsTask if parent.task > 0 => {
                 self.tasks.retain(|_, task| *task != parent.task);
-                self.goes_on(self.actor(me));
+                self.resume(self.actor(me));
                 self.record(me, EventKind::Ends, 0);
             }
             Role::Yields => {
@@ -353,7 +358,9 @@ impl Execution {
             Role::PausesTime if self.has_seen(Seen::MADE_PARALLEL) => {
                 self.stop(Stop::NeedsCurrentThread)
             }
-            Role::Composite if parent.is_user => self.saw(Seen::TOKIO),
+            Role::Composite | Role::JoinsTask | Role::CancelsTasks if parent.is_user => {
+                self.saw(Seen::TOKIO)
+            }
             Role::UnlocksOutput if parent.is_user => self.saw(Seen::OUTPUT_LOCK),
             Role::Sleeps => self.saw(Seen::TIME),
             Role::ReadsClock if parent.is_user => self.saw(Seen::TIME),
@@ -382,15 +389,17 @@ impl Execution {
         if frame.role == Role::PollsTask {
             self.record(me, EventKind::Suspends, 0);
         }
-        self.unwind(me, stack + 1);
-        let returns_to_user = self.top(me).is_user;
-        match frame.role {
-            _ if !returns_to_user => {}
-            Role::Awaits(Awaits::StdMutex | Awaits::Mutex) => self.acquired_alone(me),
-            Role::Awaits(Awaits::StdRead | Awaits::Read) => self.acquired(me),
-            Role::Opaque => self.leaves_condition(me),
-            _ => {}
+        if frame.begins_context {
+            self.end_lock_call(me, &frame);
         }
+        self.unwind(me, stack + 1);
+        if frame.role == Role::Test
+            && me == self.shared.outcome.test_thread
+            && !self.is_under_test(me)
+        {
+            self.note_left_cycles();
+        }
+        let returns_to_user = self.top(me).is_user;
         match (frame.is_user, returns_to_user) {
             // After a callback that took steps, the rest of the library's work is a new operation.
             (true, false)
@@ -447,9 +456,10 @@ impl Execution {
         self.locate_object(me, address, kind);
         self.touch(me, address, kind);
         self.follow_access(me, address, values);
-        match self.shared.plan.granularity == Granularity::Around && self.top(me).is_user {
-            true => Then::Switch,
-            false => Then::GoOn,
+        if self.shared.plan.granularity == Granularity::Around && self.top(me).is_user {
+            Then::Switch
+        } else {
+            Then::GoOn
         }
     }
 
@@ -457,12 +467,9 @@ impl Execution {
     /// A task is numbered by its first poll, so tasks are in the order in which they were spawned.
     fn name_task(&mut self, me: usize, address: usize, poll: usize) {
         let task = *self.tasks.entry(address).or_insert(poll);
-        let is_idle = |thread: usize| {
-            let frames = &self.threads[thread].frames;
-            self.top(thread).is_in_worker
-                && frames.iter().all(|frame| frame.role != Role::PollsTask)
-        };
-        if self.top(me).is_in_worker && !(0..self.threads.len()).any(is_idle) {
+        if self.top(me).is_in_worker
+            && !(0..self.threads.len()).any(|thread| self.is_idle_worker(thread))
+        {
             self.saw(Seen::QUEUED_TASKS);
         }
         for frame in self.threads[me].frames.iter_mut().rev() {
@@ -471,6 +478,10 @@ impl Execution {
                 break;
             }
         }
+    }
+
+    fn is_idle_worker(&self, thread: usize) -> bool {
+        self.top(thread).is_in_worker && !self.is_within(thread, Role::PollsTask)
     }
 
     pub(super) fn is_within(&self, me: usize, role: Role) -> bool {

@@ -1,338 +1,579 @@
-//! The locks that the code under test holds and waits for, and the cycles among those waits.
+//! The translation of lock calls into the events of the wait-for graph.
 //!
-//! A blocking lock is the first atomic that its `lock` touches. Any change of that atomic outside an
-//! acquisition counts as a release, so an unknown operation can only hide a cycle.
+//! The hooks see neither arguments nor results. So a blocking lock is the first atomic that its
+//! acquisition touches, and an async lock is the semaphore that tokio reports. Any change of that
+//! atomic outside an acquisition counts as a release, so an unknown method can only hide a cycle.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use super::frames::Frame;
 use super::threads::Wait;
 use super::{Execution, Values};
-use crate::class::{Awaits, Role};
-use crate::shared::{Certainty, EventKind, Seen, Stop};
+use crate::class::{Class, Owner, Role};
+use crate::lock_methods::{LockRole, Method};
+use crate::shared::{Actor, Certainty, Seen, Site};
+use crate::waits::internal::{Action, Event, Hold, LockKind, Mode, Target};
 
-/// The number of timers, and of steps, for which a likely cycle must last.
-const LIKELY_TIMERS: u32 = 1_000;
-const LIKELY_STEPS: u64 = 100_000;
-/// The number of steps for which other threads may go on beside a certain cycle.
-const CERTAIN_STEPS: u64 = 1_000;
 /// The number of nested calls through which an acquisition can be aimed at.
 const AIMED_CALLS: usize = 8;
 
-/// A thread, or a task of tokio.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Actor {
-    Thread(usize),
-    Task(usize),
+/// The call of the code under test that a frame is part of.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum LockContext {
+    #[default]
+    None,
+    /// An operation on a lock. The locks of which that one is built are not followed.
+    Operation(Method),
+    /// A call that may initialise a `Once`, outside the initialiser.
+    Once,
+    /// A method without a row, outside its callbacks.
+    Wrapper {
+        is_async: bool,
+    },
+    /// The poll of a `JoinHandle`.
+    Join,
+    Neutral,
 }
 
-#[derive(Clone, Copy, Debug)]
-enum Awaited {
-    Lock(usize),
-    End(Actor),
-    /// The threads of the scope whose frame is at this address.
-    Scope(usize),
-}
-
-/// The wait-for graph.
+/// A thread's use of locks.
 #[derive(Default)]
-pub(super) struct Locks {
-    /// The address of each held lock, with its holder.
-    held: Vec<(usize, Actor)>,
-    /// The threads that were started in a scope, each with the address of its frame.
-    scoped: Vec<(usize, Actor)>,
-    waits: BTreeMap<Actor, (Awaited, Certainty)>,
-    /// The locks that each waiter of a condition variable holds again afterwards.
-    resumed: BTreeMap<Actor, Vec<(usize, Actor)>>,
-    /// The number of timers that were waited for since the cycle closed.
-    n_timers: u32,
+pub(super) struct LockState {
+    call: LockCall,
+    /// The running wrapper, unless it has called a known operation.
+    wrapper: Option<WrapperCall>,
+    /// The mutexes that were held when the wait on a condition variable began.
+    held_before_wait: Vec<(usize, Site)>,
+    /// The running initialisers: the stack pointer of each, and its `Once`.
+    initialisers: Vec<(usize, usize)>,
 }
 
-impl Locks {
-    /// Returns the certainty of the most certain cycle through `start`.
-    fn cycle_through(&self, start: Actor) -> Certainty {
-        [Certainty::Possible, Certainty::Likely, Certainty::Certain]
-            .into_iter()
-            .take_while(|least| self.waits_for_itself(start, *least))
-            .last()
-            .unwrap_or_default()
-    }
+/// The progress of a thread's latest operation or join.
+#[derive(Clone, Copy, Default)]
+struct LockCall {
+    /// The first atomic that the call touched.
+    atomic: Option<usize>,
+    /// The semaphore of an async lock.
+    semaphore: Option<usize>,
+    /// The number of times that the call changed the lock's state.
+    n_changes: u32,
+    /// The deadline of a timed attempt that had to block.
+    deadline_ns: Option<u64>,
+    /// The result of [`Execution::may_yield_under_lock`] when the call began.
+    may_yield: bool,
+}
 
-    fn waits_for_itself(&self, start: Actor, least: Certainty) -> bool {
-        let (mut open, mut reached) = (vec![start], BTreeSet::new());
-        while let Some(actor) = open.pop() {
-            let next = match self.waits.get(&actor).filter(|wait| wait.1 >= least) {
-                Some((Awaited::End(other), _)) => vec![*other],
-                Some((Awaited::Lock(lock), _)) => actors_of(&self.held, *lock),
-                Some((Awaited::Scope(scope), _)) => actors_of(&self.scoped, *scope),
-                None => continue,
-            };
-            open.extend(next.into_iter().filter(|actor| reached.insert(*actor)));
+struct WrapperCall {
+    function: usize,
+    /// `true` once the call has blocked or changed an atomic, which `new` and `map` never do.
+    has_effect: bool,
+}
+
+impl LockContext {
+    /// Returns `true` if a callee with this role begins a call, even inside a library.
+    #[inline]
+    pub(super) fn is_interested_in(self, role: LockRole) -> bool {
+        match self {
+            // An async lock uses blocking ones for its queue, and to park a thread.
+            LockContext::Wrapper { is_async } => matches!(role,
+                LockRole::Operation(method) | LockRole::RawOperation(method) if method.kind.is_async() == is_async),
+            LockContext::Once => role == LockRole::Initialiser,
+            _ => false,
         }
-        reached.contains(&start)
     }
-}
 
-fn actors_of(pairs: &[(usize, Actor)], address: usize) -> Vec<Actor> {
-    pairs
-        .iter()
-        .filter(|(own, _)| *own == address)
-        .map(|(_, actor)| *actor)
-        .collect()
+    /// Returns the context of the call that a function begins, if it begins one.
+    #[inline]
+    pub(super) fn begun_by(class: Class, parent: &Frame) -> Option<LockContext> {
+        if class.lock == LockRole::None {
+            return (class.role == Role::JoinsTask && parent.is_user).then_some(LockContext::Join);
+        }
+        let is_nested = parent.context.is_interested_in(class.lock);
+        let is_direct = parent.is_user && !matches!(parent.context, LockContext::Operation(_));
+        Some(match class.lock {
+            LockRole::Initialiser if is_nested => LockContext::None,
+            LockRole::RawOperation(method) if is_nested => LockContext::Operation(method),
+            _ if !is_nested && !is_direct => return None,
+            LockRole::Operation(method) if method.action == Action::Initialise => LockContext::Once,
+            LockRole::Operation(method) => LockContext::Operation(Method {
+                offers_yield: method.offers_yield && is_direct,
+                ..method
+            }),
+            LockRole::Wrapper { is_async } => LockContext::Wrapper { is_async },
+            LockRole::PermitWrapper => LockContext::Wrapper { is_async: true },
+            LockRole::CondvarWait => LockContext::Wrapper { is_async: false },
+            LockRole::Neutral => LockContext::Neutral,
+            LockRole::None | LockRole::Initialiser | LockRole::RawOperation(_) => return None,
+        })
+    }
+
+    /// Returns the context of a callee that begins no call. Code under test inside an operation is a
+    /// raw lock, as in `dashmap`. Inside a wrapper, it is a callback.
+    #[inline]
+    pub(super) fn inherited_by(self, callee: Owner) -> LockContext {
+        match self {
+            LockContext::Once | LockContext::Wrapper { .. } if callee == Owner::User => {
+                LockContext::None
+            }
+            _ => self,
+        }
+    }
+
+    /// Returns `true` if the call is sure to write to its object, so that its reads add nothing.
+    pub(super) fn always_writes(self) -> bool {
+        match self {
+            LockContext::Operation(method) => match method.action {
+                Action::Try(mode) => mode == Mode::Write && !method.kind.is_async(),
+                _ => true,
+            },
+            context => context == LockContext::Join,
+        }
+    }
 }
 
 impl Execution {
-    /// Notes that a thread has started another. Of nested scopes, the outermost waits for it in any case.
-    pub(crate) fn spawned(&mut self, me: usize, child: usize) {
-        let scope = self.threads[me]
-            .frames
-            .iter()
-            .find(|frame| frame.role == Role::Scopes);
-        if let Some(scope) = scope.filter(|_| self.is_within(me, Role::SpawnsScoped)) {
-            self.locks.scoped.push((scope.stack, Actor::Thread(child)));
-        }
-    }
-
     pub(super) fn actor(&self, thread: usize) -> Actor {
-        match self.top(thread).task {
-            0 => Actor::Thread(thread),
-            task => Actor::Task(task),
-        }
+        Actor::of(thread, self.top(thread).task)
     }
 
     /// Returns the actor that a blocking call stops. Tasks that share a thread stop together.
-    fn blocked_actor(&self, thread: usize) -> Actor {
-        match self.top(thread).is_in_worker {
-            true => self.actor(thread),
-            false => Actor::Thread(thread),
+    pub(super) fn blocked_actor(&self, thread: usize) -> Actor {
+        if self.top(thread).is_in_worker {
+            self.actor(thread)
+        } else {
+            Actor::Thread(thread)
         }
     }
 
-    pub(super) fn holds_lock(&self, me: usize) -> bool {
+    fn actor_for(&self, thread: usize, kind: LockKind) -> Actor {
+        if kind.is_async() {
+            self.actor(thread)
+        } else {
+            self.blocked_actor(thread)
+        }
+    }
+
+    /// Returns the guards of a thread, and of the task that it polls.
+    fn held_set(&self, me: usize) -> impl Iterator<Item = (usize, &Hold<Actor, Site>)> {
         let actors = [self.actor(me), self.blocked_actor(me)];
-        self.locks
-            .held
-            .iter()
-            .any(|(_, holder)| actors.contains(holder))
+        self.graph
+            .holds()
+            .filter(move |(_, hold)| actors.contains(&hold.holder))
     }
 
-    /// Starts an acquisition or a join. A sampler may hold a thread back before its second lock.
-    pub(super) fn starts_awaiting(&mut self, me: usize, awaits: Awaits) {
-        (self.threads[me].awaited, self.threads[me].nests) = (None, self.holds_lock(me));
-        if matches!(awaits, Awaits::Task | Awaits::Attempt) {
-            return;
-        }
-        let mut last = 0;
-        let calls = self.threads[me]
-            .frames
-            .iter()
-            .rev()
-            .map(|frame| frame.user_call);
-        let calls = calls.filter(|call| std::mem::replace(&mut last, *call) != *call);
-        let acquisitions = &mut self.shared.acquisitions;
-        let n_aimed = calls
-            .take(AIMED_CALLS)
-            .filter(|call| acquisitions.add(*call))
-            .count();
-        if self.threads[me].nests {
-            self.saw(Seen::NESTING);
-            self.sampler.nests(me, self.top(me).site, n_aimed > 0);
+    /// Returns `true` if a guard is held under which the future of `block_on` may be made to yield.
+    pub(super) fn may_yield_under_lock(&self, me: usize) -> bool {
+        match self.top(me).context {
+            // An acquisition may have its permits already.
+            LockContext::Operation(_) => self.threads[me].locks.call.may_yield,
+            _ => self.holds_yielding_guard(me),
         }
     }
 
-    /// Follows an atomic access, which may name an awaited object or release a lock.
-    pub(super) fn follow_access(&mut self, me: usize, address: usize, values: Values) {
-        match self.top(me).awaits {
-            None if values.has_changed() => _ = self.release(self.blocked_actor(me), address),
-            Some(Awaits::Attempt) if values.has_changed() => {
-                self.threads[me].awaited = Some(address);
-                self.acquired_alone(me);
+    fn holds_yielding_guard(&self, me: usize) -> bool {
+        self.held_set(me)
+            .any(|(_, hold)| hold.site.yields_in == Some(hold.mode))
+    }
+
+    /// Notes that a thread has started another. Of nested scopes, the outermost waits for it in any case.
+    pub(crate) fn spawned(&mut self, me: usize, child: usize) {
+        let frames = &self.threads[me].frames;
+        if let Some(scope) = frames.iter().find(|frame| frame.role == Role::Scopes)
+            && self.is_within(me, Role::SpawnsScoped)
+        {
+            self.graph
+                .apply(Actor::Thread(child), Event::SpawnIn(scope.stack));
+        }
+    }
+
+    /// Handles the entry of a function for which [`LockContext::begun_by`] has a context.
+    pub(super) fn begin_lock_call(&mut self, me: usize, role: LockRole, function: usize) {
+        let frame = self.top(me);
+        let state = &mut self.threads[me].locks;
+        let outer = std::mem::take(&mut state.call);
+        state.wrapper = None;
+        match role {
+            LockRole::Operation(method) | LockRole::RawOperation(method) => {
+                if method.kind.is_async() {
+                    self.threads[me].locks.call.may_yield = self.holds_yielding_guard(me);
+                }
+                if matches!(method.action, Action::Acquire(mode) if mode != Mode::Permit) {
+                    self.begin_acquisition(me);
+                }
             }
-            Some(awaits) if self.threads[me].awaited.is_none() => {
-                self.threads[me].awaited = Some(address);
-                self.sampler.lets_go(me);
-                if awaits == Awaits::StdRead && values.after == 0 {
-                    // The lock is free, so its holders forgot their guards of a former one.
-                    self.locks.held.retain(|(own, _)| *own != address);
+            LockRole::Initialiser => {
+                let Some(once) = outer.atomic else { return };
+                state.initialisers.push((frame.stack, once));
+                self.acquire(me, once, Mode::Write, self.guard_site(me, LockKind::Once));
+            }
+            LockRole::Wrapper { .. } => {
+                state.wrapper = Some(WrapperCall {
+                    function,
+                    has_effect: false,
+                });
+            }
+            LockRole::CondvarWait => {
+                let mutexes = self
+                    .held_set(me)
+                    .filter(|(_, hold)| hold.mode == Mode::Write && !hold.site.is_async);
+                let mutexes = mutexes.map(|(lock, hold)| (lock, hold.site)).collect();
+                self.threads[me].locks.held_before_wait = mutexes;
+            }
+            LockRole::None | LockRole::PermitWrapper | LockRole::Neutral => {}
+        }
+    }
+
+    /// Tells the sampler of an acquisition, since it may hold a thread back before its second lock.
+    fn begin_acquisition(&mut self, me: usize) {
+        let mut is_aimed = false;
+        for call in self.threads[me].user_calls().take(AIMED_CALLS) {
+            is_aimed |= self.shared.acquisitions.add(call);
+        }
+        // Most programs take some lock in an initialiser, which is no reason for a longer search.
+        if self.held_set(me).any(|(_, hold)| !hold.site.is_once) {
+            self.saw(Seen::NESTING);
+            self.sampler.nests(me, self.top(me).site, is_aimed);
+        }
+    }
+
+    /// Handles the return of a function that began a call. Its frame is still the innermost.
+    pub(super) fn end_lock_call(&mut self, me: usize, frame: &Frame) {
+        match frame.context {
+            LockContext::Operation(method) => self.end_operation(me, method),
+            LockContext::Wrapper { .. } if frame.role == Role::Opaque => self.end_condvar_wait(me),
+            LockContext::Wrapper { .. } => {
+                if let Some(call) = self.threads[me].locks.wrapper.take()
+                    && call.has_effect
+                {
+                    self.shared.unknown_methods.add(call.function);
                 }
-                if let Some(task) = self.tasks.get(&address).filter(|_| awaits == Awaits::Task) {
-                    let end = Awaited::End(Actor::Task(*task));
-                    self.add_wait(self.actor(me), end, Certainty::Possible);
+            }
+            // An initialiser ends, and with it those inside it that have panicked.
+            LockContext::None => {
+                while let Some((_, once)) = self.threads[me]
+                    .locks
+                    .initialisers
+                    .pop_if(|(stack, _)| *stack <= frame.stack)
+                {
+                    self.release_blocking(me, once);
                 }
+            }
+            LockContext::Once | LockContext::Join | LockContext::Neutral => {}
+        }
+    }
+
+    fn end_operation(&mut self, me: usize, method: Method) {
+        let call = self.threads[me].locks.call;
+        let lock = if method.kind.is_async() {
+            call.semaphore
+        } else {
+            call.atomic
+        };
+        let Some(lock) = lock else { return };
+        match method.action {
+            Action::Acquire(mode) if !method.kind.is_async() => self.grant(me, lock, mode, method),
+            Action::Try(mode) if self.has_succeeded(me, lock, mode, method.kind) => {
+                self.grant(me, lock, mode, method);
             }
             _ => {}
         }
     }
 
-    /// Notes that a blocking acquisition returns.
-    pub(super) fn acquired(&mut self, me: usize) {
-        let hold = self.threads[me]
-            .awaited
-            .map(|lock| (lock, self.blocked_actor(me)));
-        self.locks.held.extend(hold);
+    /// Returns `true` if the attempt that has just ended is known to have got its lock.
+    fn has_succeeded(&self, me: usize, lock: usize, mode: Mode, kind: LockKind) -> bool {
+        let call = self.threads[me].locks.call;
+        let has_got_it = match call.deadline_ns {
+            // An attempt gives up only at its deadline.
+            Some(deadline_ns) => self.clock.now_ns < deadline_ns,
+            // A failure leaves the state alone, or takes its change back.
+            None => call.n_changes == 1,
+        };
+        // The one change of a raw lock may also be a waiter's flag.
+        let mut holds = self.graph.holds_of(lock).iter();
+        has_got_it && !(kind == LockKind::Raw && holds.any(|hold| mode.conflicts_with(hold.mode)))
     }
 
-    /// Like `acquired`, for an exclusive lock. An earlier holder waits on a condition variable, or
-    /// forgot the guard of a former lock at this address.
-    pub(super) fn acquired_alone(&mut self, me: usize) {
-        let lock = self.threads[me].awaited;
-        self.locks.held.retain(|(own, _)| Some(*own) != lock);
-        self.acquired(me);
+    /// Takes back the mutex of a condition variable, which `std` does in precompiled code.
+    fn end_condvar_wait(&mut self, me: usize) {
+        let actor = self.blocked_actor(me);
+        for (lock, site) in std::mem::take(&mut self.threads[me].locks.held_before_wait) {
+            let hold = Hold {
+                holder: actor,
+                mode: Mode::Write,
+                site,
+            };
+            if self.graph.holds_of(lock) != [hold] {
+                self.acquire(me, lock, Mode::Write, site);
+            }
+        }
     }
 
-    pub(crate) fn polled_semaphore(&mut self, me: usize, semaphore: usize, is_ready: bool) {
-        if self.top(me).awaits != Some(Awaits::AsyncLock) {
+    /// Follows an atomic access, which may name the object of a call or release a lock.
+    #[inline]
+    pub(super) fn follow_access(&mut self, me: usize, address: usize, values: Values) {
+        let context = self.top(me).context;
+        let state = &mut self.threads[me].locks;
+        match context {
+            LockContext::Operation(method) => {
+                return self.follow_operation(me, method, address, values);
+            }
+            LockContext::Join if state.call.atomic.is_none() => {
+                state.call.atomic = Some(address);
+                return self.await_task(me, address);
+            }
+            LockContext::Neutral => return,
+            LockContext::Once => _ = state.call.atomic.get_or_insert(address),
+            LockContext::Wrapper { .. } if values.has_changed() => state.note_effect(),
+            LockContext::None | LockContext::Join | LockContext::Wrapper { .. } => {}
+        }
+        if values.has_changed() {
+            self.release_blocking(me, address);
+        }
+    }
+
+    fn follow_operation(&mut self, me: usize, method: Method, address: usize, values: Values) {
+        let call = &mut self.threads[me].locks.call;
+        if let Action::Release(_) = method.action {
+            // An unlock may change the state again to wake a waiter, but gives up only one guard.
+            if values.has_changed() && call.n_changes == 0 && self.release_blocking(me, address) {
+                self.threads[me].locks.call.n_changes = 1;
+            }
             return;
         }
-        if is_ready {
-            // An acquisition that yields after it got its permits is ready twice.
-            let hold = (semaphore, self.actor(me));
-            self.locks.held.retain(|own| *own != hold);
-            self.locks.held.push(hold);
-            self.record(me, EventKind::Acquires, semaphore as u64);
-        } else {
-            self.add_wait(
-                self.actor(me),
-                Awaited::Lock(semaphore),
-                Certainty::Possible,
-            );
-            self.record(me, EventKind::Awaits, semaphore as u64);
+
+        let is_first = call.atomic.is_none();
+        if *call.atomic.get_or_insert(address) == address && values.has_changed() {
+            call.n_changes += 1;
         }
+        if !is_first {
+            return;
+        }
+        self.sampler.lets_go(me);
+        match method.action {
+            Action::Downgrade(mode) if !method.kind.is_async() => {
+                self.emit(me, self.blocked_actor(me), Event::Convert(address, mode));
+            }
+            // The lock is free, so its holders have leaked their guards of a former one.
+            _ if method.kind == LockKind::Std && values.before == 0 => {
+                self.graph.forget_holds(address)
+            }
+            _ => {}
+        }
+    }
+
+    /// Notes the poll of the `JoinHandle` of the task at `header`. That task may have been aborted.
+    fn await_task(&mut self, me: usize, header: usize) {
+        if let Some(task) = self.tasks.get(&header) {
+            self.request_async(me, Target::Join(Actor::Task(*task)), Certainty::Possible);
+        }
+    }
+
+    /// Notes that tokio has polled a semaphore, or is about to try it.
+    pub(crate) fn polled_semaphore(&mut self, me: usize, semaphore: usize, is_ready: bool) {
+        let LockContext::Operation(method) = self.top(me).context else {
+            return;
+        };
+        self.threads[me].locks.call.semaphore = Some(semaphore);
+        match method.action {
+            Action::Acquire(mode) if is_ready => self.grant(me, semaphore, mode, method),
+            Action::Acquire(mode) => {
+                let certainty = if self.has_alternative(me) {
+                    Certainty::Possible
+                } else {
+                    Certainty::Likely
+                };
+                self.request_async(me, Target::Lock(semaphore, mode), certainty);
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns `true` unless only plain `await`s lead from the executor to the running future.
+    fn has_alternative(&self, me: usize) -> bool {
+        let thread = &self.threads[me];
+        let roles = thread.frames.iter().rev().map(|frame| frame.role);
+        thread.batch.polls_by_hand
+            || roles
+                .take_while(|role| !matches!(role, Role::PollsTask | Role::Manages))
+                .any(|role| {
+                    matches!(
+                        role,
+                        Role::Combines | Role::Communicates | Role::PollsTimeout
+                    )
+                })
     }
 
     pub(crate) fn released_semaphore(&mut self, me: usize, semaphore: usize) {
-        if self.release(self.actor(me), semaphore) {
-            self.record(me, EventKind::Releases, semaphore as u64);
+        if self.graph.holds_of(semaphore).is_empty() {
+            if !self.permits.holds_of(semaphore).is_empty() {
+                self.emit_permit(me, Event::Release(semaphore));
+            }
+            return;
         }
-    }
-
-    /// Removes an actor's hold of a lock, or else every hold of it. Returns `true` if there was one.
-    fn release(&mut self, actor: Actor, lock: usize) -> bool {
-        let held = &mut self.locks.held;
-        if held.iter().all(|(own, _)| *own != lock) {
-            return false;
-        }
-        match held.iter().rposition(|own| *own == (lock, actor)) {
-            Some(at) => _ = held.remove(at),
-            None => held.retain(|(own, _)| *own != lock),
-        }
-        self.check_cycle_again();
-        true
-    }
-
-    pub(super) fn enters_condition(&mut self, me: usize) {
-        let actor = self.blocked_actor(me);
-        let own = self
-            .locks
-            .held
-            .iter()
-            .filter(|(_, holder)| *holder == actor);
-        self.locks.resumed.insert(actor, own.copied().collect());
-    }
-
-    pub(super) fn leaves_condition(&mut self, me: usize) {
-        let actor = self.blocked_actor(me);
-        if let Some(own) = self.locks.resumed.remove(&actor) {
-            self.locks.held.retain(|(_, holder)| *holder != actor);
-            self.locks.held.extend(own);
-        }
-    }
-
-    /// Notes that a thread blocks without a timeout.
-    pub(super) fn blocks_on(&mut self, me: usize, wait: &Wait) {
-        let actor = self.blocked_actor(me);
-        let mut library = self.threads[me]
-            .frames
-            .iter()
-            .rev()
-            .take_while(|frame| !frame.is_user);
-        let scope = library
-            .find(|frame| frame.role == Role::Scopes)
-            .map(|frame| frame.stack);
-        let relocks = |lock: usize| {
-            self.locks
-                .resumed
-                .get(&actor)
-                .is_some_and(|own| own.contains(&(lock, actor)))
+        let event = match self.top(me).context {
+            LockContext::Operation(Method {
+                action: Action::Downgrade(mode),
+                ..
+            }) => Event::Convert(semaphore, mode),
+            _ => Event::Release(semaphore),
         };
-        let (awaited, certainty) = match (wait, self.top(me).awaits, self.threads[me].awaited) {
-            (Wait::Thread(other), ..) => (Awaited::End(Actor::Thread(*other)), Certainty::Certain),
-            (Wait::Futex(_), Some(Awaits::StdMutex | Awaits::StdRead), Some(lock)) => {
-                (Awaited::Lock(lock), Certainty::Certain)
-            }
-            (Wait::Futex(_), Some(Awaits::Mutex | Awaits::Read), Some(lock)) => {
-                (Awaited::Lock(lock), Certainty::Likely)
-            }
-            (Wait::Futex(lock), ..) if relocks(*lock) => {
-                self.locks.held.retain(|own| *own != (*lock, actor));
-                (Awaited::Lock(*lock), Certainty::Certain)
-            }
-            (Wait::Futex(_), ..) => match scope {
-                Some(scope) => (Awaited::Scope(scope), Certainty::Likely),
-                None => return,
-            },
-            _ => return,
-        };
-        self.add_wait(actor, awaited, certainty);
+        self.emit(me, self.actor(me), event);
     }
 
-    /// Ends the blocking wait of a thread that is woken.
-    pub(super) fn unblocks(&mut self, thread: usize) {
-        let actor = self.blocked_actor(thread);
+    /// Notes that an acquisition has succeeded.
+    fn grant(&mut self, me: usize, lock: usize, mode: Mode, method: Method) {
+        let actor = self.actor_for(me, method.kind);
+        if mode == Mode::Permit {
+            return self.grant_permit(me, lock);
+        }
+        if mode == Mode::Upgrade {
+            return self.emit(me, actor, Event::Convert(lock, Mode::Write));
+        }
         if self
-            .locks
-            .waits
-            .get(&actor)
-            .is_some_and(|wait| wait.1 > Certainty::Possible)
+            .graph
+            .holds_of(lock)
+            .iter()
+            .any(|hold| hold.holder == actor)
         {
-            self.goes_on(actor);
+            // Only the outermost guard of a reentrant mutex changes its state.
+            if mode == Mode::Reentrant {
+                return;
+            }
+            // An acquisition that yields after it got its permits is ready twice.
+            if method.kind.is_async() {
+                self.emit(me, actor, Event::Release(lock));
+            }
         }
-    }
-
-    pub(super) fn goes_on(&mut self, actor: Actor) {
-        if self.locks.waits.remove(&actor).is_some() {
-            self.check_cycle_again();
-        }
-    }
-
-    fn add_wait(&mut self, actor: Actor, awaited: Awaited, certainty: Certainty) {
-        self.locks.waits.insert(actor, (awaited, certainty));
-        let (cycle, outcome) = (self.locks.cycle_through(actor), &mut self.shared.outcome);
-        if cycle > outcome.cycle {
-            (outcome.cycle, outcome.cycle_step) = (cycle, outcome.n_steps + 1);
-            self.locks.n_timers = 0;
-        }
-    }
-
-    fn check_cycle_again(&mut self) {
-        if self.shared.outcome.cycle != Certainty::None {
-            let cycles = self
-                .locks
-                .waits
-                .keys()
-                .map(|actor| self.locks.cycle_through(*actor));
-            self.shared.outcome.cycle = cycles.max().unwrap_or_default();
-        }
-    }
-
-    /// Notes that only a timer or the world outside can wake a thread.
-    pub(super) fn idles_beside_cycle(&mut self) {
-        if self.locks.n_timers == 0 {
-            self.shared.outcome.cycle_step = self.shared.outcome.n_steps;
-        }
-        self.locks.n_timers += 1;
-        self.stop_at_cycle();
-    }
-
-    /// Ends the process if a cycle has lasted long enough to be a deadlock.
-    pub(super) fn stop_at_cycle(&mut self) {
-        let outcome = &self.shared.outcome;
-        let (n_timers, n_steps) = match outcome.cycle {
-            Certainty::None | Certainty::Possible => return,
-            Certainty::Likely => (LIKELY_TIMERS, LIKELY_STEPS),
-            Certainty::Certain => (1, CERTAIN_STEPS),
+        let site = Site {
+            yields_in: method.offers_yield.then_some(mode),
+            ..self.guard_site(me, method.kind)
         };
-        if self.locks.n_timers >= n_timers || outcome.n_steps > outcome.cycle_step + n_steps {
-            self.stop(Stop::Cycle);
+        self.acquire(me, lock, mode, site);
+    }
+
+    /// Notes that an actor has permits. Their number is unknown, so only its latest ones count.
+    fn grant_permit(&mut self, me: usize, semaphore: usize) {
+        let actor = self.actor(me);
+        self.resume(actor);
+        if self
+            .permits
+            .holds_of(semaphore)
+            .iter()
+            .any(|hold| hold.holder == actor)
+        {
+            self.emit_permit(me, Event::Release(semaphore));
         }
+        self.emit_permit(me, Event::Acquire(semaphore, Mode::Permit, Site::default()));
+    }
+
+    fn guard_site(&self, me: usize, kind: LockKind) -> Site {
+        Site {
+            certainty: certainty_of(kind),
+            is_async: kind.is_async(),
+            is_once: kind == LockKind::Once,
+            is_of_local_task: self.actor_for(me, kind) != self.actor(me),
+            ..Site::default()
+        }
+    }
+
+    fn acquire(&mut self, me: usize, lock: usize, mode: Mode, site: Site) {
+        let actor = if site.is_async {
+            self.actor(me)
+        } else {
+            self.blocked_actor(me)
+        };
+        self.emit(me, actor, Event::Acquire(lock, mode, site));
+    }
+
+    /// Releases the blocking lock whose state is at `address`. Returns `false` if none is held.
+    fn release_blocking(&mut self, me: usize, address: usize) -> bool {
+        // A semaphore may have the address of the mutex of its queue.
+        let is_held = self
+            .graph
+            .holds_of(address)
+            .iter()
+            .any(|hold| !hold.site.is_async);
+        if is_held {
+            self.emit(me, self.blocked_actor(me), Event::Release(address));
+        }
+        is_held
+    }
+
+    /// Notes that a thread blocks. A wait with a deadline closes no cycle.
+    pub(super) fn blocks_on(&mut self, me: usize, wait: &Wait, deadline_ns: Option<u64>) {
+        let state = &mut self.threads[me].locks;
+        state.call.deadline_ns = deadline_ns.or(state.call.deadline_ns);
+        match wait {
+            _ if deadline_ns.is_some() => {}
+            Wait::Thread(other) => {
+                self.request(me, Target::Join(Actor::Thread(*other)), Certainty::Certain)
+            }
+            Wait::Futex(futex) => self.blocks_on_futex(me, *futex),
+            Wait::Descriptors(_) | Wait::Time | Wait::Others => {}
+        }
+    }
+
+    fn blocks_on_futex(&mut self, me: usize, futex: usize) {
+        let context = self.top(me).context;
+        let thread = &mut self.threads[me];
+        match (context, thread.locks.call.atomic) {
+            (
+                LockContext::Operation(Method {
+                    kind,
+                    action: Action::Acquire(mode),
+                    ..
+                }),
+                Some(lock),
+            ) if !kind.is_async() => {
+                self.request(me, Target::Lock(lock, mode), certainty_of(kind));
+            }
+            (LockContext::Once, Some(once)) => {
+                self.request(me, Target::Lock(once, Mode::Write), Certainty::Certain);
+            }
+            // A condition variable of `std` was notified, and waits for its mutex.
+            _ if thread
+                .locks
+                .held_before_wait
+                .iter()
+                .any(|(lock, _)| *lock == futex) =>
+            {
+                let actor = self.blocked_actor(me);
+                if self
+                    .graph
+                    .holds_of(futex)
+                    .iter()
+                    .any(|hold| hold.holder == actor)
+                {
+                    self.emit(me, actor, Event::Release(futex));
+                }
+                self.request(me, Target::Lock(futex, Mode::Write), Certainty::Certain);
+            }
+            (LockContext::Wrapper { .. }, _) => thread.locks.note_effect(),
+            _ => {
+                let mut library = thread
+                    .frames
+                    .iter()
+                    .rev()
+                    .take_while(|frame| !frame.is_user);
+                if let Some(scope) = library.find(|frame| frame.role == Role::Scopes) {
+                    let target = Target::Scope(scope.stack);
+                    self.request(me, target, Certainty::Likely);
+                }
+            }
+        }
+    }
+}
+
+impl LockState {
+    fn note_effect(&mut self) {
+        if let Some(call) = &mut self.wrapper {
+            call.has_effect = true;
+        }
+    }
+}
+
+/// Returns the certainty that a guard stays with the actor that acquired it.
+fn certainty_of(kind: LockKind) -> Certainty {
+    match kind {
+        LockKind::Std | LockKind::Once => Certainty::Certain,
+        LockKind::Raw | LockKind::Map | LockKind::Async => Certainty::Likely,
+        LockKind::Owned => Certainty::Possible,
     }
 }

@@ -4,6 +4,7 @@
 //! hands its turn to another thread.
 
 mod clock;
+mod cycles;
 mod decisions;
 mod events;
 mod frames;
@@ -23,10 +24,11 @@ use threads::{Pause, Thread};
 pub(crate) use threads::{Wait, step_if_due, step_outside, yield_now};
 
 use crate::random::{Random, mix};
-use crate::shared::{EventKind, Seen, Shared, Stop};
+use crate::shared::{Actor, EventKind, Seen, Shared, Site, Stop};
 use crate::symbols::Symbols;
 use crate::sys;
 pub(crate) use crate::sys::with;
+use crate::waits::internal::WaitGraph;
 
 /// The number of processors that the test sees, and of the workers that a current-thread runtime is
 /// given.
@@ -50,7 +52,11 @@ pub(crate) struct Execution {
     n_polls: usize,
     /// `true` once a thread has entered the test function.
     has_test_begun: bool,
-    locks: locks::Locks,
+    graph: WaitGraph<Actor, usize, Site>,
+    /// The holders of permits. Forgotten permits pile up, and would slow down each look at `graph`.
+    permits: WaitGraph<Actor, usize, Site>,
+    /// The number of timers that were waited for since the current cycle closed.
+    n_timers_in_cycle: u32,
     objects: objects::Objects,
     /// The step since which the test function waits for the tasks to settle.
     settles_since: Option<u64>,
@@ -103,7 +109,9 @@ impl Execution {
             tasks: BTreeMap::new(),
             n_polls: 0,
             has_test_begun: false,
-            locks: locks::Locks::default(),
+            graph: WaitGraph::default(),
+            permits: WaitGraph::default(),
+            n_timers_in_cycle: 0,
             objects: objects::Objects::default(),
             n_timer_steps: 0,
             settles_since: None,

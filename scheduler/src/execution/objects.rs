@@ -6,11 +6,10 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hasher};
 
-use super::locks::Actor;
 use super::{Access, Execution};
 use crate::class::Role;
 use crate::random::mix;
-use crate::shared::{ORDER_WORDS, Seen};
+use crate::shared::{Actor, ORDER_WORDS, Seen};
 
 /// The address that stands for all files, pipes and sockets, and for the environment.
 pub(super) const OUTSIDE: usize = 1;
@@ -52,7 +51,7 @@ impl Execution {
     pub(super) fn touch(&mut self, me: usize, address: usize, kind: Access) {
         let frame = self.top(me);
         // A lock also reads the global count of panics, which connects nothing.
-        let is_locking = frame.awaits.is_some() || frame.role == Role::Commutes;
+        let is_locking = frame.context.always_writes() || frame.role == Role::Commutes;
         if !frame.touches || (is_locking && kind == Access::Read) {
             return;
         }
@@ -67,7 +66,8 @@ impl Execution {
         last.is_written |= kind == Access::Write;
         last.has_several_users |= last.actor != actor;
         let before = *last;
-        (last.actor, last.call) = (actor, call);
+        last.actor = actor;
+        last.call = call;
         if !before.has_several_users {
             return;
         }
@@ -76,10 +76,8 @@ impl Execution {
         self.saw(Seen::SHARING);
         if before.is_written && before.actor != actor {
             let order = mix(before.call as u64, call as u64) as usize;
-            let (word, bit) = (
-                &mut self.shared.orders[order / 64 % ORDER_WORDS],
-                1 << (order % 64),
-            );
+            let word = &mut self.shared.orders[order / 64 % ORDER_WORDS];
+            let bit = 1 << (order % 64);
             self.shared.outcome.has_new_order |= *word & bit == 0;
             *word |= bit;
         }

@@ -41,10 +41,7 @@ impl Execution {
     /// it holds a lock.
     pub(crate) fn spends_budget(&mut self, me: usize) -> bool {
         let frame = self.top(me);
-        // An acquisition may have its own lock already.
-        let holds_lock = frame
-            .awaits
-            .map_or(self.holds_lock(me), |_| self.threads[me].nests);
+        let holds_lock = self.may_yield_under_lock(me);
         if !frame.has_user || self.threads[me].batch.settles || (frame.task == 0 && !holds_lock) {
             return false;
         }

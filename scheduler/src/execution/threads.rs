@@ -1,6 +1,7 @@
 //! The threads of an execution, and the choice of the next one to run.
 
 use super::frames::{Frame, Operation};
+use super::locks::LockState;
 use super::objects::OUTSIDE;
 use super::tasks::Batch;
 use super::{Access, Execution, switch, with};
@@ -38,13 +39,18 @@ pub(super) struct Thread {
     pub(super) is_interrupted: bool,
     pub(super) n_decisions: [u32; Choice::COUNT],
     pub(super) batch: Batch,
-    /// The address of the lock or task that the thread's last acquisition or join was after.
-    pub(super) awaited: Option<usize>,
-    /// `true` if a lock was held when that call began.
-    pub(super) nests: bool,
+    pub(super) locks: LockState,
     pub(super) handle: sys::ThreadHandle,
     /// The value that the thread's start function returned.
     pub(super) result: usize,
+}
+
+impl Thread {
+    /// Returns the return addresses in the code under test, from the innermost.
+    pub(super) fn user_calls(&self) -> impl Iterator<Item = usize> {
+        let runs = self.frames.chunk_by(|a, b| a.user_call == b.user_call);
+        runs.rev().map(|frames| frames[0].user_call)
+    }
 }
 
 /// The state of a thread.
@@ -84,7 +90,7 @@ pub(super) fn step() {
     let commutes = with(|execution, me| {
         execution.note_progress(me);
         if execution.top(me).touches {
-            execution.goes_on(execution.actor(me));
+            execution.resume(execution.actor(me));
         }
         let Thread {
             operation,
@@ -92,7 +98,8 @@ pub(super) fn step() {
             ..
         } = &mut execution.threads[me];
         *n_operations = n_operations.wrapping_add(1);
-        (operation.is_due, operation.has_stepped) = (false, true);
+        operation.is_due = false;
+        operation.has_stepped = true;
         operation.commutes
     });
     if commutes == Some(false) {
@@ -141,7 +148,8 @@ impl Execution {
         if self.threads.len() == THREADS_MAX {
             self.stop(Stop::Threads);
         }
-        let (frames, is_eager) = (Vec::with_capacity(128), !self.threads.is_empty());
+        let frames = Vec::with_capacity(128);
+        let is_eager = !self.threads.is_empty();
         self.shared.names[self.threads.len()] = [0; 16];
         self.threads.push(Thread {
             frames,
@@ -262,7 +270,8 @@ impl Execution {
     fn pick_among(&mut self, options: &mut Vec<usize>) -> usize {
         let mut yielding = self.yielding.take();
         if options.len() == 1 {
-            (self.last, self.streak) = (options[0], 0);
+            self.last = options[0];
+            self.streak = 0;
             return self.last;
         }
 
@@ -282,15 +291,14 @@ impl Execution {
 
         let last = self.last;
         let goes_on = options.contains(&last) && yielding != Some(last);
-        let others = || {
-            options
-                .iter()
-                .copied()
-                .filter(|option| Some(*option) != yielding)
-        };
-        let next = others()
+        let mut others = options
+            .iter()
+            .copied()
+            .filter(|option| Some(*option) != yielding);
+        let next = others
+            .clone()
             .find(|option| *option > last)
-            .or_else(|| others().next());
+            .or_else(|| others.next());
         let default = if goes_on {
             last
         } else {

@@ -35,9 +35,7 @@ impl Execution {
         };
         self.record(me, EventKind::Blocks, address as u64);
         self.n_waits += 1;
-        if deadline_ns.is_none() {
-            self.blocks_on(me, &wait);
-        }
+        self.blocks_on(me, &wait, deadline_ns);
         let thread = &mut self.threads[me];
         thread.has_timed_out = false;
         thread.state = State::Blocked {
@@ -77,7 +75,7 @@ impl Execution {
     }
 
     pub(super) fn wake(&mut self, thread: usize) {
-        self.unblocks(thread);
+        self.unblock(thread);
         self.threads[thread].is_eager = !self.top(thread).has_user;
         self.threads[thread].state = State::Runnable;
     }
@@ -92,8 +90,8 @@ impl Execution {
         }
     }
 
-    /// Wakes at most `n` waiters of a futex, and returns their number. The kernel promises no order,
-    /// so the choice among waiters in the code under test is a decision.
+    /// Wakes at most `n` waiters of a futex, and returns their number. The kernel promises no order
+    /// (`FUTEX_WAKE` in futex(2)), so the choice among waiters in the code under test is a decision.
     pub(crate) fn wake_futex(&mut self, me: usize, address: usize, n: usize) -> usize {
         let mut waiters =
             self.waiters(|wait| matches!(wait, Wait::Futex(known) if *known == address));

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::runs::{Ending, Run, Runs};
-use super::steps::{Actor, Row, Rows};
+use super::steps::{Row, Rows, StepKind};
 use super::token::Schedule;
 use crate::random::mix;
-use crate::shared::{Decision, Plan, Seen, Strategy};
+use crate::shared::{Actor, Plan, Seen, Strategy};
 
 /// The number of steps of the passing schedule that are shown.
 const N_PASSING_STEPS: usize = 10;
@@ -33,16 +33,10 @@ pub(super) struct Departure {
 /// the first decision that differs: the failure's last chance to pass.
 pub(super) fn nearest(runs: &mut Runs<'_>, run: &Run) -> Option<Schedule> {
     let until = Instant::now() + SEARCH_TIME;
-    let deviations = |own: &Run| {
-        Vec::from_iter(
-            own.decisions
-                .iter()
-                .filter(|own| !own.is_default)
-                .map(|&Decision { number, value, .. }| (number, value)),
-        )
-    };
     let failing = deviations(run);
-    let (mut best, mut low, mut high) = (None, 0, run.outcome.n_decided);
+    let mut best = None;
+    let mut low = 0;
+    let mut high = run.outcome.n_decided;
     let mut n_fixed = failing.last().map_or(0, |(number, _)| number - 1);
     while low < high && Instant::now() < until {
         let mut schedule = run.schedule.clone();
@@ -54,21 +48,28 @@ pub(super) fn nearest(runs: &mut Runs<'_>, run: &Run) -> Option<Schedule> {
             .take_while(|_| Instant::now() < until)
             .find_map(|strategy| {
                 let plan = &mut schedule.plan;
-                (plan.strategy, plan.n_choices) = (*strategy, run.outcome.n_choices);
-                (plan.n_fixed, plan.variant) = (n_fixed, mix(plan.variant, n_fixed + 1));
+                plan.strategy = *strategy;
+                plan.n_choices = run.outcome.n_choices;
+                plan.n_fixed = n_fixed;
+                plan.variant = mix(plan.variant, n_fixed + 1);
                 runs.run(&schedule)
-                    .filter(|own| own.ending == Ending::Passed)
+                    .filter(|run| run.ending == Ending::Passed)
             });
         if let Some(mut passing) = passing {
-            let own = deviations(&passing);
-            let n_same = own.iter().zip(&failing).take_while(|(a, b)| a == b).count();
-            let (differs, _) = own
+            let taken = deviations(&passing);
+            let n_same = taken
+                .iter()
+                .zip(&failing)
+                .take_while(|(a, b)| a == b)
+                .count();
+            let (differs, _) = taken
                 .get(n_same)
                 .into_iter()
                 .chain(failing.get(n_same))
                 .min()?;
             passing.schedule.plan.focus = *differs;
-            (best, low) = (Some(passing.schedule), (*differs).max(n_fixed + 1));
+            best = Some(passing.schedule);
+            low = (*differs).max(n_fixed + 1);
         } else {
             high = n_fixed;
         }
@@ -76,6 +77,15 @@ pub(super) fn nearest(runs: &mut Runs<'_>, run: &Run) -> Option<Schedule> {
         n_fixed = low + high.saturating_sub(low) / 4;
     }
     best
+}
+
+/// Returns the number and the value of each decision that is not the default one.
+fn deviations(run: &Run) -> Vec<(u64, u64)> {
+    run.decisions
+        .iter()
+        .filter(|decision| !decision.is_default)
+        .map(|decision| (decision.number, decision.value))
+        .collect()
 }
 
 /// Compares the rows of the failure that was recorded last with those of a passing schedule.
@@ -92,79 +102,86 @@ pub(super) fn compare(
     passing.retain(|row| row.event > focus && row.actor != Actor::Clock);
     let first = failing.partition_point(|row| row.event <= focus);
 
-    // A task is numbered by its first poll, but its address stays.
     let (before, after) = failing.split_at(first);
-    let mut known = BTreeMap::new();
-    for row in passing.iter_mut().filter(|row| row.header != 0) {
-        let is_free = |own: &&Row| known.values().all(|actor| *actor != own.actor);
-        let tasks = || {
-            after
-                .iter()
-                .chain(before.iter().rev())
-                .filter(|own| matches!(own.actor, Actor::Task(_)))
-                .filter(is_free)
-        };
-        let same = tasks().find(|own| own.header == row.header);
-        let same = same.or_else(|| tasks().find(|own| own.call.place == row.call.place));
-        let actor = same.map_or(Actor::Task(usize::MAX - known.len()), |own| own.actor);
-        row.actor = *known.entry(row.actor).or_insert(actor);
-    }
-
-    let is_alike = |(a, b): &(&Row, &Row)| a.actor == b.actor && a.call.is_at(&b.call);
-    let n_alike = after.iter().zip(&passing).take_while(is_alike).count();
+    match_tasks(&mut passing, before, after);
+    let n_alike = after
+        .iter()
+        .zip(&passing)
+        .take_while(|(a, b)| a.actor == b.actor && a.call.is_at(&b.call))
+        .count();
     let passing = Vec::from_iter(passing.into_iter().skip(n_alike).take(N_PASSING_STEPS));
     let row = first + n_alike;
     (!passing.is_empty() && row < failing.len()).then_some(Departure { row, passing })
 }
 
+/// Gives the tasks of a passing execution their numbers in the failing one. A task is numbered by its
+/// first poll, but its address stays.
+fn match_tasks(passing: &mut [Row], before: &[Row], after: &[Row]) {
+    let mut candidates = Vec::from_iter(after.iter().chain(before.iter().rev()));
+    candidates.retain(|row| matches!(row.actor, Actor::Task(_)));
+    let mut matched = BTreeMap::new();
+    for row in passing.iter_mut().filter(|row| row.header != 0) {
+        let unmatched = Actor::Task(usize::MAX - matched.len());
+        row.actor = *matched.entry(row.actor).or_insert_with(|| {
+            let actor = candidates
+                .iter()
+                .find(|other| other.header == row.header)
+                .or_else(|| {
+                    candidates
+                        .iter()
+                        .find(|other| other.call.place == row.call.place)
+                })
+                .map_or(unmatched, |other| other.actor);
+            candidates.retain(|other| other.actor != actor);
+            actor
+        });
+    }
+}
+
 /// Returns `true` if nothing in a failure points at the code under test: the first panic is the test's,
 /// and no state of that code was used in another order.
 pub(super) fn involves_only_the_test(failing: &[Row], departure: Option<&Departure>) -> bool {
-    let (before, after) = failing.split_at(departure.map_or(0, |own| own.row));
-    let Some(panic) = after.iter().position(|row| row.what == "panics") else {
+    let (before, after) = failing.split_at(departure.map_or(0, |departure| departure.row));
+    let Some(panic) = after.iter().position(|row| row.kind == StepKind::Panic) else {
         return false;
     };
     after[panic].call.is_in_test
-        && !departure.is_some_and(|own| has_race(&own.passing[0], before, &after[..panic]))
+        && !departure
+            .is_some_and(|departure| has_race(&departure.passing[0], before, &after[..panic]))
 }
 
 /// Returns `true` if a task was overtaken in its use of an object. Test code counts only if it had
 /// just used that object, as in a lost update.
 fn has_race(overtaken: &Row, before: &[Row], after: &[Row]) -> bool {
-    let is_own = |row: &&Row| row.actor == overtaken.actor;
-    let is_in_use = |object| {
-        before
-            .iter()
-            .rev()
-            .filter(is_own)
-            .take(N_RECENT_STEPS)
-            .any(|row| row.object == object)
-    };
-    let uses_state = |row: &&Row| {
-        let is_test = row.call.is_in_test || overtaken.call.is_in_test;
-        row.object != 0 && !row.call.is_message && (!is_test || is_in_use(row.object))
-    };
-    let (overtaking, later) = after.split_at(after.iter().take_while(|row| !is_own(row)).count());
-    let races = |own: &Row| {
-        let mut others = overtaking.iter().filter(uses_state);
-        others.any(|other| {
-            other.object == own.object
-                && [own, other].iter().any(|row| row.call.operation != "load")
-        })
-    };
-    later
+    let actor = overtaken.actor;
+    let recent = before.iter().rev().filter(|row| row.actor == actor);
+    let in_use = Vec::from_iter(recent.take(N_RECENT_STEPS).map(|row| row.object));
+    let (overtaking, later) =
+        after.split_at(after.iter().take_while(|row| row.actor != actor).count());
+
+    for row in later
         .iter()
-        .filter(is_own)
+        .filter(|row| row.actor == actor)
         .take(N_PASSING_STEPS)
-        .filter(uses_state)
-        .any(races)
+    {
+        for other in overtaking.iter().filter(|other| other.object == row.object) {
+            let is_state = row.object != 0 && !row.call.is_message && !other.call.is_message;
+            let is_written = !row.call.only_loads || !other.call.only_loads;
+            let is_test = [overtaken, row, other]
+                .iter()
+                .any(|row| row.call.is_in_test);
+            if is_state && is_written && (!is_test || in_use.contains(&row.object)) {
+                return true;
+            }
+        }
+    }
+    false
 }
 
 /// Returns `true` if a failure goes away while tasks keep their order, and is no hang that a timeout
 /// has ended.
 pub(super) fn is_settled_by_order(runs: &mut Runs<'_>, run: &Run) -> bool {
     let until = Instant::now() + SEARCH_TIME / 2;
-    let has_elapsed = |own: &Run| own.outcome.seen.has(Seen::ELAPSED);
     let strategies = CONTINUATIONS
         .repeat(3)
         .into_iter()
@@ -179,7 +196,12 @@ pub(super) fn is_settled_by_order(runs: &mut Runs<'_>, run: &Run) -> bool {
             n_choices: run.outcome.n_choices,
             ..run.schedule.plan
         };
-        runs.run(&Schedule::of(plan))
-            .is_none_or(|own| own.ending != run.ending && has_elapsed(&own) >= has_elapsed(run))
+        runs.run(&Schedule::of(plan)).is_none_or(|again| {
+            again.ending != run.ending && has_elapsed(&again) >= has_elapsed(run)
+        })
     })
+}
+
+fn has_elapsed(run: &Run) -> bool {
+    run.outcome.seen.has(Seen::ELAPSED)
 }

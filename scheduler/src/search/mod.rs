@@ -3,11 +3,13 @@
 mod departure;
 mod failure;
 mod hints;
+mod notes;
 mod places;
 mod protocol;
 mod runs;
 mod steps;
 mod symbolizer;
+mod symptom;
 mod systematic;
 mod table;
 mod token;
@@ -126,8 +128,8 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
         last_turn,
     };
     match search.explore() {
-        Ok(()) | Err(Halt::Saturated) => verdict::passed(&search.runs, &search.coverage),
-        Err(Halt::PassedOnce(reason)) => verdict::passed_once(&search.runs, reason),
+        Ok(()) | Err(Halt::Saturated) => verdict::passed(&mut search.runs, &search.coverage),
+        Err(Halt::PassedOnce(reason)) => verdict::passed_once(&mut search.runs, reason),
         Err(Halt::OutOfTime) => {
             search.resume();
             match settings
@@ -135,14 +137,14 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
                 .as_ref()
                 .map_or(Ok(()), |turn| search.save(turn))
             {
-                Ok(()) => verdict::out_of_time(&search.runs, &search.coverage),
+                Ok(()) => verdict::out_of_time(&mut search.runs, &search.coverage),
                 Err(error) => {
                     let reason = format!("its progress could not be saved: {error}");
-                    verdict::cut_off(&search.runs, &search.coverage, &reason);
+                    verdict::cut_off(&mut search.runs, &search.coverage, &reason);
                 }
             }
         }
-        Err(Halt::CutOff(reason)) => verdict::cut_off(&search.runs, &search.coverage, &reason),
+        Err(Halt::CutOff(reason)) => verdict::cut_off(&mut search.runs, &search.coverage, &reason),
         Err(Halt::FailedAgain(run)) => {
             let message = failure::message(&run, &search.runs.server.output(), &settings.test);
             verdict::not_repeatable(&search.runs, &message);

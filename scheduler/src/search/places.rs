@@ -7,10 +7,12 @@ use std::path::Path;
 
 use super::hints::Hints;
 use super::symbolizer::Symbolizer;
-use crate::class::{Awaits, Name, Owner, Role};
+use crate::class::{Name, Owner, Role};
+use crate::lock_methods::LockRole;
 use crate::settings::Settings;
 use crate::symbols::Functions;
 use crate::sys;
+use crate::waits::internal::{Action, LockKind, Mode};
 
 /// The modules of channels, tasks and timers.
 const MESSAGES: [&str; 10] = [
@@ -26,6 +28,15 @@ const MESSAGES: [&str; 10] = [
     "tracing",
 ];
 
+/// The modules of general code whose functions name a step.
+const NAMED: [&str; 5] = [
+    "core::sync::atomic",
+    "std::fs::",
+    "std::env::",
+    "std::io::",
+    "std::net::",
+];
+
 /// A file and a line.
 pub(super) type Place = (String, u32);
 
@@ -36,6 +47,7 @@ struct Symbol {
     /// The file and line, if they are in the source that steps show.
     place: Option<Place>,
     role: Role,
+    lock: LockRole,
     /// `true` if the function is in the test's module, or in a directory of tests.
     is_test_code: bool,
 }
@@ -54,6 +66,11 @@ pub(super) struct Call {
     /// The function that is called there.
     pub(super) operation: String,
     pub(super) effect: Effect,
+    pub(super) object_kind: Option<ObjectKind>,
+    /// `true` if the call is the load of an atomic.
+    pub(super) only_loads: bool,
+    /// `true` if the call notifies waiters.
+    pub(super) notifies: bool,
     /// `true` if the lock is implemented by code under test, so that one call has several steps.
     pub(super) is_custom: bool,
     /// `true` if equal steps in a row are shown once: those inside a dependency, and those of a spin.
@@ -76,7 +93,7 @@ pub(super) enum Effect {
     None,
     Locks,
     Unlocks,
-    /// The call waits on a condition variable, and meanwhile releases the last lock.
+    /// The call waits on a condition variable.
     Waits,
     /// The call only counts the owners of an `Arc` or a waker.
     Counts,
@@ -84,6 +101,18 @@ pub(super) enum Effect {
     ReadsCounts,
     /// The call is the work of an executor, between two polls.
     Drives,
+}
+
+/// The kind of the object that a call uses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ObjectKind {
+    Lock,
+    Shard,
+    Once,
+    AsyncLock,
+    Semaphore,
+    Condvar,
+    Task,
 }
 
 /// The symbols of the addresses seen so far.
@@ -132,122 +161,169 @@ impl<'a> Places<'a> {
         places.any(|place| self.hints.aims_at(place))
     }
 
+    /// Returns the path of the function that contains an address.
+    pub(super) fn function(&mut self, address: usize) -> String {
+        self.look_up(address);
+        self.known[&address]
+            .last()
+            .map_or_else(|| "?".to_owned(), |symbol| symbol.name.path.clone())
+    }
+
+    /// Returns the file and line of a return address, if it is in the source that steps show.
+    pub(super) fn line(&mut self, address: usize) -> Option<String> {
+        self.look_up(address);
+        let (file, line) = self.known[&address]
+            .iter()
+            .find_map(|symbol| symbol.place.as_ref())?;
+        Some(format!("{file}:{line}"))
+    }
+
     /// Returns the call of a stack, or `None` if it has no frame in the source that steps show.
     pub(super) fn call(&mut self, frames: &[usize]) -> Option<Call> {
-        frames.iter().for_each(|address| self.look_up(*address));
+        for address in frames {
+            self.look_up(*address);
+        }
         let stack: Vec<&Symbol> = frames
             .iter()
             .flat_map(|address| &self.known[address])
             .take_while(|symbol| symbol.role != Role::PollsTask)
             .collect();
-        let at = stack.iter().position(|symbol| symbol.place.is_some())?;
+        let caller_idx = stack.iter().position(|symbol| symbol.place.is_some())?;
+        let caller = stack[caller_idx];
+        let mut callees = Vec::from_iter(stack[..caller_idx].iter().rev().copied());
         // The closures of a macro such as `select!` have its lines, but belong to their function.
-        let is_other = |symbol: &&Symbol| symbol.name.segments().ne(stack[at].name.segments());
-        let inner = || stack[..at].iter().rev().copied().filter(is_other);
-        let is_named = |symbol: &&Symbol| {
-            [
-                "core::sync::atomic",
-                "std::fs::",
-                "std::env::",
-                "std::io::",
-                "std::net::",
-            ]
+        callees.retain(|symbol| symbol.name.segments().ne(caller.name.segments()));
+
+        let called = callees
             .iter()
-            .any(|module| symbol.name.path.starts_with(module))
-        };
-        let called = inner().find(|symbol| symbol.owner != Owner::Caller || is_named(symbol));
+            .find(|symbol| symbol.owner != Owner::Caller || symbol.is_in(&NAMED));
+        let function = called.map_or("", |symbol| symbol.name.function());
         // A logger's work is noise, but a future in one of its spans is not.
-        if called
-            .is_some_and(|symbol| symbol.role == Role::Logs && symbol.name.function() != "poll")
-        {
+        if called.is_some_and(|symbol| symbol.role == Role::Logs) && function != "poll" {
             return None;
         }
-        let is_repeating = called
-            .is_none_or(|symbol| symbol.owner == Owner::User || symbol.name.function() == "load");
-        let called = called.map(|symbol| &symbol.name);
-        let is_primitive = |symbol: &&Symbol| symbol.owner == Owner::Library;
-        let mut effects = inner()
-            .filter(is_primitive)
-            .map(|symbol| effect(&symbol.name));
-        // The last owner of an `Arc` drops its content, which may unlock something.
-        let effect = match effects.next() {
-            Some(Effect::Counts) => effects
-                .find(|effect| *effect == Effect::Unlocks)
-                .unwrap_or(Effect::Counts),
-            first => first.unwrap_or_default(),
-        };
-        let is_custom = inner()
-            .skip_while(|symbol| !is_primitive(symbol))
-            .any(|symbol| symbol.owner == Owner::User);
-
-        let operation = match called.map(|name| (name.parent(), name.function())) {
-            Some(("_", function)) => function.to_owned(),
-            Some((parent, function @ ("drop" | "poll" | "poll_next" | "clone"))) => {
-                format!("{parent}::{function}")
-            }
-            Some((_, function)) => function.trim_start_matches("atomic_").to_owned(),
-            None => String::new(),
-        };
-        let effect = if matches!(&*operation, "block_on" | "run_until") {
+        let effect = if matches!(function, "block_on" | "run_until") {
             Effect::Drives
         } else {
-            effect
+            effect_of(&callees)
         };
-        let locks = effect == Effect::Locks
-            || inner().any(|symbol| symbol.role == Role::Awaits(Awaits::AsyncLock));
+        let object_kind = object_kind(&callees);
+
+        let locks = effect == Effect::Locks || object_kind == Some(ObjectKind::AsyncLock);
         let mut places = stack.iter().flat_map(|symbol| &symbol.place);
-        let outside = places.find(|place| locks && !self.hints.is_in_wrapper(place));
-        let place = outside.or(stack[at].place.as_ref())?;
+        let acquisition = places.find(|place| locks && !self.hints.is_in_wrapper(place));
+        let mut owners = callees.iter().map(|symbol| symbol.owner);
         Some(Call {
-            place: place.clone(),
-            is_in_test: stack[at].is_test_code,
-            is_message: inner().any(|symbol| {
-                MESSAGES
-                    .iter()
-                    .any(|module| symbol.name.path.starts_with(module))
-            }),
-            class: outside
+            place: acquisition.or(caller.place.as_ref())?.clone(),
+            is_in_test: caller.is_test_code,
+            is_message: callees.iter().any(|symbol| symbol.is_in(&MESSAGES)),
+            class: acquisition
                 .and_then(|place| self.hints.lock_at(place))
                 .map(str::to_owned),
-            operation,
+            operation: called.map_or_else(String::new, |symbol| operation_name(&symbol.name)),
             effect,
-            is_custom,
-            is_repeating,
-            is_in_library: inner()
-                .rfind(|symbol| symbol.owner != Owner::Caller)
-                .is_some_and(|symbol| is_primitive(&symbol)),
+            object_kind,
+            only_loads: matches!(function, "load" | "atomic_load"),
+            notifies: function.starts_with("notify"),
+            is_custom: owners
+                .clone()
+                .skip_while(|owner| *owner != Owner::Library)
+                .any(|owner| owner == Owner::User),
+            is_repeating: function == "load"
+                || called.is_none_or(|symbol| symbol.owner == Owner::User),
+            is_in_library: owners.rfind(|owner| *owner != Owner::Caller) == Some(Owner::Library),
         })
     }
 }
 
-fn effect(name: &Name) -> Effect {
-    let is_blocking = name.path.starts_with("std::") || name.path.starts_with("lock_api::");
-    let (parent, function) = (name.parent(), name.function());
-    let is_lock = parent.ends_with("Mutex") || parent.ends_with("RwLock");
-    if is_blocking && name.is_unlock() {
-        Effect::Unlocks
-    } else if is_blocking
-        && is_lock
-        && ["lock", "read", "write", "upgradable"]
+impl Symbol {
+    fn inlined(place: Option<Place>) -> Symbol {
+        Symbol {
+            name: Name::parse(""),
+            owner: Owner::Caller,
+            place,
+            role: Role::None,
+            lock: LockRole::None,
+            is_test_code: false,
+        }
+    }
+
+    fn is_in(&self, modules: &[&str]) -> bool {
+        modules
             .iter()
-            .any(|verb| function.starts_with(verb))
-    {
-        Effect::Locks
-    } else if name.path.starts_with("tokio::runtime::builder") {
-        Effect::Drives
-    } else if matches!(function, "clone_waker" | "drop_waker") {
-        Effect::Counts
-    } else if parent == "Condvar" && function.starts_with("wait") {
-        Effect::Waits
-    } else if matches!(
-        (parent, function),
-        ("Arc" | "Weak", "clone" | "drop" | "downgrade")
-    ) {
-        Effect::Counts
-    } else if matches!(parent, "Arc" | "Weak") {
-        Effect::ReadsCounts
-    } else {
-        Effect::None
+            .any(|module| self.name.path.starts_with(module))
+    }
+
+    fn effect(&self) -> Effect {
+        match (self.lock, self.name.parent(), self.name.function()) {
+            (LockRole::Operation(method), ..) => match method.action {
+                Action::Release(_) => Effect::Unlocks,
+                Action::Acquire(_) | Action::Try(_) | Action::Initialise => Effect::Locks,
+                Action::Downgrade(_) => Effect::None,
+            },
+            (LockRole::CondvarWait, ..) => Effect::Waits,
+            _ if self.is_in(&["tokio::runtime::builder"]) => Effect::Drives,
+            (_, _, "clone_waker" | "drop_waker")
+            | (_, "Arc" | "Weak", "clone" | "drop" | "downgrade") => Effect::Counts,
+            (_, "Arc" | "Weak", _) => Effect::ReadsCounts,
+            _ => Effect::None,
+        }
+    }
+
+    fn object_kind(&self) -> Option<ObjectKind> {
+        Some(match self.lock {
+            LockRole::Operation(method) => match (method.kind, method.action) {
+                (_, Action::Acquire(Mode::Permit) | Action::Try(Mode::Permit)) => {
+                    ObjectKind::Semaphore
+                }
+                (LockKind::Std | LockKind::Raw, _) => ObjectKind::Lock,
+                (LockKind::Map, _) => ObjectKind::Shard,
+                (LockKind::Once, _) => ObjectKind::Once,
+                (LockKind::Async | LockKind::Owned, _) => ObjectKind::AsyncLock,
+            },
+            LockRole::Wrapper { is_async: true } => ObjectKind::AsyncLock,
+            LockRole::PermitWrapper => ObjectKind::Semaphore,
+            LockRole::CondvarWait => ObjectKind::Condvar,
+            _ if self.role == Role::JoinsTask => ObjectKind::Task,
+            _ => return None,
+        })
+    }
+}
+
+/// Returns the effect of a call, given its callees from the outermost.
+fn effect_of(callees: &[&Symbol]) -> Effect {
+    let mut effects = callees
+        .iter()
+        .filter(|symbol| symbol.owner == Owner::Library)
+        .map(|symbol| symbol.effect());
+    match effects.next() {
+        // The last owner of an `Arc` drops its content, which may unlock something.
+        Some(Effect::Counts) if effects.any(|effect| effect == Effect::Unlocks) => Effect::Unlocks,
+        first => first.unwrap_or_default(),
+    }
+}
+
+fn object_kind(callees: &[&Symbol]) -> Option<ObjectKind> {
+    // Deeper functions use the library's private locks, unless they are in a timeout or a span.
+    let primitive = callees.iter().find(|symbol| {
+        symbol.owner == Owner::Library && !matches!(symbol.role, Role::PollsTimeout | Role::Logs)
+    })?;
+    match primitive.object_kind() {
+        Some(ObjectKind::Lock) if callees.iter().any(|symbol| symbol.is_in(&["dashmap::"])) => {
+            Some(ObjectKind::Shard)
+        }
+        kind => kind,
+    }
+}
+
+/// Returns the name under which a step shows a function. That of a common trait needs its type.
+fn operation_name(name: &Name) -> String {
+    match (name.parent(), name.function()) {
+        ("_", function) => function.to_owned(),
+        (parent, function @ ("drop" | "poll" | "poll_next" | "clone")) => {
+            format!("{parent}::{function}")
+        }
+        (_, function) => function.trim_start_matches("atomic_").to_owned(),
     }
 }
 
@@ -263,36 +339,34 @@ fn resolve(
     let Some((functions, name)) = functions.and_then(|all| Some((all, all.name_at(call)?))) else {
         return Vec::new();
     };
-    let inlined = |place| Symbol {
-        name: Name::parse(""),
-        owner: Owner::Caller,
-        place,
-        role: Role::None,
-        is_test_code: false,
-    };
     let lines = symbolizer.lines_at(call - functions.base).into_iter();
     let mut places: Vec<Option<Place>> = lines
         .map(|line| line.and_then(|(file, line)| Some((shown(&file, settings)?, line))))
         .collect();
-    let (class, place) = (
-        name.class(&settings.tested_crates, &settings.test),
-        places.pop().flatten(),
-    );
+    let class = name.class(&settings.tested_crates, &settings.test);
+    let place = places.pop().flatten();
     let module = settings
         .test
         .rsplit_once("::")
         .map(|(module, _)| format!("::{module}::"));
-    let is_in_tests = |(file, _): &Place| file.split('/').any(|folder| folder == "tests");
-    let own = Symbol {
+    let is_in_tests = place
+        .as_ref()
+        .is_some_and(|(file, _)| file.split('/').any(|folder| folder == "tests"));
+    let outermost = Symbol {
         is_test_code: class.role == Role::Test
             || module.is_some_and(|module| name.path.contains(&module))
-            || place.as_ref().is_some_and(is_in_tests),
+            || is_in_tests,
         owner: class.owner,
         role: class.role,
+        lock: class.lock,
         name,
         place,
     };
-    places.into_iter().map(inlined).chain([own]).collect()
+    places
+        .into_iter()
+        .map(Symbol::inlined)
+        .chain([outermost])
+        .collect()
 }
 
 /// Returns the name of a file in the source that steps show.

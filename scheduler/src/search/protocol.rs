@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::time::Instant;
 
+use super::notes::Note;
 use super::runs::Runs;
 use crate::json::{Value, json};
 use crate::settings::Settings;
@@ -40,10 +41,11 @@ pub(super) fn progress(settings: &Settings, n_executions: u64, started: Instant)
     write(settings, &line);
 }
 
-pub(super) fn end(runs: &Runs<'_>, verdict: &Value, notes: &[String]) {
+pub(super) fn end(runs: &Runs<'_>, verdict: &Value, notes: &[Note]) {
+    let (kinds, notes): (Vec<_>, Vec<_>) = notes.iter().map(Note::id_and_text).unzip();
     let line = json!({
         "line": "end", "verdict": verdict, "executions": runs.n_executions, "notes": notes,
-        "elapsed_ms": elapsed_ms(runs.started),
+        "note_kinds": kinds, "elapsed_ms": elapsed_ms(runs.started),
     });
     write(runs.settings, &line);
 }

@@ -183,6 +183,13 @@ impl<'a> Runs<'a> {
     }
 }
 
+impl Ending {
+    /// Returns `true` if a failure with this ending is that the test never ends.
+    pub(super) fn is_hang(self) -> bool {
+        matches!(self, Ending::Deadlock | Ending::OnlyTimers | Ending::Steps)
+    }
+}
+
 impl Run {
     /// Returns `true` if the execution ended in a cycle of waits.
     pub(super) fn has_cycle(&self) -> bool {

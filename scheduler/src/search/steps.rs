@@ -1,30 +1,53 @@
-//! The steps of an execution, built from its events.
+//! The steps of an execution, built from its events. The holders of locks come from the same events
+//! that the execution gave to its wait-for graph.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::places::{Call, Effect};
 use super::runs::{Ending, Run, Runs};
-use crate::shared::{Event, EventKind};
+use crate::shared::{Actor, Event, EventKind, LockEvent, apply_observed};
+use crate::waits::internal::{self as waits, Hold, Mode, Target, WaitGraph};
 
-/// A thread, or a task of tokio.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Actor {
-    Thread(usize),
-    Task(usize),
+/// The two counts of an `Arc` share this many aligned bytes.
+const ARC_COUNTS_BYTES: u64 = 16;
+
+/// The kind of a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum StepKind {
+    Operation,
+    Acquire,
+    AcquireAfterWait,
+    Release,
+    Wait,
+    Resume,
+    Timeout,
+    Panic,
+    /// Time runs ahead of the threads.
     Clock,
+    /// The step that a passing schedule takes at this point.
+    Overtaken,
+    /// A wait that never ends.
+    Stuck,
+    /// The last step of an actor that never ends, but is not known to wait.
+    Unfinished,
 }
 
 /// A step.
 #[derive(Clone, Debug)]
 pub(super) struct Row {
     pub(super) actor: Actor,
-    pub(super) what: &'static str,
+    pub(super) kind: StepKind,
     pub(super) call: Call,
     /// The address of the lock.
-    pub(super) lock: Option<u64>,
-    /// The rows in which the lock's holders took it.
-    pub(super) holders: Vec<usize>,
+    pub(super) lock: Option<usize>,
+    pub(super) mode: Option<Mode>,
+    /// The guards of the awaited lock, each with the row of its acquisition.
+    pub(super) holders: Vec<Hold<Actor, usize>>,
+    /// The actor whose end is awaited.
+    pub(super) joins: Option<Actor>,
+    /// `true` if a wait suspends a future, and leaves its thread free.
+    pub(super) is_await: bool,
     /// The number of the step's first event.
     pub(super) event: usize,
     /// The address of the task, or 0.
@@ -39,36 +62,53 @@ pub(super) struct Rows {
     pub(super) rows: Vec<Row>,
     /// The last row of each actor that has not ended.
     last: BTreeMap<Actor, usize>,
-    /// The rows in which the locks that are held were taken.
-    held: Vec<usize>,
-    /// For each actor that waits on a condition variable, the row of the lock that it released.
-    released: BTreeMap<Actor, usize>,
+    /// The guards. A site is the index of a row.
+    graph: WaitGraph<Actor, usize, usize>,
+    /// The row in which each actor last acquired each lock.
+    acquisitions: BTreeMap<(Actor, usize), usize>,
+}
+
+impl StepKind {
+    /// Returns `true` for the rows that show the final state of a hang.
+    pub(super) fn is_final(self) -> bool {
+        matches!(self, StepKind::Stuck | StepKind::Unfinished)
+    }
+}
+
+impl Row {
+    fn waits_for_lock(&self) -> bool {
+        self.kind == StepKind::Wait && self.lock.is_some()
+    }
 }
 
 impl Rows {
     pub(super) fn of_last_execution(runs: &mut Runs<'_>) -> Rows {
-        let (shared, mut rows) = (runs.server.shared(), Rows::default());
+        let shared = runs.server.shared();
         let events = &shared.events[..shared.outcome.n_events];
-        let calls = Vec::from_iter(
-            events
-                .iter()
-                .map(|event| runs.places.call(&event.frames[..event.n_frames])),
-        );
-        // The two counts of an `Arc` share 16 aligned bytes. They are noise unless the code looks at them.
-        let has =
-            |call: &Option<Call>, effect| call.as_ref().is_some_and(|call| call.effect == effect);
-        let readers = events
-            .iter()
-            .zip(&calls)
-            .filter(|(_, call)| has(call, Effect::ReadsCounts));
-        let read = BTreeSet::from_iter(readers.map(|(event, _)| event.value / 16));
+        let mut calls = Vec::new();
+        let mut inspected_arcs = BTreeSet::new();
+        for event in events {
+            let call = runs.places.call(&event.frames[..event.n_frames]);
+            if call
+                .as_ref()
+                .is_some_and(|call| call.effect == Effect::ReadsCounts)
+            {
+                inspected_arcs.insert(event.value / ARC_COUNTS_BYTES);
+            }
+            calls.push(call);
+        }
+
+        let mut rows = Rows::default();
         for (event, call) in events.iter().zip(calls) {
-            let call = call
-                .filter(|call| call.effect != Effect::Counts || read.contains(&(event.value / 16)));
+            // The counts of an `Arc` are noise unless the code looks at them.
+            let is_inspected = inspected_arcs.contains(&(event.value / ARC_COUNTS_BYTES));
+            let call = call.filter(|call| call.effect != Effect::Counts || is_inspected);
             let n_before = rows.rows.len();
             rows.add(event, call);
             for row in &mut rows.rows[n_before..] {
-                (row.event, row.header, row.object) = (event.number, event.header, event.value);
+                row.event = event.number;
+                row.header = event.header;
+                row.object = event.value;
             }
         }
         rows
@@ -77,222 +117,234 @@ impl Rows {
     /// Returns the steps up to a failure.
     pub(super) fn ending_in(mut self, run: &Run) -> Vec<Row> {
         let main = Actor::Thread(run.outcome.test_thread);
-        match run.ending {
-            Ending::Deadlock | Ending::OnlyTimers | Ending::Steps => {
-                if run.goes_on_beside_cycle() {
-                    let holds = |actor| self.held.iter().any(|row| self.rows[*row].actor == actor);
-                    self.last.retain(|actor, row| {
-                        let Row { what, lock, .. } = self.rows[*row];
-                        what == "waits" && (lock.is_some() || holds(*actor) || *actor == main)
-                    });
-                }
-                self.add_stuck();
-            }
+        if run.goes_on_beside_cycle() {
+            let holders = BTreeSet::from_iter(self.graph.holds().map(|(_, hold)| hold.holder));
+            self.last.retain(|actor, row_idx| {
+                let row = &self.rows[*row_idx];
+                row.kind == StepKind::Wait
+                    && (row.lock.is_some() || holders.contains(actor) || *actor == main)
+            });
+        }
+        if run.ending.is_hang() {
+            self.add_final_rows();
+        } else if let Ending::Failed(_) = run.ending {
             // The steps after the test's last panic only unwind.
-            Ending::Failed(_) => {
-                let last = self
-                    .rows
-                    .iter()
-                    .rposition(|row| row.what == "panics" && row.actor == main);
-                self.rows.truncate(last.map_or(usize::MAX, |last| last + 1));
-            }
-            _ => {}
+            let panic_idx = self
+                .rows
+                .iter()
+                .rposition(|row| row.kind == StepKind::Panic && row.actor == main);
+            self.rows
+                .truncate(panic_idx.map_or(usize::MAX, |idx| idx + 1));
         }
         self.rows
     }
 
     fn add(&mut self, event: &Event, call: Option<Call>) {
-        let actor = if event.task > 0 {
-            Actor::Task(event.task)
-        } else {
-            Actor::Thread(event.thread)
-        };
+        let actor = Actor::of(event.thread, event.task);
         match (event.kind, call) {
-            (EventKind::Ends, _) => drop(self.last.remove(&actor)),
+            (EventKind::Ends, _) => _ = self.last.remove(&actor),
             (EventKind::Suspends, _) => self.suspend(actor),
-            (EventKind::Releases, _) => self.release(actor, event.value),
-            (EventKind::Acquires, Some(call)) => {
-                let hold = (actor, Some(event.value));
-                self.held
-                    .retain(|row| (self.rows[*row].actor, self.rows[*row].lock) != hold);
-                self.poll_lock(actor, call, event.value);
-            }
-            (EventKind::Awaits, Some(call)) => {
-                self.poll_lock(actor, call.clone(), event.value);
-                self.block(actor, call);
-            }
+            (EventKind::Lock(event), call) => self.add_lock_event(actor, event, call),
             (EventKind::Delay, _) => {
                 let operation = format!("{:?}", Duration::from_nanos(event.value));
                 self.push(
                     Actor::Clock,
-                    "runs ahead",
+                    StepKind::Clock,
                     Call {
                         operation,
                         ..Call::default()
                     },
-                    None,
                 );
             }
             (EventKind::Blocks, Some(call))
                 if call.effect == Effect::Drives && self.last.contains_key(&actor) =>
             {
-                self.suspend(actor)
+                self.suspend(actor);
             }
-            (EventKind::Blocks, Some(call)) => self.block(actor, call),
+            (EventKind::Blocks, Some(call)) => self.wait(actor, call).is_await = false,
             (_, Some(call)) if call.effect == Effect::Drives => {}
             (EventKind::Operation, Some(call)) => self.operation(actor, call, event.value),
-            (EventKind::Resumes, Some(call)) => self.resume(actor, "goes on", call),
-            (EventKind::TimesOut, Some(call)) => self.resume(actor, "times out", call),
-            (EventKind::Panics, Some(call)) => self.push(
-                actor,
-                "panics",
-                Call {
-                    place: call.place,
-                    is_in_test: call.is_in_test,
-                    ..Call::default()
-                },
-                None,
-            ),
+            // A woken thread may find the lock taken again, so only its acquisition is a step.
+            (EventKind::Resumes, Some(_))
+                if self.last_row(actor).is_some_and(Row::waits_for_lock) => {}
+            (EventKind::Resumes, Some(call)) => _ = self.push(actor, StepKind::Resume, call),
+            (EventKind::TimesOut, Some(call)) => _ = self.push(actor, StepKind::Timeout, call),
+            (
+                EventKind::Panics,
+                Some(Call {
+                    place, is_in_test, ..
+                }),
+            ) => {
+                self.push(
+                    actor,
+                    StepKind::Panic,
+                    Call {
+                        place,
+                        is_in_test,
+                        ..Call::default()
+                    },
+                );
+            }
             (_, None) => {}
         }
     }
 
-    fn push(&mut self, actor: Actor, what: &'static str, call: Call, lock: Option<u64>) {
-        if actor != Actor::Clock {
-            self.last.insert(actor, self.rows.len());
+    fn add_lock_event(&mut self, actor: Actor, event: LockEvent, call: Option<Call>) {
+        match (event, call) {
+            (LockEvent::Request(Target::Lock(lock, mode), site), Some(call)) => {
+                let holders = self.graph.holds_of(lock).to_vec();
+                let row = self.wait(actor, call);
+                row.lock = Some(lock);
+                row.mode = Some(mode);
+                row.holders = holders;
+                row.is_await = site.is_async;
+            }
+            (LockEvent::Request(Target::Join(other), _), Some(call)) => {
+                if let Some(row_idx) = self.last_at(actor, &call) {
+                    self.rows[row_idx].joins = Some(other);
+                }
+            }
+            (LockEvent::Acquire(lock, mode, _), Some(call)) => {
+                // A guard lives on through the wait on a condition variable, and keeps its row.
+                let is_relock =
+                    call.effect == Effect::Waits && self.acquisitions.contains_key(&(actor, lock));
+                if !is_relock {
+                    let row_idx = self.acquire(actor, call, lock, mode);
+                    self.acquisitions.insert((actor, lock), row_idx);
+                } else if self.last_row(actor).is_some_and(Row::waits_for_lock) {
+                    self.acquire(actor, call, lock, mode);
+                }
+                let event = waits::Event::Acquire(lock, mode, self.acquisitions[&(actor, lock)]);
+                apply_observed(&mut self.graph, actor, event);
+            }
+            (LockEvent::Convert(lock, mode), call) => {
+                if let Some(call) = call {
+                    self.acquire(actor, call, lock, mode);
+                }
+                self.graph.apply(actor, waits::Event::Convert(lock, mode));
+            }
+            (LockEvent::Release(lock), _) => self.graph.apply(actor, waits::Event::Release(lock)),
+            _ => {}
         }
-        if matches!(what, "takes" | "got") {
-            self.held.push(self.rows.len());
+    }
+
+    /// Adds a row, and returns its index.
+    fn push(&mut self, actor: Actor, kind: StepKind, call: Call) -> usize {
+        let row_idx = self.rows.len();
+        if actor != Actor::Clock {
+            self.last.insert(actor, row_idx);
         }
         self.rows.push(Row {
             actor,
-            what,
+            kind,
             call,
-            lock,
+            lock: None,
+            mode: None,
             holders: Vec::new(),
+            joins: None,
+            is_await: false,
             event: 0,
             header: 0,
             object: 0,
         });
+        row_idx
     }
 
-    fn operation(&mut self, actor: Actor, call: Call, address: u64) {
-        let is_repeated = |row: &Row| {
-            row.actor == actor && row.what == "does" && row.call == call && call.is_repeating
+    fn last_row(&self, actor: Actor) -> Option<&Row> {
+        Some(&self.rows[*self.last.get(&actor)?])
+    }
+
+    /// Returns the index of an actor's last row, if that belongs to a call and has not completed it.
+    fn last_at(&self, actor: Actor, call: &Call) -> Option<usize> {
+        let row_idx = *self.last.get(&actor)?;
+        let row = &self.rows[row_idx];
+        let is_complete = matches!(row.kind, StepKind::Acquire | StepKind::AcquireAfterWait);
+        (row.call.is_at(call) && !is_complete).then_some(row_idx)
+    }
+
+    fn operation(&mut self, actor: Actor, mut call: Call, address: u64) {
+        // A lock that code under test implements takes several steps for one call.
+        if call.is_custom
+            && matches!(call.effect, Effect::Locks | Effect::Unlocks)
+            && let Some(row_idx) = self.last_at(actor, &call)
+            && (call.is_in_library || self.rows[row_idx].object == address)
+        {
+            return;
+        }
+        if call.effect == Effect::Unlocks {
+            call.operation.clear();
+            let row_idx = self.push(actor, StepKind::Release, call);
+            self.rows[row_idx].lock = Some(address as usize);
+            return;
+        }
+        if call.is_repeating
+            && let Some(row) = self.rows.last()
+            && (row.actor, row.kind, &row.call) == (actor, StepKind::Operation, &call)
+        {
+            return;
+        }
+        // A function that ends in a system call leaves no frame. Only a wake-up is such a step.
+        if call.operation.is_empty() {
+            call.operation = "wake".to_owned();
+        }
+        self.push(actor, StepKind::Operation, call);
+    }
+
+    /// Shows that a call has got its lock, and returns the index of that row.
+    fn acquire(&mut self, actor: Actor, call: Call, lock: usize, mode: Mode) -> usize {
+        let row_idx = match self.last_at(actor, &call) {
+            Some(row_idx) if self.rows[row_idx].kind == StepKind::Operation => {
+                self.rows[row_idx].kind = StepKind::Acquire;
+                self.rows[row_idx].call = call;
+                row_idx
+            }
+            Some(_) => self.push(actor, StepKind::AcquireAfterWait, call),
+            None => self.push(actor, StepKind::Acquire, call),
         };
-        let last = self.last.get(&actor).map(|row| &self.rows[*row]);
-        let continues = last.is_some_and(|last| {
-            last.call.is_at(&call) && (call.is_in_library || last.lock == Some(address))
-        });
-        match call.effect {
-            Effect::Locks | Effect::Unlocks if call.is_custom && continues => {}
-            Effect::Locks => self.push(actor, "takes", call, Some(address)),
-            Effect::Unlocks => {
-                self.release(actor, address);
-                self.push(
-                    actor,
-                    "frees",
-                    Call {
-                        operation: String::new(),
-                        ..call
-                    },
-                    Some(address),
-                );
-            }
-            _ if self.rows.last().is_some_and(is_repeated) => {}
-            // A function that ends in a system call leaves no frame. Only a wake-up is such a step.
-            _ if call.operation.is_empty() => self.push(
-                actor,
-                "does",
-                Call {
-                    operation: "wake".to_owned(),
-                    ..call
-                },
-                None,
-            ),
-            _ => self.push(actor, "does", call, None),
-        }
-    }
-
-    fn release(&mut self, actor: Actor, lock: u64) {
-        let holders = self.holders(Some(lock));
-        let own = holders.iter().rfind(|row| self.rows[**row].actor == actor);
-        let own = own.or(holders.first());
-        self.held.retain(|row| Some(row) != own);
-    }
-
-    /// Makes an actor's last operation the acquisition of an async lock.
-    fn poll_lock(&mut self, actor: Actor, call: Call, lock: u64) {
-        let is_same =
-            |row: &usize| self.rows[*row].call.is_at(&call) && self.rows[*row].what == "does";
-        match self.last.get(&actor).copied().filter(is_same) {
-            Some(row) => {
-                (self.rows[row].what, self.rows[row].lock) = ("takes", Some(lock));
-                self.held.push(row);
-            }
-            None => self.push(actor, "takes", call, Some(lock)),
-        }
+        self.rows[row_idx].lock = Some(lock);
+        self.rows[row_idx].mode = Some(mode);
+        row_idx
     }
 
     /// Marks an actor's last operation as one that is pending.
     fn suspend(&mut self, actor: Actor) {
-        if let Some(row) = self
-            .last
-            .get(&actor)
-            .map(|row| &mut self.rows[*row])
-            .filter(|row| row.what == "does")
-        {
-            row.what = "waits";
+        let Some(row_idx) = self.last.get(&actor) else {
+            return;
+        };
+        let row = &mut self.rows[*row_idx];
+        if row.kind == StepKind::Operation {
+            row.kind = StepKind::Wait;
+            row.is_await = true;
         }
     }
 
-    fn block(&mut self, actor: Actor, call: Call) {
-        let is_same =
-            |row: &usize| self.rows[*row].call.is_at(&call) && self.rows[*row].what != "waits";
-        match self.last.get(&actor).copied().filter(is_same) {
-            Some(row) => {
-                self.held.retain(|held| *held != row);
-                (self.rows[row].what, self.rows[row].call) = ("waits", call.clone());
-                self.rows[row].holders = self.holders(self.rows[row].lock);
+    /// Shows that a call waits, and returns that row.
+    fn wait(&mut self, actor: Actor, call: Call) -> &mut Row {
+        let row_idx = match self.last_at(actor, &call) {
+            Some(row_idx) => row_idx,
+            None => self.push(actor, StepKind::Wait, call.clone()),
+        };
+        let row = &mut self.rows[row_idx];
+        if !row.waits_for_lock() {
+            row.kind = StepKind::Wait;
+            row.call = call;
+        }
+        row
+    }
+
+    fn add_final_rows(&mut self) {
+        for row_idx in std::mem::take(&mut self.last).into_values() {
+            let mut row = self.rows[row_idx].clone();
+            row.event = usize::MAX;
+            if row.kind == StepKind::Wait {
+                row.kind = StepKind::Stuck;
+                row.holders = row
+                    .lock
+                    .map_or_else(Vec::new, |lock| self.graph.holds_of(lock).to_vec());
+            } else {
+                row.kind = StepKind::Unfinished;
             }
-            None => self.push(actor, "waits", call.clone(), None),
-        }
-        let own = self
-            .held
-            .iter()
-            .rposition(|row| self.rows[*row].actor == actor);
-        if let Some(own) = own.filter(|_| call.effect == Effect::Waits) {
-            self.released.insert(actor, self.held.remove(own));
-        }
-    }
-
-    fn resume(&mut self, actor: Actor, what: &'static str, call: Call) {
-        self.held.extend(self.released.remove(&actor));
-        let lock = self
-            .last
-            .get(&actor)
-            .and_then(|row| self.rows[*row].lock)
-            .filter(|_| call.effect == Effect::Locks);
-        self.push(actor, if lock.is_some() { "got" } else { what }, call, lock);
-    }
-
-    fn holders(&self, lock: Option<u64>) -> Vec<usize> {
-        self.held
-            .iter()
-            .copied()
-            .filter(|row| lock.is_some() && self.rows[*row].lock == lock)
-            .collect()
-    }
-
-    fn add_stuck(&mut self) {
-        for row in std::mem::take(&mut self.last).into_values() {
-            let row = self.rows[row].clone();
-            self.rows.push(Row {
-                what: "STUCK",
-                event: usize::MAX,
-                holders: self.holders(row.lock.filter(|_| row.what == "waits")),
-                ..row
-            });
+            self.rows.push(row);
         }
     }
 }

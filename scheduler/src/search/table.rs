@@ -3,8 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::departure::Departure;
-use super::steps::{Actor, Row};
+use super::notes::Note;
+use super::places::{Effect, ObjectKind};
+use super::steps::{Row, StepKind};
 use crate::json::{Value, json};
+use crate::shared::Actor;
+use crate::waits::internal::Mode;
 
 /// The number of steps of the longest period that is folded.
 const PERIOD_MAX: usize = 200;
@@ -19,47 +23,44 @@ pub(super) struct Table {
     pub(super) stuck: Vec<String>,
     /// The names of the locks that they wait for.
     pub(super) classes: BTreeSet<String>,
-    pub(super) notes: Vec<String>,
+    pub(super) notes: Vec<Note>,
 }
 
-/// The names of the actors and locks of some rows.
-struct Names<'a> {
-    actors: BTreeMap<Actor, String>,
-    /// The number and the declaration of each lock.
-    locks: BTreeMap<u64, (usize, Option<&'a str>)>,
+/// The names of actors and locks.
+pub(super) struct Names<'a> {
+    /// The name that each thread has given itself, or nothing.
+    threads: &'a [String],
+    pub(super) actors: BTreeMap<Actor, String>,
+    n_namesakes: BTreeMap<&'a str, usize>,
+    pub(super) locks: BTreeMap<usize, LockName<'a>>,
 }
 
-/// Renders the rows. `threads` has the name of each thread.
-pub(super) fn render(rows: &[Row], departure: Option<&Departure>, threads: &[String]) -> Table {
-    let passing = departure.map_or(&[][..], |own| &own.passing);
-    let mut names = Names {
-        actors: actor_names(rows.iter().chain(passing), threads),
-        locks: BTreeMap::new(),
-    };
-    let stuck_first = rows.iter().filter(|row| row.what == "STUCK").chain(rows);
-    for (lock, row) in stuck_first.filter_map(|row| Some((row.lock?, row))) {
-        let next = names.locks.len() + 1;
-        let (_, class) = names.locks.entry(lock).or_insert((next, None));
-        *class = class.or(row.call.class.as_deref());
-    }
+/// The name of a lock.
+pub(super) struct LockName<'a> {
+    pub(super) number: usize,
+    /// The lock's declaration.
+    pub(super) class: Option<&'a str>,
+    kind: Option<ObjectKind>,
+}
 
-    let (before, after) = rows.split_at(departure.map_or(0, |own| own.row));
+/// Renders the rows.
+pub(super) fn render(names: &Names<'_>, rows: &[Row], departure: Option<&Departure>) -> Table {
     let mut table = Table::default();
+    let (before, after) = rows.split_at(departure.map_or(0, |departure| departure.row));
     table
         .steps
         .extend(folded(before, |row| names.step(row, rows)));
-    if let [overtaken, ..] = passing {
+    if let Some(Departure { passing, .. }) = departure {
         let marker = Row {
-            what: "OVERTAKEN",
+            kind: StepKind::Overtaken,
             holders: Vec::new(),
-            ..overtaken.clone()
+            ..passing[0].clone()
         };
         table.steps.push(names.step(&marker, rows));
-        let lines: String = passing.iter().map(|row| names.line(row)).collect();
-        let number = table.steps.len();
-        table.notes.push(format!(
-            "the test passes if, from step {number}, it goes on like this instead:{lines}"
-        ));
+        table.notes.push(Note::PassingSchedule {
+            step: table.steps.len(),
+            lines: passing.iter().map(|row| names.line(row)).collect(),
+        });
     }
     table
         .steps
@@ -67,115 +68,211 @@ pub(super) fn render(rows: &[Row], departure: Option<&Departure>, threads: &[Str
 
     for (number, step) in (1_usize..).zip(&mut table.steps) {
         step["step"] = json!(number);
-        if step["what"] == "STUCK" {
-            table.stuck.extend(step["task"].as_str().map(str::to_owned));
-            table
-                .classes
-                .extend(step["class"].as_str().map(str::to_owned));
-        }
+    }
+    for row in rows.iter().filter(|row| row.kind.is_final()) {
+        table.stuck.push(names.actors[&row.actor].clone());
+        table.classes.extend(names.class(row).map(str::to_owned));
     }
     table
 }
 
 /// Returns the steps of the rows. Of a period that repeats, only the first round is kept.
 fn folded(mut rows: &[Row], step: impl Fn(&Row) -> Value) -> Vec<Value> {
-    let key = |row: &Row| (row.actor, row.what);
-    let is_alike = |(a, b): &(&Row, &Row)| key(a) == key(b) && a.call == b.call;
     let mut steps = Vec::new();
-    while let [first, ..] = rows {
-        let repeats = |period: usize| {
-            let n_alike = rows
-                .iter()
-                .zip(&rows[period..])
-                .take_while(is_alike)
-                .count();
-            (period, n_alike / period)
-        };
+    while !rows.is_empty() {
+        // Of equal savings the last one wins, which is the shortest period.
         let (period, n_repeats) = (1..=PERIOD_MAX.min(rows.len() / 2))
             .rev()
-            .map(repeats)
+            .map(|period| (period, count_repeats(rows, period)))
             .filter(|(period, n_repeats)| *n_repeats >= 2 && period * n_repeats >= FOLDED_MIN)
             .max_by_key(|(period, n_repeats)| period * n_repeats)
             .unwrap_or((1, 0));
-        steps.push(step(first));
-        steps.extend(rows[1..period].iter().map(&step));
+        steps.extend(rows[..period].iter().map(&step));
         if n_repeats > 0 {
             let object = format!("the {period} above, {n_repeats} more times");
-            steps.push(json!({"task": "", "what": "repeats", "object": object}));
+            steps.push(json!({"task": "", "kind": "repeat", "what": "repeats", "object": object}));
         }
         rows = &rows[period * (n_repeats + 1)..];
     }
     steps
 }
 
-impl Names<'_> {
+fn count_repeats(rows: &[Row], period: usize) -> usize {
+    let pairs = rows.iter().zip(&rows[period..]);
+    let alike = pairs.take_while(|(a, b)| (a.actor, a.kind, &a.call) == (b.actor, b.kind, &b.call));
+    alike.count() / period
+}
+
+impl<'a> Names<'a> {
+    /// Numbers the actors in the order in which they were started, and the awaited locks first.
+    pub(super) fn new(
+        threads: &'a [String],
+        rows: &'a [Row],
+        departure: Option<&Departure>,
+    ) -> Names<'a> {
+        let mut names = Names {
+            threads,
+            actors: BTreeMap::new(),
+            n_namesakes: BTreeMap::new(),
+            locks: BTreeMap::new(),
+        };
+        let passing = departure.iter().flat_map(|departure| &departure.passing);
+        for actor in BTreeSet::from_iter(rows.iter().chain(passing).map(|row| row.actor)) {
+            names.add_actor(actor);
+        }
+        for row in rows.iter().filter(|row| row.kind.is_final()).chain(rows) {
+            let Some(lock) = row.lock else { continue };
+            let number = names.locks.len() + 1;
+            let name = names.locks.entry(lock).or_insert(LockName {
+                number,
+                class: None,
+                kind: None,
+            });
+            name.class = name.class.or(row.call.class.as_deref());
+            // The wait on a condition variable takes a lock too, but says nothing of its kind.
+            if row.call.effect != Effect::Waits {
+                name.kind = name.kind.or(row.call.object_kind);
+            }
+        }
+        names
+    }
+
+    /// Gives an actor a name that no other has, unless it has one.
+    pub(super) fn add_actor(&mut self, actor: Actor) {
+        if self.actors.contains_key(&actor) {
+            return;
+        }
+        let given = match actor {
+            Actor::Clock => "clock",
+            Actor::Thread(thread) if !self.threads[thread].starts_with("tokio-r") => {
+                &self.threads[thread]
+            }
+            Actor::Thread(_) | Actor::Task(_) => "",
+        };
+        let count = self.n_namesakes.entry(given).or_default();
+        loop {
+            *count += 1;
+            let name = match (given, *count) {
+                ("", n) => format!("task {n}"),
+                (_, 1) => given.to_owned(),
+                (_, n) => format!("{given} ({n})"),
+            };
+            // A thread may call itself `task 1`.
+            if self.actors.values().all(|other| *other != name) {
+                self.actors.insert(actor, name);
+                return;
+            }
+        }
+    }
+
+    fn class<'r>(&'r self, row: &'r Row) -> Option<&'r str> {
+        let lock = self.locks.get(&row.lock?)?;
+        row.call.class.as_deref().or(lock.class)
+    }
+
     fn step(&self, row: &Row, rows: &[Row]) -> Value {
-        let lock = row.lock.and_then(|lock| self.locks.get(&lock));
-        let number = lock.map(|(number, _)| format!(" #{number}"));
-        let object = format!("{}{}", row.call.operation, number.unwrap_or_default());
+        let (kind, what) = kind_and_verb(row);
+        let operation = &row.call.operation;
         let mut step = json!({
-            "task": self.actors[&row.actor], "what": row.what, "object": object.trim(),
-            "class": lock.and_then(|(_, class)| row.call.class.as_deref().or(*class)),
+            "task": self.actors[&row.actor], "kind": kind, "what": what,
+            "object": operation, "operation": operation, "class": self.class(row),
         });
         if row.actor != Actor::Clock {
-            (step["file"], step["line"]) = (json!(row.call.place.0), json!(row.call.place.1));
+            step["file"] = json!(row.call.place.0);
+            step["line"] = json!(row.call.place.1);
         }
 
-        let holder = |held: &usize| {
-            let Row { actor, call, .. } = &rows[*held];
-            let (task, (file, line)) = (&self.actors[actor], &call.place);
-            let fields =
-                json!({"task": task, "operation": call.operation, "file": file, "line": line});
-            (format!("{task}, since {file}:{line}"), fields)
-        };
-        let (texts, holders): (Vec<String>, Vec<Value>) = row.holders.iter().map(holder).unzip();
-        if !holders.is_empty() {
-            (step["held_by"], step["holders"]) = (json!(texts.join("; ")), json!(holders));
+        let mut object_kind = row.call.object_kind;
+        if let Some(lock) = row.lock.and_then(|lock| self.locks.get(&lock)) {
+            let name = format!("#{}", lock.number);
+            step["object"] = json!(format!("{operation} {name}").trim());
+            step["object_name"] = json!(name);
+            step["object_id"] = json!(lock.number);
+            object_kind = lock.kind.or(Some(ObjectKind::Lock));
+        } else if let Some(name) = row.joins.and_then(|actor| self.actors.get(&actor)) {
+            step["joins"] = json!(name);
+            object_kind = Some(ObjectKind::Task);
+        }
+        if let Some(kind) = object_kind {
+            step["object_kind"] = json!(object_kind_id(kind));
+        }
+        if let Some(mode) = row.mode {
+            step["mode"] = json!(mode_id(mode));
+        }
+        if row.is_await {
+            step["awaits"] = json!(true);
+        }
+        if !row.holders.is_empty() {
+            self.add_holders(&mut step, row, rows);
         }
         step
     }
 
-    fn line(
-        &self,
-        Row {
-            actor, what, call, ..
-        }: &Row,
-    ) -> String {
-        let (task, (file, line)) = (&self.actors[actor], &call.place);
-        format!("\n  {task:7} {file}:{line}  {what} {}", call.operation)
-            .trim_end()
-            .to_owned()
+    fn add_holders(&self, step: &mut Value, row: &Row, rows: &[Row]) {
+        let mut texts = Vec::new();
+        let mut holders = Vec::new();
+        for hold in &row.holders {
+            let Row { actor, call, .. } = &rows[hold.site];
+            let task = &self.actors[actor];
+            let (file, line) = &call.place;
+            texts.push(format!("{task}, since {file}:{line}"));
+            holders.push(json!({
+                "task": task, "operation": call.operation, "mode": mode_id(hold.mode),
+                "file": file, "line": line,
+            }));
+        }
+        step["held_by"] = json!(texts.join("; "));
+        step["holders"] = json!(holders);
+    }
+
+    fn line(&self, row: &Row) -> String {
+        let task = &self.actors[&row.actor];
+        let (file, line) = &row.call.place;
+        let (_, what) = kind_and_verb(row);
+        let text = format!("{task:7} {file}:{line}  {what} {}", row.call.operation);
+        text.trim_end().to_owned()
     }
 }
 
-/// Names the actors. Those without a name of their own are numbered in the order in which they
-/// were started, and so are those that share one.
-fn actor_names<'a>(
-    rows: impl Iterator<Item = &'a Row>,
-    threads: &[String],
-) -> BTreeMap<Actor, String> {
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    let name = |actor| {
-        let own = match actor {
-            Actor::Clock => "clock",
-            Actor::Thread(thread) => &threads[thread],
-            Actor::Task(_) => "",
-        };
-        let own = if own.is_empty() || own.starts_with("tokio-r") {
-            "task"
-        } else {
-            own
-        };
-        let count = counts.entry(own).or_default();
-        *count += 1;
-        match (own, *count) {
-            ("task", n) => (actor, format!("task {n}")),
-            (_, 1) => (actor, own.to_owned()),
-            (_, n) => (actor, format!("{own} ({n})")),
-        }
-    };
-    BTreeSet::from_iter(rows.map(|row| row.actor))
-        .into_iter()
-        .map(name)
-        .collect()
+/// Returns the protocol's id for the kind of a step, and the word that the user sees.
+fn kind_and_verb(row: &Row) -> (&'static str, &'static str) {
+    match row.kind {
+        StepKind::Operation if row.call.notifies => ("notify", "does"),
+        StepKind::Operation => ("operation", "does"),
+        StepKind::Acquire => ("acquire", "takes"),
+        StepKind::AcquireAfterWait => ("acquire-after-wait", "got"),
+        StepKind::Release => ("release", "frees"),
+        StepKind::Wait => ("wait", "waits"),
+        StepKind::Resume => ("resume", "goes on"),
+        StepKind::Timeout => ("timeout", "times out"),
+        StepKind::Panic => ("panic", "panics"),
+        StepKind::Clock => ("clock", "runs ahead"),
+        StepKind::Overtaken => ("overtaken", "OVERTAKEN"),
+        StepKind::Stuck => ("stuck", "STUCK"),
+        StepKind::Unfinished => ("unfinished", "STUCK"),
+    }
+}
+
+fn object_kind_id(kind: ObjectKind) -> &'static str {
+    match kind {
+        ObjectKind::Lock => "lock",
+        ObjectKind::Shard => "shard",
+        ObjectKind::Once => "once",
+        ObjectKind::AsyncLock => "async-lock",
+        ObjectKind::Semaphore => "semaphore",
+        ObjectKind::Condvar => "condvar",
+        ObjectKind::Task => "task",
+    }
+}
+
+fn mode_id(mode: Mode) -> &'static str {
+    match mode {
+        Mode::Write => "write",
+        Mode::Read => "read",
+        Mode::RecursiveRead => "recursive-read",
+        Mode::Upgradable => "upgradable",
+        Mode::Upgrade => "upgrade",
+        Mode::Reentrant => "reentrant",
+        Mode::Permit => "permit",
+    }
 }

@@ -1,16 +1,15 @@
 //! The verdict of a search without a failure, and the notes on what it left out.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::notes::{Listing, NONDETERMINISM, Note};
 use super::runs::Runs;
 use super::systematic::Searched;
 use super::{places, protocol};
 use crate::json::json;
 use crate::settings::N_EXECUTIONS_MIN;
-use crate::shared::Seen;
-
-/// The note by which the runner recognises a test that passed and has only one schedule.
-const NO_CHOICE: &str = "there was no step at which two tasks could go on, and nothing was chosen";
+use crate::shared::{CodeAddresses, Seen};
 
 /// The things that a systematic search does not vary.
 const NOT_VARIED: [Seen; 12] = [
@@ -68,7 +67,7 @@ pub(super) fn gap(coverage: &Coverage) -> String {
 }
 
 /// Ends a search that did all that was asked.
-pub(super) fn passed(runs: &Runs<'_>, coverage: &Coverage) {
+pub(super) fn passed(runs: &mut Runs<'_>, coverage: &Coverage) {
     let seen = coverage.seen;
     if seen.has(Seen::FOREIGN_THREAD) {
         return cut_off(runs, coverage, &gap(coverage));
@@ -83,7 +82,7 @@ pub(super) fn passed(runs: &Runs<'_>, coverage: &Coverage) {
     let mut notes = notes(runs, coverage);
     let verdict = match (runs.settings.preemptions, coverage.searched) {
         _ if !coverage.has_choice => {
-            notes.push(NO_CHOICE.to_owned());
+            notes.push(Note::NoChoice);
             json!({"kind": "nothing-explored"})
         }
         _ if coverage.is_complete() => json!({"kind": "complete"}),
@@ -92,7 +91,7 @@ pub(super) fn passed(runs: &Runs<'_>, coverage: &Coverage) {
         }
         (None, _) => json!({"kind": "sampled", "schedules": coverage.n_sampled}),
         (Some(_), _) if coverage.is_nondeterministic => {
-            json!({"kind": "not-deterministic", "cause": ERRATIC})
+            json!({"kind": "not-deterministic", "cause": NONDETERMINISM})
         }
         (Some(bound), Searched::All) => json!({"kind": "complete-up-to", "preemptions": bound}),
         (Some(bound), Searched::UpTo(done)) if done >= bound => {
@@ -104,25 +103,28 @@ pub(super) fn passed(runs: &Runs<'_>, coverage: &Coverage) {
 }
 
 /// Ends a search after its first execution, for a reason.
-pub(super) fn passed_once(runs: &Runs<'_>, reason: &str) {
+pub(super) fn passed_once(runs: &mut Runs<'_>, reason: &'static str) {
+    let mut notes = vec![Note::PassedOnce(reason)];
+    notes.extend(lock_notes(runs));
     protocol::describe(runs.settings, 1);
     protocol::end(
         runs,
         &json!({"kind": "sampled", "schedules": 1_u32}),
-        &[reason.to_owned()],
+        &notes,
     );
 }
 
 /// Ends a search whose budget or turn is over.
-pub(super) fn out_of_time(runs: &Runs<'_>, coverage: &Coverage) {
-    match runs.settings.turn.is_some() && runs.n_executions >= N_EXECUTIONS_MIN {
-        true => passed(runs, coverage),
-        false => cut_off(runs, coverage, "budget"),
+pub(super) fn out_of_time(runs: &mut Runs<'_>, coverage: &Coverage) {
+    if runs.settings.turn.is_some() && runs.n_executions >= N_EXECUTIONS_MIN {
+        passed(runs, coverage);
+    } else {
+        cut_off(runs, coverage, "budget");
     }
 }
 
 /// Ends a search that did less than was asked.
-pub(super) fn cut_off(runs: &Runs<'_>, coverage: &Coverage, reason: &str) {
+pub(super) fn cut_off(runs: &mut Runs<'_>, coverage: &Coverage, reason: &str) {
     let done = match coverage.searched {
         Searched::UpTo(done)
             if runs.settings.preemptions.is_some() && !coverage.is_nondeterministic =>
@@ -132,7 +134,8 @@ pub(super) fn cut_off(runs: &Runs<'_>, coverage: &Coverage, reason: &str) {
         _ => None,
     };
     let verdict = json!({"kind": "cut-off", "reason": reason, "preemptions_done": done});
-    protocol::end(runs, &verdict, &notes(runs, coverage));
+    let notes = notes(runs, coverage);
+    protocol::end(runs, &verdict, &notes);
 }
 
 /// Ends a search whose first schedule passed, and then failed.
@@ -147,82 +150,73 @@ pub(super) fn not_repeatable(runs: &Runs<'_>, failure: &str) {
     );
 }
 
-const ERRATIC: &str = "one schedule gave two different executions, so the test depends on something outside, such as files";
-
-fn notes(runs: &Runs<'_>, coverage: &Coverage) -> Vec<String> {
-    let (seen, is_bounded) = (coverage.seen, runs.settings.preemptions.is_some());
-    let delays = format!(
-        "time ran ahead of a thread by at most {:?} (--max-delay)",
-        Duration::from_nanos(runs.settings.max_delay_ns)
-    );
-    let notes = [
-        (
-            seen.has(Seen::TOKIO) && is_bounded,
-            "each operation of tokio was one step (--also tokio switches inside them)",
-        ),
+fn notes(runs: &mut Runs<'_>, coverage: &Coverage) -> Vec<Note> {
+    let seen = coverage.seen;
+    let is_bounded = runs.settings.preemptions.is_some();
+    let max_delay = Duration::from_nanos(runs.settings.max_delay_ns);
+    let cut = Note::CutExecutions {
+        n_cut: coverage.n_cut,
+        n_executions: runs.n_executions,
+    };
+    let candidates = [
+        (seen.has(Seen::TOKIO) && is_bounded, Note::AtomicTokio),
         (
             seen.has(Seen::OUTPUT_LOCK) && coverage.has_choice,
-            "taking the lock of stdout or stderr is no step",
+            Note::OutputLock,
         ),
-        (
-            seen.has(Seen::SETTLED),
-            "the test's `yield_now` waited until every task had waited or yielded, as it does on one thread",
-        ),
+        (seen.has(Seen::SETTLED), Note::SettledYield),
         (
             seen.has(Seen::TIME) && !is_bounded && coverage.late_failure.is_none(),
-            delays.as_str(),
+            Note::MaxDelay(max_delay),
         ),
-        (
-            seen.has(Seen::TIME) && is_bounded,
-            "time did not run ahead: what a slow thread meets was not explored",
-        ),
+        (seen.has(Seen::TIME) && is_bounded, Note::NoDelay),
         (
             seen.has_any(&[Seen::RANDOM, Seen::HASHER]) && is_bounded,
-            "random numbers came from one fixed stream",
+            Note::FixedRandom,
         ),
-        (
-            seen.has(Seen::QUEUED_TASKS),
-            "while every worker was busy, further tasks waited in tokio's order",
-        ),
-        (
-            coverage.is_pruned && is_bounded,
-            "some schedules were left out, such as those in which a thread keeps spinning",
-        ),
-        (
-            seen.has(Seen::SOCKET),
-            "sockets are real: delays and partial reads on them were not explored",
-        ),
-        (
-            seen.has(Seen::PROCESS),
-            "other processes ran outside the scheduler",
-        ),
-        (coverage.is_nondeterministic, ERRATIC),
-        (
-            runs.places.hints.are_lost,
-            "the search is not aimed at findings: the analyser's hints could not be read",
-        ),
-        (
-            runs.has_missed_aims,
-            "the search may miss a finding's lines: the test takes locks through too many calls",
-        ),
+        (seen.has(Seen::QUEUED_TASKS), Note::QueuedTasks),
+        (coverage.is_pruned && is_bounded, Note::Pruned),
+        (seen.has(Seen::SOCKET), Note::RealSockets),
+        (seen.has(Seen::PROCESS), Note::OtherProcesses),
+        (coverage.is_nondeterministic, Note::Nondeterministic),
+        (runs.places.hints.are_lost, Note::LostHints),
+        (runs.has_missed_aims, Note::MissedAims),
         (
             seen.has(Seen::LOCAL_TASKS) && runs.keeps_order(),
-            "tasks on one thread ran only in tokio's own order, as asked",
+            Note::KeptOrder,
         ),
+        (coverage.n_cut > 0, cut),
     ];
-    let notes = notes
-        .into_iter()
-        .filter(|(applies, _)| *applies)
-        .map(|(_, note)| note.to_owned());
-    let cut = (coverage.n_cut > 0).then(|| {
-        format!(
-            "long executions were sampled only as far as a limit on steps: {} of {}",
-            coverage.n_cut, runs.n_executions
-        )
-    });
+    let mut notes = Vec::new();
+    for (applies, note) in candidates {
+        if applies {
+            notes.push(note);
+        }
+    }
+    notes.extend(lock_notes(runs));
+    notes.extend(runs.places.symbolizer.problem().map(Note::NoLines));
+    notes.extend(coverage.late_failure.clone().map(Note::LateFailure));
     notes
-        .chain(cut)
-        .chain(runs.places.symbolizer.problem())
-        .chain(coverage.late_failure.clone())
-        .collect()
+}
+
+/// Returns the notes on the cycles that the wait-for graph could not judge.
+fn lock_notes(runs: &mut Runs<'_>) -> Vec<Note> {
+    let shared = runs.server.shared();
+    let places = &mut runs.places;
+    let methods = listing(&shared.unknown_methods, |address| places.function(address));
+    let lines = listing(&shared.left_waits, |call| {
+        places.line(call).unwrap_or_else(|| places.function(call))
+    });
+    let mut notes = Vec::from_iter(methods.map(Note::UnknownMethods));
+    notes.extend(lines.map(Note::LeftCycle));
+    notes
+}
+
+fn listing(addresses: &CodeAddresses, name: impl FnMut(usize) -> String) -> Option<Listing> {
+    // The instances of a generic function share a name.
+    let names = BTreeSet::from_iter(addresses.all().iter().copied().map(name));
+    (!names.is_empty()).then(|| Listing {
+        names: Vec::from_iter(names),
+        is_cut: addresses.is_cut,
+    })
 }

@@ -1,4 +1,4 @@
-//! The hooks that an overlay adds to tokio (`model-runner/src/build/instrument/tokio_patch.rs`).
+//! The hooks that an overlay adds to tokio (`model-runner/src/build/patches/tokio/schedule.rs`).
 
 use crate::execution::{Execution, with};
 use crate::shared::Seen;

@@ -145,6 +145,12 @@ fn budget(copy: &mut LibraryCopy) -> EditResult {
 
 /// Every async lock waits in one function. The scheduler learns the method from the frames above it.
 fn acquisitions(copy: &mut LibraryCopy) -> EditResult {
+    // An attempt only names its semaphore. The scheduler sees whether it changes the count.
+    copy.replace(
+        SEMAPHORE,
+        "Result<(), TryAcquireError> {",
+        "$0 unsafe { crate::__interlock_tokio_acquires(self as *const Semaphore as usize, false) };",
+    )?;
     let hooked = "({ let poll = $0; \
         unsafe { crate::__interlock_tokio_acquires(semaphore as *const Semaphore as usize, poll.is_ready()) }; poll })";
     any_of(["*queued", "queued"].map(|queued| {

@@ -1,0 +1,138 @@
+//! The notes on a verdict. The runner acts on a note's id, and only shows its text.
+
+use std::time::Duration;
+
+/// The text for a test whose executions differ under one schedule.
+pub(super) const NONDETERMINISM: &str = "one schedule gave two different executions, so the test depends on something outside, such as files";
+
+/// A fact that qualifies a verdict.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Note {
+    NoChoice,
+    /// The first execution was enough, for this reason.
+    PassedOnce(&'static str),
+    AtomicTokio,
+    OutputLock,
+    SettledYield,
+    MaxDelay(Duration),
+    NoDelay,
+    FixedRandom,
+    QueuedTasks,
+    Pruned,
+    RealSockets,
+    OtherProcesses,
+    Nondeterministic,
+    LostHints,
+    MissedAims,
+    KeptOrder,
+    CutExecutions {
+        n_cut: u64,
+        n_executions: u64,
+    },
+    /// The symbolizer's account of its failure.
+    NoLines(String),
+    /// The account of a failure that needs a longer delay than is allowed.
+    LateFailure(String),
+    /// The methods of locks that have no row in the table of operations.
+    UnknownMethods(Listing),
+    /// The lines of the waits that formed a doubtful cycle when the test ended.
+    LeftCycle(Listing),
+
+    AssumesOrder,
+    PassingSchedule {
+        step: usize,
+        lines: Vec<String>,
+    },
+    NoTimeToRecord,
+    NoStepInSource,
+    PartialSteps,
+    FirstExecution,
+    ChangedOrder(OrderChange),
+    /// Time ran ahead. A cycle counts whatever delay it needs, so no option limits that one.
+    Delay {
+        delay: Duration,
+        is_limited: bool,
+    },
+    VirtualClock,
+}
+
+/// Some names, of which there may be more.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Listing {
+    pub(super) names: Vec<String>,
+    pub(super) is_cut: bool,
+}
+
+/// The way in which an execution left the order of a current-thread runtime or a `LocalSet`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OrderChange {
+    Parallel,
+    Yield,
+    Polls,
+}
+
+impl Note {
+    /// Returns the protocol's id of the note, and its text.
+    #[rustfmt::skip]
+    pub(super) fn id_and_text(&self) -> (&'static str, String) {
+        match self {
+            Note::NoChoice => ("no-choice", "there was no step at which two tasks could go on, and nothing was chosen".into()),
+            Note::PassedOnce(reason) => ("passed-once", (*reason).into()),
+            Note::AtomicTokio => ("atomic-tokio", "each operation of tokio was one step (--also tokio switches inside them)".into()),
+            Note::OutputLock => ("output-lock", "taking the lock of stdout or stderr is no step".into()),
+            Note::SettledYield => ("settled-yield", "the test's `yield_now` waited until every task had waited or yielded, as it does on one thread".into()),
+            Note::MaxDelay(delay) => ("max-delay", format!("time ran ahead of a thread by at most {delay:?} (--max-delay)")),
+            Note::NoDelay => ("no-delay", "time did not run ahead: what a slow thread meets was not explored".into()),
+            Note::FixedRandom => ("fixed-random", "random numbers came from one fixed stream".into()),
+            Note::QueuedTasks => ("queued-tasks", "while every worker was busy, further tasks waited in tokio's order".into()),
+            Note::Pruned => ("pruned", "some schedules were left out, such as those in which a thread keeps spinning".into()),
+            Note::RealSockets => ("real-sockets", "sockets are real: delays and partial reads on them were not explored".into()),
+            Note::OtherProcesses => ("other-processes", "other processes ran outside the scheduler".into()),
+            Note::Nondeterministic => ("nondeterministic", NONDETERMINISM.into()),
+            Note::LostHints => ("lost-hints", "the search is not aimed at findings: the analyser's hints could not be read".into()),
+            Note::MissedAims => ("missed-aims", "the search may miss a finding's lines: the test takes locks through too many calls".into()),
+            Note::KeptOrder => ("kept-order", "tasks on one thread ran only in tokio's own order, as asked".into()),
+            Note::CutExecutions { n_cut, n_executions } => ("cut-executions", format!("long executions were sampled only as far as a limit on steps: {n_cut} of {n_executions}")),
+            Note::NoLines(problem) => ("no-lines", problem.clone()),
+            Note::LateFailure(account) => ("late-failure", account.clone()),
+            Note::UnknownMethods(methods) => ("unknown-lock-methods", format!("a cycle through an unknown method of a lock may be missed: {} ({})", methods.names.len(), methods.text())),
+            Note::LeftCycle(lines) => ("left-cycle", format!("a cycle of waits was left when the test ended, but a cancellation, a moved guard or a new permit could end it: {}", lines.text())),
+
+            Note::AssumesOrder => ("assumes-order", "the test's own code seems to assume the order in which one thread polls tasks".into()),
+            Note::PassingSchedule { step, lines } => ("passing-schedule", format!("the test passes if, from step {step}, it goes on like this instead:\n  {}", lines.join("\n  "))),
+            Note::NoTimeToRecord => ("no-time-to-record", "there was no time to record the steps; a replay shows them".into()),
+            Note::NoStepInSource => ("no-step-in-source", "no step is in the workspace's own source".into()),
+            Note::PartialSteps => ("partial-steps", "only some of the steps were recorded".into()),
+            Note::FirstExecution => ("first-execution", "the very first execution failed, so plain `cargo test` may fail too".into()),
+            Note::ChangedOrder(change) => ("changed-order", format!("{}; `keep-task-order` in interlock.toml or --keep-runtime rules that out", change.text())),
+            Note::Delay { delay, is_limited } => {
+                let limit = if *is_limited { "; --max-delay limits that" } else { "" };
+                ("delay", format!("time ran ahead of a thread by {delay:.1?}, as on a busy machine{limit}"))
+            }
+            Note::VirtualClock => ("virtual-clock", "the test's clock is virtual, but files, sockets and other processes keep real time".into()),
+        }
+    }
+}
+
+impl Listing {
+    fn text(&self) -> String {
+        let more = if self.is_cut { " and more" } else { "" };
+        format!("{}{more}", self.names.join(", "))
+    }
+}
+
+impl OrderChange {
+    fn text(self) -> &'static str {
+        match self {
+            OrderChange::Parallel => {
+                "tasks ran in parallel, though the test asks for a current-thread runtime"
+            }
+            OrderChange::Yield => {
+                "a task yielded at an `await`, as it does when its budget is spent"
+            }
+            OrderChange::Polls => {
+                "the tasks of one thread were polled in another order than tokio's usual one"
+            }
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! The way in which a test failed, as its exit and the output of `std` and libtest show.
+
+use super::runs::Ending;
+use crate::sys::Signal;
+
+/// The number of characters of a message.
+const MESSAGE_CHARS_MAX: usize = 2_000;
+/// The words that introduce the location of a panic.
+const PANIC: &str = " panicked at ";
+/// The beginnings of the lines that follow the message of a panic.
+const AFTER_PANIC: [&str; 4] = ["note: run with", "thread '", "FAILED", "Error: "];
+
+/// A failure without its steps.
+pub(super) struct Symptom {
+    kind: Kind,
+    /// The last panic other than the failure itself.
+    earlier_panic: Option<String>,
+}
+
+enum Kind {
+    Deadlock,
+    OnlyTimers,
+    Livelock,
+    /// A signal, with the last words of a process that aborted.
+    Killed(Signal, Option<String>),
+    MissingPanic,
+    Error(String),
+    Panic(String),
+    Exit(i32),
+    Other,
+}
+
+impl Symptom {
+    pub(super) fn of(ending: Ending, output: &str, test: &str) -> Symptom {
+        let mut panics = panics(output, test);
+        let kind = match (ending, returned_error(output), panics.last()) {
+            (Ending::Deadlock, ..) => Kind::Deadlock,
+            (Ending::OnlyTimers, ..) => Kind::OnlyTimers,
+            (Ending::Steps, ..) => Kind::Livelock,
+            (Ending::Killed(signal), ..) => {
+                let last = output.lines().rfind(|line| !line.trim().is_empty());
+                Kind::Killed(
+                    signal,
+                    last.filter(|_| signal == Signal::ABORT).map(str::to_owned),
+                )
+            }
+            _ if output.contains("test did not panic as expected") => Kind::MissingPanic,
+            (_, Some(error), _) => Kind::Error(error.to_owned()),
+            (_, None, Some(panic)) => Kind::Panic(panic.clone()),
+            (Ending::Failed(code), None, None) => Kind::Exit(code),
+            (_, None, None) => Kind::Other,
+        };
+        if let Kind::Panic(last) = &kind {
+            panics.retain(|panic| panic != last);
+        }
+        Symptom {
+            kind,
+            earlier_panic: panics.pop(),
+        }
+    }
+
+    /// Returns the protocol's id for this kind of failure.
+    pub(super) fn id(&self) -> &'static str {
+        match self.kind {
+            Kind::Deadlock => "deadlock",
+            Kind::OnlyTimers | Kind::Livelock => "livelock",
+            Kind::Killed(..) => "signal",
+            Kind::Error(_) => "error",
+            Kind::Panic(_) => "panic",
+            Kind::Exit(_) => "exit",
+            Kind::MissingPanic | Kind::Other => "other",
+        }
+    }
+
+    /// Describes the failure. `stuck` has the names of the tasks that never end.
+    pub(super) fn message(&self, stuck: &[String]) -> String {
+        let mut message = match &self.kind {
+            Kind::Deadlock if stuck.is_empty() => "deadlock!".to_owned(),
+            Kind::Deadlock => format!("deadlock! blocked tasks: [{}]", stuck.join(", ")),
+            Kind::OnlyTimers => "the test never ends: it waits while only timers fire".to_owned(),
+            Kind::Livelock => {
+                "the test never ends: threads keep running, though other schedules end early"
+                    .to_owned()
+            }
+            Kind::Killed(signal, None) => format!("the process died of {}", signal_name(*signal)),
+            Kind::Killed(signal, Some(last)) => {
+                format!("the process died of {}: {last}", signal_name(*signal))
+            }
+            Kind::MissingPanic => "the test did not panic as expected".to_owned(),
+            Kind::Error(error) => format!("the test returned an error: {error}"),
+            Kind::Panic(panic) => panic.clone(),
+            Kind::Exit(code) => format!("the process exited with code {code}"),
+            Kind::Other => "the test failed".to_owned(),
+        };
+        if let Some(earlier) = &self.earlier_panic {
+            message = format!("{message}\nafter the panic: {earlier}");
+        }
+        message.chars().take(MESSAGE_CHARS_MAX).collect()
+    }
+}
+
+fn signal_name(signal: Signal) -> String {
+    match signal {
+        Signal::SEGMENTATION_FAULT => {
+            "a segmentation fault (a bad pointer, or a stack overflow)".to_owned()
+        }
+        Signal::ABORT => "an abort".to_owned(),
+        _ => format!("signal {signal}"),
+    }
+}
+
+/// Returns the error that `Termination::report` has printed for the test function.
+fn returned_error(output: &str) -> Option<&str> {
+    let (before, rest) = output.rsplit_once("Error: ")?;
+    let begins_line = before.ends_with('\n') || before.ends_with("... ");
+    rest.lines()
+        .next()
+        .filter(|_| begins_line && !rest.contains(PANIC))
+}
+
+/// Returns the message of each panic in a test's output, with its location. Panics after the last
+/// one of the thread called `test` are left out, because they only follow from it.
+fn panics(output: &str, test: &str) -> Vec<String> {
+    let last_of_test = output.rfind(&format!("thread '{test}' "));
+    let n_panics = last_of_test.map_or(usize::MAX, |at| output[..at].matches(PANIC).count() + 1);
+    output
+        .split(PANIC)
+        .skip(1)
+        .take(n_panics)
+        .filter_map(parse_panic)
+        .collect()
+}
+
+fn parse_panic(report: &str) -> Option<String> {
+    let (place, rest) = report.split_once(":\n")?;
+    let place = place
+        .rsplit_once(':')
+        .map_or(place, |(place, _column)| place);
+    let text: Vec<&str> = rest
+        .lines()
+        .take_while(|line| !AFTER_PANIC.iter().any(|start| line.starts_with(start)))
+        .collect();
+    Some(format!("{} ({place})", text.join("\n").trim_end()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_panic_is_read_with_its_place() {
+        let output = "test it ... \nthread 'a' (7) panicked at src/lib.rs:3:9:\nleft\nright\nnote: run with `RUST_BACKTRACE=1`\n\n\
+                      thread 'it' (6) panicked at tests/it.rs:8:1:\nit: failed\n\nthread 'b' (8) panicked at src/lib.rs:5:1:\nlate\nFAILED\n\nfailures:\n";
+        assert_eq!(
+            panics(output, "it"),
+            ["left\nright (src/lib.rs:3)", "it: failed (tests/it.rs:8)"]
+        );
+    }
+}
