@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use anyhow::Context;
 use interlock_model_runner::internal::{
-    SCHEDULED_PLATFORMS, instrument_in, overlay_with, run_as_recording_compiler,
+    SCHEDULED_PLATFORMS, instrument_in, overlay_with, run_as_wrapper,
 };
 use interlock_model_runner::{
     BuildOptions, InstrumentError, Instrumentation, ModelKind, Overlay, OverlayError,
-    OverlayLibrary, OverlayRequest, Suite, can_instrument, run_as_compiler,
+    OverlayLibrary, OverlayRequest, Suite, can_instrument,
 };
 
 use crate::args::{ModelBuildArgs, OverlaySearchArgs};
@@ -42,19 +42,14 @@ warning: the overlay's scheduler needs x86-64 or aarch64 Linux with glibc, so th
 /// wrapper of an overlay or a recorded build.
 pub(crate) fn wrap_compiler() -> Option<ExitCode> {
     let arguments: Vec<_> = std::env::args_os().collect();
-    let recording = run_as_recording_compiler(&arguments);
-    Some(
-        match recording.or_else(|| run_as_compiler(arguments.get(1..)?))? {
-            Ok(status) => status
-                .code()
-                .and_then(|code| u8::try_from(code).ok())
-                .map_or(ExitCode::FAILURE, ExitCode::from),
-            Err(error) => {
-                print_stderr(&format!("error: failed to run the compiler: {error}"));
-                ExitCode::FAILURE
-            }
-        },
-    )
+    let code = match run_as_wrapper(&arguments)? {
+        Ok(status) => status.code().and_then(|code| u8::try_from(code).ok()),
+        Err(error) => {
+            print_stderr(&format!("error: failed to run the compiler: {error}"));
+            None
+        }
+    };
+    Some(code.map_or(ExitCode::FAILURE, ExitCode::from))
 }
 
 /// Builds the user's unchanged crate for the checker, and discovers its tests.

@@ -17,6 +17,7 @@
 //! no models.
 
 mod build;
+mod collect;
 mod compat;
 mod discover;
 mod process;
@@ -26,13 +27,13 @@ mod run;
 mod stand_ins;
 mod suite;
 
-pub use build::instrument::{
-    InstrumentError, Instrumentation, can_instrument, instrument, run_as_compiler,
-};
-pub use build::{BuildError, BuildOptions};
+pub use build::BuildError;
+pub use build::instrument::{InstrumentError, instrument};
+pub use build::wrapper::run_as_compiler;
+pub use collect::discover;
+pub use collect::listing::{ListEvent, list};
 pub use compat::*;
-pub use discover::listing::{ListEvent, list};
-pub use discover::{Discovery, EmptyBinary, FoundModel, ModelId, discover, matching};
+pub use discover::{Discovery, EmptyBinary, FoundModel, ModelId, matching};
 pub use protocol::bound::{Bound, BoundDone, Counted};
 pub use protocol::replay_token::ReplayToken;
 pub use protocol::shard::Shard;
@@ -47,24 +48,31 @@ pub use results::model_report::{ModelCommand, ModelCounts, ModelReport};
 pub use results::model_run::ModelRun;
 pub use results::part::{PartError, ShardResults};
 pub use results::set_aside::SetAside;
-pub use run::test_run::{TestBinaries, TestTarget, TestVerdict};
+pub use run::test_run::{TestBinaries, TestVerdict};
 pub use run::{RunEvent, RunOptions, Runs, describe_all, replay, run_all, run_without_twins};
-pub use stand_ins::{OverlaidFrom, Overlay, OverlayError, OverlayLibrary, OverlayRequest, overlay};
-pub use suite::{ModelKind, ModelWorkspace, Suite, SuiteError, SuiteRequest, suites};
+pub use stand_ins::{Overlay, OverlayError, OverlayLibrary, OverlayRequest, overlay};
+pub use suite::cargo_flags::BuildOptions;
+pub use suite::instrumented::Instrumentation;
+pub use suite::platform::can_instrument;
+pub use suite::test_target::TestTarget;
+pub use suite::{ModelKind, ModelWorkspace, OverlaidFrom, Suite, SuiteError, SuiteRequest, suites};
 
 /// Items that only the crates of this tool share. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
     pub use crate::build::canary::Canary;
-    pub use crate::build::instrument::guidance::{Guidance, assumes_order};
-    pub use crate::build::instrument::{SCHEDULED_PLATFORMS, instrument_in};
+    pub use crate::build::instrument::instrument_in;
     pub use crate::build::recording::{
-        RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs, run_as_recording_compiler,
+        RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs,
     };
+    pub use crate::build::wrapper::run_as_wrapper;
+    pub use crate::discover::guidance::Guidance;
     pub use crate::process::interrupt::{catch_interrupt, is_interrupted};
+    pub use crate::results::order_assumption::assumes_order;
     pub use crate::run::run_in_turns;
     pub use crate::stand_ins::overlay_with;
     pub use crate::suite::cargo_flags::CargoFlags;
+    pub use crate::suite::platform::SCHEDULED_PLATFORMS;
 }
 
 /// Returns `true` if the memory of a model's process can be monitored on this system.

@@ -153,7 +153,7 @@ fn overlay(scratch: &Scratch) -> Run {
 /// beside a found race.
 fn assert_found_or_refused(name: &str, run: &Run) {
     let all = format!("{}{}", run.out, run.err);
-    let is_refused = all.contains("canary fails") || all.contains("edits do not fit");
+    let is_refused = all.contains("canary fails");
     let is_found = run.code == 1 && run.out.contains(FOUND);
     report(name, is_found, is_refused);
     assert!(run.code != 0 && (is_found || is_refused), "{name}: {all}");
@@ -222,7 +222,7 @@ fn a_rename_in_tokio_hides_no_inversion_silently() {
             for file in files_below(&scratch.0.join("target")) {
                 if file
                     .parent()
-                    .is_some_and(|folder| folder.ends_with("uninstrumented"))
+                    .is_some_and(|folder| folder.ends_with("patched"))
                 {
                     std::fs::remove_file(file).unwrap();
                 }

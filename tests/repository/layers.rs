@@ -1,11 +1,11 @@
-//! Checks that the folders of the analyser are the layers of ARCHITECTURE.md, and that imports go
+//! Checks that the folders of the larger crates are the layers of ARCHITECTURE.md, and that imports go
 //! one way.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The layers of each crate, lowest first. A layer may name only itself and those before it.
-const LAYERS: [(&str, &str); 2] = [
+const LAYERS: [(&str, &str); 3] = [
     (
         "source-model",
         "base syntax project types body analysis verify edit compat",
@@ -13,6 +13,10 @@ const LAYERS: [(&str, &str); 2] = [
     (
         "lints",
         "findings queries rules recorded driver explain fixes compat",
+    ),
+    (
+        "model-runner",
+        "protocol process suite stand_ins build discover results run collect compat",
     ),
 ];
 
@@ -69,7 +73,10 @@ fn each_folder_is_a_layer_that_imports_only_lower_ones() {
             .join(package)
             .join("src");
         let lib = std::fs::read_to_string(src.join("lib.rs")).unwrap();
-        let (layers, exports) = (Vec::from_iter(words(layers)), exports(&lib));
+        let layers = Vec::from_iter(words(layers));
+        let mut exports = exports(&lib);
+        // A function may have the name of a layer.
+        exports.retain(|item, _| !layers.contains(item));
         let mut seen = BTreeSet::new();
         for file in rust_files(&src) {
             let path = file.strip_prefix(&src).unwrap().to_str().unwrap();

@@ -9,8 +9,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::build::instrument::digest;
-use crate::build::instrument::scheduler::{lock, replace};
+use crate::build::files::{digest, lock, replace};
 use crate::build::invocation::Invocation;
 use crate::build::recording::built_programs;
 use crate::build::use_own_package;
@@ -111,7 +110,7 @@ impl Canary {
 /// Makes a compiler wrapper compile a canary in the root of the user's workspace, where relative paths
 /// in the user's flags start. Other crates are left alone.
 pub(crate) fn compile_in_users_root(rustc: &mut Invocation) -> io::Result<()> {
-    let is_canary = rustc.value_of("--crate-name") == Some("interlock_canary");
+    let is_canary = rustc.crate_name() == "interlock_canary";
     let Some(root) = std::env::var_os(ROOT_VARIABLE).filter(|_| is_canary) else {
         return Ok(());
     };

@@ -24,6 +24,10 @@ pub(crate) struct Invocation {
     /// The user's wrappers, followed by the compiler.
     pub(crate) programs: Vec<OsString>,
     pub(crate) arguments: Vec<OsString>,
+    /// Changes to the environment.
+    pub(crate) variables: Vec<(&'static str, OsString)>,
+    /// `true` for a crate from a registry or from git.
+    pub(crate) is_dependency: bool,
     /// `true` if cargo found the arguments too long for a command line.
     has_file: bool,
 }
@@ -31,10 +35,11 @@ pub(crate) struct Invocation {
 impl Invocation {
     /// Replaces each argument `@FILE` by the file's lines.
     pub(crate) fn new(programs: Vec<OsString>, given: &[OsString]) -> io::Result<Invocation> {
-        let (mut arguments, mut has_file) = (Vec::new(), false);
+        let mut arguments = Vec::new();
+        let mut has_file = false;
         for argument in given {
-            let file = argument.to_str().and_then(|own| own.strip_prefix('@'));
-            match file.filter(|own| Path::new(own).is_file()) {
+            let file = argument.to_str().and_then(|text| text.strip_prefix('@'));
+            match file.filter(|file| Path::new(file).is_file()) {
                 Some(file) => {
                     arguments.extend(std::fs::read_to_string(file)?.lines().map(OsString::from));
                     has_file = true;
@@ -42,25 +47,49 @@ impl Invocation {
                 None => arguments.push(argument.clone()),
             }
         }
-        Ok(Invocation {
+        let mut invocation = Invocation {
             programs,
             arguments,
+            // Macros run inside the compiler, and have the recorder too.
+            variables: vec![(RECORD_VARIABLE, OsString::new())],
+            is_dependency: false,
             has_file,
-        })
+        };
+        // Cargo caps the lints of dependencies, but so may the user's flags those of the workspace,
+        // whose files have relative paths.
+        invocation.is_dependency = invocation.value_of("--cap-lints").is_some()
+            && invocation.source().is_none_or(Path::is_absolute);
+        Ok(invocation)
+    }
+
+    fn source(&self) -> Option<&Path> {
+        let mut paths = self.arguments.iter().map(Path::new);
+        paths.find(|path| path.extension() == Some("rs".as_ref()))
+    }
+
+    pub(crate) fn crate_name(&self) -> &str {
+        self.value_of("--crate-name").unwrap_or_default()
+    }
+
+    pub(crate) fn has(&self, word: &str) -> bool {
+        self.arguments.iter().any(|argument| argument == word)
     }
 
     /// Returns the last value of a flag such as `--target` or `-Cdebuginfo`.
     pub(crate) fn value_of(&self, flag: &str) -> Option<&str> {
-        let mut starts = (0..self.arguments.len()).rev();
-        starts.find_map(|start| Some(leading_value(&self.arguments[start..], flag)?.0))
+        self.values_of(flag).last()
     }
 
-    /// Returns `true` for a crate from a registry or from git. Cargo caps their lints, but so may the
-    /// user's flags those of the workspace, whose files have relative paths.
-    pub(crate) fn is_dependency(&self) -> bool {
-        let mut paths = self.arguments.iter().map(Path::new);
-        let source = paths.find(|own| own.extension().is_some_and(|own| own == "rs"));
-        self.value_of("--cap-lints").is_some() && source.is_none_or(Path::is_absolute)
+    pub(crate) fn values_of<'a>(&'a self, flag: &str) -> impl Iterator<Item = &'a str> {
+        let starts = 0..self.arguments.len();
+        starts.filter_map(move |start| Some(leading_value(&self.arguments[start..], flag)?.0))
+    }
+
+    /// Turns denied lints into warnings.
+    pub(crate) fn cap_lints(&mut self) {
+        if self.value_of("--cap-lints").is_none() {
+            self.arguments.push("--cap-lints=warn".into());
+        }
     }
 
     /// Removes every occurrence of a flag, with its value.
@@ -91,8 +120,7 @@ impl Invocation {
             .split_first()
             .ok_or(io::ErrorKind::InvalidInput)?;
         let mut command = Command::new(program);
-        // Macros run inside the compiler, and have the runtime too.
-        command.args(others).env(RECORD_VARIABLE, "");
+        command.args(others).envs(self.variables.iter().cloned());
         let lines = self.arguments.join(OsStr::new("\n"));
         let needs_file = self.has_file || (cfg!(windows) && lines.len() > N_BYTES_MAX);
         if !needs_file {
@@ -136,13 +164,15 @@ pub(crate) fn run_aloud(command: &mut Command) -> io::Result<(ExitStatus, Vec<u8
 
 /// Returns the value of a flag with which the words begin, and the number of words that both take.
 fn leading_value<'a>(words: &'a [OsString], flag: &str) -> Option<(&'a str, usize)> {
-    let word = |word_idx: usize| words.get(word_idx)?.to_str();
-    let after = |word: &'a str, name: &str| word.strip_prefix(name)?.strip_prefix('=');
-    match word(0)? {
-        first if first == flag => Some((word(1)?, 2)),
-        first @ ("-C" | "-Z") => Some((after(word(1)?, flag.strip_prefix(first)?)?, 2)),
-        first => Some((after(first, flag)?, 1)),
+    let first = words.first()?.to_str()?;
+    if first == flag {
+        return Some((words.get(1)?.to_str()?, 2));
     }
+    let (setting, name, n_words) = match first {
+        "-C" | "-Z" => (words.get(1)?.to_str()?, flag.strip_prefix(first)?, 2),
+        _ => (first, flag, 1),
+    };
+    Some((setting.strip_prefix(name)?.strip_prefix('=')?, n_words))
 }
 
 #[cfg(test)]

@@ -7,22 +7,24 @@
 //! `opt-level` 3 and the rest at 1, which saves a third of the time.
 
 pub(crate) mod canary;
+pub(crate) mod files;
 pub(crate) mod instrument;
-pub(crate) mod invocation;
-pub(crate) mod optimised;
-mod patches;
+mod invocation;
+mod mirror;
+pub(crate) mod patches;
 pub(crate) mod recording;
+pub(crate) mod wrapper;
 
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use cargo_metadata::{Message, Package};
-use interlock_source::LoadOptions;
+use cargo_metadata::{Artifact, Message, Package};
 use interlock_source::internal::configured_environment;
 
 use crate::build::instrument::environment::{self, Environment};
-use crate::suite::{ModelWorkspace, Suite, SuiteError};
+use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::{ModelWorkspace, Suite, SuiteError, configuration_at};
 
 /// The environment variable that marks a build as intended for model checking. `interlock-sync`
 /// refuses its model features without it, so they cannot slip into a production build.
@@ -40,17 +42,6 @@ const PROFILE: [&str; 3] = [
     "profile.interlock-model.opt-level=3",
     "profile.interlock-model.debug=\"line-tables-only\"",
 ];
-
-/// The options passed to cargo.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct BuildOptions {
-    /// `--locked`.
-    pub locked: bool,
-    /// `--offline`.
-    pub offline: bool,
-    /// `true` if only errors are printed to stderr.
-    pub quiet: bool,
-}
 
 /// An error while building a suite.
 #[derive(Debug, thiserror::Error)]
@@ -99,13 +90,19 @@ impl TestBinary {
     }
 }
 
-/// Builds a suite and returns its test binaries, sorted by name. Cargo's diagnostics go straight to
-/// stderr.
+/// The products of a suite's build.
+pub(crate) struct BuiltSuite {
+    /// The test binaries, sorted by name.
+    pub(crate) binaries: Vec<TestBinary>,
+    pub(crate) libraries: Vec<Artifact>,
+}
+
+/// Builds a suite. Cargo's diagnostics go straight to stderr.
 pub(crate) fn build(
     workspace: &ModelWorkspace,
     suite: &Suite,
     options: BuildOptions,
-) -> Result<Vec<TestBinary>, BuildError> {
+) -> Result<BuiltSuite, BuildError> {
     let package = workspace.package(&suite.package)?;
     let mut command = command(workspace, package, suite, options);
     if let Some(instrumented) = &workspace.instrumented {
@@ -116,7 +113,8 @@ pub(crate) fn build(
         .stdout(Stdio::piped())
         .spawn()?;
 
-    let (mut binaries, mut libraries) = (Vec::new(), Vec::new());
+    let mut binaries = Vec::new();
+    let mut libraries = Vec::new();
     if let Some(stdout) = child.stdout.take() {
         for message in Message::parse_stream(BufReader::new(stdout)) {
             match message? {
@@ -156,9 +154,12 @@ pub(crate) fn build(
 
     binaries.sort_by(|a, b| (&a.name, &a.executable).cmp(&(&b.name, &b.executable)));
     if let Some(instrumented) = &workspace.instrumented {
-        instrumented.finish(workspace, &libraries, &mut binaries)?;
+        instrumented.finish(&mut binaries)?;
     }
-    Ok(binaries)
+    Ok(BuiltSuite {
+        binaries,
+        libraries,
+    })
 }
 
 /// Returns cargo, with the configuration and the toolchain that hold in `folder`.
@@ -194,18 +195,6 @@ pub(crate) fn env_table(root: &Path) -> Environment {
     configured_environment(&configuration_at(root), |name| {
         std::env::var_os(name).is_some()
     })
-}
-
-/// Returns the options with which the files of cargo's configuration are found from `root`.
-pub(crate) fn configuration_at(root: &Path) -> LoadOptions {
-    let home = std::env::var_os("CARGO_HOME").filter(|home| !home.is_empty());
-    LoadOptions {
-        dir: root.to_owned(),
-        cargo_home: home
-            .map(|home| root.join(home))
-            .or_else(|| Some(std::env::home_dir()?.join(".cargo"))),
-        ..LoadOptions::default()
-    }
 }
 
 /// Stores the environment that a line of cargo's output reports for one of the binaries.
@@ -270,7 +259,7 @@ fn select_model_build(command: &mut Command, workspace: &ModelWorkspace, suite: 
         // The stand-ins read a failure's steps from the stack.
         Some(name) if suite.overlaid.is_some() => {
             let settings = ["debug='line-tables-only'", "strip=false"];
-            command.args(settings.map(|own| format!("--config=profile.{name}.{own}")));
+            command.args(settings.map(|setting| format!("--config=profile.{name}.{setting}")));
         }
         Some(_) => {}
         None => {
@@ -307,38 +296,35 @@ fn declares_profile(manifest: &str) -> bool {
 /// Returns the target directory for building `suite`. Changing a `--cfg` flag rebuilds every
 /// dependency, so each combination of flags has its own directory.
 fn target_directory(workspace: &ModelWorkspace, suite: &Suite) -> PathBuf {
-    let plain = |cfg: &String| cfg.replace(|char: char| !char.is_ascii_alphanumeric(), "_");
-    match suite.cfgs.as_slice() {
-        [] => workspace.target.clone(),
-        cfgs => workspace.target.join(format!(
-            "cfg-{}",
-            cfgs.iter().map(plain).collect::<Vec<_>>().join("-")
-        )),
+    if suite.cfgs.is_empty() {
+        return workspace.target.clone();
     }
+    let mut name = String::from("cfg");
+    for cfg in &suite.cfgs {
+        name.push('-');
+        name.push_str(&cfg.replace(|char: char| !char.is_ascii_alphanumeric(), "_"));
+    }
+    workspace.target.join(name)
 }
 
 /// Returns the flags from the environment plus the suite's `--cfg` flags, encoded for
 /// `CARGO_ENCODED_RUSTFLAGS`. If the crate is built with replaced dependencies, lints are capped at
 /// `warn`, because the replacements may trigger lints that the crate denies.
 fn rust_flags(suite: &Suite) -> String {
-    let set = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-    let plain =
-        || set("RUSTFLAGS").map(|flags| flags.split_whitespace().collect::<Vec<_>>().join("\x1f"));
-    let inherited = set("CARGO_ENCODED_RUSTFLAGS").or_else(plain);
-    let cfgs = suite
-        .cfgs
-        .iter()
-        .flat_map(|cfg| ["--cfg".to_owned(), cfg.clone()]);
-    let lints = suite
-        .overlaid
-        .iter()
-        .flat_map(|_| ["--cap-lints".to_owned(), "warn".to_owned()]);
-    inherited
-        .into_iter()
-        .chain(cfgs)
-        .chain(lints)
-        .collect::<Vec<_>>()
-        .join("\x1f")
+    let encoded = std::env::var("CARGO_ENCODED_RUSTFLAGS").unwrap_or_default();
+    let plain = std::env::var("RUSTFLAGS").unwrap_or_default();
+    let mut flags = if encoded.is_empty() {
+        plain.split_whitespace().collect()
+    } else {
+        vec![encoded.as_str()]
+    };
+    for cfg in &suite.cfgs {
+        flags.extend(["--cfg", cfg]);
+    }
+    if suite.overlaid.is_some() {
+        flags.extend(["--cap-lints", "warn"]);
+    }
+    flags.join("\x1f")
 }
 
 #[cfg(test)]

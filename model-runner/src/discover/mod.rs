@@ -1,6 +1,6 @@
 //! Discovers models by listing the tests of the test binaries.
 
-pub(crate) mod listing;
+pub(crate) mod guidance;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -9,12 +9,11 @@ use std::time::Duration;
 
 use cargo_metadata::Package;
 
+use crate::build::TestBinary;
 use crate::build::instrument::environment::Environment;
-use crate::build::{BuildError, BuildOptions, TestBinary, build};
 use crate::process::child::{self, Limits, Liveness, Termination};
 use crate::protocol::Description;
-use crate::suite::features::with_required_features;
-use crate::suite::{ModelKind, ModelWorkspace, Suite};
+use crate::suite::{ModelKind, Suite};
 
 /// The suffix of the path of a test that implements the model protocol.
 pub(crate) const MODEL_SUFFIX: &str = "::interlock_model";
@@ -185,27 +184,6 @@ pub(crate) struct ListedTest {
     pub(crate) is_ignored: bool,
     /// The description of the test's model, if it was read from the source.
     pub(crate) description: Option<Description>,
-}
-
-/// Builds the suites, with the features that their test targets require, and lists their models.
-///
-/// # Errors
-/// A suite cannot be built.
-pub fn discover(
-    workspace: &ModelWorkspace,
-    suites: &[Suite],
-    options: BuildOptions,
-) -> Result<Discovery, BuildError> {
-    let mut discovery = Discovery::default();
-    for suite in suites {
-        let package = workspace.package(&suite.package)?;
-        for suite in &with_required_features(package, suite) {
-            for binary in build(workspace, suite, options)? {
-                discovery.add(package, suite, list_binary(package, suite, &binary));
-            }
-        }
-    }
-    Ok(discovery.sorted_and_named())
 }
 
 impl Discovery {

@@ -11,7 +11,6 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use crate::build::BUILD_VARIABLE;
-use crate::build::instrument::canary::distrust;
 use crate::discover::{FoundModel, ModelId};
 use crate::process::child::{self, Limits, Liveness};
 use crate::process::interrupt::{self, is_interrupted};
@@ -454,6 +453,20 @@ fn run_one(
         run.verdict = Verdict::NotRun;
     }
     run
+}
+
+/// Takes the pass from a run whose canary has failed. A failure stands, with a note.
+fn distrust(run: &mut ModelRun, misfit: &str) {
+    if run.verdict.claims_completion()
+        || matches!(run.verdict, Verdict::Passed | Verdict::NothingExplored(_))
+    {
+        run.verdict = Verdict::CutOff {
+            reason: misfit.to_owned(),
+            done: None,
+        };
+    } else {
+        run.notes.push(misfit.to_owned());
+    }
 }
 
 /// Replays a failure in a fresh process. If the failure does not recur, its cause was state left

@@ -8,11 +8,13 @@ use std::process::{Command, Stdio};
 use cargo_metadata::Message;
 
 use crate::build::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
-use crate::build::{BUILD_DIR_VARIABLE, BuildOptions, build_in, env_table};
+use crate::build::{BUILD_DIR_VARIABLE, build_in, env_table};
 use crate::discover::LIST_LIMITS;
 use crate::process::child::{self, Ended, Limits, Liveness, Stop, Termination};
 use crate::run::{KEPT_BYTES, RunOptions};
 use crate::suite::ModelWorkspace;
+use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::test_target::TestTarget;
 
 /// The line that the test harness prints if exactly one test ran and passed.
 const ONE_PASSED: &str = "test result: ok. 1 passed;";
@@ -21,19 +23,6 @@ const ONE_PASSED: &str = "test result: ok. 1 passed;";
 /// path as `BINARY_VARIABLE`, and then the environment that cargo has prepared.
 const PRINTING_RUNNER: &str = r#"target."cfg(unix)".runner = ["sh", "-c", 'printf "INTERLOCK_TEST_BINARY=%s\000" "$0"; env -0']"#;
 const BINARY_VARIABLE: &str = "INTERLOCK_TEST_BINARY";
-
-/// The test binaries to build, as `cargo test` selects them.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct TestTarget {
-    /// The package, or `None` for the workspace's default members.
-    pub package: Option<String>,
-    /// The integration test, `lib` for the library's unit tests, or `None` for all tests.
-    pub name: Option<String>,
-    /// The features to enable.
-    pub features: Vec<String>,
-    /// `true` if the default features are disabled.
-    pub no_default_features: bool,
-}
 
 /// The built binaries of a [`TestTarget`].
 #[derive(Clone, Debug)]
@@ -65,23 +54,6 @@ pub enum TestVerdict {
     Hung(String),
     /// The test gave no result: it is ignored, left early or exceeded a limit.
     NoResult(String),
-}
-
-impl TestTarget {
-    /// Returns the arguments of `cargo test` that select this target.
-    #[must_use]
-    pub fn arguments(&self) -> Vec<String> {
-        let mut words: Vec<&str> = Vec::new();
-        words.extend(self.package.iter().flat_map(|name| ["-p", name]));
-        match self.name.as_deref() {
-            Some("lib") => words.push("--lib"),
-            Some(name) => words.extend(["--test", name]),
-            None => words.push("--tests"),
-        }
-        words.extend(self.features.iter().flat_map(|name| ["--features", name]));
-        words.extend(self.no_default_features.then_some("--no-default-features"));
-        words.into_iter().map(str::to_owned).collect()
-    }
 }
 
 impl TestBinaries {

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use super::{Job, RunEvent, RunOptions, in_parallel, run_confirmed};
-use crate::build::instrument::digest;
+use crate::build::files::digest;
 use crate::process::interrupt::is_interrupted;
 use crate::protocol::verdict::Verdict;
 use crate::results::model_run::ModelRun;

@@ -28,9 +28,10 @@ pub use library::OverlayLibrary;
 use manifest::Overlaid;
 pub(crate) use manifest::{is_library, test_name};
 
-use crate::build::BuildOptions;
-use crate::suite::cargo_flags::CargoFlags;
-use crate::suite::{ModelKind, ModelWorkspace, Suite, SuiteError, has_targets};
+use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
+use crate::suite::{
+    ModelKind, ModelWorkspace, OverlaidFrom, Suite, SuiteError, folder, has_targets,
+};
 
 /// The options for creating an overlay: a workspace that builds unchanged source with the model
 /// checker's replacement dependencies.
@@ -64,19 +65,6 @@ pub struct Overlay {
     /// The directory lock. It is held while the overlay's files and binaries are in use, because
     /// another run would overwrite them.
     pub lock: File,
-}
-
-/// The original location of a package that is rebuilt for the model checker: the working directory
-/// of its tests, and its source directories.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct OverlaidFrom {
-    /// The directory of the package's original manifest.
-    pub folder: PathBuf,
-    /// The workspace's directory, and the directories of test files outside it.
-    pub sources: Vec<PathBuf>,
-    /// `true` if the checker cannot observe or reset some of the package's state. The notes give
-    /// details.
-    pub is_partly_real: bool,
 }
 
 /// An error while creating an overlay.
@@ -435,14 +423,6 @@ pub(crate) fn is_macro(package: &Package) -> bool {
         .targets
         .iter()
         .any(|target| target.kind.contains(&TargetKind::ProcMacro))
-}
-
-pub(crate) fn folder(package: &Package) -> PathBuf {
-    package
-        .manifest_path
-        .parent()
-        .map(|folder| folder.as_std_path().to_owned())
-        .unwrap_or_default()
 }
 
 fn folder_name(package: &Package) -> String {

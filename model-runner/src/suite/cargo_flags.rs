@@ -5,9 +5,20 @@
 
 use cargo_metadata::Package;
 
-use crate::run::test_run::TestTarget;
 use crate::suite::features::enabled;
-use crate::suite::{MODEL_FEATURES, ModelWorkspace, Suite};
+use crate::suite::test_target::TestTarget;
+use crate::suite::{MODEL_FEATURES, ModelWorkspace, Suite, folder};
+
+/// The options passed to cargo.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct BuildOptions {
+    /// `--locked`.
+    pub locked: bool,
+    /// `--offline`.
+    pub offline: bool,
+    /// `true` if only errors are printed to stderr.
+    pub quiet: bool,
+}
 
 /// The flags that every build of a workspace gets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -139,7 +150,7 @@ impl ModelWorkspace {
         let folders = self.source_folders(&package.name);
         self.packages
             .iter()
-            .filter(move |own| folders.contains(&crate::stand_ins::folder(own)))
+            .filter(move |own| folders.contains(&folder(own)))
     }
 
     fn is_selected(&self, member: &Package) -> bool {

@@ -2,17 +2,20 @@
 
 pub(crate) mod cargo_flags;
 pub(crate) mod features;
+pub(crate) mod instrumented;
 pub(crate) mod known_cfg;
+pub(crate) mod platform;
 pub(crate) mod source_digest;
+pub(crate) mod test_target;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package, TargetKind};
+use interlock_source::LoadOptions;
 
-use crate::build::instrument::Instrumented;
-use crate::stand_ins::OverlaidFrom;
 use crate::suite::cargo_flags::CargoFlags;
+use crate::suite::instrumented::Instrumented;
 
 /// The features with which a package marks its tests as models.
 pub(crate) const MODEL_FEATURES: [&str; 2] = ["model-shuttle", "model-loom"];
@@ -76,6 +79,19 @@ impl Suite {
     pub(crate) fn expects(&self, binary: &str, n_tests: usize) -> bool {
         self.tests.iter().any(|test| test == binary) && (n_tests == 0 || !self.is_derived)
     }
+}
+
+/// The original location of a package that is rebuilt for the model checker: the working directory
+/// of its tests, and its source directories.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct OverlaidFrom {
+    /// The directory of the package's original manifest.
+    pub folder: PathBuf,
+    /// The workspace's directory, and the directories of test files outside it.
+    pub sources: Vec<PathBuf>,
+    /// `true` if the checker cannot observe or reset some of the package's state. The notes give
+    /// details.
+    pub is_partly_real: bool,
 }
 
 /// The suites requested on the command line.
@@ -296,6 +312,26 @@ pub(crate) fn has_targets(workspace: &ModelWorkspace, suite: &Suite) -> bool {
         .iter()
         .any(|target| !target.is_test() && target.test && is_library(&target.kind));
     suite.tests.iter().all(has_test) && (!suite.lib || has_lib)
+}
+
+/// Returns the options with which the files of cargo's configuration are found from `root`.
+pub(crate) fn configuration_at(root: &Path) -> LoadOptions {
+    let home = std::env::var_os("CARGO_HOME").filter(|home| !home.is_empty());
+    LoadOptions {
+        dir: root.to_owned(),
+        cargo_home: home
+            .map(|home| root.join(home))
+            .or_else(|| Some(std::env::home_dir()?.join(".cargo"))),
+        ..LoadOptions::default()
+    }
+}
+
+pub(crate) fn folder(package: &Package) -> PathBuf {
+    package
+        .manifest_path
+        .parent()
+        .map(|folder| folder.as_std_path().to_owned())
+        .unwrap_or_default()
 }
 
 pub(crate) fn is_library(kinds: &[TargetKind]) -> bool {

@@ -22,7 +22,7 @@ impl Lines {
     }
 }
 
-/// The content of the file that `model-runner/src/build/instrument/guidance.rs` writes.
+/// The content of the file that `model-runner/src/discover/guidance.rs` writes.
 #[derive(Default)]
 pub(super) struct Hints {
     /// The acquisitions, each with the name of its lock. One inside a wrapper has none.

@@ -7,21 +7,20 @@ use std::ffi::OsStr;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use super::wrapper::FOLDER_VARIABLE;
 use crate::build::BUILD_DIR_VARIABLE;
+use crate::build::wrapper::{FOLDER_VARIABLE, RUSTC};
 
 /// The first argument of the runner.
-pub(super) const RUNNER_ARGUMENT: &str = "--interlock-print-environment";
+pub(crate) const RUNNER_ARGUMENT: &str = "--interlock-print-environment";
 
 /// The variables that a test needs in addition to this process's own.
 pub(crate) type Environment = BTreeMap<String, String>;
 
 /// Prints the line that [`parse`] reads.
-pub(super) fn print(test: &OsStr) -> io::Result<()> {
-    let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
-        Some((name.into_string().ok()?, value.into_string().ok()?))
-    };
-    let variables: Environment = std::env::vars_os().filter_map(text).collect();
+pub(crate) fn print(test: &OsStr) -> io::Result<()> {
+    let variables: Environment = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .collect();
     let line = serde_json::json!([
         Path::new(test).file_name().map(OsStr::to_string_lossy),
         variables
@@ -33,7 +32,13 @@ pub(super) fn print(test: &OsStr) -> io::Result<()> {
 pub(crate) fn parse(line: &str) -> Option<(PathBuf, Environment)> {
     let (test, mut variables): (PathBuf, Environment) = serde_json::from_str(line).ok()?;
     variables.retain(|name, value| {
-        ![FOLDER_VARIABLE, BUILD_DIR_VARIABLE, "RUSTC_WRAPPER"].contains(&name.as_str())
+        ![
+            FOLDER_VARIABLE,
+            BUILD_DIR_VARIABLE,
+            RUSTC.variable,
+            RUSTC.inner_variable,
+        ]
+        .contains(&name.as_str())
             && std::env::var(name).as_ref() != Ok(value)
     });
     Some((test, variables))

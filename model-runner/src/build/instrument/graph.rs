@@ -7,7 +7,9 @@ use cargo_metadata::{DependencyKind, Metadata, Node, NodeDep, Package, PackageId
 use interlock_source::internal::RealPath;
 
 use super::InstrumentError;
-use crate::stand_ins::{folder, is_library, is_macro};
+use crate::build::patches::{self, Profile};
+use crate::stand_ins::{is_library, is_macro};
+use crate::suite::folder;
 
 /// The crates with which build scripts compile or find code in other languages.
 const NATIVE_BUILDERS: [&str; 6] = [
@@ -59,22 +61,23 @@ pub(super) fn shown<'a>(
     built: &[&'a Package],
     also: &[String],
 ) -> Result<Vec<&'a Package>, InstrumentError> {
-    let is_called = |package: &Package, spec: &str| {
-        let (name, version) = spec.split_once('@').unwrap_or((spec, ""));
-        let has_version = version.is_empty()
-            || format!("{}.", package.version).starts_with(&format!("{version}."));
-        package.name.replace('_', "-") == name.replace('_', "-") && has_version
-    };
-    if let Some(spec) = also
-        .iter()
-        .find(|spec| !built.iter().any(|package| is_called(package, spec)))
-    {
-        return Err(InstrumentError::NoDependency(spec.clone()));
+    for spec in also {
+        if !built.iter().any(|package| matches_spec(package, spec)) {
+            return Err(InstrumentError::NoDependency(spec.clone()));
+        }
     }
-    let is_shown = |package: &&Package| {
-        package.source.is_none() || also.iter().any(|spec| is_called(package, spec))
-    };
-    Ok(built.iter().copied().filter(is_shown).collect())
+    let mut shown = built.to_vec();
+    shown.retain(|package| {
+        package.source.is_none() || also.iter().any(|spec| matches_spec(package, spec))
+    });
+    Ok(shown)
+}
+
+fn matches_spec(package: &Package, spec: &str) -> bool {
+    let (name, version) = spec.split_once('@').unwrap_or((spec, ""));
+    let has_version =
+        version.is_empty() || format!("{}.", package.version).starts_with(&format!("{version}."));
+    package.name.replace('_', "-") == name.replace('_', "-") && has_version
 }
 
 /// Returns the names by which the packages' libraries appear in symbols.
@@ -96,11 +99,11 @@ pub(super) fn sources(
     shown: &[&Package],
     tests: &[PathBuf],
 ) -> Vec<(String, Option<String>)> {
-    let real = |path: &Path| path.real_path().unwrap_or_else(|_| path.to_owned());
     let root = real(metadata.workspace_root.as_std_path());
     let mut sources = vec![(root.clone(), Some(String::new()))];
     for package in built {
-        let (folder, is_shown) = (real(&folder(package)), shown.contains(package));
+        let folder = real(&folder(package));
+        let is_shown = shown.contains(package);
         if is_shown != folder.starts_with(&root) {
             sources.push((
                 folder,
@@ -120,21 +123,41 @@ pub(super) fn sources(
         .collect()
 }
 
+fn real(path: &Path) -> PathBuf {
+    path.real_path().unwrap_or_else(|_| path.to_owned())
+}
+
+/// Returns a note for each library that has patches, but is given by path and so gets none.
+pub(super) fn unpatched_notes(built: &[&Package]) -> Vec<String> {
+    let mut notes = Vec::new();
+    for Package {
+        name,
+        version,
+        source,
+        ..
+    } in built
+    {
+        if source.is_none() && !patches::of(Profile::Schedule, &name.replace('-', "_")).is_empty() {
+            notes.push(format!("{name} {version} is given by path, so it is not patched, and fewer orders of tasks are explored"));
+        }
+    }
+    notes
+}
+
 /// Returns a note for each package that brings code in another language, which is not instrumented.
 pub(super) fn native_code_notes(metadata: &Metadata, built: &[&Package]) -> Vec<String> {
-    let is_builder = |dependency: &NodeDep| {
-        has_kind(dependency, DependencyKind::Build)
-            && NATIVE_BUILDERS.contains(&metadata[&dependency.pkg].name.as_str())
-    };
-    let native = built
-        .iter()
-        .filter(|package| dependencies(metadata, &package.id).iter().any(is_builder));
-    native
-        .map(|package| {
-            format!(
-                "{} {} may link code in another language, whose locks and atomics are no steps",
-                package.name, package.version
-            )
-        })
-        .collect()
+    let mut notes = Vec::new();
+    for Package {
+        id, name, version, ..
+    } in built
+    {
+        let has_builder = dependencies(metadata, id).iter().any(|dependency| {
+            has_kind(dependency, DependencyKind::Build)
+                && NATIVE_BUILDERS.contains(&metadata[&dependency.pkg].name.as_str())
+        });
+        if has_builder {
+            notes.push(format!("{name} {version} may link code in another language, whose locks and atomics are no steps"));
+        }
+    }
+    notes
 }

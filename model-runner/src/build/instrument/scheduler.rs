@@ -1,17 +1,17 @@
 //! The build of the scheduler. It depends on nothing in the user's workspace, so all workspaces share
 //! one build for each compiler, in cargo's home directory.
 
-use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use cargo_metadata::semver::Version;
 
-use super::digest;
-use super::platform::Platform;
-use crate::build::{BuildOptions, build_in, cargo, use_own_package};
+use crate::build::files::{digest, lock, replace};
+use crate::build::{build_in, cargo, use_own_package};
 use crate::suite::ModelWorkspace;
+use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::platform::Platform;
 
 const LIBRARY: &str = "libinterlock_scheduler.so";
 
@@ -57,14 +57,6 @@ fn shared_folder() -> Option<PathBuf> {
     let home = || variable("CARGO_HOME").or_else(|| Some(std::env::home_dir()?.join(".cargo")));
     let folder = variable(CACHE_VARIABLE).or_else(|| Some(home()?.join("interlock-scheduler")))?;
     std::path::absolute(folder).ok()
-}
-
-/// Creates a directory, and keeps other runs out of it while the file is open.
-pub(crate) fn lock(folder: &Path) -> io::Result<File> {
-    std::fs::create_dir_all(folder)?;
-    let file = File::create(folder.join("lock"))?;
-    file.lock()?;
-    Ok(file)
 }
 
 /// Builds the scheduler with `cargo build`, and returns its library.
@@ -145,15 +137,4 @@ fn recent_cargo(root: &Path, platform: &Platform) -> io::Result<Command> {
     Err(io::Error::other(format!(
         "the overlay's scheduler needs Rust {RUST_VERSION}, and the project has {old}: install a newer toolchain with rustup; the project can keep its own"
     )))
-}
-
-/// Replaces a file in one step, unless it has this content.
-pub(crate) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    if std::fs::read(path).is_ok_and(|before| before == bytes) {
-        return Ok(());
-    }
-    std::fs::create_dir_all(path.parent().unwrap_or(path))?;
-    let new = path.with_extension(format!("new-{}", std::process::id()));
-    std::fs::write(&new, bytes)?;
-    std::fs::rename(new, path)
 }

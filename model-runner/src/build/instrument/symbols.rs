@@ -10,14 +10,14 @@ use object::read::elf::ElfFile64;
 use object::{Endianness, Object, ObjectSection, ObjectSymbol, SymbolKind};
 
 use super::demangle::demangle;
-use super::scheduler::replace;
+use crate::build::files::replace;
 
 /// The first argument of the symbolizer.
-pub(super) const SYMBOLIZER_ARGUMENT: &str = "--interlock-symbolize";
+pub(crate) const SYMBOLIZER_ARGUMENT: &str = "--interlock-symbolize";
 
 /// Writes the file `BINARY.functions`, unless it is current. Its first line is the entry point. The
 /// others are `ADDRESS SIZE NAME`: first for the whole code, and then for each function in order.
-pub(super) fn list_functions(binary: &Path) -> io::Result<()> {
+pub(crate) fn list_functions(binary: &Path) -> io::Result<()> {
     let modified = |path: &Path| std::fs::metadata(path)?.modified();
     let (list, linked_at) = (binary.with_extension("functions"), modified(binary)?);
     if modified(&list).is_ok_and(|listed_at| listed_at == linked_at) {
@@ -58,7 +58,7 @@ pub(super) fn list_functions(binary: &Path) -> io::Result<()> {
 
 /// Answers each address on stdin with a JSON line that has the file and line of each function there,
 /// inlined ones first.
-pub(super) fn symbolize(binary: &Path) -> io::Result<()> {
+pub(crate) fn symbolize(binary: &Path) -> io::Result<()> {
     let failed = |error: Box<dyn std::error::Error>| io::Error::other(error.to_string());
     let debug_information = addr2line::Loader::new(binary).map_err(failed)?;
     for request in io::stdin().lock().lines() {

@@ -6,8 +6,7 @@ use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::build::instrument::digest;
-use crate::build::instrument::scheduler::replace;
+use crate::build::files::{digest, replace};
 use crate::build::invocation::remap;
 
 /// A library's `src` directory, and the edits that are made so far.

@@ -19,7 +19,7 @@ use interlock_waits::internal::OPERATIONS;
 
 pub(crate) use self::library_copy::LibraryCopy;
 use self::library_copy::{EditResult, MissingCode};
-use crate::build::instrument::digest;
+use crate::build::files::digest;
 
 /// Each file of patches, as the name of its crate, its patches and its text.
 #[rustfmt::skip]

@@ -8,8 +8,8 @@ use cargo_metadata::semver::Version;
 use serde::Deserialize;
 
 use super::RecordedBuild;
-use super::wrapper::{INSTRUMENTED, UNINSTRUMENTED};
 use crate::build::canary::Canary;
+use crate::build::wrapper::patch_report::PatchReport;
 
 const SOURCE: &str = include_str!("../../../canaries/recorder.rs");
 const CRATES_IO: &str = "registry+https://github.com/rust-lang/crates.io-index";
@@ -34,17 +34,8 @@ impl RecordedBuild {
     /// A file cannot be written.
     pub fn canary(&self, root: &Path, lock_file: &str) -> io::Result<(Canary, Option<Version>)> {
         let locked: LockFile = toml::from_str(lock_file).unwrap_or_default();
-        let is_in = |notes: &str, package: &LockedPackage| {
-            self.folder
-                .join(notes)
-                .join(format!("tokio@{}", package.version))
-                .exists()
-        };
         let tokio = locked.package.into_iter().rfind(|package| {
-            package.name == "tokio"
-                && package.version.major > 0
-                && is_in(INSTRUMENTED, package)
-                && !is_in(UNINSTRUMENTED, package)
+            package.name == "tokio" && package.version.major > 0 && self.is_recorded(package)
         });
         let Some(LockedPackage {
             version,
@@ -65,6 +56,15 @@ impl RecordedBuild {
         // Cargo keeps these versions, which are the ones that it has downloaded.
         std::fs::write(canary.folder().join("Cargo.lock"), lock_file)?;
         Ok((canary, Some(version)))
+    }
+
+    /// Returns `true` if a package was built, and each time with its patches.
+    fn is_recorded(&self, package: &LockedPackage) -> bool {
+        let reports: Vec<PatchReport> = PatchReport::all(&self.folder)
+            .flatten()
+            .filter(|report| report.package == package.name && report.version == package.version)
+            .collect();
+        !reports.is_empty() && reports.iter().all(|report| report.problem.is_none())
     }
 }
 

@@ -7,14 +7,9 @@ use interlock_lints::internal::SourceLines;
 use serde_json::json;
 
 use crate::discover::FoundModel;
-use crate::results::model_run::ModelRun;
 
 const HINTS_VARIABLE: &str = "INTERLOCK_OVERLAY_HINTS";
 const KEEP_ORDER_VARIABLE: &str = "INTERLOCK_OVERLAY_KEEP_ORDER";
-
-/// The scheduler's note on a test that fails over its own assumption.
-const ASSUMES_ORDER: &str =
-    "the test's own code seems to assume the order in which one thread polls tasks";
 
 /// The guidance for all tests of a run.
 #[derive(Clone, Debug, Default)]
@@ -58,10 +53,4 @@ impl Guidance {
         }
         Ok(())
     }
-}
-
-/// Returns `true` if a test seems to fail only because it assumes the order of tasks on one thread.
-#[must_use]
-pub fn assumes_order(run: &ModelRun) -> bool {
-    run.verdict.is_failure() && run.notes.iter().any(|note| note == ASSUMES_ORDER)
 }

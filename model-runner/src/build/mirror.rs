@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use cargo_metadata::{DependencyKind, Metadata, Package};
 use toml::{Table, Value};
 
-use crate::stand_ins::{OverlayError, folder, test_name};
+use crate::stand_ins::{OverlayError, test_name};
+use crate::suite::folder;
 
 /// The file that names the original, in each directory of a mirror that is not a link.
 const ORIGINAL: &str = ".interlock-original";

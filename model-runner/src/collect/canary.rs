@@ -9,10 +9,12 @@ use cargo_metadata::Artifact;
 use cargo_metadata::semver::Version;
 use serde_json::json;
 
-use super::{Instrumented, OPTIONS_VARIABLE, symbols};
 use crate::build::canary::Canary;
+use crate::build::files::digest;
+use crate::build::instrument::{OPTIONS_VARIABLE, symbols};
+use crate::build::patches::Patch;
 use crate::build::patches::tokio::schedule::{PARALLEL, RUNTIME_ORDER};
-use crate::build::patches::{self, LibraryCopy, Patch, Patched, Profile};
+use crate::build::wrapper::patch_report::PatchReport;
 use crate::build::{TestBinary, build_in, cargo};
 use crate::discover::FoundModel;
 use crate::protocol::shard::Shard;
@@ -20,14 +22,15 @@ use crate::protocol::verdict::Verdict;
 use crate::results::model_run::ModelRun;
 use crate::run::{RunOptions, run_without_twins};
 use crate::suite::ModelWorkspace;
+use crate::suite::instrumented::Instrumented;
 
-const SOURCE: &str = include_str!("../../../canaries/overlay.rs");
+const SOURCE: &str = include_str!("../../canaries/overlay.rs");
 
 /// The message with which the canary's races fail.
 const RACE_MESSAGE: &str = "the known race";
 
-/// The first release of tokio with every known function and a place for every edit. Earlier ones
-/// cannot change any more, and are asked only for the races that their edits allow.
+/// The first release of tokio with every known function. Earlier ones cannot change any more, and
+/// are asked only for the races that their patches allow.
 const FULLY_KNOWN_TOKIO: Version = Version::new(1, 21, 0);
 
 /// A test of the canary, the part of the overlay that it tries, and its right result.
@@ -60,8 +63,8 @@ const ORDER_PROBES: [Probe; 2] = [
 struct Tokio<'a> {
     artifact: &'a Artifact,
     version: Version,
-    /// The purposes of the edits that were made, or `None` for a tokio by path, which is not edited.
-    edits: Option<Patched>,
+    /// The wrapper's report, or `None` for a tokio by path, which is not patched.
+    report: Option<io::Result<PatchReport>>,
 }
 
 /// A finished build of the user's tests.
@@ -81,18 +84,12 @@ pub(super) fn misfit(subject: &Subject<'_>) -> Option<String> {
         subject
             .libraries
             .iter()
-            .filter_map(|artifact| Tokio::of(artifact, &under_test)),
+            .filter_map(|artifact| Tokio::of(artifact, &subject.workspace.target, &under_test)),
     );
-    let describe = |with_tokio: String, error: io::Error| {
-        format!(
-            "the overlay's canary fails with {}{with_tokio}: {error}",
-            platform.compiler
-        )
-    };
+    let heading = format!("the overlay's canary fails with {}", platform.compiler);
     if builds.is_empty() {
-        return check(subject, None)
-            .err()
-            .map(|error| describe(String::new(), error));
+        let error = check(subject, None).err()?;
+        return Some(format!("{heading}: {error}"));
     }
 
     // Under `panic = "abort"`, cargo builds a second tokio for the programs, which no test can link.
@@ -107,60 +104,47 @@ pub(super) fn misfit(subject: &Subject<'_>) -> Option<String> {
     let (tokio, error) = failed
         .into_iter()
         .find(|(tokio, _)| !passed.contains(&tokio.artifact.package_id))?;
-    Some(describe(format!(" and tokio {}", tokio.version), error))
-}
-
-/// Takes the pass from a run whose canary has failed. A failure stands, with a note.
-pub(crate) fn distrust(run: &mut ModelRun, misfit: &str) {
-    if run.verdict.claims_completion()
-        || matches!(run.verdict, Verdict::Passed | Verdict::NothingExplored(_))
-    {
-        run.verdict = Verdict::CutOff {
-            reason: misfit.to_owned(),
-            done: None,
-        };
-    } else {
-        run.notes.push(misfit.to_owned());
-    }
+    Some(format!("{heading} and tokio {}: {error}", tokio.version))
 }
 
 impl<'a> Tokio<'a> {
-    fn of(artifact: &'a Artifact, under_test: &Path) -> Option<Tokio<'a>> {
+    fn of(artifact: &'a Artifact, target: &Path, under_test: &Path) -> Option<Tokio<'a>> {
         let has_runtime =
             artifact.target.name == "tokio" && artifact.features.iter().any(|name| name == "rt");
-        if !has_runtime || !artifact.filenames.first()?.starts_with(under_test) {
+        let library = artifact.filenames.first()?.as_std_path();
+        if !has_runtime || !library.starts_with(under_test) {
             return None;
         }
         // A fork may inherit its version from a workspace; it is then held to the newest rules.
         let version =
             declared_version(artifact.manifest_path.as_ref()).unwrap_or(FULLY_KNOWN_TOKIO);
-        let edits = (!artifact.package_id.repr.contains("path+file:")).then(|| {
-            let copy = LibraryCopy::of(&[artifact.target.src_path.clone().into()]);
-            copy.map(|mut copy| {
-                patches::apply(
-                    &patches::of(Profile::Schedule, "tokio"),
-                    &version,
-                    &mut copy,
-                )
-            })
-            .unwrap_or_default()
-        });
+        let is_by_path = artifact.package_id.repr.contains("path+file:");
+        let report = (!is_by_path).then(|| PatchReport::of_library(target, library));
         (version.major > 0).then_some(Tokio {
             artifact,
             version,
-            edits,
+            report,
         })
     }
 
-    fn has_edit(&self, patch: &Patch) -> bool {
-        self.edits
-            .as_ref()
-            .is_some_and(|edits| edits.applied.contains(&patch.name))
+    fn has_patch(&self, patch: &Patch) -> bool {
+        let Some(Ok(report)) = &self.report else {
+            return false;
+        };
+        report.applied.iter().any(|name| name == patch.name)
+    }
+
+    /// Describes why the build lacks a patch that it should have.
+    fn patch_problem(&self) -> Option<String> {
+        match self.report.as_ref()? {
+            Ok(report) => report.problem.as_ref().map(ToString::to_string),
+            Err(error) => Some(error.to_string()),
+        }
     }
 
     /// Returns the features, with the one that the wrapper adds.
     fn features(&self) -> impl Iterator<Item = &str> {
-        let added = self.has_edit(&PARALLEL).then_some("rt-multi-thread");
+        let added = self.has_patch(&PARALLEL).then_some("rt-multi-thread");
         self.artifact
             .features
             .iter()
@@ -180,18 +164,19 @@ fn declared_version(manifest: &Path) -> Option<Version> {
 }
 
 fn check(subject: &Subject<'_>, tokio: Option<&Tokio<'_>>) -> io::Result<()> {
-    let (mut probes, mut parts) = (STD_PROBES.to_vec(), vec!["std"]);
+    let mut probes = STD_PROBES.to_vec();
+    let mut parts = vec!["std"];
     if let Some(tokio) = tokio {
+        if let Some(problem) = tokio.patch_problem() {
+            return Err(io::Error::other(problem));
+        }
         if tokio.version >= FULLY_KNOWN_TOKIO {
-            if let Some(place) = tokio.edits.as_ref().and_then(|edits| edits.misfits.first()) {
-                return Err(io::Error::other(format!("edits of tokio: {place}")));
-            }
             parts.extend(tokio.features());
         }
-        if tokio.has_edit(&PARALLEL) {
+        if tokio.has_patch(&PARALLEL) {
             probes.extend(PARALLEL_PROBES);
         }
-        if tokio.has_edit(&RUNTIME_ORDER) {
+        if tokio.has_patch(&RUNTIME_ORDER) {
             probes.extend(ORDER_PROBES);
         }
     }
@@ -260,7 +245,7 @@ fn build(subject: &Subject<'_>, canary: &Canary, tokio: Option<&Tokio<'_>>) -> i
         );
         for file in &tokio.artifact.filenames {
             // Nor does it know of this dependency, whose new build must cause one.
-            let built_at = super::digest(std::fs::metadata(file)?.modified()?);
+            let built_at = digest(std::fs::metadata(file)?.modified()?);
             cargo.args([
                 format!("--extern=tokio={file}"),
                 format!("--cfg=tokio_{built_at}"),

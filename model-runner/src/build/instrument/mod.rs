@@ -2,58 +2,32 @@
 //! through a compiler wrapper. The wrapper instruments every crate and links the scheduler
 //! (`scheduler/`), which runs a test under many schedules.
 
-pub(crate) mod canary;
 mod demangle;
 pub(crate) mod environment;
 mod graph;
-pub(crate) mod guidance;
-mod mirror;
-mod platform;
-pub(crate) mod scheduler;
-mod symbols;
-mod wrapper;
+mod scheduler;
+pub(crate) mod symbols;
 
-use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
-use std::time::Duration;
 
-use cargo_metadata::{Artifact, Metadata, MetadataCommand, Package, Target};
+use cargo_metadata::{Metadata, MetadataCommand, Package};
+use interlock_source::internal::configured_program;
 use serde_json::json;
-pub use wrapper::run_as_compiler;
 
-use self::canary::Subject;
-use self::platform::Platform;
-pub use self::platform::{SCHEDULED_PLATFORMS, can_instrument};
-use crate::build::patches::{self, Profile};
-use crate::build::{BuildOptions, TestBinary};
-use crate::stand_ins::{self, OverlaidFrom, Overlay, OverlayError, OverlayRequest};
-use crate::suite::cargo_flags::CargoFlags;
-use crate::suite::{ModelWorkspace, SuiteError};
+use crate::build::files::digest;
+use crate::build::patches::Profile;
+use crate::build::wrapper::{self, RUSTC};
+use crate::build::{TestBinary, mirror};
+use crate::stand_ins::{self, Overlay, OverlayError, OverlayRequest};
+use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
+use crate::suite::instrumented::{Instrumentation, Instrumented};
+use crate::suite::platform::Platform;
+use crate::suite::{self, ModelWorkspace, OverlaidFrom, SuiteError, configuration_at};
 
 /// The environment variable with the scheduler's options. Cargo passes it on to the tests.
-const OPTIONS_VARIABLE: &str = "INTERLOCK_OVERLAY";
-
-/// The tools and search options of an instrumented overlay.
-#[derive(Clone, Debug, Default)]
-pub struct Instrumentation {
-    /// A program that calls [`run_as_compiler`] before anything else.
-    pub wrapper: PathBuf,
-    /// The files of the scheduler's package, by their paths in it.
-    pub scheduler: Vec<(String, Vec<u8>)>,
-    /// `true` if the default features are disabled.
-    pub no_default_features: bool,
-    /// The number of sampled schedules, if not that of the scale.
-    pub schedules: Option<u64>,
-    /// The bound of a systematic search that replaces sampling.
-    pub preemptions: Option<u32>,
-    /// The longest time by which the clock may run ahead of a thread.
-    pub max_delay: Duration,
-    /// `true` if tokio runtimes are built exactly as the tests ask.
-    pub keeps_runtime: bool,
-}
+pub(crate) const OPTIONS_VARIABLE: &str = "INTERLOCK_OVERLAY";
 
 /// An error while preparing an instrumented overlay.
 #[derive(Debug, thiserror::Error)]
@@ -64,17 +38,6 @@ pub enum InstrumentError {
     /// A name after `--also` is not in the dependency graph.
     #[error("`{0}` is no dependency of these packages, with these features")]
     NoDependency(String),
-}
-
-/// The part of a workspace's description that makes its builds instrumented.
-#[derive(Clone, Debug)]
-pub(crate) struct Instrumented {
-    tools: Instrumentation,
-    platform: Platform,
-    /// The value of [`OPTIONS_VARIABLE`].
-    options: String,
-    /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
-    pub(crate) is_mirrored: bool,
 }
 
 /// Prepares an instrumented overlay under the target directory. Calls `waits` if another run holds
@@ -142,8 +105,13 @@ pub fn instrument_in(
         "native_code": !native.is_empty(),
     });
     notes.extend(native);
+    notes.extend(graph::unpatched_notes(&built));
 
-    workspace.target.push(build_folder_name());
+    let configuration = configuration_at(&workspace.root);
+    let users_wrapper = RUSTC.users_program(|key| configured_program(&configuration, key));
+    workspace
+        .target
+        .push(build_folder_name(&workspace.root, &users_wrapper));
     let lock = stand_ins::lock(&workspace.target, waits)?;
     let folder = workspace
         .target
@@ -162,20 +130,17 @@ pub fn instrument_in(
             .packages;
     }
 
-    let origin = |package: &Package| {
-        let folder = stand_ins::folder(package);
-        (
-            package.name.to_string(),
-            OverlaidFrom {
-                folder,
-                ..OverlaidFrom::default()
-            },
-        )
-    };
-    workspace.overlaid = asked.iter().map(origin).collect::<BTreeMap<_, _>>();
+    for package in &asked {
+        let origin = OverlaidFrom {
+            folder: suite::folder(package),
+            ..OverlaidFrom::default()
+        };
+        workspace.overlaid.insert(package.name.to_string(), origin);
+    }
     workspace.instrumented = Some(Instrumented {
         tools,
         platform,
+        users_wrapper,
         options: scheduler_options.to_string(),
         is_mirrored: mirrored.is_some(),
     });
@@ -196,7 +161,7 @@ pub fn instrument_in(
 
 impl Instrumentation {
     /// Returns the command with which the scheduler starts the symbolizer.
-    fn symbolizer(&self) -> [String; 2] {
+    pub(crate) fn symbolizer(&self) -> [String; 2] {
         [
             self.wrapper.display().to_string(),
             symbols::SYMBOLIZER_ARGUMENT.to_owned(),
@@ -222,7 +187,8 @@ impl Instrumented {
         cargo.env(OPTIONS_VARIABLE, &self.options);
         // Cargo splits the variable at spaces, but refuses a list where a file has a string.
         if runner[0].contains(char::is_whitespace) {
-            let (triple, list) = (&self.platform.triple, toml::Value::from(runner.to_vec()));
+            let triple = &self.platform.triple;
+            let list = toml::Value::from(runner.to_vec());
             cargo.arg(format!("--config=target.{triple}.runner={list}"));
         } else {
             cargo.env(self.platform.runner_variable(), runner.join(" "));
@@ -230,36 +196,21 @@ impl Instrumented {
         Ok(())
     }
 
-    fn wrap_compiler(&self, cargo: &mut Command, target: &Path) {
+    pub(crate) fn wrap_compiler(&self, cargo: &mut Command, target: &Path) {
         // With `--target`, the wrapper can tell build scripts and macros from the code under test.
         cargo
             .args(["--target", &self.platform.triple])
-            .env("RUSTC_WRAPPER", &self.tools.wrapper)
+            .env(RUSTC.variable, &self.tools.wrapper)
+            .env(RUSTC.inner_variable, &self.users_wrapper)
             .env(wrapper::FOLDER_VARIABLE, target);
     }
 
-    /// Makes the built tests ready for the scheduler, and gives them the result of the canary.
-    pub(crate) fn finish(
-        &self,
-        workspace: &ModelWorkspace,
-        libraries: &[Artifact],
-        tests: &mut [TestBinary],
-    ) -> io::Result<()> {
-        for test in tests.iter_mut() {
+    /// Makes the built tests ready for the scheduler.
+    pub(crate) fn finish(&self, tests: &mut [TestBinary]) -> io::Result<()> {
+        for test in tests {
             symbols::list_functions(&test.executable)?;
             test.runner.clone_from(&self.platform.runner);
             test.environment.remove(&self.platform.runner_variable());
-        }
-        let misfit = tests.first().and_then(|test| {
-            canary::misfit(&Subject {
-                instrumented: self,
-                workspace,
-                libraries,
-                test,
-            })
-        });
-        for test in tests {
-            test.misfit.clone_from(&misfit);
         }
         Ok(())
     }
@@ -267,12 +218,13 @@ impl Instrumented {
 
 /// Returns the name of the target directory. It changes with the wrapper's flags and edits and with the
 /// lists of functions, of which cargo knows nothing.
-fn build_folder_name() -> String {
+fn build_folder_name(root: &Path, users_wrapper: &Path) -> String {
+    // The copies of a workspace that `prove` and `audit` make share their dependencies' builds.
+    let users_wrapper = users_wrapper.strip_prefix(root).unwrap_or(users_wrapper);
     let sources = digest([
-        include_str!("instrument/demangle.rs"),
-        include_str!("instrument/symbols.rs"),
-        &patches::fingerprint(Profile::Schedule),
-        include_str!("instrument/wrapper.rs"),
+        include_str!("demangle.rs"),
+        include_str!("symbols.rs"),
+        &wrapper::fingerprint(Profile::Schedule, users_wrapper),
     ]);
     format!("instrumented-{}", &sources[..8])
 }
@@ -322,32 +274,23 @@ fn asked(
     for name in names {
         workspace.package(name)?;
     }
-    let is_named =
-        |package: &&Package| names.is_empty() || names.iter().any(|name| *package.name == *name);
-    let (macros, others): (Vec<Package>, _) = workspace
-        .packages
-        .iter()
-        .filter(is_named)
-        .cloned()
-        .partition(stand_ins::is_macro);
-    notes.extend(macros.iter().map(|package| {
-        format!(
-            "{} has macros, which run in the compiler: its tests are not overlaid",
-            package.name
-        )
-    }));
-    let has_tests = |package: &Package| {
-        package
+    let mut asked = Vec::new();
+    for package in &workspace.packages {
+        if !names.is_empty() && !names.contains(&package.name) {
+            continue;
+        }
+        if stand_ins::is_macro(package) {
+            notes.push(format!(
+                "{} has macros, which run in the compiler: its tests are not overlaid",
+                package.name
+            ));
+        } else if package
             .targets
             .iter()
-            .any(|target: &Target| target.test || stand_ins::is_library(target))
-    };
-    Ok(others.into_iter().filter(has_tests).collect())
-}
-
-/// Returns a hash for a directory's name. It may differ between releases of this command.
-pub(crate) fn digest(value: impl Hash) -> String {
-    let mut hasher = DefaultHasher::new();
-    value.hash(&mut hasher);
-    format!("{:016x}", hasher.finish())
+            .any(|target| target.test || stand_ins::is_library(target))
+        {
+            asked.push(package.clone());
+        }
+    }
+    Ok(asked)
 }

@@ -18,9 +18,11 @@ use std::path::Path;
 use cargo_metadata::{Package, Target};
 use interlock_source::{DeclaredModel, DeclaredSearch, DeclaredTest, declared_tests};
 
-use crate::build::{BuildError, BuildOptions, TestBinary, build};
+use super::build_checked;
+use crate::build::{BuildError, TestBinary};
 use crate::discover::{Discovery, Listed, ListedTest, MODEL_SUFFIX, list_binary};
 use crate::protocol::{Description, PROTOCOL, SearchPlan, Twin};
+use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::features::{enabled, with_required_features};
 use crate::suite::known_cfg::KnownCfg;
 use crate::suite::source_digest;
@@ -62,7 +64,7 @@ pub fn list(
         for suite in &with_required_features(package, suite) {
             let (read, unsettled) = read_suite(workspace, package, suite, scale, on_event);
             let built = match unsettled {
-                Some(unsettled) => build(workspace, &unsettled, options)?,
+                Some(unsettled) => build_checked(workspace, &unsettled, options)?,
                 None => Vec::new(),
             };
             let built = built.iter().map(|each| list_binary(package, suite, each));

@@ -30,30 +30,48 @@ pub(super) fn blame(
     let second = plain.run(folder, Command::output);
     std::fs::remove_dir_all(scratch)?;
 
-    let (second, name) = (second?, plain.value_of("--crate-name").unwrap_or_default());
+    let second = second?;
+    let name = plain.crate_name();
     if second.status.success() {
         return Ok(Some(format!(
             "error: the recorder is the cause: `{name}` compiles with the real `std`. {DIFFERENCE}"
         )));
     }
 
-    let (errors, remaining) = (errors_in(stderr), errors_in(&second.stderr));
-    let is_suspect = |error: &Diagnostic| {
-        let remains = remaining.iter().any(|own| line_of(own) == line_of(error));
-        is_about_size(error) || (ITEM_ERRORS.contains(&code_of(error)) && !remains)
-    };
-    let is_open =
-        plain.value_of("--extern").is_some() && !errors.is_empty() && errors.iter().all(is_suspect);
+    let errors = errors_in(stderr);
+    let remaining = errors_in(&second.stderr);
+    let is_open = plain.value_of("--extern").is_some()
+        && !errors.is_empty()
+        && errors.iter().all(|error| is_suspect(error, &remaining));
     Ok(is_open.then(|| {
         format!("note: if plain cargo compiles `{name}`, the recorder is the cause. {DIFFERENCE}")
     }))
+}
+
+/// Returns the compiler's output as a terminal would show it.
+pub(super) fn rendered(stderr: &[u8]) -> String {
+    let mut text = String::new();
+    for line in String::from_utf8_lossy(stderr).split_inclusive('\n') {
+        let diagnostic = serde_json::from_str::<Diagnostic>(line).ok();
+        let rendered = diagnostic.and_then(|diagnostic| diagnostic.rendered);
+        text.push_str(rendered.as_deref().unwrap_or(line));
+    }
+    text
+}
+
+/// Returns `true` if the recorder may have caused an error, given those that remain without it.
+fn is_suspect(error: &Diagnostic, remaining: &[Diagnostic]) -> bool {
+    let remains = remaining
+        .iter()
+        .any(|other| line_of(other) == line_of(error));
+    is_about_size(error) || (ITEM_ERRORS.contains(&code_of(error)) && !remains)
 }
 
 fn errors_in(stderr: &[u8]) -> Vec<Diagnostic> {
     let lines = stderr.split(|byte| *byte == b'\n');
     lines
         .filter_map(|line| serde_json::from_slice::<Diagnostic>(line).ok())
-        .filter(|own| own.level == DiagnosticLevel::Error && !own.spans.is_empty())
+        .filter(|message| message.level == DiagnosticLevel::Error && !message.spans.is_empty())
         .collect()
 }
 
@@ -62,15 +80,15 @@ fn is_about_size(error: &Diagnostic) -> bool {
     let shows_size = error
         .rendered
         .as_ref()
-        .is_some_and(|own| own.contains("size_of"));
+        .is_some_and(|text| text.contains("size_of"));
     code_of(error) == "E0512" || (code_of(error) == "E0080" && shows_size)
 }
 
 fn code_of(error: &Diagnostic) -> &str {
-    error.code.as_ref().map_or("", |own| &own.code)
+    error.code.as_ref().map_or("", |code| &code.code)
 }
 
 fn line_of(error: &Diagnostic) -> Option<(&str, usize)> {
-    let span = error.spans.iter().find(|own| own.is_primary)?;
+    let span = error.spans.iter().find(|span| span.is_primary)?;
     Some((&span.file_name, span.line_start))
 }

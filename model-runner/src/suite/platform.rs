@@ -6,20 +6,20 @@ use std::process::Command;
 
 use interlock_source::internal::{configured_program, configured_runner};
 
-use crate::build::configuration_at;
+use crate::suite::configuration_at;
 
 /// The platforms whose system calls the scheduler imitates.
 pub const SCHEDULED_PLATFORMS: [&str; 2] = ["x86_64-unknown-linux-gnu", AARCH64];
-pub(super) const AARCH64: &str = "aarch64-unknown-linux-gnu";
+pub(crate) const AARCH64: &str = "aarch64-unknown-linux-gnu";
 
 /// The platform for which the tests are built.
 #[derive(Clone, Debug)]
-pub(super) struct Platform {
-    pub(super) triple: String,
+pub(crate) struct Platform {
+    pub(crate) triple: String,
     /// The compiler's name and version, such as `rustc 1.95.0 (59807616e 2026-04-14)`.
-    pub(super) compiler: String,
+    pub(crate) compiler: String,
     /// The command that starts a test, such as an emulator. It is empty for the compiler's own platform.
-    pub(super) runner: Vec<String>,
+    pub(crate) runner: Vec<String>,
 }
 
 /// Returns `true` if the compiler of the workspace in `folder` builds for a platform that
@@ -34,7 +34,7 @@ pub fn can_instrument(folder: &Path) -> bool {
 
 impl Platform {
     /// Returns `target`, or else the platform of the compiler that cargo uses in `folder`.
-    pub(super) fn of(folder: &Path, target: Option<&str>) -> io::Result<Platform> {
+    pub(crate) fn of(folder: &Path, target: Option<&str>) -> io::Result<Platform> {
         let configuration = configuration_at(&std::path::absolute(folder)?);
         let rustc = ["RUSTC", "CARGO_BUILD_RUSTC"]
             .iter()
@@ -63,7 +63,11 @@ impl Platform {
                 Err(_) => configured_runner(&configuration, &platform.triple).unwrap_or_default(),
             };
             // Tests start in their packages' directories.
-            if let Some(program) = platform.runner.first_mut().filter(|own| own.contains('/')) {
+            if let Some(program) = platform
+                .runner
+                .first_mut()
+                .filter(|path| path.contains('/'))
+            {
                 *program = std::path::absolute(&program)?.display().to_string();
             }
         }
@@ -71,7 +75,7 @@ impl Platform {
     }
 
     /// Returns the environment variable with which cargo is given a runner.
-    pub(super) fn runner_variable(&self) -> String {
+    pub(crate) fn runner_variable(&self) -> String {
         format!(
             "CARGO_TARGET_{}_RUNNER",
             self.triple.to_uppercase().replace('-', "_")

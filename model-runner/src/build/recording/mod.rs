@@ -1,0 +1,141 @@
+//! Recorded builds. Cargo builds the unchanged workspace through a compiler wrapper, which gives every
+//! crate the runtime (`recorder/`) as its `std`, and compiles edited copies of the lock libraries.
+
+mod canary;
+
+use std::env::consts::EXE_SUFFIX;
+use std::ffi::OsString;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use cargo_metadata::Message;
+
+use crate::build::files::{digest, replace};
+use crate::build::patches::Profile;
+use crate::build::wrapper::patch_report::PatchReport;
+use crate::build::wrapper::{self, RUSTC, RUSTDOC, Shim};
+
+/// The variable that names the folder of a process's record. An empty value turns recording off.
+pub const RECORD_VARIABLE: &str = "INTERLOCK_RECORD";
+
+/// The variable that tells a recorded process that it runs tests, so that a deadlock ends it.
+pub const TESTS_VARIABLE: &str = "INTERLOCK_RECORDS_TESTS";
+
+/// The target directory of recorded builds.
+#[derive(Debug)]
+pub struct RecordedBuild {
+    folder: PathBuf,
+}
+
+impl RecordedBuild {
+    /// Prepares a directory below `parent`. `command` is a program that first calls
+    /// `run_as_wrapper`, and `runtime` has the runtime's sources. `configured` is as for
+    /// [`RecordedBuild::cargo`].
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn prepare(
+        parent: &Path,
+        command: &Path,
+        runtime: &[(String, Vec<u8>)],
+        configured: impl Fn(&str) -> Option<PathBuf>,
+    ) -> io::Result<RecordedBuild> {
+        let wrapper = wrapper::fingerprint(Profile::Record, &RUSTC.users_program(configured));
+        let folder = parent.join(format!("recorded-{}", &digest((runtime, wrapper))[..8]));
+        for (path, bytes) in runtime {
+            replace(&folder.join("runtime").join(path), bytes)?;
+        }
+
+        let build = RecordedBuild { folder };
+        for shim in [RUSTC, RUSTDOC] {
+            #[cfg(unix)]
+            {
+                let new = build.folder.join(format!("new-{}", std::process::id()));
+                std::os::unix::fs::symlink(command, &new)?;
+                std::fs::rename(new, build.path_of(&shim))?;
+            }
+            // Another build may be running the file, which Windows then refuses to replace.
+            #[cfg(not(unix))]
+            replace(&build.path_of(&shim), &std::fs::read(command)?)?;
+        }
+        Ok(build)
+    }
+
+    /// Returns the command `cargo SUBCOMMAND ARGUMENTS`. `configured` gives the program that the
+    /// user's configuration sets for a key of the table `build`.
+    ///
+    /// The settings are flags, because a cargo that a test starts would inherit variables.
+    pub fn cargo(
+        &self,
+        subcommand: &[&str],
+        arguments: &[OsString],
+        configured: impl Fn(&str) -> Option<PathBuf>,
+    ) -> Command {
+        let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+        cargo.args(subcommand).arg("--target-dir").arg(&self.folder);
+        cargo.arg(setting("build-dir", &self.folder));
+        for shim in [RUSTC, RUSTDOC] {
+            cargo
+                .arg(setting(shim.key, &self.path_of(&shim)))
+                .env(shim.inner_variable, shim.users_program(&configured))
+                .env_remove(shim.variable);
+        }
+        cargo.args(arguments);
+        cargo
+    }
+
+    /// Returns a sentence for each library of the lock file that was compiled without its edits. If the
+    /// lock file is empty, because cargo keeps it elsewhere, every such library is named.
+    #[must_use]
+    pub fn uninstrumented(&self, lock_file: &str) -> Vec<String> {
+        let lock_file = lock_file.replace('\r', "");
+        let mut notes = Vec::new();
+        for report in PatchReport::all(&self.folder) {
+            match report {
+                Ok(PatchReport {
+                    package,
+                    version,
+                    problem: Some(problem),
+                    ..
+                }) => {
+                    let entry = format!("name = \"{package}\"\nversion = \"{version}\"");
+                    if lock_file.is_empty() || lock_file.contains(&entry) {
+                        notes.push(format!("{package} {version} is not recorded: {problem}"));
+                    }
+                }
+                Ok(_) => {}
+                Err(error) => notes.push(format!("a library may not be recorded: {error}")),
+            }
+        }
+        notes.sort_unstable();
+        notes.dedup();
+        notes
+    }
+
+    fn path_of(&self, shim: &Shim) -> PathBuf {
+        self.folder.join(format!("{}{EXE_SUFFIX}", shim.name))
+    }
+}
+
+/// Returns the flag of cargo that sets a key of the table `build`.
+fn setting(key: &str, path: &Path) -> String {
+    let value = toml::Value::from(path.display().to_string());
+    format!("--config=build.{key}={value}")
+}
+
+/// Runs a build of cargo that prints JSON, and returns its programs.
+///
+/// # Errors
+/// Cargo fails.
+pub fn built_programs(cargo: &mut Command) -> io::Result<Vec<PathBuf>> {
+    let output = cargo.output()?;
+    if !output.status.success() {
+        return Err(io::Error::other(String::from_utf8_lossy(&output.stderr)));
+    }
+    let programs = Message::parse_stream(&output.stdout[..]).filter_map(|message| match message {
+        Ok(Message::CompilerArtifact(artifact)) => artifact.executable.map(PathBuf::from),
+        _ => None,
+    });
+    Ok(programs.collect())
+}

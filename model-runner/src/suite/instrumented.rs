@@ -1,0 +1,38 @@
+//! The settings of an instrumented overlay, which `build/instrument` chooses and applies.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use crate::suite::platform::Platform;
+
+/// The tools and search options of an instrumented overlay.
+#[derive(Clone, Debug, Default)]
+pub struct Instrumentation {
+    /// A program that calls [`run_as_compiler`](crate::run_as_compiler) before anything else.
+    pub wrapper: PathBuf,
+    /// The files of the scheduler's package, by their paths in it.
+    pub scheduler: Vec<(String, Vec<u8>)>,
+    /// `true` if the default features are disabled.
+    pub no_default_features: bool,
+    /// The number of sampled schedules, if not that of the scale.
+    pub schedules: Option<u64>,
+    /// The bound of a systematic search that replaces sampling.
+    pub preemptions: Option<u32>,
+    /// The longest time by which the clock may run ahead of a thread.
+    pub max_delay: Duration,
+    /// `true` if tokio runtimes are built exactly as the tests ask.
+    pub keeps_runtime: bool,
+}
+
+/// The part of a workspace's description that makes its builds instrumented.
+#[derive(Clone, Debug)]
+pub(crate) struct Instrumented {
+    pub(crate) tools: Instrumentation,
+    pub(crate) platform: Platform,
+    /// The user's compiler wrapper, or an empty path.
+    pub(crate) users_wrapper: PathBuf,
+    /// The scheduler's options, as JSON.
+    pub(crate) options: String,
+    /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
+    pub(crate) is_mirrored: bool,
+}
