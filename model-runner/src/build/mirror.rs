@@ -9,7 +9,7 @@ use cargo_metadata::{DependencyKind, Metadata, Package};
 use toml::{Table, Value};
 
 use crate::stand_ins::{OverlayError, test_name};
-use crate::suite::folder;
+use crate::suite::{dependency_key, folder};
 
 /// The file that names the original, in each directory of a mirror that is not a link.
 const ORIGINAL: &str = ".interlock-original";
@@ -37,16 +37,17 @@ pub(super) fn create(
     let lock = root.join("Cargo.lock");
     files.insert(lock.clone(), std::fs::read(&lock).map_err(failed)?);
 
-    let by_path = metadata
+    let mut top = root;
+    for package in metadata
         .packages
         .iter()
-        .filter(|package| package.source.is_none());
-    let contains_all = |top: &&Path| {
-        by_path
-            .clone()
-            .all(|package| package.manifest_path.starts_with(top))
-    };
-    let top = root.ancestors().find(contains_all).unwrap_or(root);
+        .filter(|package| package.source.is_none())
+    {
+        top = top
+            .ancestors()
+            .find(|folder| package.manifest_path.starts_with(folder))
+            .unwrap_or(top);
+    }
     // A build script may read any file of the repository.
     let top = top
         .ancestors()
@@ -81,7 +82,8 @@ fn link(
     std::fs::write(to.join(ORIGINAL), from.display().to_string())?;
     for entry in std::fs::read_dir(from)? {
         let entry = entry?;
-        let (from, to) = (entry.path(), to.join(entry.file_name()));
+        let from = entry.path();
+        let to = to.join(entry.file_name());
         if let Some(bytes) = files.get(&from) {
             std::fs::write(&to, bytes)?;
             // A build script is run again if a file of its package is newer.
@@ -117,23 +119,10 @@ fn edited_manifest(package: &Package, tests: &[PathBuf]) -> io::Result<Option<St
     remove_dev_dependencies(&mut manifest, &unused);
     let platforms = manifest.get_mut("target").and_then(Value::as_table_mut);
     for (_, platform) in platforms.into_iter().flatten() {
-        platform
-            .as_table_mut()
-            .into_iter()
-            .for_each(|platform| remove_dev_dependencies(platform, &unused));
+        if let Value::Table(platform) = platform {
+            remove_dev_dependencies(platform, &unused);
+        }
     }
-    let added = tests.iter().map(|test| {
-        let fields = [
-            ("name", test_name(test)),
-            ("path", test.display().to_string()),
-        ];
-        Value::Table(
-            fields
-                .into_iter()
-                .map(|(key, value)| (key.to_owned(), value.into()))
-                .collect(),
-        )
-    });
     if !manifest.contains_key("test")
         && let Some(Value::Table(head)) = manifest.get_mut("package")
     {
@@ -144,7 +133,12 @@ fn edited_manifest(package: &Package, tests: &[PathBuf]) -> io::Result<Option<St
         .entry("test")
         .or_insert_with(|| Value::Array(Vec::new()))
     {
-        known.extend(added);
+        for test in tests {
+            let mut target = Table::new();
+            target.insert("name".to_owned(), test_name(test).into());
+            target.insert("path".to_owned(), test.display().to_string().into());
+            known.push(target.into());
+        }
     }
     Ok(Some(manifest.to_string()))
 }
@@ -167,24 +161,22 @@ fn only_for_benchmarks(package: &Package, tests: &[PathBuf]) -> Vec<String> {
         .filter(|target| target.test)
         .map(|target| target.src_path.as_std_path())
         .collect();
-    let is_untested = |folder: &PathBuf| !tested.iter().any(|file| file.starts_with(folder));
-    let aside: Vec<PathBuf> = ["benches", "examples"]
-        .iter()
-        .map(|name| root.join(name))
-        .filter(is_untested)
-        .collect();
-    let (mut used, mut aside_text) = (String::new(), String::new());
+    let mut untested = vec![root.join("benches"), root.join("examples")];
+    untested.retain(|folder| !tested.iter().any(|file| file.starts_with(folder)));
+
+    let mut used = String::new();
+    let mut untested_text = String::new();
     let mut files: Vec<PathBuf> = tests
         .iter()
         .cloned()
         .chain(tested.iter().map(PathBuf::from))
         .collect();
-    if aside.iter().any(|folder| folder.exists()) {
+    if untested.iter().any(|folder| folder.exists()) {
         rust_files(&root, &mut files);
     }
     for file in files {
-        let text = if aside.iter().any(|folder| file.starts_with(folder)) {
-            &mut aside_text
+        let text = if untested.iter().any(|folder| file.starts_with(folder)) {
+            &mut untested_text
         } else {
             &mut used
         };
@@ -204,37 +196,31 @@ fn only_for_benchmarks(package: &Package, tests: &[PathBuf]) -> Vec<String> {
             .map(|value| format!(" {}", value.replace('-', "_"))),
     );
 
-    let key = |dependency: &cargo_metadata::Dependency| {
-        dependency
-            .rename
-            .clone()
-            .unwrap_or_else(|| dependency.name.clone())
-    };
-    let (development, others): (Vec<_>, Vec<_>) = package
-        .dependencies
-        .iter()
-        .partition(|dependency| dependency.kind == DependencyKind::Development);
-    let is_unused = |name: &String| {
+    let mut unused = Vec::new();
+    for name in package.dependencies.iter().map(dependency_key) {
         let word = name.replace('-', "_");
-        aside_text.contains(&word)
-            && !used.contains(&word)
-            && !others.iter().any(|other| key(other) == *name)
-    };
-    development.into_iter().map(key).filter(is_unused).collect()
+        let is_only_for_development = package
+            .dependencies
+            .iter()
+            .filter(|other| dependency_key(other) == name)
+            .all(|other| other.kind == DependencyKind::Development);
+        if is_only_for_development && untested_text.contains(&word) && !used.contains(&word) {
+            unused.push(name.to_owned());
+        }
+    }
+    unused
 }
 
 /// Adds the Rust files of a directory, without those of other packages and of builds.
 fn rust_files(folder: &Path, files: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
         let path = entry.path();
-        let is_foreign = || {
-            ["Cargo.toml", "CACHEDIR.TAG"]
-                .iter()
-                .any(|name| path.join(name).exists())
-        };
         if path.extension().is_some_and(|extension| extension == "rs") {
             files.push(path);
-        } else if entry.file_type().is_ok_and(|kind| kind.is_dir()) && !is_foreign() {
+        } else if entry.file_type().is_ok_and(|kind| kind.is_dir())
+            && !path.join("Cargo.toml").exists()
+            && !path.join("CACHEDIR.TAG").exists()
+        {
             rust_files(&path, files);
         }
     }

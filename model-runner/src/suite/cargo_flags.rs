@@ -7,7 +7,7 @@ use cargo_metadata::Package;
 
 use crate::suite::features::enabled;
 use crate::suite::test_target::TestTarget;
-use crate::suite::{MODEL_FEATURES, ModelWorkspace, Suite, folder};
+use crate::suite::{MODEL_FEATURES, ModelWorkspace, Suite, dependency_key, folder};
 
 /// The options passed to cargo.
 #[derive(Clone, Copy, Debug, Default)]
@@ -48,10 +48,11 @@ impl ModelWorkspace {
     #[doc(hidden)]
     #[must_use]
     pub fn test_arguments(&self, target: &TestTarget) -> Vec<String> {
-        let (target, mut more) = (self.with_test_features(target), Vec::new());
+        let target = self.with_test_features(target);
+        let mut more = Vec::new();
         if let Some(package) = &target.package {
             let owners = self.feature_owners(package, &target.features);
-            more.extend(owners.map(|own| format!("--package={}", own.name)));
+            more.extend(owners.map(|member| format!("--package={}", member.name)));
         } else {
             more.extend(
                 self.flags
@@ -71,10 +72,10 @@ impl ModelWorkspace {
     #[must_use]
     pub fn with_test_features(&self, target: &TestTarget) -> TestTarget {
         let mut target = target.clone();
-        if let Some(Ok(package)) = target.package.as_ref().map(|own| self.package(own)) {
+        if let Some(Ok(package)) = target.package.as_ref().map(|name| self.package(name)) {
             let others = target
                 .features
-                .extract_if(.., |own| !package.features.contains_key(own));
+                .extract_if(.., |name| !package.features.contains_key(name));
             let suite = self.with_selected_features(Suite {
                 package: package.name.to_string(),
                 features: others.collect(),
@@ -93,33 +94,40 @@ impl ModelWorkspace {
             return suite;
         };
         let requests = std::mem::take(&mut suite.features);
-        let is_kept = |request: &&String| {
-            self.accepts(package, request)
-                || !self.packages.iter().any(|own| self.accepts(own, request))
-        };
-        for request in requests.iter().filter(is_kept) {
+        for request in &requests {
+            if !self.accepts(package, request)
+                && self
+                    .packages
+                    .iter()
+                    .any(|member| self.accepts(member, request))
+            {
+                continue;
+            }
             // Cargo's resolver 1 rejects a package's own name before a feature.
-            let own = self
+            let feature = self
                 .feature_of(package, request)
                 .filter(|_| !has_dependency(package, &package.name));
-            suite.features.push(own.unwrap_or(request).to_owned());
+            suite.features.push(feature.unwrap_or(request).to_owned());
         }
 
         let on = enabled(package, &suite);
-        // The checkers exclude each other, and a derived suite has chosen one.
-        let is_wanted = |member: &Package, feature: &str| {
-            let is_checker = suite.is_derived && MODEL_FEATURES.contains(&feature);
-            (self.flags.all_features && self.is_selected(member) && !is_checker)
-                || requests
-                    .iter()
-                    .any(|own| self.feature_of(member, own) == Some(feature))
-        };
         for member in self.built_members(package) {
             let name = &member.name;
-            for feature in member.features.keys().filter(|own| is_wanted(member, own)) {
-                let entry = match member.id == package.id {
-                    true => feature.clone(),
-                    false => format!("{name}?/{feature}"),
+            let wants_all = self.flags.all_features && self.is_selected(member);
+            for feature in member.features.keys() {
+                // The checkers exclude each other, and a derived suite has chosen one.
+                let is_checker = suite.is_derived && MODEL_FEATURES.contains(&feature.as_str());
+                let is_wanted = (wants_all && !is_checker)
+                    || requests
+                        .iter()
+                        .any(|request| self.feature_of(member, request) == Some(feature.as_str()));
+                if !is_wanted {
+                    continue;
+                }
+                let entry = if member.id == package.id {
+                    feature.clone()
+                } else {
+                    format!("{name}?/{feature}")
                 };
                 if !on.contains(&entry) && !on.contains(&format!("{name}/{feature}")) {
                     suite.features.push(entry);
@@ -139,9 +147,9 @@ impl ModelWorkspace {
         let package = self.package(package).ok();
         let names = features
             .iter()
-            .filter_map(|own| Some(own.split_once("?/")?.0));
+            .filter_map(|feature| Some(feature.split_once("?/")?.0));
         names
-            .filter(move |name| package.is_some_and(|own| !has_dependency(own, name)))
+            .filter(move |name| package.is_some_and(|member| !has_dependency(member, name)))
             .filter_map(|name| self.package(name).ok())
     }
 
@@ -150,7 +158,7 @@ impl ModelWorkspace {
         let folders = self.source_folders(&package.name);
         self.packages
             .iter()
-            .filter(move |own| folders.contains(&folder(own)))
+            .filter(move |member| folders.contains(&folder(member)))
     }
 
     fn is_selected(&self, member: &Package) -> bool {
@@ -182,5 +190,5 @@ fn has_dependency(package: &Package, key: &str) -> bool {
     package
         .dependencies
         .iter()
-        .any(|own| own.rename.as_ref().unwrap_or(&own.name) == key)
+        .any(|dependency| dependency_key(dependency) == key)
 }

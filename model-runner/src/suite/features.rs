@@ -4,21 +4,25 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cargo_metadata::Package;
 
-use crate::suite::{ModelWorkspace, Suite};
+use crate::suite::{ModelWorkspace, Suite, dependency_key};
 
 impl ModelWorkspace {
     /// Returns the features that the test targets named `tests` require, as `package/feature`.
     /// Empty `packages` means the whole workspace.
     #[must_use]
     pub fn required_features(&self, packages: &[String], tests: &[String]) -> Vec<String> {
-        let is_asked = |package: &&Package| packages.is_empty() || packages.contains(&package.name);
         let mut features = BTreeSet::new();
-        for package in self.packages.iter().filter(is_asked) {
-            let needed = tests.iter().flat_map(|test| required(package, test));
-            features.extend(needed.map(|feature| match feature.contains('/') {
-                true => feature.clone(),
-                false => format!("{}/{feature}", package.name),
-            }));
+        for package in &self.packages {
+            if !packages.is_empty() && !packages.contains(&package.name) {
+                continue;
+            }
+            for feature in tests.iter().flat_map(|test| required(package, test)) {
+                if feature.contains('/') {
+                    features.insert(feature.clone());
+                } else {
+                    features.insert(format!("{}/{feature}", package.name));
+                }
+            }
         }
         features.into_iter().collect()
     }
@@ -38,22 +42,24 @@ pub(crate) fn with_required_features(package: &Package, suite: &Suite) -> Vec<Su
         group.push(test.clone());
     }
 
-    let suite_of = |(missing, tests): (BTreeSet<&String>, Vec<String>)| Suite {
-        lib: suite.lib && missing.is_empty(),
-        features: suite.features.iter().chain(missing).cloned().collect(),
-        tests,
-        ..suite.clone()
-    };
-    groups.into_iter().map(suite_of).collect()
+    groups
+        .into_iter()
+        .map(|(missing, tests)| Suite {
+            lib: suite.lib && missing.is_empty(),
+            features: suite.features.iter().chain(missing).cloned().collect(),
+            tests,
+            ..suite.clone()
+        })
+        .collect()
 }
 
 /// Returns the features that a suite enables in its package, directly or through other features.
 /// Entries such as `dependency/feature` are included as written.
 pub(crate) fn enabled(package: &Package, suite: &Suite) -> BTreeSet<String> {
-    let own = format!("{}/", package.name);
+    let prefix = format!("{}/", package.name);
     let asked = suite.features.iter();
     let mut open: Vec<&str> = asked
-        .map(|feature| feature.strip_prefix(&own).unwrap_or(feature))
+        .map(|feature| feature.strip_prefix(&prefix).unwrap_or(feature))
         .collect();
     if !suite.no_default_features && package.features.contains_key("default") {
         open.push("default");
@@ -75,8 +81,7 @@ pub(crate) fn enabled(package: &Package, suite: &Suite) -> BTreeSet<String> {
 
 fn is_optional_feature(package: &Package, name: &str) -> bool {
     let mut optional = package.dependencies.iter().filter(|each| each.optional);
-    package.features.contains_key(name)
-        && optional.any(|each| each.rename.as_ref().unwrap_or(&each.name) == name)
+    package.features.contains_key(name) && optional.any(|each| dependency_key(each) == name)
 }
 
 fn required<'a>(package: &'a Package, test: &'a str) -> impl Iterator<Item = &'a String> {

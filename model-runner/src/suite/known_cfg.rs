@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use cargo_metadata::{Package, Target};
 use interlock_source::internal::configuration_files;
-use interlock_source::{CfgExpr, CfgSet, LoadOptions};
+use interlock_source::{CfgExpr, CfgSet};
 
 use crate::suite::features;
-use crate::suite::{ModelWorkspace, Suite};
+use crate::suite::{ModelWorkspace, Suite, configuration_at, folder};
 
 /// The options that describe the platform, which is this one without `--target`.
 const PLATFORM: [&str; 7] = [
@@ -55,8 +55,11 @@ impl KnownCfg {
             set = set.with_flag(cfg);
         }
 
-        let scripts = package.targets.iter().filter(|own| own.is_custom_build());
-        let scripts = scripts.filter_map(|own| std::fs::read_to_string(&own.src_path).ok());
+        let scripts = package
+            .targets
+            .iter()
+            .filter(|target| target.is_custom_build());
+        let scripts = scripts.filter_map(|target| std::fs::read_to_string(&target.src_path).ok());
         let flags = flags(&workspace.root) + &scripts.collect::<String>();
         KnownCfg {
             set,
@@ -95,11 +98,10 @@ impl KnownCfg {
 
 fn has_dependents(workspace: &ModelWorkspace, package: &Package) -> bool {
     let built: BTreeSet<PathBuf> = workspace.source_folders(&package.name);
-    let is_built = |other: &&Package| {
-        let folder = other.manifest_path.parent();
-        folder.is_some_and(|folder| built.contains(folder.as_std_path()))
-    };
-    let others = workspace.packages.iter().filter(is_built);
+    let others = workspace
+        .packages
+        .iter()
+        .filter(|other| built.contains(&folder(other)));
     others
         .flat_map(|other| &other.dependencies)
         .any(|dependency| dependency.name == *package.name && dependency.path.is_some())
@@ -111,13 +113,7 @@ fn flags(root: &Path) -> String {
         .filter(|(name, _)| name.to_string_lossy().ends_with("RUSTFLAGS"))
         .map(|(_, value)| value.to_string_lossy().into_owned());
 
-    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from);
-    let home = home.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
-    let options = LoadOptions {
-        cargo_home: home,
-        ..LoadOptions::default()
-    };
-    let files = configuration_files(root, &options)
+    let files = configuration_files(root, &configuration_at(root))
         .into_iter()
         .filter(|file| file.is_file())
         .filter_map(|file| std::fs::read_to_string(file).ok());

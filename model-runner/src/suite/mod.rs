@@ -11,7 +11,7 @@ pub(crate) mod test_target;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package, TargetKind};
+use cargo_metadata::{Dependency, DependencyKind, Metadata, MetadataCommand, Package, TargetKind};
 use interlock_source::LoadOptions;
 
 use crate::suite::cargo_flags::CargoFlags;
@@ -104,6 +104,12 @@ pub struct SuiteRequest {
     pub explicit: Suite,
 }
 
+impl SuiteRequest {
+    fn selects(&self, package: &str) -> bool {
+        self.packages.is_empty() || self.packages.iter().any(|name| name == package)
+    }
+}
+
 /// An error while determining what to build.
 #[derive(Debug, thiserror::Error)]
 pub enum SuiteError {
@@ -174,7 +180,7 @@ impl ModelWorkspace {
         over: &Metadata,
         overlaid: BTreeMap<String, OverlaidFrom>,
     ) -> Result<ModelWorkspace, SuiteError> {
-        let own = ModelWorkspace::load(Some(&root.join("Cargo.toml")))?;
+        let generated = ModelWorkspace::load(Some(&root.join("Cargo.toml")))?;
         let target = over
             .target_directory
             .as_std_path()
@@ -189,7 +195,7 @@ impl ModelWorkspace {
             target,
             name,
             overlaid,
-            ..own
+            ..generated
         })
     }
 
@@ -205,8 +211,7 @@ impl ModelWorkspace {
     pub fn source_folders(&self, package: &str) -> BTreeSet<PathBuf> {
         let mut folders = BTreeSet::new();
         let mut open: Vec<&Package> = self.package(package).into_iter().collect();
-        let own = open.iter().filter_map(|own| own.manifest_path.parent());
-        folders.extend(own.map(PathBuf::from));
+        folders.extend(open.iter().copied().map(folder));
         while let Some(next) = open.pop() {
             for dependency in &next.dependencies {
                 let is_built =
@@ -223,19 +228,17 @@ impl ModelWorkspace {
 
     /// Returns the package with this name.
     pub(crate) fn package(&self, name: &str) -> Result<&Package, SuiteError> {
-        let known = || {
-            self.packages
-                .iter()
-                .map(|package| package.name.to_string())
-                .collect()
-        };
         let found = self
             .packages
             .iter()
             .find(|package| package.name.as_str() == name);
         found.ok_or_else(|| SuiteError::NoPackage {
             name: name.to_owned(),
-            known: known(),
+            known: self
+                .packages
+                .iter()
+                .map(|package| package.name.to_string())
+                .collect(),
         })
     }
 }
@@ -258,30 +261,26 @@ pub fn suites(
         workspace.package(name)?;
     }
 
-    let is_asked = |name: &str| {
-        request.packages.is_empty() || request.packages.iter().any(|asked| asked == name)
-    };
     let packages = workspace
         .packages
         .iter()
-        .filter(|package| is_asked(package.name.as_str()));
+        .filter(|package| request.selects(package.name.as_str()));
     if request.explicit != Suite::default() {
-        let of = |package: &Package| Suite {
-            package: package.name.to_string(),
-            ..request.explicit.clone()
-        };
         return Ok(packages
-            .map(of)
+            .map(|package| Suite {
+                package: package.name.to_string(),
+                ..request.explicit.clone()
+            })
             .filter(|suite| has_targets(workspace, suite))
             .map(|suite| workspace.with_selected_features(suite))
             .collect());
     }
 
-    let mut suites: Vec<Suite> = packages.flat_map(own_suites).collect();
+    let mut suites: Vec<Suite> = packages.flat_map(declared_suites).collect();
     suites.extend(
         configured
             .iter()
-            .filter(|suite| is_asked(&suite.package))
+            .filter(|suite| request.selects(&suite.package))
             .cloned(),
     );
     // A declared suite's features are its package's alone.
@@ -289,7 +288,7 @@ pub fn suites(
         suites = Vec::from_iter(
             suites
                 .into_iter()
-                .map(|own| workspace.with_selected_features(own)),
+                .map(|suite| workspace.with_selected_features(suite)),
         );
     }
     Ok(suites)
@@ -326,6 +325,11 @@ pub(crate) fn configuration_at(root: &Path) -> LoadOptions {
     }
 }
 
+/// Returns the name under which a manifest lists a dependency.
+pub(crate) fn dependency_key(dependency: &Dependency) -> &str {
+    dependency.rename.as_ref().unwrap_or(&dependency.name)
+}
+
 pub(crate) fn folder(package: &Package) -> PathBuf {
     package
         .manifest_path
@@ -349,28 +353,27 @@ pub(crate) fn is_library(kinds: &[TargetKind]) -> bool {
 
 /// Returns the suites that a package declares: test targets that require a model feature, or else
 /// all tests if it depends on the model library.
-fn own_suites(package: &Package) -> Vec<Suite> {
-    let by_feature = MODEL_FEATURES.into_iter().filter_map(|feature| {
-        let needs = |features: &[String]| features.iter().any(|needed| needed == feature);
-        let targets = package
-            .targets
-            .iter()
-            .filter(|target| target.is_test() && needs(&target.required_features));
-        let tests: Vec<String> = targets.clone().map(|target| target.name.clone()).collect();
-        let mut features: Vec<String> = targets
-            .flat_map(|target| target.required_features.clone())
-            .collect();
-        features.sort();
-        features.dedup();
-        (!tests.is_empty()).then(|| Suite {
-            package: package.name.to_string(),
-            features,
-            tests,
-            is_derived: true,
-            ..Suite::default()
-        })
-    });
-    let by_feature: Vec<Suite> = by_feature.collect();
+fn declared_suites(package: &Package) -> Vec<Suite> {
+    let mut by_feature = Vec::new();
+    for feature in MODEL_FEATURES {
+        let mut tests = Vec::new();
+        let mut features = BTreeSet::new();
+        for target in &package.targets {
+            if target.is_test() && target.required_features.iter().any(|name| name == feature) {
+                tests.push(target.name.clone());
+                features.extend(target.required_features.iter().cloned());
+            }
+        }
+        if !tests.is_empty() {
+            by_feature.push(Suite {
+                package: package.name.to_string(),
+                features: features.into_iter().collect(),
+                tests,
+                is_derived: true,
+                ..Suite::default()
+            });
+        }
+    }
 
     let uses_library = package
         .dependencies

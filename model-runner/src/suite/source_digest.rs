@@ -81,12 +81,11 @@ pub(crate) fn manifest(file: &Path) -> Option<Table> {
 
 /// Returns the directory of a path dependency that is inherited from the enclosing workspace.
 fn inherited(folder: &Path, name: &str) -> Option<PathBuf> {
-    let of = |root: &Path| {
+    folder.ancestors().find_map(|root| {
         let manifest = manifest(&root.join("Cargo.toml"))?;
         let dependencies = manifest.get("workspace")?.get("dependencies")?;
         Some(root.join(dependencies.get(name)?.get("path")?.as_str()?))
-    };
-    folder.ancestors().find_map(of)
+    })
 }
 
 /// Collects the package's Rust files below a directory, skipping `target` and nested packages.
@@ -95,12 +94,8 @@ fn list(folder: &Path, files: &mut Vec<PathBuf>) {
         return;
     };
     for path in entries.flatten().map(|entry| entry.path()) {
-        let is_own = || {
-            path.file_name().is_some_and(|name| name != "target")
-                && !path.join("Cargo.toml").exists()
-        };
         if path.is_dir() {
-            if is_own() {
+            if !path.ends_with("target") && !path.join("Cargo.toml").exists() {
                 list(&path, files);
             }
         } else if path.extension().is_some_and(|extension| extension == "rs") {
@@ -114,13 +109,13 @@ fn engines(package: &Path) -> Option<String> {
     let lock = package
         .ancestors()
         .find_map(|folder| std::fs::read_to_string(folder.join("Cargo.lock")).ok())?;
-    let version = |name: &&str| {
-        let rest = lock
-            .split_once(&format!("name = \"{name}\"\nversion = \""))?
-            .1;
-        Some(format!("{name} {}", rest.split('"').next()?))
-    };
-    let versions: Vec<String> = ENGINES.iter().filter_map(version).collect();
+    let mut versions = Vec::new();
+    for name in ENGINES {
+        if let Some((_, rest)) = lock.split_once(&format!("name = \"{name}\"\nversion = \"")) {
+            let version = rest.split('"').next().unwrap_or_default();
+            versions.push(format!("{name} {version}"));
+        }
+    }
     Some(versions.join(", "))
 }
 

@@ -49,14 +49,18 @@ pub(super) fn install(
 }
 
 fn shared_folder() -> Option<PathBuf> {
-    let variable = |name| {
-        std::env::var_os(name)
-            .filter(|value| !value.is_empty())
-            .map(PathBuf::from)
-    };
-    let home = || variable("CARGO_HOME").or_else(|| Some(std::env::home_dir()?.join(".cargo")));
-    let folder = variable(CACHE_VARIABLE).or_else(|| Some(home()?.join("interlock-scheduler")))?;
-    std::path::absolute(folder).ok()
+    if let Some(folder) = path_variable(CACHE_VARIABLE) {
+        return std::path::absolute(folder).ok();
+    }
+    let home =
+        path_variable("CARGO_HOME").or_else(|| Some(std::env::home_dir()?.join(".cargo")))?;
+    std::path::absolute(home.join("interlock-scheduler")).ok()
+}
+
+fn path_variable(name: &str) -> Option<PathBuf> {
+    std::env::var_os(name)
+        .filter(|value| !value.is_empty())
+        .map(PathBuf::from)
 }
 
 /// Builds the scheduler with `cargo build`, and returns its library.
@@ -66,7 +70,8 @@ fn build(
     platform: &Platform,
     cache: &Path,
 ) -> io::Result<Vec<u8>> {
-    let (package, target) = (cache.join("package"), cache.join("target"));
+    let package = cache.join("package");
+    let target = cache.join("target");
     // Another release may have left other files.
     if package.exists() {
         std::fs::remove_dir_all(&package)?;
@@ -111,21 +116,14 @@ fn without_dev_dependencies(manifest: &[u8]) -> io::Result<String> {
 /// Returns a cargo that can build the scheduler: the project's, or else one that rustup has installed.
 /// Tests call the library through C functions, so they may have another compiler.
 fn recent_cargo(root: &Path, platform: &Platform) -> io::Result<Command> {
-    let version = |compiler: &str| Version::parse(compiler.split(' ').nth(1)?).ok();
-    let Some(old) = version(&platform.compiler).filter(|own| *own < RUST_VERSION) else {
+    let Some(old) = version_of(&platform.compiler).filter(|version| *version < RUST_VERSION) else {
         return Ok(cargo(root));
     };
 
-    let printed = |program: &str, arguments: &[&str]| {
-        let output = Command::new(program).args(arguments).output();
-        let bytes = output.map(|output| output.stdout).unwrap_or_default();
-        String::from_utf8_lossy(&bytes).trim().to_owned()
-    };
-    let rustup = |arguments: &[&str]| printed("rustup", arguments);
-    for line in rustup(&["toolchain", "list"]).lines() {
+    for line in stdout_of("rustup", &["toolchain", "list"]).lines() {
         let toolchain = line.split(' ').next().unwrap_or_default();
-        let rustc = rustup(&["which", "--toolchain", toolchain, "rustc"]);
-        if version(&printed(&rustc, &["-V"])).is_some_and(|own| own >= RUST_VERSION) {
+        let rustc = stdout_of("rustup", &["which", "--toolchain", toolchain, "rustc"]);
+        if version_of(&stdout_of(&rustc, &["-V"])).is_some_and(|version| version >= RUST_VERSION) {
             let mut cargo = Command::new("rustup");
             cargo
                 .args(["run", toolchain, "cargo"])
@@ -135,6 +133,18 @@ fn recent_cargo(root: &Path, platform: &Platform) -> io::Result<Command> {
         }
     }
     Err(io::Error::other(format!(
-        "the overlay's scheduler needs Rust {RUST_VERSION}, and the project has {old}: install a newer toolchain with rustup; the project can keep its own"
+        "the overlay's scheduler needs Rust {RUST_VERSION}, and the project has {old}: install a newer toolchain with rustup; the project can keep its version"
     )))
+}
+
+/// Parses the output of `rustc -V`.
+fn version_of(compiler: &str) -> Option<Version> {
+    Version::parse(compiler.split(' ').nth(1)?).ok()
+}
+
+/// Returns a program's output, which is empty if it cannot be started.
+fn stdout_of(program: &str, arguments: &[&str]) -> String {
+    let output = Command::new(program).args(arguments).output();
+    let bytes = output.map(|output| output.stdout).unwrap_or_default();
+    String::from_utf8_lossy(&bytes).trim().to_owned()
 }

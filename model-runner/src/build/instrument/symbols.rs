@@ -5,6 +5,7 @@
 use std::fs::File;
 use std::io::{self, BufRead, Write};
 use std::path::Path;
+use std::time::SystemTime;
 
 use object::read::elf::ElfFile64;
 use object::{Endianness, Object, ObjectSection, ObjectSymbol, SymbolKind};
@@ -18,8 +19,8 @@ pub(crate) const SYMBOLIZER_ARGUMENT: &str = "--interlock-symbolize";
 /// Writes the file `BINARY.functions`, unless it is current. Its first line is the entry point. The
 /// others are `ADDRESS SIZE NAME`: first for the whole code, and then for each function in order.
 pub(crate) fn list_functions(binary: &Path) -> io::Result<()> {
-    let modified = |path: &Path| std::fs::metadata(path)?.modified();
-    let (list, linked_at) = (binary.with_extension("functions"), modified(binary)?);
+    let list = binary.with_extension("functions");
+    let linked_at = modified(binary)?;
     if modified(&list).is_ok_and(|listed_at| listed_at == linked_at) {
         return Ok(());
     }
@@ -54,6 +55,10 @@ pub(crate) fn list_functions(binary: &Path) -> io::Result<()> {
         .write(true)
         .open(list)?
         .set_modified(linked_at)
+}
+
+fn modified(file: &Path) -> io::Result<SystemTime> {
+    std::fs::metadata(file)?.modified()
 }
 
 /// Answers each address on stdin with a JSON line that has the file and line of each function there,
