@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
-use super::harness::{Run, Scratch, interlock_with};
+use super::harness::{Run, Scratch, interlock_with, root};
 use super::model_command::lines;
 
 const RACE: &str = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
@@ -63,6 +63,46 @@ fn a_build_without_instrumentation_does_not_pass() {
 }
 
 #[test]
+fn the_users_wrappers_run_and_a_changed_one_causes_a_new_build() {
+    let source = format!("const _: () = assert!(cfg!(all(outer, inner)), \"not wrapped\");{RACE}");
+    let config = "[build]\nrustc-wrapper = './outer'\nrustc-workspace-wrapper = './inner'";
+    let scratch = package("machine-wrapped", &source, config);
+    script(&scratch, "outer", r#"exec "$@" --cfg=outer"#);
+    script(&scratch, "inner", r#"exec "$@" --cfg=inner"#);
+    overlay(&scratch, &[]).assert_exit(1, "lost update");
+
+    let variables = [("RUSTC_WRAPPER", Path::new("./inner"))];
+    interlock_with(&scratch.0, &variables, &OVERLAY).assert_exit(101, "not wrapped");
+}
+
+#[test]
+fn a_tokio_that_does_not_compile_with_its_patches_lets_tests_fail_but_not_pass() {
+    let source = format!("{RACE}{LOCKS}");
+    let scratch = package(
+        "machine-unpatched",
+        &source,
+        "build.rustc-wrapper = './break'",
+    );
+    let tokio = "\n[dependencies.tokio]\nversion = '1'\nfeatures = ['rt']\n";
+    let lock_file = std::fs::read(root().join("fixtures/twins/Cargo.lock")).unwrap();
+    scratch
+        .write("Cargo.toml", scratch.read("Cargo.toml") + tokio)
+        .write("Cargo.lock", lock_file);
+    script(
+        &scratch,
+        "break",
+        r#"[[ $* != *--cfg=feature=?rt-multi-thread* ]] && exec "$@""#,
+    );
+
+    let cause = "it does not compile with its patches";
+    overlay(&scratch, &["counts"])
+        .assert_exit(1, "lost update")
+        .assert_exit(1, cause);
+    // This run compiles nothing.
+    overlay(&scratch, &["locks"]).assert_exit(4, cause);
+}
+
+#[test]
 fn a_signal_to_the_own_process_arrives_in_every_execution() {
     let source = r#"static DONE: std::sync::OnceLock<()> = std::sync::OnceLock::new();
 unsafe extern "C" {
@@ -101,7 +141,8 @@ fn a_project_with_an_old_compiler_builds_the_scheduler_with_another() {
         r#"[[ $1 == -*V ]] || exec rustc "$@"; rustc "$1" | sed '1s/.*/rustc 1.80.1/'"#,
     );
     let path = format!("{}:{}", scratch.0.display(), std::env::var("PATH").unwrap());
-    let (rustc, cache) = (scratch.0.join("old"), scratch.0.join("cache"));
+    let rustc = scratch.0.join("old");
+    let cache = scratch.0.join("cache");
     let variables = [
         ("PATH", path.as_ref()),
         ("RUSTC", rustc.as_path()),

@@ -95,12 +95,19 @@ fn with_each_renamed(scratch: &Scratch, names: &[&str], check: impl Fn(&str)) {
 }
 
 fn renamed(text: &str, name: &str) -> String {
-    let ends_word = |char: char| !char.is_alphanumeric() && char != '_';
-    let rename = |piece: &str| match piece.trim_end_matches(ends_word) == name {
-        true => piece.replacen(name, &format!("x{name}x"), 1),
-        false => piece.to_owned(),
-    };
-    text.split_inclusive(ends_word).map(rename).collect()
+    let mut new = String::new();
+    for piece in text.split_inclusive(ends_word) {
+        if piece.trim_end_matches(ends_word) == name {
+            new.push_str(&piece.replacen(name, &format!("x{name}x"), 1));
+        } else {
+            new.push_str(piece);
+        }
+    }
+    new
+}
+
+fn ends_word(char: char) -> bool {
+    !char.is_alphanumeric() && char != '_'
 }
 
 fn files_below(folder: &Path) -> Vec<PathBuf> {
@@ -131,7 +138,7 @@ fn rename_symbols(scratch: &Scratch, path: &str) {
     scratch.write("rename.sed", rule("", &counted) + &rule("[$.]", &dotted));
     let _ = std::fs::remove_file(scratch.0.join("renamed"));
     for file in files_below(&scratch.0.join("target")) {
-        if file.extension().is_some_and(|own| own == "functions") {
+        if file.extension() == Some("functions".as_ref()) {
             let _ = std::fs::remove_file(file.with_extension(""));
         }
     }

@@ -123,7 +123,7 @@ fn the_recorder_is_blamed_for_its_own_errors_only() {
 }
 
 #[test]
-fn a_vendored_tokio_is_recorded_offline_unless_a_private_module_has_moved() {
+fn a_vendored_tokio_is_recorded_offline_unless_its_patches_fail() {
     let source = "#[test] fn both() {
         let (a, b) = (tokio::sync::Mutex::new(0), tokio::sync::Mutex::new(0));
         drop((a.try_lock(), b.try_lock()));
@@ -162,7 +162,18 @@ fn a_vendored_tokio_is_recorded_offline_unless_a_private_module_has_moved() {
     let mut checksums: serde_json::Value = serde_json::from_str(&package.read(sums)).unwrap();
     checksums["files"] = serde_json::json!({});
     package.write(sums, checksums.to_string());
-    std::fs::remove_file(package.0.join("vendor/tokio/src/runtime/handle.rs")).unwrap();
+
+    // This name hides the hooks from the patched code.
+    let lib = "vendor/tokio/src/lib.rs";
+    package.write(
+        lib,
+        package.read(lib) + "extern crate self as interlock_recorder;",
+    );
     // Only another setting makes cargo compile a vendored crate again.
-    test("--config=profile.dev.debug=1").assert_exit(0, "is not recorded");
+    test("--config=profile.dev.debug=1")
+        .assert_exit(0, "1 passed")
+        .assert_exit(0, "is not recorded: it does not compile with its patches");
+
+    std::fs::remove_file(package.0.join("vendor/tokio/src/runtime/handle.rs")).unwrap();
+    test("--config=profile.dev.debug=2").assert_exit(0, "the patch `runtime-handle` does not fit");
 }

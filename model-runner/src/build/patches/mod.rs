@@ -153,3 +153,54 @@ pub(crate) fn fingerprint(profile: Profile) -> String {
     }
     digest((sources, format!("{OPERATIONS:?}")))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FITS: Patch = Patch::new("fits", Profile::Record, |copy| {
+        copy.append("lib.rs", "first")
+    });
+    const HALF: Patch = Patch::new("half", Profile::Record, |copy| {
+        copy.append("lib.rs", "second")?;
+        copy.replace("lib.rs", "no such code", "")
+    });
+
+    /// Patches this crate's source as if it had the version `1.minor`.
+    fn patch(patches: &[&Patch], minor: u64) -> (Patched, String) {
+        let root = concat!(env!("CARGO_MANIFEST_DIR"), "/src/lib.rs");
+        let mut copy = LibraryCopy::of(&[root.into()]).unwrap();
+        let patched = apply(patches, &Version::new(1, minor, 0), &mut copy);
+        (patched, copy.text("lib.rs").unwrap())
+    }
+
+    #[test]
+    fn a_misfit_is_named_and_leaves_no_edit() {
+        let (patched, text) = patch(&[&FITS, &HALF], 0);
+        assert_eq!(patched.applied, ["fits"]);
+        assert_eq!(
+            patched.misfits[0].to_string(),
+            "the patch `half` does not fit: src/lib.rs lacks `no such code`"
+        );
+        assert!(text.ends_with("first\n"));
+    }
+
+    #[test]
+    fn a_patch_must_fit_only_its_releases() {
+        let half = HALF.since((1, 2)).before((1, 4));
+        let n_misfits = [1, 2, 3, 4].map(|minor| patch(&[&half], minor).0.misfits.len());
+        assert_eq!(n_misfits, [0, 1, 1, 0]);
+        assert_eq!(patch(&[&FITS.since((1, 2))], 1).0.applied, ["fits"]);
+    }
+
+    #[test]
+    fn only_a_prerequisite_stops_the_later_patches() {
+        assert_eq!(patch(&[&HALF, &FITS], 0).0.applied, ["fits"]);
+        assert!(
+            patch(&[&HALF.prerequisite(), &FITS], 0)
+                .0
+                .applied
+                .is_empty()
+        );
+    }
+}
