@@ -8,11 +8,14 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::Waker;
 
 use crate::clock::Clock;
-use crate::hooks::{Peer, Probe};
+use crate::diagnostics::Diagnostics;
+use crate::history::History;
+use crate::hooks::{ChannelInfo, Probe};
 use crate::settings::SETTINGS;
-use crate::site::{Line, Mode, Site};
+use crate::site::{Line, Site};
 use crate::system::IS_FORKED;
-use crate::{locked, watch};
+use crate::waits::internal::{Ending, Mode, Signal};
+use crate::{callers, harness, locked, registry, watch};
 
 /// The most waits that are kept for one actor.
 const N_WAITS_MAX: usize = 16;
@@ -24,11 +27,17 @@ pub(crate) struct Actor {
     pub(crate) test: &'static str,
     pub(crate) role: Role,
     pub(crate) spawned_at: Option<Line>,
-    /// The spawner, and its epoch at the spawn.
-    pub(crate) parent: (u32, u32),
+    /// The spawner, or 0.
+    pub(crate) parent: u32,
+    /// The spawner's epoch at the spawn.
+    pub(crate) parent_epoch: u32,
     /// `true` while the last entry of `held` is only waited for.
     pub(crate) is_acquiring: AtomicBool,
+    /// `true` if the signal handler of `callers` is to take this actor's stack.
+    pub(crate) is_stack_requested: AtomicBool,
+    /// The number of sends, each of which may have carried a guard away.
     pub(crate) n_sent: AtomicU32,
+    pub(crate) history: History,
     /// Locked briefly by the actor, its handle and the watching thread. Only the record's locks come
     /// after it.
     state: Mutex<State>,
@@ -57,10 +66,12 @@ pub(crate) struct State {
     pub(crate) active_ms: u64,
     pub(crate) epoch: u32,
     pub(crate) clock: Clock,
-    /// The task's waker, while it waits for a lock or a join.
+    /// The task's waker, while the watching thread may want it polled.
     pub(crate) waker: Option<Waker>,
     pub(crate) probe: Probe,
     pub(crate) handle: HandleState,
+    /// Boxed, because few actors have any.
+    pub(crate) diagnostics: Option<Box<Diagnostics>>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -71,15 +82,7 @@ pub(crate) enum Status {
     /// Blocked in its last wait.
     Blocked,
     Suspended,
-    Ended(End),
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum End {
-    Returned,
-    Failed,
-    Panicked,
-    Cancelled,
+    Ended(Ending),
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -125,8 +128,9 @@ pub(crate) enum Target {
     Join(u32),
     /// The end of all threads of the scope with this address.
     Scope(usize),
-    /// An event such as "a message". Anyone may cause it, so this wait closes no cycle.
-    Event(&'static str, Option<Peer>),
+    Signal(ChannelInfo, Signal),
+    /// Something with this name, whose other side is not followed.
+    Outside(&'static str),
 }
 
 /// The data of one thread.
@@ -135,14 +139,14 @@ pub(crate) struct Local {
     pub(crate) actor: Arc<Actor>,
     /// The thread's number. Each `block_on` has a new one, because its runtime may afterwards move.
     pub(crate) thread: u32,
-    pub(crate) sites: HashMap<u64, &'static Site, BuildHasherDefault<Mixer>>,
+    pub(crate) sites: HashMap<u64, &'static Site, BuildHasherDefault<FastHasher>>,
     /// The hashes of facts that need not be written again.
-    pub(crate) known: HashSet<u64, BuildHasherDefault<Mixer>>,
+    pub(crate) known: HashSet<u64, BuildHasherDefault<FastHasher>>,
 }
 
 /// A fast hasher of numbers and addresses.
 #[derive(Default)]
-pub(crate) struct Mixer(u64);
+pub(crate) struct FastHasher(u64);
 
 thread_local!(static LOCAL: RefCell<Option<Local>> = const { RefCell::new(None) });
 
@@ -162,28 +166,52 @@ pub(crate) fn with_local_or<R>(
     if IS_FORKED.load(Relaxed) {
         return None;
     }
-    let run = |cell: &RefCell<Option<Local>>| {
-        let mut local = cell.try_borrow_mut().ok()?;
-        if local.is_none() {
-            *local = Some(Local::new(actor()?));
-        }
-        local.as_mut().map(action)
-    };
-    LOCAL.try_with(run).ok()?
+    LOCAL
+        .try_with(|cell| {
+            let mut local = cell.try_borrow_mut().ok()?;
+            if local.is_none() {
+                *local = Some(Local::new(actor()?));
+            }
+            local.as_mut().map(action)
+        })
+        .ok()?
 }
 
 /// Runs `action` without recording the locks that it takes.
 pub(crate) fn unrecorded(action: impl Fn()) {
-    let run = |cell: &RefCell<Option<Local>>| {
+    let result = LOCAL.try_with(|cell| {
         let _borrowed = cell.try_borrow_mut();
         action();
-    };
-    LOCAL.try_with(run).unwrap_or_else(|_| action());
+    });
+    // An exiting thread has lost its data, and records nothing anyway.
+    if result.is_err() {
+        action();
+    }
 }
 
-fn root() -> Option<Arc<Actor>> {
+/// Returns the running actor without creating one, or `None` inside the runtime.
+pub(crate) fn current() -> Option<Arc<Actor>> {
+    LOCAL
+        .try_with(|cell| match &*cell.try_borrow().ok()? {
+            Some(local) => Some(Arc::clone(&local.actor)),
+            None => harness::current_test(),
+        })
+        .ok()?
+}
+
+/// Returns `true` if this thread has had no event.
+pub(crate) fn is_unknown_thread() -> bool {
+    !IS_FORKED.load(Relaxed)
+        && LOCAL.try_with(|cell| cell.try_borrow().is_ok_and(|local| local.is_none())) == Ok(true)
+}
+
+/// Returns an actor for a thread that the runtime has not spawned.
+pub(crate) fn root() -> Option<Arc<Actor>> {
     static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
     SETTINGS.folder.as_ref()?;
+    if let Some(test) = harness::current_test() {
+        return Some(test);
+    }
     let name = std::thread::current()
         .name()
         .unwrap_or("unnamed")
@@ -191,7 +219,7 @@ fn root() -> Option<Arc<Actor>> {
     let mut names = locked(&NAMES);
     let test = names.get(&*name).copied().unwrap_or_else(|| name.leak());
     names.insert(test);
-    Some(watch::register(Actor::new(test, Role::Root)))
+    Some(registry::register(Actor::new(test, Role::Root)))
 }
 
 pub(crate) fn next_id() -> u32 {
@@ -200,9 +228,9 @@ pub(crate) fn next_id() -> u32 {
 }
 
 pub(crate) fn hash(value: impl Hash) -> u64 {
-    let mut mixer = Mixer::default();
-    value.hash(&mut mixer);
-    mixer.finish()
+    let mut hasher = FastHasher::default();
+    value.hash(&mut hasher);
+    hasher.finish()
 }
 
 impl Local {
@@ -214,6 +242,8 @@ impl Local {
 
     fn new(actor: Arc<Actor>) -> Local {
         actor.act().thread = actor.id;
+        harness::remember_output(&actor);
+        callers::register_thread();
         Local {
             thread: actor.id,
             actor,
@@ -230,11 +260,34 @@ impl Actor {
             test,
             role,
             spawned_at: None,
-            parent: (0, 0),
+            parent: 0,
+            parent_epoch: 0,
             is_acquiring: AtomicBool::new(false),
+            is_stack_requested: AtomicBool::new(false),
             n_sent: AtomicU32::new(0),
-            state: Mutex::default(),
+            history: History::default(),
+            state: Mutex::new(State {
+                active_ms: watch::now_ms(),
+                ..State::default()
+            }),
         }
+    }
+
+    /// Returns `true` for the thread of a test.
+    pub(crate) fn is_test(&self) -> bool {
+        self.role == Role::Root && SETTINGS.is_test && self.test != "main"
+    }
+
+    /// Returns `false` for the threads and tasks that libraries spawn.
+    pub(crate) fn is_of_workspace(&self) -> bool {
+        self.spawned_at.is_some() || self.role == Role::Root
+    }
+
+    /// Returns the state of an actor that is not shared yet.
+    pub(crate) fn state_mut(&mut self) -> &mut State {
+        self.state
+            .get_mut()
+            .unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
@@ -249,7 +302,20 @@ impl Actor {
     }
 }
 
+impl Role {
+    pub(crate) fn noun(self) -> &'static str {
+        match self {
+            Role::Root | Role::Thread | Role::Scoped(_) => "thread",
+            Role::Task | Role::LocalTask => "task",
+        }
+    }
+}
+
 impl State {
+    pub(crate) fn diagnostics(&mut self) -> &mut Diagnostics {
+        self.diagnostics.get_or_insert_default()
+    }
+
     /// Adds a wait. One that an earlier poll has added keeps its start.
     pub(crate) fn begin_wait(&mut self, target: Target, at: Line, waker: usize) {
         let earlier = self.end_wait(target, at);
@@ -267,8 +333,11 @@ impl State {
     }
 
     pub(crate) fn end_wait(&mut self, target: Target, at: Line) -> Option<Wait> {
-        let is_it = |wait: &Wait| std::ptr::eq(wait.at, at) && wait.target.id() == target.id();
-        Some(self.waits.remove(self.waits.iter().position(is_it)?))
+        let idx = self
+            .waits
+            .iter()
+            .position(|wait| std::ptr::eq(wait.at, at) && wait.target.id() == target.id())?;
+        Some(self.waits.remove(idx))
     }
 }
 
@@ -283,16 +352,16 @@ impl Target {
     pub(crate) fn id(self) -> Option<u32> {
         match self {
             Target::Lock(id, _) | Target::Join(id) => Some(id),
-            Target::Scope(_) | Target::Event(..) => None,
+            Target::Scope(_) | Target::Signal(..) | Target::Outside(_) => None,
         }
     }
 }
 
-impl Hasher for Mixer {
+impl Hasher for FastHasher {
     fn write(&mut self, bytes: &[u8]) {
-        bytes
-            .iter()
-            .for_each(|byte| self.write_u64(u64::from(*byte)));
+        for byte in bytes {
+            self.write_u64(u64::from(*byte));
+        }
     }
 
     fn write_u32(&mut self, number: u32) {
@@ -304,6 +373,7 @@ impl Hasher for Mixer {
     }
 
     fn write_u64(&mut self, number: u64) {
+        // The factor is 2^64 divided by the golden ratio: Knuth, TAOCP volume 3, section 6.4.
         let product = u128::from(!self.0 ^ number) * 0x9e37_79b9_7f4a_7c15;
         self.0 = product as u64 ^ (product >> 64) as u64;
     }

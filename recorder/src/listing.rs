@@ -1,175 +1,410 @@
 //! The texts in which a running program explains a deadlock or a hang.
 
-use std::collections::BTreeMap;
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
 
-use crate::actor::{Actor, End, HandleState, Role, Status, Target, Wait};
-use crate::deadlock::{Cause, Link, Party, Snapshot};
-use crate::site::{Line, is_in_workspace};
+use crate::actor::{HandleState, Role, Status, Target, Wait};
+use crate::callers::Stacks;
+use crate::diagnostics::Diagnostics;
+use crate::history::Access;
+use crate::hooks::ChannelKind;
+use crate::settings::SETTINGS;
+use crate::site::{Line, Site, is_in_workspace};
+use crate::snapshot::{ActorState, Edge, Graph, Object, Origin, Snapshot};
+use crate::waits::internal::{self as waits, BlockReason, Describe, Ending, Signal};
 use crate::watch::now_ms;
+use crate::{harness, stacks};
 
-/// The most actors that are listed for one spawn and wait, and the most holders of one lock.
-const N_ALIKE_MAX: usize = 4;
+const N_QUOTED_LINES_MAX: usize = 40;
+const N_QUOTED_CHARS_MAX: usize = 160;
+const N_RECEIVERS_MAX: usize = 2;
 
-pub(crate) fn deadlock(all: &Snapshot, cycle: &[Link]) -> String {
-    let mut text = format!("deadlock in `{}`", all.parties[&cycle[0].waiter].actor.test);
-    for Link {
-        waiter,
-        cause,
+/// The recorder's part of the account of a hang.
+struct Names<'a> {
+    snapshot: &'a Snapshot,
+    graph: &'a Graph,
+    stacks: &'a Stacks,
+    /// The files and lines that the account has named so far.
+    cited: RefCell<Vec<(String, u32)>>,
+}
+
+pub(crate) fn deadlock(snapshot: &Snapshot, cycle: &[Edge]) -> String {
+    let test = snapshot.actors[&cycle[0].wait.waiter].actor.test;
+    let mut text = format!("deadlock in `{test}`");
+    for Edge {
+        wait,
         blocker,
+        reason,
     } in cycle
     {
-        let other = if waiter == blocker {
+        let other = if wait.waiter == *blocker {
             "it".to_owned()
         } else {
-            name(all, *blocker)
+            name(snapshot, *blocker)
         };
-        let cause = match cause {
-            Cause::Guard(site, hold) => format!(
-                "waits at {} for {}, which {other} has held since {}",
-                site.call.at,
-                site.lock_name(),
-                hold.site.call.at
-            ),
-            Cause::Queue(site) => format!(
-                "waits at {} to read {}, behind the write of {other}",
-                site.call.at,
-                site.lock_name()
-            ),
-            Cause::Join(wait) => format!("waits{} for the end of {other}", shown(" at", wait.at)),
-            Cause::Thread => format!("is suspended, and {other} blocks its only thread"),
+        let lock = wait.site.site().map(Site::lock_name).unwrap_or_default();
+        let at = position(" at", wait.site.line());
+        let cause = match reason {
+            BlockReason::Guard(_, hold) => {
+                let since = position(" since", hold.line());
+                format!("waits{at} for {lock}, which {other} has held{since}")
+            }
+            BlockReason::QueuedWriter(_) => {
+                format!("waits{at} to read {lock}, behind the write of {other}")
+            }
+            BlockReason::Join => {
+                let at = position(" at", wait.site.line().filter(|at| is_in_workspace(at)));
+                format!("waits{at} for the end of {other}")
+            }
+            BlockReason::Thread => format!("is suspended, and {other} blocks its only thread"),
         };
-        text += &format!("\n  {} {cause}", name(all, *waiter));
+        text += &format!("\n  {} {cause}", name(snapshot, wait.waiter));
     }
-    text
+    text + &outputs(snapshot, &BTreeSet::from([test]))
 }
 
-/// Lists each actor that waits or holds a guard, or that has ended unnoticed.
-pub(crate) fn actors(all: &Snapshot) -> String {
-    let (mut text, mut n_alike, mut n_more) = (String::new(), BTreeMap::new(), 0);
-    for (id, party @ Party { actor, state }) in &all.parties {
-        let facts = facts(all, party);
-        if facts.is_empty() {
-            continue;
-        }
-        let lines = state.waits.iter().map(|wait| wait.at);
-        let lines = Vec::from_iter(lines.chain(state.held.iter().map(|hold| hold.site.call.at)));
-        let has_ended = matches!(state.status, Status::Ended(_));
-        let n_alike = n_alike
-            .entry((actor.test, actor.spawned_at, lines, has_ended))
-            .or_insert(0);
-        *n_alike += 1;
-        if *n_alike > N_ALIKE_MAX {
-            n_more += 1;
-        } else {
-            text += &format!("\n  {}\n    {}", name(all, *id), facts.join("\n    "));
+/// Explains the waits of the `hung` actors, and lists the others that may matter.
+pub(crate) fn hang(snapshot: &Snapshot, hung: &[u32], stacks: &Stacks) -> String {
+    let tests = BTreeSet::from_iter(hung.iter().map(|id| snapshot.actors[id].actor.test));
+    let mut others = Vec::new();
+    for (id, entry) in &snapshot.actors {
+        let is_related = tests.is_empty() || tests.contains(entry.actor.test);
+        if let Some(rank) = rank(entry) {
+            // The ended actors of the other tests would crowd out the rest.
+            if is_related || !matches!(entry.state.status, Status::Ended(_)) {
+                others.push((!is_related, rank, *id));
+            }
         }
     }
-    if n_more > 0 {
-        text += &format!("\n  and {n_more} more at the same lines");
-    }
-    text
-}
+    others.sort_unstable();
+    let others = Vec::from_iter(others.into_iter().map(|(.., id)| id));
 
-fn facts(all: &Snapshot, Party { actor, state }: &Party) -> Vec<String> {
-    let mut facts = Vec::from_iter(state.waits.iter().map(|wait| waiting(all, wait)));
-    let is_own = actor.spawned_at.is_some() || actor.role == Role::Root;
-    match state.status {
-        Status::Ended(end) if is_own && state.handle == HandleState::Unread => {
-            facts.push(format!(
-                "{} {} ago, and its handle has not been read",
-                ending(end),
-                age(state.active_ms)
-            ));
-        }
-        Status::Suspended if is_own && facts.is_empty() => {
-            facts.push(format!(
-                "has waited {} for a timer, I/O or another library",
-                age(state.active_ms)
-            ));
-        }
-        _ => {}
-    }
-    facts.extend(state.held.iter().map(|hold| {
-        format!(
-            "has held {} for {}, since {}",
-            hold.site.lock_name(),
-            age(hold.since_ms),
-            hold.site.call.at
-        )
-    }));
-    facts
-}
-
-fn waiting(all: &Snapshot, wait: &Wait) -> String {
-    let target = match wait.target {
-        Target::Lock(lock, site) => {
-            let holds = all.holds_of(lock).iter().take(N_ALIKE_MAX);
-            let holders = holds.map(|(id, hold)| {
-                format!(", taken at {} by {}", hold.site.call.at, name(all, *id))
-            });
-            site.lock_name() + &String::from_iter(holders)
-        }
-        Target::Join(actor) => format!("the end of {}", name(all, actor)),
-        Target::Scope(_) => "the threads of a scope".to_owned(),
-        Target::Event(event, None) => event.to_owned(),
-        Target::Event(event, Some(peer)) => {
-            let user = match peer.last_user {
-                0 => "has not been used".to_owned(),
-                user => format!("was last used by {}", name(all, user)),
-            };
-            format!(
-                "{event}; the other end{} {user}",
-                shown(" from", peer.made_at)
-            )
-        }
+    let graph = snapshot.full_graph();
+    let names = Names {
+        snapshot,
+        graph: &graph,
+        stacks,
+        cited: RefCell::default(),
     };
-    format!(
-        "has waited {}{} for {target}",
-        age(wait.since_ms),
-        shown(" at", wait.at)
-    )
-}
-
-fn name(all: &Snapshot, id: u32) -> String {
-    let Some(Party { actor, .. }) = all.parties.get(&id) else {
-        return "a thread or task that has ended".to_owned();
-    };
-    match (actor.role, actor.spawned_at) {
-        (Role::Root, _) => format!("thread `{}`", actor.test),
-        (_, Some(at)) => format!("{} {id} (spawned at {at})", role(actor)),
-        (_, None) => format!("{} {id} (of a library)", role(actor)),
+    let mut text = String::new();
+    for line in graph.explain(&names, hung, &others) {
+        text += &format!("\n  {line}");
     }
-}
-
-pub(crate) fn role(actor: &Actor) -> &'static str {
-    match actor.role {
-        Role::Root | Role::Thread | Role::Scoped(_) => "thread",
-        Role::Task | Role::LocalTask => "task",
-    }
-}
-
-pub(crate) fn ending(end: End) -> &'static str {
-    match end {
-        End::Returned => "ended",
-        End::Failed => "returned an `Err`",
-        End::Panicked => "panicked",
-        End::Cancelled => "was cancelled",
-    }
-}
-
-/// Returns a preposition and a line, or nothing for a line of a library.
-fn shown(preposition: &str, at: Line) -> String {
-    if is_in_workspace(at) {
-        format!("{preposition} {at}")
-    } else {
-        String::new()
-    }
-}
-
-fn age(since_ms: u64) -> String {
-    seconds(now_ms().saturating_sub(since_ms))
+    text + &quotations(names.cited.take()) + &outputs(snapshot, &tests)
 }
 
 pub(crate) fn seconds(time_ms: u64) -> String {
     format!("{}.{} s", time_ms / 1000, time_ms % 1000 / 100)
+}
+
+/// Returns an actor's place in the list, or `None` if it is of no interest.
+fn rank(ActorState { actor, state }: &ActorState) -> Option<u8> {
+    match state.status {
+        _ if !state.waits.is_empty() || !state.held.is_empty() => Some(1),
+        _ if !actor.is_of_workspace() => None,
+        Status::Ended(Ending::Failed | Ending::Panicked) => Some(0),
+        Status::Ended(Ending::Returned) if state.handle == HandleState::Read => None,
+        Status::Ended(_) => Some(3),
+        _ => Some(2),
+    }
+}
+
+impl Describe<u32, Object, Origin> for Names<'_> {
+    fn actor(&self, actor: u32) -> String {
+        if let Some(at) = self
+            .snapshot
+            .actors
+            .get(&actor)
+            .and_then(|entry| entry.actor.spawned_at)
+        {
+            self.cite(at);
+        }
+        name(self.snapshot, actor)
+    }
+
+    fn line(&self, origin: Origin) -> Option<String> {
+        self.cite(origin.line()?).map(ToString::to_string)
+    }
+
+    fn object(&self, _: Object, origin: Origin) -> String {
+        let Origin::Wait(Wait {
+            target: Target::Signal(channel, _),
+            ..
+        }) = origin
+        else {
+            return origin.site().map(Site::lock_name).unwrap_or_default();
+        };
+        let noun = match channel.kind {
+            ChannelKind::Queue => "channel",
+            ChannelKind::Oneshot => "oneshot channel",
+            ChannelKind::Notify => "`Notify`",
+            ChannelKind::Condvar => "condition variable",
+        };
+        match self.cite(channel.made_at) {
+            Some(at) => format!("the {noun} made at {at}"),
+            None => format!("a {noun}"),
+        }
+    }
+
+    fn outside(&self, origin: Origin) -> String {
+        match origin {
+            Origin::Wait(Wait {
+                target: Target::Outside(name),
+                ..
+            }) => name.to_owned(),
+            _ => "a timer, I/O or another library".to_owned(),
+        }
+    }
+
+    fn age(&self, origin: Origin) -> Option<String> {
+        match origin {
+            Origin::Hold(hold) => Some(seconds(now_ms() - hold.since_ms)),
+            Origin::Wait(wait) => Some(seconds(now_ms() - wait.since_ms)),
+            Origin::Access(_) | Origin::Unknown => None,
+        }
+    }
+
+    fn spawn_line(&self, actor: u32) -> Option<String> {
+        Some(
+            self.snapshot
+                .actors
+                .get(&actor)?
+                .actor
+                .spawned_at?
+                .to_string(),
+        )
+    }
+
+    fn actor_details(&self, actor: u32) -> Vec<String> {
+        let Some(entry) = self.snapshot.actors.get(&actor) else {
+            return Vec::new();
+        };
+        let mut details = self.call_stacks(entry);
+        if let Some(diagnostics) = &entry.state.diagnostics {
+            details.extend(self.errors(diagnostics));
+        }
+        details.extend(self.accesses(entry));
+        if matches!(entry.state.status, Status::Ended(_)) {
+            match entry.state.handle {
+                HandleState::Unread => details.push("its handle has not been read".to_owned()),
+                HandleState::Dropped => details.push("its handle was dropped unread".to_owned()),
+                HandleState::Read => {}
+            }
+        }
+        let mut seen = BTreeSet::new();
+        details.retain(|detail| seen.insert(detail.clone()));
+        details
+    }
+}
+
+impl Names<'_> {
+    /// Notes a line for quotation. Returns `None` for a line of a library.
+    fn cite(&self, at: Line) -> Option<Line> {
+        if !is_in_workspace(at) {
+            return None;
+        }
+        self.cite_line(at.file(), at.line());
+        Some(at)
+    }
+
+    fn cite_line(&self, file: &str, line: u32) {
+        let mut cited = self.cited.borrow_mut();
+        let place = (file.replace('\\', "/"), line);
+        if !cited.contains(&place) {
+            cited.push(place);
+        }
+    }
+
+    fn call_stacks(&self, ActorState { actor, state }: &ActorState) -> Vec<String> {
+        let mut details = Vec::new();
+        for stack in self.stacks.get(&actor.id).into_iter().flatten() {
+            let frames = stacks::workspace_frames(stack, actor.role);
+            // A single frame would only repeat the line of the recorded wait.
+            if frames.is_empty()
+                || (frames.len() == 1
+                    && state
+                        .waits
+                        .iter()
+                        .any(|wait| wait.at.line() == frames[0].line))
+            {
+                continue;
+            }
+            let mut calls = Vec::new();
+            for frame in frames {
+                self.cite_line(&frame.file, frame.line);
+                let place = format!("{}:{}", frame.file, frame.line);
+                calls.push(match frame.function {
+                    Some(function) => format!("`{function}` ({place})"),
+                    None => place,
+                });
+            }
+            details.push(format!("it is in {}", calls.join(", from ")));
+        }
+        details
+    }
+
+    fn errors(&self, diagnostics: &Diagnostics) -> Vec<String> {
+        let mut details = Vec::new();
+        if let Some(error) = &diagnostics.error {
+            details.push(format!("its error: {error}"));
+        } else if let Some(result_type) = diagnostics.result_type {
+            details.push(format!("its result is a `{result_type}`"));
+        }
+        if let Some(call) = &diagnostics.failed_call {
+            let at = position(" at", self.cite(call.at));
+            details.push(format!(
+                "its `fs::{}` of {:?}{at} failed: {}",
+                call.function,
+                call.path,
+                call.error()
+            ));
+        } else if let (Some(code), None) = (diagnostics.os_error, &diagnostics.error) {
+            let error = io::Error::from_raw_os_error(code);
+            details.push(format!(
+                "its last failed system call, which it may have handled: {error}"
+            ));
+        }
+        if let Some(at) = diagnostics.timed_out_at {
+            let at = position(" at", self.cite(at));
+            details.push(format!(
+                "earlier, its timeout{at} elapsed, and left the future inside it unfinished"
+            ));
+        }
+        details
+    }
+
+    fn accesses(&self, ActorState { actor, state }: &ActorState) -> Vec<String> {
+        let has_ended = matches!(state.status, Status::Ended(_));
+        let mut details = Vec::new();
+        for (access, object, at) in actor.history.entries() {
+            // A wait has its own entry, and a live receiver is named under its senders.
+            let is_listed = match access {
+                Access::Send => self.awaits(actor.id, object, Signal::Capacity),
+                Access::Receive => !has_ended,
+                _ => false,
+            };
+            if is_listed || self.cite(at).is_none() {
+                continue;
+            }
+            details.push(match access {
+                Access::Send | Access::SendOnce => format!(
+                    "it has sent at {at}{}",
+                    self.receivers(actor.id, access, object)
+                ),
+                Access::Receive => format!("it has received at {at}"),
+                Access::Notify => format!("it has notified at {at}"),
+                Access::AddPermits => format!("it has added permits at {at}"),
+                Access::ForgetPermit => format!("it has forgotten a permit at {at}"),
+                Access::LeavePermit => format!("it has leaked or handed on its permit from {at}"),
+            });
+        }
+        details
+    }
+
+    /// Says where a message went. The sender of a reply is unknown until it sends, but it usually
+    /// travels in a request, so this leads to the actor that owes the reply.
+    fn receivers(&self, sender: u32, access: Access, channel: u32) -> String {
+        let receivers = self.graph.peers(&waits::Wait {
+            waiter: sender,
+            target: waits::Target::Signal(Object::Channel(channel), Signal::Capacity),
+            site: Origin::Unknown,
+        });
+        if receivers.is_empty() {
+            return ", and nobody was seen to receive from that channel".to_owned();
+        }
+        let mut parts = Vec::new();
+        for receiver in receivers.iter().take(N_RECEIVERS_MAX) {
+            let mut part = format!(" to {}", self.actor(receiver.actor));
+            // A receiver without a recorded wait may be polling the channel.
+            let state = self
+                .snapshot
+                .actors
+                .get(&receiver.actor)
+                .map(|entry| &entry.state);
+            let is_known = state.is_none_or(|state| {
+                !state.waits.is_empty() || matches!(state.status, Status::Ended(_))
+            });
+            if access == Access::Send
+                && is_known
+                && !self.awaits(receiver.actor, channel, Signal::Message)
+            {
+                let at = receiver.site.and_then(|origin| self.cite(origin.line()?));
+                part += &format!(", which is no longer receiving{}", position(" at", at));
+            }
+            parts.push(part);
+        }
+        if receivers.len() > N_RECEIVERS_MAX {
+            parts.push(format!(" to {} more", receivers.len() - N_RECEIVERS_MAX));
+        }
+        parts.join(", or")
+    }
+
+    fn awaits(&self, actor: u32, channel: u32, signal: Signal) -> bool {
+        let target = waits::Target::Signal(Object::Channel(channel), signal);
+        self.graph
+            .waits_of(actor)
+            .iter()
+            .any(|wait| wait.target == target)
+    }
+}
+
+/// Quotes the cited lines. Only a test is sure to run beside the source that it was built from.
+fn quotations(mut cited: Vec<(String, u32)>) -> String {
+    let mut text = String::new();
+    let Some(root) = SETTINGS.root().filter(|_| SETTINGS.is_test) else {
+        return text;
+    };
+    let n_more = cited.len().saturating_sub(N_QUOTED_LINES_MAX);
+    cited.truncate(N_QUOTED_LINES_MAX);
+    cited.sort();
+    for places in cited.chunk_by(|left, right| left.0 == right.0) {
+        let file = &places[0].0;
+        let Ok(source) = std::fs::read_to_string(Path::new(root).join(file)) else {
+            continue;
+        };
+        text += &format!("\n  lines of {file}:");
+        for (line, number) in source.lines().zip(1..) {
+            // The next line shows what a spawn runs, or what follows a wait.
+            let has_words = line.contains(char::is_alphanumeric);
+            if places
+                .iter()
+                .any(|place| place.1 == number || (has_words && place.1 + 1 == number))
+            {
+                text += &format!("\n  {number:5} | {:.N_QUOTED_CHARS_MAX$}", line.trim());
+            }
+        }
+    }
+    if n_more > 0 {
+        text += &format!("\n  and {n_more} more lines");
+    }
+    text
+}
+
+fn outputs(snapshot: &Snapshot, tests: &BTreeSet<&str>) -> String {
+    if SETTINGS.is_test && !cfg!(std_internals) {
+        return "\n  with this compiler, a test's output is shown only under `-- --nocapture`"
+            .to_owned();
+    }
+    let actors = snapshot.actors.values().map(|entry| &*entry.actor);
+    actors
+        .filter(|actor| tests.contains(actor.test))
+        .filter_map(harness::output_section)
+        .collect()
+}
+
+fn name(snapshot: &Snapshot, id: u32) -> String {
+    let Some(ActorState { actor, .. }) = snapshot.actors.get(&id) else {
+        return format!("thread or task {id}");
+    };
+    match (actor.role, actor.spawned_at) {
+        (Role::Root, _) => format!("thread `{}`", actor.test),
+        (role, Some(at)) => format!("{} {id} (spawned at {at})", role.noun()),
+        (role, None) => format!("{} {id} (of a library)", role.noun()),
+    }
+}
+
+fn position(preposition: &str, at: Option<Line>) -> String {
+    at.map_or_else(String::new, |at| format!("{preposition} {at}"))
 }

@@ -20,8 +20,10 @@ static SAMPLES: Mutex<BTreeMap<u64, BTreeMap<&str, Vec<u64>>>> = Mutex::new(BTre
 /// Records that an actor may wait for a lock while it holds its guards.
 pub(crate) fn add(
     known: &mut HashSet<u64, impl BuildHasher>,
-    (actor, state): (&Actor, &mut State),
-    (lock, site): (u32, &Site),
+    actor: &Actor,
+    state: &mut State,
+    lock: u32,
+    site: &Site,
 ) {
     let (outer, rest) = state.held.split_at(state.held.len().min(N_HELD_MAX / 2));
     let held = outer

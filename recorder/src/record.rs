@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Write};
+use std::path::Path;
 use std::sync::{LazyLock, Mutex};
 use std::time::UNIX_EPOCH;
 
@@ -49,22 +50,18 @@ pub(crate) fn print(text: &str) {
         .map(File::from);
     #[cfg(not(unix))]
     let stream = io::Result::Ok(io::stderr());
-    let _ = stream.and_then(|mut own| own.write_all(format!("\ninterlock: {text}\n").as_bytes()));
+    let _ =
+        stream.and_then(|mut stream| stream.write_all(format!("\ninterlock: {text}\n").as_bytes()));
 }
 
 fn create() -> io::Result<File> {
     let folder = SETTINGS.folder.as_ref().ok_or(io::ErrorKind::NotFound)?;
     std::fs::create_dir_all(folder)?;
-    let begin = |name: String, facts: String| {
-        let path = folder.join(name + ".record");
-        let mut file = File::options().append(true).create_new(true).open(path)?;
-        file.write_all(format!("cargo interlock record 1\n{facts}").as_bytes())?;
-        io::Result::Ok(file)
-    };
 
     // The digest lists every source file, so only the first process of a build writes it.
     let source = SETTINGS.source_digest();
-    let written = begin(
+    let written = create_file(
+        folder,
         format!("source-{:x}", hash(source)),
         format!("source\t{source}\n"),
     );
@@ -72,7 +69,18 @@ fn create() -> io::Result<File> {
         return written;
     }
     let now_ns = UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos();
-    begin(format!("{now_ns}-{}", std::process::id()), String::new())
+    create_file(
+        folder,
+        format!("{now_ns}-{}", std::process::id()),
+        String::new(),
+    )
+}
+
+fn create_file(folder: &Path, name: String, facts: String) -> io::Result<File> {
+    let path = folder.join(name + ".record");
+    let mut file = File::options().append(true).create_new(true).open(path)?;
+    file.write_all(format!("cargo interlock record 1\n{facts}").as_bytes())?;
+    Ok(file)
 }
 
 fn complain(error: &io::Error) {

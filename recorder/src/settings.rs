@@ -5,6 +5,8 @@ use std::panic::Location;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
+pub(crate) const TESTS_VARIABLE: &str = "INTERLOCK_RECORDS_TESTS";
+pub(crate) const HANG_AFTER_VARIABLE: &str = "INTERLOCK_HANG_AFTER_MS";
 const HANG_AFTER_MS: u64 = 30_000;
 
 pub(crate) static SETTINGS: LazyLock<Settings> = LazyLock::new(Settings::read);
@@ -33,22 +35,21 @@ impl Settings {
         let is_deployed = beside.exists()
             || !beside
                 .ancestors()
-                .any(|own| own.join("runtime/lock").exists());
+                .any(|path| path.join("runtime/src/lock").exists());
         let folder =
             env::var_os("INTERLOCK_RECORD").or(is_deployed.then(|| "interlock-record".into()));
         let is_build_script = env::var_os("CARGO_CFG_TARGET_OS").is_some();
         // An empty path is an error, which turns the recorder off.
         let folder = folder
             .filter(|_| !is_build_script)
-            .and_then(|own| std::path::absolute(own).ok());
+            .and_then(|path| std::path::absolute(path).ok());
 
-        let mut files = folder.iter().map(|own| own.join("names")).chain([beside]);
+        let mut files = folder.iter().map(|path| path.join("names")).chain([beside]);
         let names = files.find_map(|file| std::fs::read_to_string(file).ok());
-        let number = |name| env::var(name).ok()?.trim().parse().ok();
         Settings {
             folder,
-            is_test: env::var_os("INTERLOCK_RECORDS_TESTS").is_some(),
-            chosen_hang_after_ms: number("INTERLOCK_HANG_AFTER_MS"),
+            is_test: env::var_os(TESTS_VARIABLE).is_some(),
+            chosen_hang_after_ms: number(HANG_AFTER_VARIABLE),
             held_over_ms: number("INTERLOCK_HELD_OVER_MS"),
             names: names.unwrap_or_default(),
         }
@@ -56,6 +57,10 @@ impl Settings {
 
     pub(crate) fn hang_after_ms(&self) -> u64 {
         self.chosen_hang_after_ms.unwrap_or(HANG_AFTER_MS)
+    }
+
+    pub(crate) fn ends_hung_tests(&self) -> bool {
+        self.is_test && self.chosen_hang_after_ms.is_some()
     }
 
     pub(crate) fn source_digest(&self) -> &str {
@@ -80,4 +85,8 @@ impl Settings {
         let key = format!("{at}\t").replace('\\', "/");
         self.names.lines().find_map(|line| line.strip_prefix(&key))
     }
+}
+
+fn number(variable: &str) -> Option<u64> {
+    env::var(variable).ok()?.trim().parse().ok()
 }

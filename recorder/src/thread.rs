@@ -85,9 +85,9 @@ impl Builder {
         F: FnOnce() -> T + Send,
         T: Send,
     {
-        let (life, handle) = hooks::spawn(Role::Thread);
+        let (actor, handle) = hooks::spawn(Role::Thread);
         // SAFETY: the caller has the same duty.
-        let real = unsafe { self.0.spawn_unchecked(|| life.run(body)) }?;
+        let real = unsafe { self.0.spawn_unchecked(|| actor.run(body)) }?;
         Ok(JoinHandle(real, handle))
     }
 
@@ -101,10 +101,10 @@ impl Builder {
         F: FnOnce() -> T + Send + 'scope,
         T: Send + 'scope,
     {
-        let (life, handle) = hooks::spawn(Role::Scoped(scope.address()));
+        let (actor, handle) = hooks::spawn(Role::Scoped(scope.address()));
         let real = self.0.spawn_scoped(&scope.0, move || {
-            let output = life.run(body);
-            scope.add_own_clock();
+            let output = actor.run(body);
+            scope.merge_clock();
             output
         })?;
         Ok(ScopedJoinHandle(real, handle))
@@ -127,7 +127,7 @@ impl<'scope> Scope<'scope, '_> {
         std::ptr::from_ref(self) as usize
     }
 
-    fn add_own_clock(&self) {
+    fn merge_clock(&self) {
         with_local(|local| {
             let clock = local.actor.state().clock.clone();
             locked(&SCOPES)
@@ -143,7 +143,7 @@ macro_rules! handle {
         impl<T> $Handle {
             #[track_caller]
             pub fn join(self) -> Result<T> {
-                let _blocked = self.1.wish().block();
+                let _blocked = self.1.wait_point().block();
                 let result = self.0.join();
                 self.1.joined();
                 result

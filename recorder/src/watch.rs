@@ -1,37 +1,46 @@
 //! The thread that keeps the time, and looks for deadlocks, hangs and long holds.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, Once, Weak};
 use std::time::Duration;
 
-use crate::actor::{Actor, HandleState, Hold, Role, State, Target, unrecorded};
-use crate::deadlock::{Cause, Link, Party, Snapshot, cycles};
+use crate::actor::{HandleState, State, Status, Target, unrecorded};
+use crate::callers::{self, Stacks};
 use crate::hooks::{Probe, note_lost_failure};
 use crate::settings::SETTINGS;
-use crate::site::Mode;
+use crate::snapshot::{ActorState, Edge, Snapshot};
 use crate::system::{self, IS_FORKED, IS_SIGNALLED};
-use crate::{listing, locked, record, stacks};
+use crate::waits::internal::{BlockReason, Mode};
+use crate::{listing, locked, record, registry, stacks};
 
 const TICK_MS: u64 = 100;
 /// The time without an event after which an actor's state is trusted. The states are copied one after
 /// the other, so only those that have not changed meanwhile fit together.
 const QUIET_MS: u64 = 3 * TICK_MS;
 const STACKS_EVERY_MS: u64 = 5_000;
+/// The processor time in one tick from which on the process is not idle.
+const BUSY_US: u32 = 1_000;
+/// The most waiters for locks with which the account of a hang begins. It lists the rest later.
+const N_LOCK_WAITERS_MAX: usize = 4;
+/// The most actors whose call stacks are taken, and the time that this may take.
+const N_TRACED_MAX: usize = 256;
+const TRACING_TIMEOUT: Duration = Duration::from_secs(20);
 /// The exit code of a failed test binary.
 const FAILED: i32 = 101;
 
 /// Time is counted in ticks, so it stands still while the process is stopped.
 static N_TICKS: AtomicU32 = AtomicU32::new(0);
-static ACTORS: Mutex<Vec<Weak<Actor>>> = Mutex::new(Vec::new());
-/// For each lock, the number of guards that an actor other than their taker has released.
-static MOVED: Mutex<BTreeMap<u32, usize>> = Mutex::new(BTreeMap::new());
+/// Held while a hang is explained, so that the process does not exit meanwhile. It comes first.
+static REPORTING: Mutex<()> = Mutex::new(());
 
 /// The watching thread's memory of what it has reported.
 #[derive(Default)]
 struct Watch {
     deadlocked: BTreeSet<u32>,
     listed_ms: Option<u64>,
+    /// The last tick in which the program used the processor.
+    busy_ms: u64,
 }
 
 #[inline]
@@ -39,33 +48,7 @@ pub(crate) fn now_ms() -> u64 {
     u64::from(N_TICKS.load(Relaxed)) * TICK_MS
 }
 
-pub(crate) fn register(actor: Actor) -> Arc<Actor> {
-    static START: Once = Once::new();
-    START.call_once(start);
-    let actor = Arc::new(actor);
-    let mut all = locked(&ACTORS);
-    if all.len() == all.capacity() {
-        all.retain(|own| own.strong_count() > 0);
-        let n_alive = all.len();
-        all.reserve(n_alive);
-    }
-    all.push(Arc::downgrade(&actor));
-    actor
-}
-
-/// Leaves the release of another actor's guard to the next tick, which visits all actors anyway.
-pub(crate) fn release_moved(lock: u32) {
-    *locked(&MOVED).entry(lock).or_default() += 1;
-}
-
-/// Records that the guards of a site leave their taker, so that its nestings prove nothing.
-pub(crate) fn mark_moved(hold: &Hold) {
-    if hold.mode() != Mode::Permit {
-        record::write_once(&format!("moved\t{}", hold.site.id));
-    }
-}
-
-fn start() {
+pub(crate) fn start() {
     extern "C" fn at_exit() {
         if !IS_FORKED.load(Relaxed) {
             unrecorded(finish);
@@ -90,7 +73,8 @@ fn start() {
 }
 
 fn finish() {
-    for actor in live_actors() {
+    drop(locked(&REPORTING));
+    for actor in registry::actors() {
         let state = actor.state();
         if state.handle == HandleState::Unread {
             note_lost_failure(&actor, &state);
@@ -99,69 +83,57 @@ fn finish() {
     stacks::write();
 }
 
-/// Returns the actors, after taking from them the guards that others have released.
-fn live_actors() -> Vec<Arc<Actor>> {
-    let mut moved = std::mem::take(&mut *locked(&MOVED));
-    let actors = Vec::from_iter(locked(&ACTORS).iter().filter_map(Weak::upgrade));
-    if moved.is_empty() {
-        return actors;
-    }
-    // If this takes the wrong guard, that guard's own release will take the right one.
-    for actor in &actors {
-        let mut state = actor.state();
-        let wanted = actor.is_acquiring.load(Relaxed).then(|| state.held.pop());
-        state.held.retain_mut(|hold| {
-            let Some(n_moved @ 1..) = moved.get_mut(&hold.lock) else {
-                return true;
-            };
-            let n_released = hold.count.min(*n_moved);
-            *n_moved -= n_released;
-            hold.count -= n_released;
-            mark_moved(hold);
-            hold.count > 0
-        });
-        state.held.extend(wanted.flatten());
-    }
-    actors
-}
-
 impl Watch {
     fn run(&mut self) {
         let mut n_actors = 0;
         loop {
-            std::thread::sleep(Duration::from_millis(TICK_MS));
+            self.sleep();
             let n_ticks = N_TICKS.fetch_add(1, Relaxed) as usize;
             if now_ms() % STACKS_EVERY_MS == 0 {
                 stacks::write();
             }
             // With many actors the looks are rarer, which bounds their share of the processor.
             if n_ticks % (1 + n_actors / 2_000) == 0 {
-                let all = Snapshot::new(live_actors().iter().map(Party::of));
-                n_actors = all.parties.len();
-                self.report_deadlocks(&all);
-                self.report_hang(&all);
-                note_overdue(&all);
+                let snapshot = Snapshot::new(registry::actors());
+                n_actors = snapshot.actors.len();
+                self.report_deadlocks(&snapshot);
+                self.report_hang(&snapshot);
+                note_overdue(&snapshot);
             }
         }
     }
 
-    fn report_deadlocks(&mut self, all: &Snapshot) {
+    /// Sleeps for a tick. Processor time that passes meanwhile is the program's.
+    fn sleep(&mut self) {
+        let before_us = system::processor_time_us();
+        std::thread::sleep(Duration::from_millis(TICK_MS));
+        let times_us = before_us.zip(system::processor_time_us());
+        if times_us.is_none_or(|(before, after)| after.wrapping_sub(before) >= BUSY_US) {
+            self.busy_ms = now_ms() + TICK_MS;
+        }
+    }
+
+    fn report_deadlocks(&mut self, snapshot: &Snapshot) {
         let Some(quiet_ms) = now_ms().checked_sub(QUIET_MS) else {
             return;
         };
-        let suspects = all.stuck(quiet_ms, |state| !matches!(state.probe, Probe::Open));
-        if suspects.is_empty() || has_moved_since(all, &suspects) {
+        let graph = snapshot.deadlock_graph(quiet_ms);
+        let suspects = graph.stuck(|edge, stuck| snapshot.is_lasting(edge, stuck, may_be_closed));
+        let suspects = Vec::from_iter(suspects.keys().map(|id| &snapshot.actors[id]));
+        if suspects.is_empty()
+            || suspects
+                .iter()
+                .any(|suspect| has_lost_guard(&suspect.state))
+        {
             return;
         }
-        let is_closed = |state: &State| matches!(&state.probe, Probe::Closed(own) if !own.is_woken.load(Relaxed));
-        for cycle in cycles(all.stuck(quiet_ms, is_closed)) {
-            if !cycle
-                .iter()
-                .any(|link| self.deadlocked.contains(&link.waiter))
-            {
-                self.deadlocked.extend(cycle.iter().map(|link| link.waiter));
-                record::write(&stuck_line(all, &cycle));
-                record::print(&listing::deadlock(all, &cycle));
+
+        for cycle in graph.deadlocks(|edge, stuck| snapshot.is_lasting(edge, stuck, is_closed)) {
+            let waiters = BTreeSet::from_iter(cycle.iter().map(|edge| edge.wait.waiter));
+            if self.deadlocked.is_disjoint(&waiters) {
+                self.deadlocked.extend(waiters);
+                record::write(&stuck_line(snapshot, &cycle));
+                record::print(&listing::deadlock(snapshot, &cycle));
                 stacks::write();
             }
         }
@@ -169,7 +141,8 @@ impl Watch {
             std::process::exit(FAILED);
         }
 
-        for Party { actor, state } in suspects.keys().map(|id| &all.parties[id]) {
+        // A later tick reads the results of these probes.
+        for ActorState { actor, state } in suspects {
             if let (Probe::None, Some(waker)) = (&state.probe, &state.waker) {
                 actor.state().probe = Probe::Requested;
                 waker.wake_by_ref();
@@ -177,55 +150,129 @@ impl Watch {
         }
     }
 
-    fn report_hang(&mut self, all: &Snapshot) {
+    fn report_hang(&mut self, snapshot: &Snapshot) {
         if IS_SIGNALLED.swap(false, Relaxed) {
-            record::print(&format!("threads and tasks{}", listing::actors(all)));
+            let account = listing::hang(snapshot, &[], &Stacks::new());
+            record::print(&format!("threads and tasks{account}"));
         }
-        let limit_ms = SETTINGS.hang_after_ms();
-        let is_new_hang =
-            |since_ms: u64| now_ms() - since_ms > limit_ms && Some(since_ms) > self.listed_ms;
-        if !stalls_ms(all).any(is_new_hang) {
+        let Some(hung) = self.hung_actors(snapshot) else {
             return;
-        }
-
+        };
         self.listed_ms = Some(now_ms());
-        record::print(&format!(
-            "a wait has lasted for {}{}",
-            listing::seconds(limit_ms),
-            listing::actors(all)
-        ));
-        if SETTINGS.is_test && SETTINGS.chosen_hang_after_ms.is_some() {
-            record::write("hang");
-            std::process::exit(FAILED);
+        let report = hang_report(snapshot, &hung, &Stacks::new());
+        if SETTINGS.ends_hung_tests() {
+            self.end_hung_test(snapshot, &hung, report);
+        }
+        record::print(&report);
+    }
+
+    /// Returns the actors whose waits are to be explained, or `None` if there is no new hang.
+    fn hung_actors(&self, snapshot: &Snapshot) -> Option<Vec<u32>> {
+        let is_stalled = self
+            .stalled_since_ms(snapshot)
+            .is_some_and(|since_ms| self.is_new_hang(since_ms));
+        let mut hung = Vec::new();
+        let mut lock_waiters = Vec::new();
+        for ActorState { actor, state } in snapshot.actors.values() {
+            let mut overdue = state
+                .waits
+                .iter()
+                .filter(|wait| self.is_new_hang(wait.since_ms));
+            if actor.is_test() {
+                if is_stalled || overdue.next().is_some() {
+                    hung.push(actor.id);
+                }
+            } else if overdue.any(|wait| matches!(wait.target, Target::Lock(..))) {
+                // Only locks count here, since an idle worker may wait for a message for ever.
+                lock_waiters.push(actor.id);
+            }
+        }
+        hung.extend(lock_waiters.into_iter().take(N_LOCK_WAITERS_MAX));
+        (is_stalled || !hung.is_empty()).then_some(hung)
+    }
+
+    /// Returns the last sign of life of the whole process, if the user has asked to watch for that.
+    fn stalled_since_ms(&self, snapshot: &Snapshot) -> Option<u64> {
+        SETTINGS.chosen_hang_after_ms?;
+        let actors = &snapshot.actors;
+        let last_event_ms = actors.values().map(|entry| entry.state.active_ms).max()?;
+        if actors.values().any(|entry| !entry.state.waits.is_empty()) {
+            return Some(last_event_ms);
+        }
+        // Without a recorded wait, only the processor tells a test that waits from one that computes.
+        let has_test = actors.values().any(|entry| entry.actor.is_test());
+        has_test.then_some(last_event_ms.max(self.busy_ms))
+    }
+
+    fn is_new_hang(&self, since_ms: u64) -> bool {
+        now_ms() - since_ms > SETTINGS.hang_after_ms() && Some(since_ms) > self.listed_ms
+    }
+
+    fn end_hung_test(&self, snapshot: &Snapshot, hung: &[u32], without_stacks: String) -> ! {
+        static PRINTED: std::sync::Once = std::sync::Once::new();
+        let reporting = locked(&REPORTING);
+        record::write("hang");
+        stacks::write();
+
+        // A thread that is stopped for its stack could hold a lock that the report or the exit needs.
+        let deadline = std::thread::Builder::new().spawn(move || {
+            std::thread::sleep(TRACING_TIMEOUT);
+            unrecorded(|| PRINTED.call_once(|| record::print(&without_stacks)));
+            system::exit_at_once(FAILED)
+        });
+        let mut stacks = Stacks::new();
+        if deadline.is_ok() {
+            let asleep = snapshot
+                .actors
+                .values()
+                .filter(|entry| self.is_asleep(entry));
+            stacks = callers::collect(asleep.take(N_TRACED_MAX));
+        }
+        let report = hang_report(snapshot, hung, &stacks);
+        PRINTED.call_once(|| record::print(&report));
+        drop(reporting);
+        std::process::exit(FAILED)
+    }
+
+    /// Returns `true` for an actor in the workspace's code that can be stopped for its stack.
+    fn is_asleep(&self, ActorState { actor, state }: &ActorState) -> bool {
+        let quiet_ms = now_ms().saturating_sub(QUIET_MS);
+        match state.status {
+            Status::Suspended => actor.is_of_workspace(),
+            Status::Blocked => state.active_ms <= quiet_ms,
+            Status::Running => {
+                actor.is_of_workspace() && state.active_ms.max(self.busy_ms) <= quiet_ms
+            }
+            Status::Ended(_) => false,
         }
     }
 }
 
-/// Returns `true` if a suspect's guard was released by another actor during the snapshot.
-fn has_moved_since(all: &Snapshot, suspects: &BTreeMap<u32, Link>) -> bool {
-    let mut held = suspects.keys().flat_map(|id| &all.parties[id].state.held);
-    held.any(|hold| hold.mode() != Mode::Permit && locked(&MOVED).contains_key(&hold.lock))
+fn hang_report(snapshot: &Snapshot, hung: &[u32], stacks: &Stacks) -> String {
+    let limit = listing::seconds(SETTINGS.hang_after_ms());
+    let account = listing::hang(snapshot, hung, stacks);
+    format!("a wait has lasted for {limit}{account}")
 }
 
-/// Returns the starts of the stalls that are a hang if they last. An idle worker's wait is none.
-fn stalls_ms(all: &Snapshot) -> impl Iterator<Item = u64> + '_ {
-    let waits = all.parties.values().flat_map(|Party { actor, state }| {
-        let is_test = SETTINGS.is_test && actor.role == Role::Root && actor.test != "main";
-        state
-            .waits
-            .iter()
-            .filter(move |wait| is_test || matches!(wait.target, Target::Lock(..)))
-    });
-    let states = all.parties.values().map(|party| &party.state);
-    let is_watched =
-        SETTINGS.chosen_hang_after_ms.is_some() && states.clone().any(|own| !own.waits.is_empty());
-    let last_event_ms = states.map(|own| own.active_ms).max().filter(|_| is_watched);
-    waits.map(|wait| wait.since_ms).chain(last_event_ms)
+fn may_be_closed(state: &State) -> bool {
+    !matches!(state.probe, Probe::Open)
+}
+
+fn is_closed(state: &State) -> bool {
+    matches!(&state.probe, Probe::Closed(waker) if !waker.is_woken.load(Relaxed))
+}
+
+/// Returns `true` if another actor may have released one of the guards during the snapshot.
+fn has_lost_guard(state: &State) -> bool {
+    state
+        .held
+        .iter()
+        .any(|hold| hold.mode() != Mode::Permit && registry::has_moved(hold.lock))
 }
 
 /// Notes the guards that are held, and the failures that are unread, for too long.
-fn note_overdue(all: &Snapshot) {
-    for Party { actor, state } in all.parties.values() {
+fn note_overdue(snapshot: &Snapshot) {
+    for ActorState { actor, state } in snapshot.actors.values() {
         if state.handle == HandleState::Unread
             && now_ms() - state.active_ms > SETTINGS.hang_after_ms()
         {
@@ -239,7 +286,8 @@ fn note_overdue(all: &Snapshot) {
             .iter()
             .filter(|hold| now_ms() - hold.since_ms >= limit_ms + TICK_MS)
         {
-            let (lock, at) = (hold.site.lock_name(), hold.site.call.at);
+            let lock = hold.site.lock_name();
+            let at = hold.site.call.at;
             record::note(&format!(
                 "{lock}, taken at {at}, was held for over {limit_ms} ms"
             ));
@@ -247,16 +295,18 @@ fn note_overdue(all: &Snapshot) {
     }
 }
 
-fn stuck_line(all: &Snapshot, cycle: &[Link]) -> String {
-    let links = cycle.iter().map(|link| match link.cause {
-        Cause::Guard(site, hold) => format!("\tguard {}:{}", site.id, hold.site.id),
-        Cause::Queue(site) => format!("\tqueue {}", site.id),
-        Cause::Join(wait) => format!("\tjoin {}", wait.at),
-        Cause::Thread => "\tthread".to_owned(),
-    });
-    format!(
-        "stuck\t{}{}",
-        all.parties[&cycle[0].waiter].actor.test,
-        String::from_iter(links)
-    )
+fn stuck_line(snapshot: &Snapshot, cycle: &[Edge]) -> String {
+    let test = snapshot.actors[&cycle[0].wait.waiter].actor.test;
+    let fields = Vec::from_iter(cycle.iter().filter_map(stuck_field));
+    format!("stuck\t{test}\t{}", fields.join("\t"))
+}
+
+fn stuck_field(edge: &Edge) -> Option<String> {
+    let wait = edge.wait.site;
+    Some(match edge.reason {
+        BlockReason::Guard(_, hold) => format!("guard {}:{}", wait.site()?.id, hold.site()?.id),
+        BlockReason::QueuedWriter(_) => format!("queue {}", wait.site()?.id),
+        BlockReason::Join => format!("join {}", wait.line()?),
+        BlockReason::Thread => "thread".to_owned(),
+    })
 }

@@ -122,14 +122,42 @@ fn a_cycle_of_waits_fails_the_test_and_proves_a_finding() {
 fn a_hang_lists_every_wait_and_unread_task() {
     let run = test("idle", "|--tests|--hang-after=1s");
     for text in [
-        "waits.rs:65:20 for a message; the other end from tests/waits.rs:63:34 was last used by thread `idle_channels`",
+        "waits.rs:65:20 for a message from the channel made at tests/waits.rs:63:34",
+        "its only known sender is the waiter itself, at tests/waits.rs:64:12",
         "waits.rs:58:36 for a message",
-        "waits.rs:60:34 for room in a channel",
+        "waits.rs:60:34 for room in the channel made at tests/waits.rs:59:32, which is full",
         "waits.rs:61:64 for a notification",
-        "(spawned at tests/waits.rs:62:18)\n    ended",
+        "(spawned at tests/waits.rs:62:18) has ended\n    its handle has not been read",
     ] {
         run.assert_exit(1, text);
     }
+}
+
+#[test]
+fn a_hang_says_what_became_of_those_who_could_have_ended_it() {
+    let run = test("abandoned", "|--tests|--hang-after=1s");
+    for text in [
+        "receiver is thread 3 (spawned at tests/waits.rs:147:5), at tests/waits.rs:147:32, which returned an `Err`",
+        "its error: \"bad job 7\"",
+        "the channel is open, so a receiver is still kept",
+        "its `fs::read` of \"no-such-file\" at tests/waits.rs:149:48 failed: No such file",
+        "| gives up: true",
+        "notifier is thread `abandoned_by_workers`, at tests/waits.rs:152:12",
+        "it has forgotten a permit at tests/waits.rs:161:38",
+        "its timeout at tests/waits.rs:156:65 elapsed",
+        "157 | borrow(&permits).await;",
+    ] {
+        run.assert_exit(1, text);
+    }
+}
+
+#[test]
+fn a_test_without_a_recorded_wait_is_ended_unless_it_computes() {
+    test("unrecorded", "|--tests|--hang-after=1s|--|--test-threads=1")
+        .assert_exit(1, "unrecorded_computation ... ok")
+        .assert_exit(1, "thread `unrecorded_socket` is in no recorded wait")
+        .assert_exit(1, "| socket.recv(&mut [0]).unwrap();")
+        .assert_exit(1, "| listening");
 }
 
 #[test]
@@ -191,7 +219,7 @@ fn a_release_build_explains_its_hang_elsewhere_and_its_record_survives_a_kill() 
         .args(["-QUIT", &child.id().to_string()])
         .status()
         .unwrap();
-    let listed = lines.find(|line| line.starts_with("    has held"));
+    let listed = lines.find(|line| line.starts_with("    it holds"));
     child.kill().unwrap();
     child.wait().unwrap();
 

@@ -10,7 +10,7 @@ use std::process::Command;
 use super::harness::{Scratch, root};
 
 /// The modules that the recorder replaces, and the one with the systems' traits for their types.
-const EXPORTS: &str = "#[doc(inline)] pub use std::{os, sync, thread};";
+const EXPORTS: &str = "#[doc(inline)] pub use std::{fs, os, sync, thread};";
 
 /// `std` lets a `OnceLock` outlive what its value borrows, by an unstable attribute on its `Drop`.
 /// The recorder can allow that only by having no `Drop`.

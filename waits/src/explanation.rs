@@ -11,7 +11,7 @@ use super::event::{Ending, Mode, Signal, Target};
 use super::graph::{ActorStatus, Peer, Wait, WaitGraph};
 
 /// The most actors in one account.
-const N_ACTORS_MAX: usize = 24;
+const N_ACTORS_MAX: usize = 64;
 /// The most waits of one actor, peers of one wait, and unrelated actors in the same state.
 const N_ALIKE_MAX: usize = 4;
 
@@ -30,6 +30,16 @@ pub trait Describe<A, O, S> {
     /// Returns the thing that a wait for [`Target::Outside`] is for.
     fn outside(&self, _site: S) -> String {
         "a timer, I/O or another library".to_owned()
+    }
+
+    /// Returns the time for which a wait or guard has lasted, if time is real.
+    fn age(&self, _site: S) -> Option<String> {
+        None
+    }
+
+    /// Returns the line that spawned an actor. Actors from different lines never count as alike.
+    fn spawn_line(&self, _actor: A) -> Option<String> {
+        None
     }
 
     /// Returns further facts about a wait, such as its callers or the number of live senders.
@@ -59,15 +69,17 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
         lines.extend(self.mutual_waits(names, &chain[..n_shown]));
 
         let mut seen = BTreeSet::from_iter(chain.iter().copied());
+        let guards = self.holds().filter(|(_, hold)| hold.mode != Mode::Permit);
+        let holders = BTreeSet::from_iter(guards.map(|(_, hold)| hold.holder));
         let mut n_alike = BTreeMap::new();
         for actor in others {
             if !seen.insert(*actor) || n_shown == N_ACTORS_MAX {
                 continue;
             }
-            let state = (self.state(names, *actor), names.actor_details(*actor));
-            let n_alike = n_alike.entry(state).or_insert(0);
+            let n_alike = n_alike.entry(self.likeness(names, *actor)).or_insert(0);
             *n_alike += 1;
-            if *n_alike > N_ALIKE_MAX {
+            // The holder of a lock is always of interest, but a server has thousands with a permit.
+            if *n_alike > N_ALIKE_MAX && !holders.contains(actor) {
                 continue;
             }
             if n_shown > 0 && n_shown == chain.len() {
@@ -81,6 +93,16 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
             lines.push(format!("and {n_more} more threads and tasks"));
         }
         lines
+    }
+
+    /// Returns the facts that actors share if they are alike.
+    fn likeness(&self, names: &impl Describe<A, O, S>, actor: A) -> Vec<String> {
+        let mut facts = vec![fate(self.status(actor)).to_owned()];
+        facts.extend(names.spawn_line(actor));
+        for wait in self.waits_of(actor) {
+            facts.extend(names.line(wait.site));
+        }
+        facts
     }
 
     /// Returns the roots, each followed by its peers and theirs. Beyond the actors that an account can
@@ -158,7 +180,7 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
         for (lock, hold) in self.holds().filter(|(_, hold)| hold.holder == actor) {
             let lock = guarded(names.object(lock, hold.site), hold.mode);
             let taken = prefixed(", taken at ", names.line(hold.site));
-            let line = format!("  it holds {lock}{taken}");
+            let line = format!("  it holds {lock}{taken}{}", age(names, hold.site));
             if !lines.contains(&line) {
                 lines.push(line);
             }
@@ -178,9 +200,11 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
     /// Says who could have ended a wait, and what became of them.
     fn peer_facts(&self, names: &impl Describe<A, O, S>, wait: &Wait<A, O, S>) -> Vec<String> {
         let (role, if_unused) = match wait.target {
-            Target::Signal(_, Signal::Message) => ("sender", "nobody has sent on it"),
-            Target::Signal(_, Signal::Capacity) => ("receiver", "nobody has received from it"),
-            Target::Signal(_, Signal::Notification) => ("notifier", "nobody has notified it"),
+            Target::Signal(_, Signal::Message) => ("sender", "nobody was seen to send on it"),
+            Target::Signal(_, Signal::Capacity) => {
+                ("receiver", "nobody was seen to receive from it")
+            }
+            Target::Signal(_, Signal::Notification) => ("notifier", "nobody was seen to notify it"),
             Target::Signal(_, Signal::Permit) | Target::Lock(_, Mode::Permit) => (
                 "source of permits",
                 "no thread or task is known to hold a permit",
@@ -191,13 +215,16 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
             Target::Join(_) | Target::Thread(_) | Target::Outside => return Vec::new(),
         };
         let peers = self.ranked_peers(wait);
-        let which = match peers.len() {
-            0 => return vec![if_unused.to_owned()],
-            1 => "its only known",
-            _ => "one",
+        let which = if peers.len() == 1 {
+            "its only known"
+        } else {
+            "one"
         };
 
         let mut facts = Vec::new();
+        if peers.is_empty() {
+            facts.push(if_unused.to_owned());
+        }
         for peer in peers.iter().take(N_ALIKE_MAX) {
             let at = prefixed(", at ", peer.site.and_then(|site| names.line(site)));
             let who = if peer.actor == wait.waiter {
@@ -210,6 +237,20 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
         }
         if peers.len() > N_ALIKE_MAX {
             facts.push(format!("and {} more", peers.len() - N_ALIKE_MAX));
+        }
+
+        // The drop of the last sender or receiver would have ended the wait.
+        let is_channel = matches!(
+            wait.target,
+            Target::Signal(_, Signal::Message | Signal::Capacity)
+        );
+        let is_abandoned = peers
+            .iter()
+            .all(|peer| peer.actor == wait.waiter || matches!(peer.status, ActorStatus::Ended(_)));
+        if is_channel && is_abandoned {
+            facts.push(format!(
+                "the channel is open, so a {role} is still kept somewhere"
+            ));
         }
         facts
     }
@@ -257,7 +298,13 @@ fn waiting<A: Copy, O: Copy, S: Copy>(
         }
     };
     let at = prefixed(" at ", names.line(wait.site));
-    format!("waits{at} for {target}")
+    format!("waits{at} for {target}{}", age(names, wait.site))
+}
+
+fn age<A, O, S>(names: &impl Describe<A, O, S>, site: S) -> String {
+    names
+        .age(site)
+        .map_or_else(String::new, |age| format!(" ({age} so far)"))
 }
 
 fn guarded(lock: String, mode: Mode) -> String {

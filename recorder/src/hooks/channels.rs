@@ -1,102 +1,152 @@
-//! Waits for channels and other events. A move cannot be seen, so the other end of a channel is known
-//! only by its last user.
+//! Waits for channels, `Notify` and condition variables. A move cannot be seen, so the ends of a
+//! channel are known only by their users.
 
+use std::num::NonZeroU32;
 use std::panic::Location;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::task::{Context, Poll};
 
 use crate::actor::{Status, Target, with_local};
+use crate::history::Access;
 use crate::site::{Line, is_in_workspace};
+use crate::waits::internal::Signal;
 
-/// The runtime's part of a channel.
+/// The runtime's part of a channel, `Notify` or condition variable.
 #[derive(Debug)]
 pub struct Channel {
+    /// A number, because addresses are reused. It is 0 until the first recorded use.
+    id: AtomicU32,
+    kind: ChannelKind,
     made_at: Line,
     last_sender: AtomicU32,
     last_receiver: AtomicU32,
 }
 
-/// The other end of a channel.
-#[derive(Clone, Copy)]
-pub(crate) struct Peer {
-    pub(crate) made_at: Line,
-    /// The actor that used the end last, or 0.
-    pub(crate) last_user: u32,
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ChannelKind {
+    Queue,
+    Oneshot,
+    Notify,
+    Condvar,
 }
 
-/// A wait that may be about to begin. It is empty if only dependencies are involved.
+/// The facts about a channel that a wait keeps, since the channel itself may be freed under it.
+#[derive(Clone, Copy)]
+pub(crate) struct ChannelInfo {
+    pub(crate) id: u32,
+    pub(crate) kind: ChannelKind,
+    pub(crate) made_at: Line,
+    /// The actor that used the other end last.
+    pub(crate) last_peer: Option<NonZeroU32>,
+}
+
+/// A call that may have to wait. It is empty if only dependencies are involved.
 #[derive(Clone, Copy, Default)]
-pub struct Wish(pub(super) Option<(Target, Line)>);
+pub struct WaitPoint(pub(super) Option<(Target, Line)>);
 
 /// A blocking wait, which ends when this value is dropped.
-pub struct Blocked(Target, Line);
+pub struct Blocked {
+    target: Target,
+    at: Line,
+}
 
 impl Channel {
     #[track_caller]
-    pub const fn made() -> Channel {
+    pub const fn new(kind: ChannelKind) -> Channel {
         Channel {
+            id: AtomicU32::new(0),
+            kind,
             made_at: Location::caller(),
             last_sender: AtomicU32::new(0),
             last_receiver: AtomicU32::new(0),
         }
     }
 
+    /// Records a send or notification.
     #[track_caller]
-    pub fn send(&self) -> Wish {
-        self.used(
-            "room in a channel",
-            (&self.last_sender, &self.last_receiver),
-            1,
-        )
-    }
-
-    #[track_caller]
-    pub fn receive(&self) -> Wish {
-        self.used("a message", (&self.last_receiver, &self.last_sender), 0)
-    }
-
-    #[track_caller]
-    pub fn notified(&self) -> Wish {
-        self.used(
-            "a notification",
-            (&self.last_receiver, &self.last_sender),
-            0,
-        )
-    }
-
-    #[track_caller]
-    fn used(
-        &self,
-        event: &'static str,
-        (own, other): (&AtomicU32, &AtomicU32),
-        n_sent: u32,
-    ) -> Wish {
+    pub fn send(&self) -> WaitPoint {
         let at = Location::caller();
-        if !is_in_workspace(at) && !is_in_workspace(self.made_at) {
-            return Wish(None);
-        }
+        let Some(id) = self.id(at) else {
+            return WaitPoint(None);
+        };
+        let access = match self.kind {
+            ChannelKind::Queue => Access::Send,
+            ChannelKind::Oneshot => Access::SendOnce,
+            ChannelKind::Notify | ChannelKind::Condvar => Access::Notify,
+        };
         with_local(|local| {
             let actor = &local.actor;
-            actor
-                .n_sent
-                .store(actor.n_sent.load(Relaxed).wrapping_add(n_sent), Relaxed);
-            if own.load(Relaxed) != actor.id {
-                own.store(actor.id, Relaxed);
+            if self.kind != ChannelKind::Condvar {
+                actor
+                    .n_sent
+                    .store(actor.n_sent.load(Relaxed).wrapping_add(1), Relaxed);
             }
+            actor.history.add(access, id, at);
+            store_if_changed(&self.last_sender, actor.id);
         });
-        let peer = Peer {
-            made_at: self.made_at,
-            last_user: other.load(Relaxed),
+        let channel = self.info(id, &self.last_receiver);
+        WaitPoint(Some((Target::Signal(channel, Signal::Capacity), at)))
+    }
+
+    /// Records a call that asks for a message or notification.
+    #[track_caller]
+    pub fn receive(&self) -> WaitPoint {
+        let at = Location::caller();
+        let Some(id) = self.id(at) else {
+            return WaitPoint(None);
         };
-        Wish(Some((Target::Event(event, Some(peer)), at)))
+        let signal = match self.kind {
+            ChannelKind::Notify | ChannelKind::Condvar => Signal::Notification,
+            ChannelKind::Queue | ChannelKind::Oneshot => {
+                with_local(|local| {
+                    local.actor.history.add(Access::Receive, id, at);
+                    store_if_changed(&self.last_receiver, local.actor.id);
+                });
+                Signal::Message
+            }
+        };
+        let channel = self.info(id, &self.last_sender);
+        WaitPoint(Some((Target::Signal(channel, signal), at)))
+    }
+
+    /// Returns `None` for a dependency's use of its own channel.
+    #[inline]
+    fn id(&self, at: Line) -> Option<u32> {
+        static NEXT: AtomicU32 = AtomicU32::new(1);
+        if !is_in_workspace(at) && !is_in_workspace(self.made_at) {
+            return None;
+        }
+        if self.id.load(Relaxed) == 0 {
+            let _ = self
+                .id
+                .compare_exchange(0, NEXT.fetch_add(1, Relaxed), Relaxed, Relaxed);
+        }
+        Some(self.id.load(Relaxed))
+    }
+
+    fn info(&self, id: u32, last_peer: &AtomicU32) -> ChannelInfo {
+        ChannelInfo {
+            id,
+            kind: self.kind,
+            made_at: self.made_at,
+            last_peer: NonZeroU32::new(last_peer.load(Relaxed)),
+        }
     }
 }
 
-impl Wish {
+/// A needless store would take the cache line from the thread at the other end.
+fn store_if_changed(cell: &AtomicU32, value: u32) {
+    if cell.load(Relaxed) != value {
+        cell.store(value, Relaxed);
+    }
+}
+
+impl WaitPoint {
+    /// Returns a wait whose other side is not followed. `name` completes "waits for ..".
     #[track_caller]
-    pub fn event(event: &'static str) -> Wish {
+    pub fn outside(name: &'static str) -> WaitPoint {
         let at = Location::caller();
-        Wish(is_in_workspace(at).then_some((Target::Event(event, None), at)))
+        WaitPoint(is_in_workspace(at).then_some((Target::Outside(name), at)))
     }
 
     pub fn block(self) -> Option<Blocked> {
@@ -133,7 +183,7 @@ impl Blocked {
             state.begin_wait(target, at, 0);
             state.status = Status::Blocked;
         });
-        Blocked(target, at)
+        Blocked { target, at }
     }
 }
 
@@ -141,7 +191,7 @@ impl Drop for Blocked {
     fn drop(&mut self) {
         with_local(|local| {
             let mut state = local.actor.act();
-            state.end_wait(self.0, self.1);
+            state.end_wait(self.target, self.at);
             state.status = Status::Running;
         });
     }

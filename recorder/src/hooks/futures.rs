@@ -3,19 +3,22 @@
 use std::any::type_name;
 use std::future::Future;
 use std::mem::ManuallyDrop;
+use std::panic::Location;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::task::{Context, Poll, Wake, Waker};
 
-use super::{Handle, Life, Request, Wish, spawn};
-use crate::actor::{Actor, Local, Role, Status, Target, hash, next_id, with_local};
-use crate::record;
+use super::{ActorGuard, Handle, Request, WaitPoint, spawn};
+use crate::actor::{Actor, Local, Role, Status, hash, next_id, with_local};
+use crate::settings::SETTINGS;
+use crate::site::is_in_workspace;
+use crate::{callers, record};
 
 /// The future of a task, or of a `block_on`, which runs as its caller.
 pub struct Task<F> {
     future: ManuallyDrop<F>,
-    life: Life,
+    actor: ActorGuard,
     /// The thread's number before the `block_on`.
     outer_thread: Option<u32>,
 }
@@ -23,12 +26,12 @@ pub struct Task<F> {
 /// A future that waits for a lock or an event.
 pub struct Waiting<F: Future> {
     future: F,
-    progress: Progress,
+    state: WaitState,
     is_granted: fn(&F::Output) -> bool,
 }
 
-struct Progress {
-    wish: Wish,
+struct WaitState {
+    wait_point: WaitPoint,
     request: Option<Request>,
     is_suspended: bool,
 }
@@ -41,13 +44,22 @@ pub(crate) enum Probe {
     None,
     Requested,
     Open,
-    Closed(Arc<Relay>),
+    Closed(Arc<ProbeWaker>),
+    /// The next poll is to take the call stacks of the waits.
+    StackRequested,
 }
 
 /// The waker of a probe.
-pub(crate) struct Relay {
+pub(crate) struct ProbeWaker {
     waker: Waker,
     pub(crate) is_woken: AtomicBool,
+}
+
+/// The waker that a poll gets.
+enum PollWaker {
+    Real,
+    Probe(Arc<ProbeWaker>),
+    Tracing,
 }
 
 /// Makes a task the thread's running actor, until this value is dropped.
@@ -56,11 +68,11 @@ struct Switch(Option<Arc<Actor>>);
 impl<F> Task<F> {
     /// Wraps a future that tokio's scheduler `S` will run.
     pub fn spawn<S>(future: F) -> (Task<F>, Handle) {
-        let (life, handle) = spawn(role(type_name::<S>()));
+        let (actor, handle) = spawn(role(type_name::<S>()));
         (
             Task {
                 future: ManuallyDrop::new(future),
-                life,
+                actor,
                 outer_thread: None,
             },
             handle,
@@ -70,7 +82,7 @@ impl<F> Task<F> {
     pub fn block_on(future: F) -> Task<F> {
         Task {
             future: ManuallyDrop::new(future),
-            life: Life(None),
+            actor: ActorGuard(None),
             outer_thread: with_local(|local| local.renumber(next_id())),
         }
     }
@@ -85,19 +97,22 @@ impl<F: Future> Future for Task<F> {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
         // SAFETY: `future` is never moved, and is dropped in place.
-        let (future, life) = unsafe {
-            let Task { future, life, .. } = self.get_unchecked_mut();
-            (Pin::new_unchecked(&mut **future), life)
+        let (future, actor) = unsafe {
+            let Task { future, actor, .. } = self.get_unchecked_mut();
+            (Pin::new_unchecked(&mut **future), actor)
         };
-        let _switch = Switch::to(life);
-        let relay = begin_poll(context.waker());
-        let result = match &relay {
-            Some(relay) => future.poll(&mut Context::from_waker(&Arc::clone(relay).into())),
-            None => future.poll(context),
+        let _switch = Switch::to(actor);
+        let waker = begin_poll(context.waker());
+        let result = match &waker {
+            PollWaker::Real => future.poll(context),
+            PollWaker::Probe(probe) => {
+                future.poll(&mut Context::from_waker(&Arc::clone(probe).into()))
+            }
+            PollWaker::Tracing => callers::trace_poll(|context| future.poll(context)),
         };
         match &result {
-            Poll::Ready(output) => life.returned(output),
-            Poll::Pending => suspend(context.waker(), relay, life),
+            Poll::Ready(output) => actor.returned(output),
+            Poll::Pending => suspend(context.waker(), waker, actor),
         }
         result
     }
@@ -109,58 +124,83 @@ impl<F> Drop for Task<F> {
             with_local(|local| local.renumber(thread));
         }
         // The guards of a cancelled task are released by the task, not by its canceller.
-        let _switch = Switch::to(&self.life);
+        let _switch = Switch::to(&self.actor);
         // SAFETY: the future is not used again.
         unsafe { ManuallyDrop::drop(&mut self.future) }
     }
 }
 
-fn role(scheduler: &str) -> Role {
-    let modules = ["::current_thread::", "::basic_scheduler::", "::local::"];
-    match modules.iter().any(|module| scheduler.contains(module)) {
-        true => Role::LocalTask,
-        false => Role::Task,
+/// Passes on the result of polling a timeout. A future that is given up halfway may leave state behind
+/// for which others wait.
+#[track_caller]
+pub fn timeout_polled<T, E>(result: Poll<Result<T, E>>) -> Poll<Result<T, E>> {
+    if matches!(result, Poll::Ready(Err(_))) {
+        note_timeout();
+    }
+    result
+}
+
+#[track_caller]
+fn note_timeout() {
+    let at = Location::caller();
+    if is_in_workspace(at) {
+        with_local(|local| local.actor.act().diagnostics().timed_out_at = Some(at));
     }
 }
 
-/// Returns the waker of a probe, if one is requested.
-fn begin_poll(waker: &Waker) -> Option<Arc<Relay>> {
-    let (probe, _stored) = with_local(|local| {
-        let mut state = local.actor.act();
-        (state.status, state.thread) = (Status::Running, local.thread);
-        state.waits.iter_mut().for_each(|wait| wait.is_stale = true);
-        (std::mem::take(&mut state.probe), state.waker.take())
-    })?;
-    matches!(probe, Probe::Requested).then(|| {
-        Arc::new(Relay {
-            waker: waker.clone(),
-            is_woken: AtomicBool::new(false),
-        })
-    })
+fn role(scheduler: &str) -> Role {
+    let modules = ["::current_thread::", "::basic_scheduler::", "::local::"];
+    if modules.iter().any(|module| scheduler.contains(module)) {
+        Role::LocalTask
+    } else {
+        Role::Task
+    }
 }
 
-fn suspend(waker: &Waker, relay: Option<Arc<Relay>>, life: &Life) {
+fn begin_poll(waker: &Waker) -> PollWaker {
+    // Dropping a waker runs foreign code, so the stored ones leave the lock first.
+    let stored = with_local(|local| {
+        let mut state = local.actor.act();
+        state.status = Status::Running;
+        state.thread = local.thread;
+        for wait in &mut state.waits {
+            wait.is_stale = true;
+        }
+        (std::mem::take(&mut state.probe), state.waker.take())
+    });
+    match stored {
+        Some((Probe::Requested, _)) => PollWaker::Probe(Arc::new(ProbeWaker {
+            waker: waker.clone(),
+            is_woken: AtomicBool::new(false),
+        })),
+        Some((Probe::StackRequested, _)) => PollWaker::Tracing,
+        _ => PollWaker::Real,
+    }
+}
+
+fn suspend(waker: &Waker, polled_with: PollWaker, task: &ActorGuard) {
     with_local(|Local { actor, known, .. }| {
         let mut state = actor.act();
         state.status = Status::Suspended;
         state.waits.retain(|wait| !wait.is_stale);
-        if state.waits.iter().any(|wait| wait.target.id().is_some()) {
+        let may_deadlock = state.waits.iter().any(|wait| wait.target.id().is_some());
+        if may_deadlock || (SETTINGS.ends_hung_tests() && actor.is_of_workspace()) {
             state.waker = Some(waker.clone());
         }
-        if let Some(relay) = &relay {
-            let is_closed = Arc::strong_count(relay) - 1 == state.waits.len()
+        if let PollWaker::Probe(probe_waker) = &polled_with {
+            let is_closed = Arc::strong_count(probe_waker) - 1 == state.waits.len()
                 && state
                     .waits
                     .iter()
-                    .all(|wait| wait.waker == Arc::as_ptr(relay) as usize);
+                    .all(|wait| wait.waker == Arc::as_ptr(probe_waker) as usize);
             state.probe = if is_closed {
-                Probe::Closed(Arc::clone(relay))
+                Probe::Closed(Arc::clone(probe_waker))
             } else {
                 Probe::Open
             };
         }
 
-        let is_task = life.0.is_some();
+        let is_task = task.0.is_some();
         for hold in state
             .held
             .iter()
@@ -177,9 +217,13 @@ fn suspend(waker: &Waker, relay: Option<Arc<Relay>>, life: &Life) {
 }
 
 impl Switch {
-    fn to(life: &Life) -> Switch {
-        let switch = |actor| with_local(|local| std::mem::replace(&mut local.actor, actor));
-        Switch(life.0.clone().and_then(switch))
+    fn to(actor: &ActorGuard) -> Switch {
+        let Some(task) = actor.0.clone() else {
+            return Switch(None);
+        };
+        Switch(with_local(|local| {
+            std::mem::replace(&mut local.actor, task)
+        }))
     }
 }
 
@@ -191,7 +235,7 @@ impl Drop for Switch {
     }
 }
 
-impl Wake for Relay {
+impl Wake for ProbeWaker {
     fn wake(self: Arc<Self>) {
         self.is_woken.store(true, Relaxed);
         self.waker.wake_by_ref();
@@ -199,15 +243,15 @@ impl Wake for Relay {
 }
 
 impl<F: Future> Waiting<F> {
-    pub fn for_event(wish: Wish, future: F) -> Self {
-        let progress = Progress {
-            wish,
+    pub fn for_event(wait_point: WaitPoint, future: F) -> Self {
+        let state = WaitState {
+            wait_point,
             request: None,
             is_suspended: false,
         };
         Waiting {
             future,
-            progress,
+            state,
             is_granted: |_| false,
         }
     }
@@ -217,15 +261,15 @@ impl<F: Future> Waiting<F> {
         future: F,
         is_granted: fn(&F::Output) -> bool,
     ) -> Self {
-        let wish = Wish(request.map(|own| (Target::Lock(own.lock, own.site), own.site.call.at)));
-        let progress = Progress {
-            wish,
+        let wait_point = request.map(Request::wait_point).unwrap_or_default();
+        let state = WaitState {
+            wait_point,
             request,
             is_suspended: false,
         };
         Waiting {
             future,
-            progress,
+            state,
             is_granted,
         }
     }
@@ -236,40 +280,40 @@ impl<F: Future> Future for Waiting<F> {
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<F::Output> {
         // SAFETY: `future` is never moved, and `Waiting` has no `Drop` that could move it.
-        let (future, progress, is_granted) = unsafe {
+        let (future, state, is_granted) = unsafe {
             let Waiting {
                 future,
-                progress,
+                state,
                 is_granted,
             } = self.get_unchecked_mut();
-            (Pin::new_unchecked(future), progress, is_granted)
+            (Pin::new_unchecked(future), state, is_granted)
         };
-        if let (Some(request), false) = (progress.request, progress.is_suspended) {
+        if let Some(request) = state.request.filter(|_| !state.is_suspended) {
             request.announce();
         }
         let result = future.poll(context);
         if let Poll::Ready(output) = &result {
-            progress.end_wait();
-            if let (Some(request), true) = (progress.request, is_granted(output)) {
+            state.end_wait();
+            if let Some(request) = state.request.filter(|_| is_granted(output)) {
                 request.grant();
             }
         } else {
-            progress.is_suspended = true;
-            progress.wish.suspend(context);
+            state.is_suspended = true;
+            state.wait_point.suspend(context);
         }
         result
     }
 }
 
-impl Progress {
+impl WaitState {
     fn end_wait(&mut self) {
         if std::mem::take(&mut self.is_suspended) {
-            self.wish.end();
+            self.wait_point.end();
         }
     }
 }
 
-impl Drop for Progress {
+impl Drop for WaitState {
     fn drop(&mut self) {
         self.end_wait();
     }

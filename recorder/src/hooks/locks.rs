@@ -3,10 +3,11 @@
 use std::panic::Location;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
-use super::Blocked;
+use super::{Blocked, Channel, LockKind, Mode, WaitPoint};
 use crate::actor::{Actor, Hold, Local, State, Target, hash, with_local};
-use crate::site::{Call, Kind, Mode, Site, is_in_workspace};
-use crate::{nestings, record, watch};
+use crate::history::Access;
+use crate::site::{Call, Site, is_in_workspace};
+use crate::{nestings, record, registry, watch};
 
 /// The most guards that are kept for one actor. Forgotten guards would add up without it.
 const N_HELD_MAX: usize = 1024;
@@ -31,7 +32,7 @@ pub struct Request {
 pub struct Acquiring(u64);
 
 /// The wait of a condition variable, during which its mutex is free.
-pub struct CondvarWait(Option<(Hold, Blocked)>);
+pub struct CondvarWait(Option<(Hold, Option<Blocked>)>);
 
 /// The result of a `try_` call.
 pub trait Attempt {
@@ -51,7 +52,7 @@ impl Lock {
     pub fn request(
         &self,
         mode: Mode,
-        kind: Kind,
+        kind: LockKind,
         waits: bool,
         guarded: &'static str,
     ) -> Option<Request> {
@@ -102,6 +103,18 @@ impl Lock {
         self.take_hold();
     }
 
+    /// Ends a permit that is not returned to its semaphore.
+    #[track_caller]
+    pub fn forget_permit(&self) {
+        self.release();
+        self.add_to_history(Access::ForgetPermit);
+    }
+
+    #[track_caller]
+    pub fn add_permits(&self) {
+        self.add_to_history(Access::AddPermits);
+    }
+
     /// Changes the mode of a guard.
     pub fn convert(&self, mode: Mode) {
         let Some(hold) = self.take_hold() else { return };
@@ -114,13 +127,21 @@ impl Lock {
         });
     }
 
+    #[track_caller]
+    fn add_to_history(&self, access: Access) {
+        let at = Location::caller();
+        if self.is_recorded() {
+            with_local(|local| local.actor.history.add(access, self.id.load(Relaxed), at));
+        }
+    }
+
     fn take_hold(&self) -> Option<Hold> {
         let lock = Some(self.id.load(Relaxed)).filter(|id| *id != 0)?;
         with_local(|local| {
             let mut state = local.actor.act();
             let Some(at) = state.held.iter().rposition(|hold| hold.lock == lock) else {
                 drop(state);
-                watch::release_moved(lock);
+                registry::release_moved(lock);
                 return None;
             };
             let hold = &mut state.held[at];
@@ -139,7 +160,7 @@ impl Request {
         with_local(|Local { actor, known, .. }| {
             let mut state = actor.act();
             if !state.held.is_empty() {
-                nestings::add(known, (actor, &mut state), (self.lock, self.site));
+                nestings::add(known, actor, &mut state, self.lock, self.site);
             }
             self.add_hold(actor, &mut state);
             actor.is_acquiring.store(true, Relaxed);
@@ -147,12 +168,20 @@ impl Request {
         Acquiring(watch::now_ms())
     }
 
+    /// Returns a wait for the lock after which the caller does not hold it.
+    pub(crate) fn wait_point(self) -> WaitPoint {
+        WaitPoint(Some((
+            Target::Lock(self.lock, self.site),
+            self.site.call.at,
+        )))
+    }
+
     /// Records the nesting of an acquisition whose wait is recorded elsewhere.
     pub(super) fn announce(self) {
         with_local(|Local { actor, known, .. }| {
             let mut state = actor.act();
             if !state.held.is_empty() && self.site.call.mode != Mode::Permit {
-                nestings::add(known, (actor, &mut state), (self.lock, self.site));
+                nestings::add(known, actor, &mut state, self.lock, self.site);
             }
         });
     }
@@ -163,14 +192,18 @@ impl Request {
 
     fn add_hold(self, actor: &Actor, state: &mut State) {
         if self.site.call.mode == Mode::Permit {
-            let is_same = |own: &&mut Hold| own.lock == self.lock && own.site.id == self.site.id;
-            if let Some(hold) = state.held.iter_mut().find(is_same) {
-                (hold.count, hold.since_ms) = (hold.count + 1, watch::now_ms());
+            if let Some(hold) = state
+                .held
+                .iter_mut()
+                .find(|hold| hold.lock == self.lock && hold.site.id == self.site.id)
+            {
+                hold.count += 1;
+                hold.since_ms = watch::now_ms();
                 return;
             }
         }
         if state.held.len() == N_HELD_MAX {
-            watch::mark_moved(&state.held.remove(0));
+            registry::mark_moved(&state.held.remove(0));
         }
         state.held.push(Hold {
             lock: self.lock,
@@ -186,7 +219,7 @@ impl Request {
 
 /// Passes on the result of a `try_` call, and records its guard.
 pub fn attempted<A: Attempt>(request: Option<Request>, result: A) -> A {
-    if let (Some(request), true) = (request, result.is_success()) {
+    if let Some(request) = request.filter(|_| result.is_success()) {
         request.grant();
     }
     result
@@ -208,7 +241,7 @@ impl Drop for Acquiring {
 impl CondvarWait {
     /// Begins a wait with the mutex whose [`Lock`] is the first within the value `mutex`.
     #[track_caller]
-    pub fn begin<M: ?Sized>(mutex: &M) -> CondvarWait {
+    pub fn begin<M: ?Sized>(condvar: &Channel, mutex: &M) -> CondvarWait {
         let start = std::ptr::from_ref(mutex).cast::<u8>() as usize;
         let addresses = start..start + size_of_val(mutex);
         let hold = with_local(|local| {
@@ -219,14 +252,10 @@ impl CondvarWait {
                 .position(|hold| addresses.contains(&hold.address))?;
             Some(state.held.remove(at))
         });
-        let (target, at) = (
-            Target::Event("a condition variable", None),
-            Location::caller(),
-        );
-        CondvarWait(
-            hold.flatten()
-                .map(|hold| (hold, Blocked::begin(target, at))),
-        )
+        let Some(hold) = hold.flatten() else {
+            return CondvarWait(None);
+        };
+        CondvarWait(Some((hold, condvar.receive().block())))
     }
 }
 

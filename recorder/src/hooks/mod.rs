@@ -14,8 +14,8 @@ pub use self::futures::*;
 pub use self::locks::*;
 pub use self::raw_locks::*;
 pub use self::spawns::*;
-pub use crate::site::{Kind, Mode};
 use crate::site::{Line, is_in_workspace};
+pub use crate::waits::internal::{LockKind, Mode};
 
 thread_local!(static CALLER: Cell<Option<Line>> = const { Cell::new(None) });
 

@@ -5,8 +5,8 @@ use std::ops::Deref;
 use std::panic::Location;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use super::{Acquiring, Attempt, CALLER, Lock, Request, attempted};
-use crate::site::{Call, Kind, Mode, is_in_workspace};
+use super::{Acquiring, Attempt, CALLER, Lock, LockKind, Mode, Request, attempted};
+use crate::site::{Call, is_in_workspace};
 
 pub(crate) static RAW_GUARDS_MOVE: AtomicBool = AtomicBool::new(false);
 
@@ -38,12 +38,7 @@ impl<R> RawLock<R> {
 
     #[track_caller]
     pub fn trying<T: ?Sized, G: Attempt>(&self, mode: Mode, run: impl FnOnce(&R) -> G) -> G {
-        let request = request(
-            &self.lock,
-            (mode, false),
-            type_name::<R>(),
-            type_name::<T>(),
-        );
+        let request = request(&self.lock, mode, false, type_name::<R>(), type_name::<T>());
         attempted(request, run(&self.raw))
     }
 
@@ -90,20 +85,24 @@ impl<R> Deref for RawLock<R> {
 // These two are not generic, so they are optimised in a debug build too.
 #[track_caller]
 fn block(lock: &Lock, mode: Mode, raw: &str, guarded: &'static str) -> Option<Acquiring> {
-    request(lock, (mode, true), raw, guarded).map(Request::block)
+    request(lock, mode, true, raw, guarded).map(Request::block)
 }
 
 #[track_caller]
 fn request(
     lock: &Lock,
-    (mode, waits): (Mode, bool),
+    mode: Mode,
+    waits: bool,
     raw: &str,
     guarded: &'static str,
 ) -> Option<Request> {
-    let (at, kind) = match raw.starts_with("dashmap::") {
-        true => (CALLER.get().unwrap_or(Location::caller()), Kind::Map),
-        false => (Location::caller(), Kind::Raw),
-    };
+    let mut at = Location::caller();
+    let mut kind = LockKind::Raw;
+    if raw.starts_with("dashmap::") {
+        // A map takes its shards inside closures and iterators, which lose the caller's line.
+        at = CALLER.get().unwrap_or(at);
+        kind = LockKind::Map;
+    }
     if !lock.is_recorded() && !is_in_workspace(at) {
         return None;
     }

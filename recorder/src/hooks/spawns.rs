@@ -1,40 +1,46 @@
 //! The start, end and join of threads and tasks.
 
 use std::any::type_name;
+use std::fmt::Debug;
 use std::mem::discriminant;
 use std::panic::Location;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use super::{Caller, Wish};
+use super::{Caller, WaitPoint};
 use crate::actor::{
-    Actor, End, HandleState, Role, State, Status, Target, hash, with_local, with_local_or,
+    Actor, HandleState, Role, State, Status, Target, hash, with_local, with_local_or,
 };
 use crate::clock::Clock;
+use crate::history::Access;
+use crate::settings::SETTINGS;
 use crate::site::is_in_workspace;
-use crate::{listing, record, watch};
+use crate::waits::internal::{Ending, Mode};
+use crate::{diagnostics, internals, record, registry};
 
 /// The runtime's part of a join handle.
 #[derive(Default)]
 pub struct Handle(Option<Arc<Actor>>);
 
-/// The life of a spawned actor. It ends when this value is dropped, at the latest.
-pub(crate) struct Life(pub(super) Option<Arc<Actor>>);
+/// A spawned actor, which ends when this value is dropped, at the latest.
+pub(crate) struct ActorGuard(pub(super) Option<Arc<Actor>>);
 
 /// Creates a child of the running actor.
 #[track_caller]
-pub(crate) fn spawn(role: Role) -> (Life, Handle) {
+pub(crate) fn spawn(role: Role) -> (ActorGuard, Handle) {
     let spawned_at = Caller::get().0;
     let child = with_local(|local| {
         let mut child = Actor::new(local.actor.test, role);
         let mut state = local.actor.act();
-        (child.spawned_at, child.parent) = (spawned_at, (local.actor.id, state.epoch));
-        child.act().clock = state.clock.clone();
+        child.spawned_at = spawned_at;
+        child.parent = local.actor.id;
+        child.parent_epoch = state.epoch;
+        child.state_mut().clock = state.clock.clone();
         state.epoch = state.epoch.saturating_add(1);
         drop(state);
-        watch::register(child)
+        registry::register(child)
     });
-    (Life(child.clone()), Handle(child))
+    (ActorGuard(child.clone()), Handle(child))
 }
 
 /// Orders the running actor after the events of `clock`.
@@ -48,15 +54,14 @@ pub(crate) fn join(clock: &Clock) {
 
 impl Handle {
     #[track_caller]
-    pub(crate) fn wish(&self) -> Wish {
+    pub(crate) fn wait_point(&self) -> WaitPoint {
         let at = Location::caller();
-        let is_shown = |actor: &&Arc<Actor>| actor.spawned_at.is_some() || is_in_workspace(at);
-        Wish(
-            self.0
-                .as_ref()
-                .filter(is_shown)
-                .map(|actor| (Target::Join(actor.id), at)),
-        )
+        match &self.0 {
+            Some(actor) if actor.spawned_at.is_some() || is_in_workspace(at) => {
+                WaitPoint(Some((Target::Join(actor.id), at)))
+            }
+            _ => WaitPoint(None),
+        }
     }
 
     /// Passes on the result of polling a task's handle.
@@ -65,13 +70,15 @@ impl Handle {
         if result.is_ready() {
             self.joined();
         }
-        self.wish().polled(result, context)
+        self.wait_point().polled(result, context)
     }
 
     pub(crate) fn joined(&self) {
         if let Some(actor) = &self.0 {
-            actor.state().handle = HandleState::Read;
-            let clock = std::mem::take(&mut actor.state().clock);
+            let mut state = actor.state();
+            state.handle = HandleState::Read;
+            let clock = std::mem::take(&mut state.clock);
+            drop(state);
             join(&clock);
         }
     }
@@ -90,42 +97,75 @@ impl Drop for Handle {
     }
 }
 
-impl Life {
+impl ActorGuard {
     /// Runs the body of a new thread.
     pub(crate) fn run<T>(mut self, body: impl FnOnce() -> T) -> T {
         with_local_or(|| self.0.clone(), |_| ());
+        let inherited = diagnostics::last_os_error();
         let output = body();
+        self.keep_os_error(inherited);
         self.returned(&output);
         output
     }
 
     pub(super) fn returned<T>(&mut self, output: &T) {
-        let path = |name: &'static str| name.split('<').next();
-        let is_error = path(type_name::<T>()) == path(type_name::<Result<(), ()>>())
-            && hash(discriminant(output)) == hash(discriminant(&Err::<(), ()>(())));
-        self.end(if is_error { End::Failed } else { End::Returned });
+        if is_err(output) {
+            self.keep_error(type_name::<T>(), internals::error_of(output));
+            self.end(Ending::Failed);
+        } else {
+            self.end(Ending::Returned);
+        }
     }
 
-    fn end(&mut self, end: End) {
+    /// Keeps the thread's `errno`, unless it stems from the thread's start.
+    fn keep_os_error(&self, inherited: Option<i32>) {
+        let code = diagnostics::last_os_error();
+        if code != inherited {
+            with_local(|local| local.actor.act().diagnostics().os_error = code);
+        }
+    }
+
+    fn keep_error(&self, result_type: &'static str, error: Option<&dyn Debug>) {
+        let Some(actor) = &self.0 else { return };
+        with_local(|_| {
+            // Formatting runs the program's code and can be slow, so the user must have asked about hangs.
+            let is_wanted = SETTINGS.chosen_hang_after_ms.is_some() && actor.is_of_workspace();
+            let text = error
+                .filter(|_| is_wanted)
+                .and_then(diagnostics::error_text);
+            let mut state = actor.act();
+            state.diagnostics().result_type = Some(result_type);
+            state.diagnostics().error = text;
+        });
+    }
+
+    fn end(&mut self, end: Ending) {
         let Some(actor) = self.0.take() else { return };
         with_local(|_| {
             let mut state = actor.act();
             state.status = Status::Ended(end);
             state.waits.clear();
-            state
-                .held
-                .drain(..)
-                .for_each(|hold| watch::mark_moved(&hold));
+            for hold in state.held.drain(..) {
+                registry::mark_moved(&hold);
+                if hold.mode() == Mode::Permit {
+                    actor
+                        .history
+                        .add(Access::LeavePermit, hold.lock, hold.site.call.at);
+                }
+            }
             if state.handle == HandleState::Dropped {
                 note_lost_failure(&actor, &state);
             }
             // Dropping a waker runs foreign code, so it happens after the lock is released.
-            (state.waker.take(), std::mem::take(&mut state.probe))
+            let wakers = (state.waker.take(), std::mem::take(&mut state.probe));
+            drop(state);
+            registry::keep_ended(actor, end);
+            wakers
         });
     }
 }
 
-impl Drop for Life {
+impl Drop for ActorGuard {
     fn drop(&mut self) {
         // Only a panic leaves an actor that has started in the status `Running`.
         let has_panicked = self.0.as_ref().is_some_and(|actor| {
@@ -133,19 +173,31 @@ impl Drop for Life {
             state.status == Status::Running && state.thread != 0
         });
         self.end(if has_panicked {
-            End::Panicked
+            Ending::Panicked
         } else {
-            End::Cancelled
+            Ending::Cancelled
         });
     }
 }
 
+/// Returns `true` for the `Err` of any `Result`. A spawn puts no bound on its output, so this goes by
+/// the type's name and the variant's number.
+fn is_err<T>(output: &T) -> bool {
+    is_result(type_name::<T>())
+        && hash(discriminant(output)) == hash(discriminant(&Err::<(), ()>(())))
+}
+
+fn is_result(name: &str) -> bool {
+    name.split('<').next() == type_name::<Result<(), ()>>().split('<').next()
+}
+
 /// Notes the failure of an actor whose handle has not been read.
 pub(crate) fn note_lost_failure(actor: &Actor, state: &State) {
-    if let (Some(at), Status::Ended(end @ (End::Failed | End::Panicked))) =
+    if let (Some(at), Status::Ended(end @ (Ending::Failed | Ending::Panicked))) =
         (actor.spawned_at, state.status)
     {
-        let (role, end) = (listing::role(actor), listing::ending(end));
+        let role = actor.role.noun();
+        let end = end.predicate();
         record::note(&format!(
             "a {role} spawned at {at} {end}, and its handle was not read"
         ));

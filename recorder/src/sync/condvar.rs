@@ -5,31 +5,41 @@ use std::sync::{self as real, LockResult, WaitTimeoutResult};
 use std::time::Duration;
 
 use super::locks::{MutexGuard, map};
-use crate::hooks::CondvarWait;
+use crate::hooks::{Channel, ChannelKind, CondvarWait};
 
 type Timed<'a, T> = LockResult<(MutexGuard<'a, T>, WaitTimeoutResult)>;
 
-#[derive(Default)]
-pub struct Condvar(real::Condvar);
+pub struct Condvar {
+    real: real::Condvar,
+    channel: Channel,
+}
 
 impl Condvar {
+    #[track_caller]
     pub const fn new() -> Condvar {
-        Condvar(real::Condvar::new())
+        Condvar {
+            real: real::Condvar::new(),
+            channel: Channel::new(ChannelKind::Condvar),
+        }
     }
 
+    #[track_caller]
     pub fn notify_one(&self) {
-        self.0.notify_one();
+        self.channel.send();
+        self.real.notify_one();
     }
 
+    #[track_caller]
     pub fn notify_all(&self) {
-        self.0.notify_all();
+        self.channel.send();
+        self.real.notify_all();
     }
 
     #[track_caller]
     pub fn wait<'a, T>(&self, guard: MutexGuard<'a, T>) -> LockResult<MutexGuard<'a, T>> {
         let (release, real) = MutexGuard::split(guard);
-        let _wait = CondvarWait::begin(release.0);
-        map(self.0.wait(real), |real| MutexGuard { release, real })
+        let _wait = CondvarWait::begin(&self.channel, release.0);
+        map(self.real.wait(real), |real| MutexGuard { release, real })
     }
 
     #[track_caller]
@@ -47,8 +57,8 @@ impl Condvar {
     #[track_caller]
     pub fn wait_timeout<'a, T>(&self, guard: MutexGuard<'a, T>, limit: Duration) -> Timed<'a, T> {
         let (release, real) = MutexGuard::split(guard);
-        let _wait = CondvarWait::begin(release.0);
-        map(self.0.wait_timeout(real, limit), |(real, result)| {
+        let _wait = CondvarWait::begin(&self.channel, release.0);
+        map(self.real.wait_timeout(real, limit), |(real, result)| {
             (MutexGuard { release, real }, result)
         })
     }
@@ -71,16 +81,23 @@ impl Condvar {
         condition: F,
     ) -> Timed<'a, T> {
         let (release, real) = MutexGuard::split(guard);
-        let _wait = CondvarWait::begin(release.0);
-        let result = self.0.wait_timeout_while(real, limit, condition);
+        let _wait = CondvarWait::begin(&self.channel, release.0);
+        let result = self.real.wait_timeout_while(real, limit, condition);
         map(result, |(real, result)| {
             (MutexGuard { release, real }, result)
         })
     }
 }
 
+impl Default for Condvar {
+    #[track_caller]
+    fn default() -> Condvar {
+        Condvar::new()
+    }
+}
+
 impl fmt::Debug for Condvar {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
+        self.real.fmt(f)
     }
 }

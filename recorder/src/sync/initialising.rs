@@ -5,10 +5,11 @@ use std::panic::Location;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, Weak};
 
-use super::locks::block;
+use super::locks::{block, request};
 use crate::actor::with_local;
-use crate::hooks::{Acquiring, Kind, Lock, Mode};
+use crate::hooks::{Acquiring, Blocked, Lock, WaitPoint};
 use crate::locked;
+use crate::operations::Acquisition;
 use crate::site::is_in_workspace;
 
 /// A cell's address and size. The size tells it from a cell in its own value.
@@ -23,28 +24,47 @@ pub(super) struct Entered(Arc<Lock>);
 
 /// Begins to wait for a cell. The caller drops the second value when its own initialiser starts.
 #[track_caller]
-pub(super) fn enter<C>(cell: &C, guarded: &'static str) -> (Option<Entered>, Option<Acquiring>) {
-    let Some(lock) = lock_of((std::ptr::from_ref(cell) as usize, size_of::<C>())) else {
+pub(super) fn enter<C>(
+    cell: &C,
+    how: Acquisition,
+    guarded: &'static str,
+) -> (Option<Entered>, Option<Acquiring>) {
+    let Some(lock) = lock_of(place_of(cell)) else {
         return (None, None);
     };
     N_ENTERED.fetch_add(1, Relaxed);
-    let acquiring = block(&lock, Mode::Write, Kind::Once, guarded);
+    let acquiring = block(&lock, how, guarded);
     (Some(Entered(lock)), acquiring)
+}
+
+/// Begins a wait for someone else to initialise a cell. `name` completes "waits for ..".
+#[track_caller]
+pub(super) fn wait<C>(cell: &C, name: &'static str, guarded: &'static str) -> Option<Blocked> {
+    const HOW: Acquisition = Acquisition::of("Once", "call_once");
+    // Until an initialiser runs, anyone may end the wait.
+    match lock_of(place_of(cell)).filter(|lock| Arc::strong_count(lock) > 1) {
+        Some(lock) => request(&lock, HOW, guarded)?.wait_point().block(),
+        None => WaitPoint::outside(name).block(),
+    }
+}
+
+fn place_of<C>(cell: &C) -> Place {
+    (std::ptr::from_ref(cell) as usize, size_of::<C>())
 }
 
 /// Returns `None` for a cell that only dependencies have entered.
 #[track_caller]
 fn lock_of(place: Place) -> Option<Arc<Lock>> {
-    let is_own = is_in_workspace(Location::caller());
-    if !is_own && N_ENTERED.load(Relaxed) == 0 {
+    let is_of_workspace = is_in_workspace(Location::caller());
+    if !is_of_workspace && N_ENTERED.load(Relaxed) == 0 {
         return None;
     }
     with_local(|_| {
         let mut locks = locked(&LOCKS);
         locks.retain(|(_, lock)| lock.strong_count() > 0);
-        let known = locks.iter().find(|(own, _)| *own == place);
+        let known = locks.iter().find(|(other, _)| *other == place);
         known.and_then(|(_, lock)| lock.upgrade()).or_else(|| {
-            let lock = is_own.then(Arc::default)?;
+            let lock = is_of_workspace.then(Arc::default)?;
             locks.push((place, Arc::downgrade(&lock)));
             Some(lock)
         })

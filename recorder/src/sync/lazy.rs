@@ -9,6 +9,7 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Once;
 
 use super::initialising::enter;
+use crate::operations::Acquisition;
 
 pub struct LazyLock<T, F = fn() -> T> {
     once: Once,
@@ -35,7 +36,8 @@ impl<T, F: FnOnce() -> T> LazyLock<T, F> {
         if let Some(value) = Self::get(this) {
             return value;
         }
-        let (_entered, acquiring) = enter(this, type_name::<T>());
+        const HOW: Acquisition = Acquisition::of("LazyLock", "force");
+        let (_entered, acquiring) = enter(this, HOW, type_name::<T>());
         this.once.call_once_force(|state| {
             drop(acquiring);
             assert!(
@@ -60,9 +62,11 @@ impl<T, F: FnOnce() -> T> LazyLock<T, F> {
 
 impl<T, F> LazyLock<T, F> {
     pub fn get(this: &Self) -> Option<&T> {
+        if !this.once.is_completed() {
+            return None;
+        }
         // SAFETY: a completed cell has its value, which no shared borrow changes.
-        let value = || unsafe { &*(*this.content.get()).value };
-        this.once.is_completed().then(value)
+        Some(unsafe { &(*this.content.get()).value })
     }
 
     pub fn get_mut(this: &mut Self) -> Option<&mut T> {
@@ -94,7 +98,8 @@ impl<T, F> Drop for LazyLock<T, F> {
 
 impl<T, F> From<T> for LazyLock<T, F> {
     fn from(value: T) -> Self {
-        let (once, value) = (Once::new(), ManuallyDrop::new(value));
+        let once = Once::new();
+        let value = ManuallyDrop::new(value);
         once.call_once(|| {});
         LazyLock {
             once,
@@ -151,10 +156,10 @@ mod tests {
     fn the_content_is_dropped_once_in_each_state() {
         let counted = Arc::new(());
         let [fresh, mut forced, poisoned] = [false, false, true].map(|fails| {
-            let own = Arc::clone(&counted);
+            let clone = Arc::clone(&counted);
             LazyLock::new(move || {
                 assert!(!fails);
-                vec![own; 2]
+                vec![clone; 2]
             })
         });
         let ready: LazyLock<Arc<()>> = Arc::clone(&counted).into();

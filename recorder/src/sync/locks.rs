@@ -5,7 +5,8 @@ use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::sync::{self as real, LockResult, PoisonError, TryLockError, TryLockResult};
 
-use crate::hooks::{Acquiring, Kind, Lock, Mode, Request, attempted};
+use crate::hooks::{Acquiring, Lock, Request, attempted};
+use crate::operations::Acquisition;
 
 /// Ends a guard in the record when it is dropped.
 pub(super) struct Release<'a>(pub(super) &'a Lock);
@@ -17,13 +18,13 @@ impl Drop for Release<'_> {
 }
 
 #[track_caller]
-pub(super) fn block(
-    lock: &Lock,
-    mode: Mode,
-    kind: Kind,
-    guarded: &'static str,
-) -> Option<Acquiring> {
-    lock.request(mode, kind, true, guarded).map(Request::block)
+pub(super) fn block(lock: &Lock, how: Acquisition, guarded: &'static str) -> Option<Acquiring> {
+    request(lock, how, guarded).map(Request::block)
+}
+
+#[track_caller]
+pub(super) fn request(lock: &Lock, how: Acquisition, guarded: &'static str) -> Option<Request> {
+    lock.request(how.mode, how.kind, how.waits, guarded)
 }
 
 #[inline]
@@ -92,7 +93,7 @@ macro_rules! lock {
 }
 
 macro_rules! guard {
-    ($Guard:ident, $Lock:ident, $take:ident, $try:ident, $mode:expr) => {
+    ($Guard:ident, $Lock:ident, $take:ident, $try:ident) => {
         #[must_use]
         pub struct $Guard<'a, T: ?Sized + 'a> {
             // The first field is dropped first, while the lock is still held.
@@ -103,7 +104,8 @@ macro_rules! guard {
         impl<T: ?Sized> $Lock<T> {
             #[track_caller]
             pub fn $take(&self) -> LockResult<$Guard<'_, T>> {
-                let _acquiring = block(&self.lock, $mode, Kind::Std, type_name::<T>());
+                const HOW: Acquisition = Acquisition::of(stringify!($Lock), stringify!($take));
+                let _acquiring = block(&self.lock, HOW, type_name::<T>());
                 map(self.real.$take(), |real| $Guard {
                     release: Release(&self.lock),
                     real,
@@ -112,7 +114,8 @@ macro_rules! guard {
 
             #[track_caller]
             pub fn $try(&self) -> TryLockResult<$Guard<'_, T>> {
-                let request = self.lock.request($mode, Kind::Std, false, type_name::<T>());
+                const HOW: Acquisition = Acquisition::of(stringify!($Lock), stringify!($try));
+                let request = request(&self.lock, HOW, type_name::<T>());
                 let result = match self.real.$try() {
                     Ok(guard) => Some(Ok(guard)),
                     Err(TryLockError::Poisoned(error)) => Some(Err(error)),
@@ -168,9 +171,9 @@ macro_rules! guard {
 
 lock!(Mutex);
 lock!(RwLock);
-guard!(MutexGuard, Mutex, lock, try_lock, Mode::Write);
-guard!(RwLockReadGuard, RwLock, read, try_read, Mode::Read);
-guard!(RwLockWriteGuard, RwLock, write, try_write, Mode::Write);
+guard!(MutexGuard, Mutex, lock, try_lock);
+guard!(RwLockReadGuard, RwLock, read, try_read);
+guard!(RwLockWriteGuard, RwLock, write, try_write);
 
 impl<T: ?Sized> DerefMut for MutexGuard<'_, T> {
     #[inline(always)]
@@ -191,7 +194,9 @@ impl<T: ?Sized> DerefMut for RwLockWriteGuard<'_, T> {
 impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
     pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
         let (release, real) = Self::split(guard);
-        release.0.convert(Mode::Read);
+        release
+            .0
+            .convert(const { Acquisition::of("RwLockWriteGuard", "downgrade").mode });
         RwLockReadGuard {
             release,
             real: real::RwLockWriteGuard::downgrade(real),

@@ -5,7 +5,7 @@ pub use std::sync::mpsc::*;
 use std::sync::{Arc, mpsc as real};
 use std::time::Duration;
 
-use crate::hooks::Channel;
+use crate::hooks::{Channel, ChannelKind};
 
 pub struct Sender<T>(real::Sender<T>, Arc<Channel>);
 pub struct SyncSender<T>(real::SyncSender<T>, Arc<Channel>);
@@ -23,7 +23,8 @@ pub struct IntoIter<T> {
 
 #[track_caller]
 pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
-    let ((sender, receiver), channel) = (real::channel(), Arc::new(Channel::made()));
+    let (sender, receiver) = real::channel();
+    let channel = Arc::new(Channel::new(ChannelKind::Queue));
     (
         Sender(sender, Arc::clone(&channel)),
         Receiver(receiver, channel),
@@ -32,7 +33,8 @@ pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
 
 #[track_caller]
 pub fn sync_channel<T>(bound: usize) -> (SyncSender<T>, Receiver<T>) {
-    let ((sender, receiver), channel) = (real::sync_channel(bound), Arc::new(Channel::made()));
+    let (sender, receiver) = real::sync_channel(bound);
+    let channel = Arc::new(Channel::new(ChannelKind::Queue));
     (
         SyncSender(sender, Arc::clone(&channel)),
         Receiver(receiver, channel),
@@ -84,7 +86,9 @@ impl<T> Receiver<T> {
         Iter { rx: self }
     }
 
+    #[track_caller]
     pub fn try_iter(&self) -> TryIter<'_, T> {
+        self.1.receive();
         self.0.try_iter()
     }
 }

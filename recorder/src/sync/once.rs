@@ -4,8 +4,8 @@ use std::any::type_name;
 use std::fmt;
 use std::sync::{self as real, OnceState};
 
-use super::initialising::enter;
-use crate::hooks::Wish;
+use super::initialising::{enter, wait};
+use crate::operations::Acquisition;
 
 pub struct Once {
     real: real::Once,
@@ -28,7 +28,8 @@ impl Once {
     #[track_caller]
     pub fn call_once<F: FnOnce()>(&self, initialise: F) {
         if !self.is_completed() {
-            let (_entered, acquiring) = enter(self, "Once");
+            const HOW: Acquisition = Acquisition::of("Once", "call_once");
+            let (_entered, acquiring) = enter(self, HOW, "Once");
             self.real.call_once(|| {
                 drop(acquiring);
                 initialise();
@@ -39,7 +40,8 @@ impl Once {
     #[track_caller]
     pub fn call_once_force<F: FnOnce(&OnceState)>(&self, initialise: F) {
         if !self.is_completed() {
-            let (_entered, acquiring) = enter(self, "Once");
+            const HOW: Acquisition = Acquisition::of("Once", "call_once_force");
+            let (_entered, acquiring) = enter(self, HOW, "Once");
             self.real.call_once_force(|state| {
                 drop(acquiring);
                 initialise(state);
@@ -54,13 +56,19 @@ impl Once {
 
     #[track_caller]
     pub fn wait(&self) {
-        let _blocked = Wish::event("a `Once`").block();
+        if self.is_completed() {
+            return;
+        }
+        let _blocked = wait(self, "a `Once`", "Once");
         self.real.wait();
     }
 
     #[track_caller]
     pub fn wait_force(&self) {
-        let _blocked = Wish::event("a `Once`").block();
+        if self.is_completed() {
+            return;
+        }
+        let _blocked = wait(self, "a `Once`", "Once");
         self.real.wait_force();
     }
 }
@@ -82,7 +90,10 @@ impl<T> OnceLock<T> {
 
     #[track_caller]
     pub fn wait(&self) -> &T {
-        let _blocked = Wish::event("a `OnceLock`").block();
+        if let Some(value) = self.real.get() {
+            return value;
+        }
+        let _blocked = wait(self, "a `OnceLock`", type_name::<T>());
         self.real.wait()
     }
 
@@ -98,7 +109,8 @@ impl<T> OnceLock<T> {
         if let Some(value) = self.real.get() {
             return value;
         }
-        let (_entered, acquiring) = enter(self, type_name::<T>());
+        const HOW: Acquisition = Acquisition::of("OnceLock", "get_or_init");
+        let (_entered, acquiring) = enter(self, HOW, type_name::<T>());
         self.real.get_or_init(|| {
             drop(acquiring);
             initialise()

@@ -12,7 +12,7 @@ pub(super) const PATCHES: &[Patch] = &[
 
 fn channels(copy: &mut LibraryCopy) -> EditResult {
     let file = "channel.rs";
-    copy.add_channel("counter.rs", "senders")?;
+    copy.add_channel("counter.rs", "senders", "Queue")?;
     copy.track_caller(file, "pub fn bounded")?;
     copy.track_caller(file, "pub fn unbounded")?;
     for (end, method, hook) in [("Sender", "send", "send"), ("Receiver", "recv", "receive")] {
@@ -23,7 +23,7 @@ fn channels(copy: &mut LibraryCopy) -> EditResult {
         let arms = ["Array", "List", "Zero"]
             .map(|flavor| format!("{end}Flavor::{flavor}(end) => end.recorded().{hook}(),"))
             .concat();
-        let wait = format!("match &self.flavor {{ {arms} _ => H::Wish::default() }}");
+        let wait = format!("match &self.flavor {{ {arms} _ => H::WaitPoint::default() }}");
         copy.prefix(
             file,
             &format!("pub fn {method}("),
@@ -37,6 +37,6 @@ fn channels(copy: &mut LibraryCopy) -> EditResult {
 }
 
 fn select(copy: &mut LibraryCopy) -> EditResult {
-    let hook = "let _blocked = H::Wish::event(\"a `select!`\").block();";
+    let hook = "let _blocked = H::WaitPoint::outside(\"a `select!`\").block();";
     copy.prefix("select.rs", "pub fn select<", hook)
 }

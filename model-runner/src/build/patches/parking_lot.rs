@@ -2,7 +2,7 @@
 
 use super::Patch;
 use super::Profile::Record;
-use super::library_copy::{EditResult, LibraryCopy};
+use super::library_copy::{EditResult, LibraryCopy, any_of};
 
 pub(super) const PATCHES: &[Patch] = &[
     Patch::new("condvar", Record, condvar).before((0, 13)),
@@ -11,8 +11,23 @@ pub(super) const PATCHES: &[Patch] = &[
 
 /// Edits the condition variable, which has moved from `parking_lot` to `lock_api` 0.5.
 pub(super) fn condvar(copy: &mut LibraryCopy) -> EditResult {
-    let wait = "let _wait = H::CondvarWait::begin(MutexGuard::mutex(mutex_guard));";
-    copy.prefix("condvar.rs", "pub fn wait", wait)
+    let file = "condvar.rs";
+    let field = "$0 recorded: H::Channel,";
+    any_of(
+        ["pub struct Condvar {", "pub struct Condvar<C> {"]
+            .map(|start| copy.replace(file, start, field)),
+    )?;
+    let value = " recorded: H::Channel::new(H::ChannelKind::Condvar),$0";
+    any_of(
+        [" state: AtomicPtr::new(", " inner: C::INIT"]
+            .map(|other| copy.replace(file, other, value)),
+    )?;
+    copy.track_caller(file, "pub const fn new(")?;
+    copy.track_caller(file, "fn default(")?;
+
+    copy.prefix(file, "pub fn notify_", "self.recorded.send();")?;
+    let wait = "let _wait = H::CondvarWait::begin(&self.recorded, MutexGuard::mutex(mutex_guard));";
+    copy.prefix(file, "pub fn wait", wait)
 }
 
 /// Tells the recorder, before any thread blocks, that a guard may have left its thread.

@@ -32,7 +32,8 @@ impl LibraryCopy {
         self.replace(file, &initialiser, &format!(" recorded: {value},$0"))
     }
 
-    pub(super) fn add_channel(&mut self, file: &str, beside: &str) -> EditResult {
+    /// Like [`LibraryCopy::add_field`], for a channel. `kind` names a variant of `ChannelKind`.
+    pub(super) fn add_channel(&mut self, file: &str, beside: &str, kind: &str) -> EditResult {
         let constructors = [
             "pub fn channel",
             "pub(crate) fn channel",
@@ -42,7 +43,12 @@ impl LibraryCopy {
             "unsafe fn new_",
         ];
         any_of(constructors.map(|start| self.track_caller(file, start)))?;
-        self.add_field(file, beside, "H::Channel", "H::Channel::made()")
+        self.add_field(
+            file,
+            beside,
+            "H::Channel",
+            &format!("H::Channel::new(H::ChannelKind::{kind})"),
+        )
     }
 
     /// Makes the functions that begin with `start` pass on their caller's location.
@@ -106,6 +112,24 @@ impl LibraryCopy {
             let future = format!("async move {{ let output: {output} = {body}; output }}");
             let call = expand(&format!("H::Waiting::{wrapper}")).replace("FUTURE", &future);
             format!("{head} -> impl std::future::Future<Output = {output}> + use<{captures}> {{ {call} }}")
+        })
+    }
+
+    /// Makes a generic `async fn` run a statement when it is called, while it still knows its caller.
+    pub(super) fn prefix_async(
+        &mut self,
+        file: &str,
+        name: &str,
+        captures: &str,
+        statement: &str,
+    ) -> EditResult {
+        let start = format!("pub async fn {name}<");
+        self.rewrite_functions(file, &start, |Function { head, output, body }| {
+            let head = head.replacen("async ", "", 1);
+            let output = output.unwrap_or("()");
+            let (output, bounds) = output.split_at(output.find("where").unwrap_or(output.len()));
+            let future = format!("impl std::future::Future<Output = {output}> + use<{captures}>");
+            format!("{head} -> {future} {bounds}{{ {statement} async move {body} }}")
         })
     }
 

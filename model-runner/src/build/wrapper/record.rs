@@ -77,7 +77,8 @@ fn build_runtime(rustc: &OsStr, target: Option<&str>, folder: &Path) -> io::Resu
     let _lock = lock(&sources)?;
     if !built.exists() {
         let unfinished = built.with_extension("new");
-        let status = Command::new(rustc)
+        let mut command = Command::new(rustc);
+        command
             .args([
                 "--crate-name=interlock_recorder",
                 "--crate-type=rlib",
@@ -91,8 +92,8 @@ fn build_runtime(rustc: &OsStr, target: Option<&str>, folder: &Path) -> io::Resu
             ])
             .args([&unfinished, &sources.join("lib.rs")])
             .args(target.into_iter().flat_map(|triple| ["--target", triple]))
-            .args((minor < 92).then_some("--cfg=before_1_92"))
-            .status()?;
+            .args((minor < 92).then_some("--cfg=before_1_92"));
+        let status = compile_runtime(command)?;
         if !status.success() {
             return Err(io::Error::other(format!(
                 "the build of the recorder ended with {status}"
@@ -101,6 +102,21 @@ fn build_runtime(rustc: &OsStr, target: Option<&str>, folder: &Path) -> io::Resu
         std::fs::rename(unfinished, &built)?;
     }
     Ok(built)
+}
+
+/// Compiles the runtime with the unstable features of `recorder/src/internals.rs`, or else without.
+/// The variable allows them for this one crate, unless the user has set it.
+fn compile_runtime(mut plain: Command) -> io::Result<ExitStatus> {
+    let mut unstable = Command::new(plain.get_program());
+    unstable.args(plain.get_args()).arg("--cfg=std_internals");
+    if std::env::var_os("RUSTC_BOOTSTRAP").is_none() {
+        unstable.env("RUSTC_BOOTSTRAP", "interlock_recorder");
+    }
+    let status = unstable.output()?.status;
+    if status.success() {
+        return Ok(status);
+    }
+    plain.status()
 }
 
 /// Returns the flag that gives a crate the runtime under a name.

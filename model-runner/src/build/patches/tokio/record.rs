@@ -22,10 +22,13 @@ pub(crate) const PATCHES: &[Patch] = &[
     Patch::new("releases", Record, releases),
     Patch::new("acquisitions", Record, acquisitions),
     Patch::new("mpsc", Record, mpsc),
+    Patch::new("mpsc-without-await", Record, mpsc_without_await).since((1, 20)),
     Patch::new("oneshot", Record, oneshot),
     Patch::new("watch-and-broadcast", Record, watch_and_broadcast),
     Patch::new("watch-updates", Record, watch_updates).since((1, 20)),
     Patch::new("notify", Record, notify),
+    Patch::new("once-cell", Record, once_cell).since((1, 20)),
+    Patch::new("timeout", Record, timeout),
 ];
 
 /// A type whose rows in [`OPERATIONS`] get hooks.
@@ -107,7 +110,7 @@ fn join_set(copy: &mut LibraryCopy) -> EditResult {
     copy.wait(
         file,
         "join_next",
-        "H::Wish::event(\"a task of a `JoinSet`\")",
+        "H::WaitPoint::outside(\"a task of a `JoinSet`\")",
     )
 }
 
@@ -160,7 +163,12 @@ fn releases(copy: &mut LibraryCopy) -> EditResult {
     copy.prefix(
         "sync/semaphore.rs",
         "pub fn forget(",
-        "self.sem.ll_sem.recorded.release();",
+        "self.sem.ll_sem.recorded.forget_permit();",
+    )?;
+    copy.prefix(
+        "sync/semaphore.rs",
+        "pub fn add_permits(",
+        "self.ll_sem.recorded.add_permits();",
     )
 }
 
@@ -208,7 +216,7 @@ fn hook_acquisition(copy: &mut LibraryCopy, lock: &LockType, operation: &Operati
     }
 
     let request = format!(
-        "self.{semaphore}.recorded.request(H::Mode::{mode:?}, H::Kind::{kind:?}, {waits}, std::any::type_name::<({guarded})>())"
+        "self.{semaphore}.recorded.request(H::Mode::{mode:?}, H::LockKind::{kind:?}, {waits}, std::any::type_name::<({guarded})>())"
     );
     if waits {
         let lifetime = if *kind == LockKind::Owned { "" } else { "'_, " };
@@ -224,7 +232,7 @@ fn mpsc(copy: &mut LibraryCopy) -> EditResult {
     let chan = "sync/mpsc/chan.rs";
     let bounded = "sync/mpsc/bounded.rs";
     let unbounded = "sync/mpsc/unbounded.rs";
-    copy.add_channel(chan, "tx_count")?;
+    copy.add_channel(chan, "tx_count", "Queue")?;
     copy.append(chan, &accessor("<T, S> Tx<T, S>", "inner"))?;
     copy.append(chan, &accessor("<T, S: Semaphore> Rx<T, S>", "inner"))?;
     copy.track_caller(unbounded, "pub fn unbounded_channel")?;
@@ -246,13 +254,22 @@ fn mpsc(copy: &mut LibraryCopy) -> EditResult {
     Ok(())
 }
 
+fn mpsc_without_await(copy: &mut LibraryCopy) -> EditResult {
+    for file in ["sync/mpsc/bounded.rs", "sync/mpsc/unbounded.rs"] {
+        copy.require(file, ".recorded()")?;
+        copy.prefix(file, "pub fn try_recv(", "self.chan.recorded().receive();")?;
+        // These run their async twins, which have the hooks.
+        copy.track_caller(file, "pub fn blocking_")?;
+    }
+    Ok(())
+}
+
 fn oneshot(copy: &mut LibraryCopy) -> EditResult {
     let file = "sync/oneshot.rs";
-    copy.add_channel(file, "state")?;
+    copy.add_channel(file, "state", "Oneshot")?;
     let send = "if let Some(inner) = &self.inner { inner.recorded.send(); }";
     copy.prefix(file, "pub fn send(", send)?;
-    let receive =
-        "match &self.inner { Some(inner) => inner.recorded.receive(), None => H::Wish::default() }";
+    let receive = "match &self.inner { Some(inner) => inner.recorded.receive(), None => H::WaitPoint::default() }";
     copy.poll(file, "fn poll(", receive)
 }
 
@@ -261,7 +278,7 @@ fn watch_and_broadcast(copy: &mut LibraryCopy) -> EditResult {
         ("sync/watch.rs", "ref_count_rx", "changed"),
         ("sync/broadcast.rs", "num_tx", "recv"),
     ] {
-        copy.add_channel(file, field)?;
+        copy.add_channel(file, field, "Queue")?;
         copy.prefix(file, "pub fn send(", "self.shared.recorded.send();")?;
         copy.wait(file, method, "self.shared.recorded.receive()")?;
     }
@@ -278,7 +295,31 @@ fn watch_updates(copy: &mut LibraryCopy) -> EditResult {
 
 fn notify(copy: &mut LibraryCopy) -> EditResult {
     let file = "sync/notify.rs";
-    copy.add_channel(file, "state")?;
+    copy.add_channel(file, "state", "Notify")?;
+    copy.track_caller(file, "fn default(")?;
     copy.prefix(file, "pub fn notify_", "self.recorded.send();")?;
-    copy.poll(file, "fn poll(", "self.notify.recorded.notified()")
+    copy.poll(file, "fn poll(", "self.notify.recorded.receive()")
+}
+
+/// An initialiser holds the only permit of a semaphore, which is recorded if the caller asks for it.
+fn once_cell(copy: &mut LibraryCopy) -> EditResult {
+    let file = "sync/once_cell.rs";
+    copy.replace(
+        file,
+        "self.semaphore.acquire().await",
+        "acquire.unwrap_or_else(|| self.semaphore.acquire()).await",
+    )?;
+    let acquire =
+        "let acquire = if self.initialized() { None } else { Some(self.semaphore.acquire()) };";
+    copy.prefix_async(file, "get_or_init", "'_, T, F, Fut", acquire)?;
+    copy.prefix_async(file, "get_or_try_init", "'_, T, E, F, Fut", acquire)
+}
+
+fn timeout(copy: &mut LibraryCopy) -> EditResult {
+    copy.around(
+        "time/timeout.rs",
+        "fn poll(",
+        "",
+        "H::timeout_polled(result)",
+    )
 }

@@ -1,0 +1,66 @@
+//! The errors that an actor has met, which only the report of a hang reads.
+
+use std::fmt::Debug;
+use std::io::{self, ErrorKind};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
+
+use crate::internals::Capture;
+use crate::site::Line;
+
+const N_ERROR_CHARS_MAX: usize = 400;
+
+#[derive(Clone, Default)]
+pub(crate) struct Diagnostics {
+    /// The type of the `Result` with which the actor failed.
+    pub(crate) result_type: Option<&'static str>,
+    /// The text of its error.
+    pub(crate) error: Option<String>,
+    pub(crate) failed_call: Option<FailedCall>,
+    /// The `errno` with which a thread ended.
+    pub(crate) os_error: Option<i32>,
+    /// The last timeout that elapsed.
+    pub(crate) timed_out_at: Option<Line>,
+    pub(crate) output: Option<Capture>,
+}
+
+/// A call of a function of `std::fs` that returned an error.
+#[derive(Clone)]
+pub(crate) struct FailedCall {
+    pub(crate) function: &'static str,
+    pub(crate) path: PathBuf,
+    pub(crate) at: Line,
+    pub(crate) code: Option<i32>,
+    pub(crate) kind: ErrorKind,
+}
+
+impl FailedCall {
+    pub(crate) fn error(&self) -> io::Error {
+        self.code
+            .map_or(self.kind.into(), io::Error::from_raw_os_error)
+    }
+}
+
+/// Returns the error of this thread's last failed system call, which no later success resets
+/// (errno(3)). The errors with which ordinary waits end (futex(2)) are left out.
+pub(crate) fn last_os_error() -> Option<i32> {
+    let error = io::Error::last_os_error();
+    if matches!(
+        error.kind(),
+        ErrorKind::WouldBlock | ErrorKind::Interrupted | ErrorKind::TimedOut
+    ) {
+        return None;
+    }
+    error.raw_os_error().filter(|code| *code != 0)
+}
+
+/// Returns the start of an error's text, on one line.
+pub(crate) fn error_text(error: &dyn Debug) -> Option<String> {
+    // The program has not asked for this text, so a panic in its `Debug` must not reach it.
+    let text = catch_unwind(AssertUnwindSafe(|| format!("{error:?}"))).ok()?;
+    let mut text = Vec::from_iter(text.split_whitespace()).join(" ");
+    if let Some((end, _)) = text.char_indices().nth(N_ERROR_CHARS_MAX) {
+        text.replace_range(end.., "..");
+    }
+    Some(text)
+}
