@@ -209,11 +209,6 @@ fn hook_acquisition(copy: &mut LibraryCopy, lock: &LockType, operation: &Operati
         // The patch `releases` has the other actions.
         _ => return Ok(()),
     };
-    let start = format!("pub fn {method}(");
-    if method.starts_with("blocking_") {
-        // It runs its async twin, which has the hook.
-        return copy.track_caller(file, &start);
-    }
 
     let request = format!(
         "self.{semaphore}.recorded.request(H::Mode::{mode:?}, H::LockKind::{kind:?}, {waits}, std::any::type_name::<({guarded})>())"
@@ -223,6 +218,7 @@ fn hook_acquisition(copy: &mut LibraryCopy, lock: &LockType, operation: &Operati
         let wrapper = format!("for_lock({request}, FUTURE, {is_granted})");
         copy.wrap_future(file, method, &format!("{lifetime}{guarded}"), &wrapper)
     } else {
+        let start = format!("pub fn {method}(");
         let before = format!("let request = {request};");
         copy.around(file, &start, &before, "H::attempted(request, result)")
     }
