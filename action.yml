@@ -20,7 +20,7 @@ inputs:
 
 outputs:
   reports:
-    description: The directory with those of review.md, fix.md (the drafted audit) and audits.md (the committed ones) that were made
+    description: The directory with those of review.md, review-verdict, fix.md (the drafted audit) and audits.md (the committed ones) that were made
     value: ${{ steps.summary.outputs.reports }}
 
 runs:
@@ -107,6 +107,7 @@ runs:
         read -r -a args <<< "${INPUT_ARGS//$'\n'/ }"
         cargo-interlock check --message-format github \
           ${INPUT_SINCE:+"--since=$INPUT_SINCE" "--message-format=review=${RUNNER_TEMP:?}/interlock-review.md"} \
+          ${INPUT_SINCE:+"--message-format=review-verdict=$RUNNER_TEMP/interlock-review-verdict"} \
           ${INPUT_SARIF:+"--message-format=sarif=$INPUT_SARIF"} "${args[@]}"
 
     # An audit may run tests, so it keeps the job's toolchain. It runs after a failed check too.

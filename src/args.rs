@@ -303,8 +303,8 @@ pub(crate) struct CheckArgs {
     /// Run `cargo check` first, for editors that run one command: this compiles the workspace
     #[arg(long)]
     pub(crate) also_check: bool,
-    /// human, full, short, steps, json, rustc-json, sarif, github, gitlab, junit, markdown, html, or
-    /// review (of a change); `FORMAT=PATH` writes to a file; may be repeated
+    /// human, full, short, steps, json, rustc-json, sarif, github, gitlab, junit, markdown, html,
+    /// review or review-verdict (of a change); `FORMAT=PATH` writes to a file; may be repeated
     #[arg(long, visible_alias = "format", value_name = "FORMAT[=PATH]")]
     pub(crate) message_format: Vec<String>,
     /// The lowest level that makes the command fail: note, warn or deny (the default)

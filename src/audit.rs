@@ -24,10 +24,9 @@ mod tree_files;
 mod vendored;
 mod write;
 
-use interlock_claims::internal::{FixCoverage, Terms};
-use interlock_claims::{Audit, NotRunPolicy, Record, Verdict};
-use interlock_reports::claim_override;
-use interlock_reports::internal::{ONLY_PINS, counted, fix_lines, only_pins};
+use interlock_claims::internal::{Audit, FixCoverage, Terms, Verdict};
+use interlock_claims::{NotRunPolicy, Record};
+use interlock_reports::internal::{ONLY_PINS, claim_override, counted, fix_lines, only_pins};
 
 use crate::args::{AuditArgs, AuditCommand};
 use crate::exit_code::{Outcome, UsageError};
@@ -143,7 +142,7 @@ fn summarise(audit: &Audit, terms: &Terms, command: &str) {
                     assumed => format!(", {confidence}, assuming {assumed}"),
                 }
             }
-            _ => interlock_reports::claim_reason(result)
+            _ => interlock_reports::internal::claim_reason(result)
                 .map_or(String::new(), |why| format!(": {why}")),
         };
 
@@ -154,7 +153,8 @@ fn summarise(audit: &Audit, terms: &Terms, command: &str) {
         if coverage.is_some() && result.confidence.is_some() && only_pins(result) {
             print_stderr(&format!("  note: {ONLY_PINS}"));
         }
-        for note in result.remarks.iter().chain(&claim_override(result)) {
+        let remarks = result.remarks.iter().map(ToString::to_string);
+        for note in remarks.chain(claim_override(result)) {
             print_stderr(&format!("  note: {note}"));
         }
     }

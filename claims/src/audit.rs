@@ -10,16 +10,16 @@ use std::path::PathBuf;
 use interlock_source::{Coverage, Workspace};
 
 use crate::analysis::Analysis;
+use crate::internal::{ControlResult, Execution, Manifest, Reading, Remark};
 use crate::listing::Listing;
 use crate::manifest::Terms;
 use crate::outcome::Outcome;
 use crate::record::{Recall, definition, moved_symbols};
 use crate::rename::relocation::{Relocation, relocate};
 use crate::symbol_record::{SymbolDigest, SymbolRecord};
-use crate::verdict::{Confidence, Grounds, Verdict};
+use crate::verdict::{Confidence, Grounds, Verdict, VerdictKind};
 use crate::{
-    Assume, Check, Claim, ControlResult, Copies, Environment, Execution, Manifest, Method, Preface,
-    Reading, Record, Restoration, Runner, Target,
+    Assume, Check, Claim, Copies, Environment, Method, Preface, Record, Restoration, Runner, Target,
 };
 use checked::{Checked, Policy};
 
@@ -153,7 +153,7 @@ pub struct ClaimResult {
     pub unread: Vec<String>,
     /// Advice that does not affect the verdict. It covers other items with the same name as a
     /// checked one, edits that were applied at another location, and unneeded assumptions.
-    pub remarks: Vec<String>,
+    pub remarks: Vec<Remark>,
     /// The runs of models and tests: those of the checks, then those of the controls.
     pub executions: Vec<Execution>,
     /// For each control, the SHA-256 of its patch or edits, or the id of its commit.
@@ -175,6 +175,8 @@ pub struct ClaimResult {
 pub struct CheckResult {
     /// The check as the manifest states it.
     pub check: Check,
+    /// `true` if the check runs a model or test.
+    pub is_executed: bool,
     /// The result of running the check.
     pub outcome: Outcome,
 }
@@ -197,70 +199,14 @@ impl Audit {
 
 fn exit_code(verdict: &Verdict, not_run: NotRunPolicy) -> u8 {
     match (verdict, not_run) {
-        (Verdict::Verified, _) | (Verdict::NotRun(_), NotRunPolicy::Allowed) => 0,
-        _ if verdict.is_guarded() => 0,
+        (Verdict::Verified | Verdict::Guarded | Verdict::Lowered, _)
+        | (Verdict::NotRun(_), NotRunPolicy::Allowed) => 0,
         (Verdict::Refuted, _) => 3,
         (Verdict::Inconclusive(_) | Verdict::Stale | Verdict::NotRun(_), _) => 4,
     }
 }
 
-/// Decides every claim of a manifest in one workspace. Calls `progress` before each check and each
-/// control. A similar bug found near the checked code is only a remark, and does not affect the
-/// verdict.
-pub fn run(
-    manifest: &Manifest,
-    workspace: &Workspace,
-    control_mode: ControlMode,
-    progress: &mut dyn FnMut(Progress<'_>),
-) -> Audit {
-    let means = Means {
-        control_mode,
-        ..Means::default()
-    };
-    decide(
-        manifest,
-        &[workspace],
-        (means, Policy::MentionNearbyBugs),
-        progress,
-    )
-    .0
-}
-
-/// Decides every claim without executing anything, with one workspace for each of
-/// [`Manifest::builds`]. A similar bug found near the checked code prevents a VERIFIED verdict.
-/// Bugs are put back only in the first build.
-///
-/// # Panics
-/// Panics if `builds` is empty.
-pub fn run_builds(
-    manifest: &Manifest,
-    builds: &[&Workspace],
-    control_mode: ControlMode,
-    progress: &mut dyn FnMut(Progress<'_>),
-) -> Audit {
-    let means = Means {
-        control_mode,
-        ..Means::default()
-    };
-    run_with(manifest, builds, means, progress)
-}
-
-/// Decides every claim as the `audit` command does: like [`run_builds`], and with models, tests,
-/// patches, commits and records as far as `means` provides them. The audit is strict, whatever the
-/// manifest's key `strict` says.
-///
-/// # Panics
-/// Panics if `builds` is empty.
-pub fn run_with(
-    manifest: &Manifest,
-    builds: &[&Workspace],
-    means: Means<'_>,
-    progress: &mut dyn FnMut(Progress<'_>),
-) -> Audit {
-    run_with_listings((manifest, &Terms::default()), builds, means, progress).0
-}
-
-/// Decides every claim like [`run_with`] but on the given terms, and also returns the code of each.
+/// Decides every claim on the given terms, and also returns the code of each.
 ///
 /// # Panics
 /// Panics if `builds` is empty.
@@ -277,7 +223,7 @@ pub fn run_with_listings(
     decide(manifest, builds, (means, policy), progress)
 }
 
-fn decide(
+pub(crate) fn decide(
     manifest: &Manifest,
     builds: &[&Workspace],
     (mut means, policy): (Means<'_>, Policy),
@@ -311,9 +257,10 @@ fn decide(
     };
     let mut checked: Vec<Checked<'_>> = manifest.claims.iter().enumerate().map(check).collect();
     for (claim, relocations) in checked.iter_mut().zip(relocations) {
-        let remark =
-            |Relocation { written, found }| format!("`{written}` is taken to mean `{found}`");
-        claim.remarks.extend(relocations.into_iter().map(remark));
+        for Relocation { written, found } in relocations {
+            let remark = format!("`{written}` is taken to mean `{found}`");
+            claim.remarks.push(Remark::new(remark));
+        }
     }
 
     let recalled = means.record.filter(|_| means.is_recalled);
@@ -395,22 +342,23 @@ fn add_history(result: &mut ClaimResult, workspace: &Workspace, means: &Means<'_
     if let Some(record) = means.record
         && let Some(then) = record.claim(&claim.id)
     {
-        let is_same = then.verdict == "VERIFIED" && then.definition == result.definition;
+        let is_same = then.verdict_kind() == Some(VerdictKind::Verified)
+            && then.definition == result.definition;
         result.last_verified = is_same.then(|| record.origin());
         let moved = moved_symbols(workspace, claim, then);
-        result.remarks.extend(moved);
+        result.remarks.extend(moved.into_iter().map(Remark::new));
     }
 
     let Some((decision, today)) = claim.overridden.as_ref().zip(means.today) else {
         return;
     };
     let (accepts, until) = (&decision.accepts, &decision.until);
-    if result.verdict.to_string() != *accepts {
+    if VerdictKind::parse(accepts) != Some(result.verdict.kind()) {
         let remark = format!("the override accepts only {accepts}, so it does not apply");
-        result.remarks.push(remark);
+        result.remarks.push(Remark::new(remark));
     } else if until.as_str() < today {
         let remark = format!("the override expired after {until}");
-        result.remarks.push(remark);
+        result.remarks.push(Remark::new(remark));
     } else {
         result.is_overridden = true;
     }

@@ -8,7 +8,6 @@ use crate::checks::{
 };
 use crate::context::CheckContext;
 use crate::events::paths::Order;
-use crate::manifest::{MUST_BE, UNKNOWN_KEY};
 use crate::outcome::{Outcome, Status};
 use crate::{CheckKind, Method, OrderRule, Symbol, subject};
 
@@ -57,9 +56,7 @@ pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
             not_run("this audit does not run models and tests")
         }
         // A check that only lacks keys is a placeholder. One with a mistake was meant to run.
-        Method::Incomplete { why, .. } if why.contains(UNKNOWN_KEY) || why.contains(MUST_BE) => {
-            unresolved(why.clone())
-        }
+        Method::Malformed { why, .. } => unresolved(why.clone()),
         Method::Incomplete { why, .. } => not_run(why),
     }
 }

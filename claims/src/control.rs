@@ -13,8 +13,9 @@ use std::collections::BTreeSet;
 
 use crate::analysis::Analysis;
 use crate::context::CheckContext;
+use crate::internal::{CheckResult, Evidence};
 use crate::outcome::Status;
-use crate::{CheckResult, Control, ControlEdit, Evidence, Excerpt, Place, check};
+use crate::{Control, ControlEdit, Excerpt, Place, check};
 pub(crate) use batches::{Trial, run_all};
 pub(crate) use plan::Plan;
 
@@ -46,6 +47,8 @@ pub enum ControlVerdict {
     CouldNotApply(String),
     /// The control was not run.
     NotRun(String),
+    /// The control was not run, because the models and tests that must notice it did not pass.
+    AwaitsExecution,
 }
 
 impl ControlVerdict {
@@ -56,7 +59,7 @@ impl ControlVerdict {
             ControlVerdict::MadeFail => "noticed",
             ControlVerdict::DidNotFail(_) => "not noticed",
             ControlVerdict::CouldNotApply(_) => "could not be applied",
-            ControlVerdict::NotRun(_) => "not run",
+            ControlVerdict::NotRun(_) | ControlVerdict::AwaitsExecution => "not run",
         }
     }
 
@@ -67,6 +70,10 @@ impl ControlVerdict {
             ControlVerdict::CouldNotApply(_) => self.word().to_owned(),
             _ => format!("was {}", self.word()),
         }
+    }
+
+    pub(crate) fn was_tried(&self) -> bool {
+        *self == ControlVerdict::MadeFail || self.has_lapsed()
     }
 
     /// Returns `true` if the control was tried, and did not apply or was not noticed.
@@ -83,6 +90,7 @@ impl ControlVerdict {
     pub fn reason(&self) -> Option<&str> {
         match self {
             ControlVerdict::MadeFail => None,
+            ControlVerdict::AwaitsExecution => Some("no model or test passes without it"),
             ControlVerdict::DidNotFail(why)
             | ControlVerdict::CouldNotApply(why)
             | ControlVerdict::NotRun(why) => Some(why),

@@ -10,6 +10,7 @@ use interlock_source::internal::{Blind, Cause};
 use interlock_source::{DoubtStep, Name, Span, Subject, Workspace};
 
 use crate::callee::Callee;
+use crate::internal::Remark;
 use crate::nearest::last_two_segments;
 use crate::outcome::Evidence;
 use crate::subject::counted;
@@ -58,7 +59,8 @@ pub(crate) enum Bearing {
 }
 
 impl Doubt {
-    /// Creates a doubt about `name`, in the function where `evidence` lies.
+    /// Creates a doubt about `name`, in the function where `evidence` lies. Manifests record the
+    /// name, so it must never change; the message of the evidence may.
     pub(crate) fn new(name: &str, evidence: Evidence, assumption: Option<Assumed>) -> Doubt {
         Doubt {
             call: placed(name, &evidence.primary.item),
@@ -267,22 +269,22 @@ pub(crate) fn recorded(doubts: &[Doubt]) -> Vec<String> {
 }
 
 /// Returns the block that records `doubts` in a check, with an introduction.
-pub(crate) fn recording_block(check: usize, doubts: &[Doubt], new: &[&Doubt]) -> String {
-    let mut lines = vec![format!(
+pub(crate) fn recording_block(check: usize, doubts: &[Doubt], new: &[&Doubt]) -> Remark {
+    let text = format!(
         "check {check} has {} that the manifest does not record. Read the code; if it does no \
          harm, replace the check's list with this one:",
         counted(new.len(), "doubt")
-    )];
-    lines.extend(new.iter().map(|own| comment(&own.evidence.located())));
+    );
+    let mut lines = Vec::from_iter(new.iter().map(|own| comment(&own.evidence.located())));
     lines.push("doubts = [".to_owned());
     let quoted = recorded(doubts).into_iter();
     lines.extend(quoted.map(|own| format!("    {},", toml::Value::String(own))));
     lines.push("]".to_owned());
-    lines.join("\n")
+    Remark::with_toml(text, lines.join("\n"))
 }
 
 /// Returns the block of assumptions that resolves `doubts`, with an introduction.
-pub(crate) fn assuming_block(doubts: &[Doubt]) -> Option<String> {
+pub(crate) fn assuming_block(doubts: &[Doubt]) -> Option<Remark> {
     let mut assumptions: Vec<&Assumed> = Vec::new();
     for own in doubts.iter().flat_map(Doubt::suggested) {
         if !assumptions.contains(&own) {
@@ -300,10 +302,10 @@ pub(crate) fn assuming_block(doubts: &[Doubt]) -> Option<String> {
     };
     let tables: Vec<String> = assumptions.iter().map(table).collect();
     (!tables.is_empty()).then(|| {
-        format!(
+        Remark::with_toml(
             "to vouch for the doubts, paste this below the claim and give your reasons. To guard \
-             the claim without a proof, add `doubts = []` to its check instead:\n{}",
-            tables.join("\n")
+             the claim without a proof, add `doubts = []` to its check instead:",
+            tables.join("\n"),
         )
     })
 }

@@ -3,6 +3,7 @@
 mod model_runs;
 mod overlay_runs;
 mod recording;
+mod result;
 mod runner;
 mod test_runs;
 
@@ -12,26 +13,25 @@ use serde::Deserialize;
 
 use crate::outcome::Status;
 pub use recording::{Recorder, Recording};
+pub use result::{ExecutionKind, ExecutionResult};
 pub use runner::{Runner, RunnerOptions};
 pub(crate) use test_runs::expects_hang;
 
 /// One run of a model or test.
-#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
-#[serde(default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Execution {
     /// The 1-based number of the check that names the model or test.
     pub check: usize,
     /// The 1-based number of the control that put a bug back for this run, if any.
     pub control: Option<usize>,
-    /// `model` or `test`.
-    pub kind: String,
+    /// The kind of code that ran.
+    pub kind: ExecutionKind,
     /// The name of the model or test.
     pub name: String,
     /// The bug that was switched on, if any.
     pub bug: Option<String>,
-    /// The outcome as a fixed word: a model's verdict as in its JSON lines, or `passed`, `failed`,
-    /// `hung` or `no-result` for a test.
-    pub result: String,
+    /// The way in which the run ended.
+    pub result: ExecutionResult,
     /// The outcome in words, including how much was explored.
     pub summary: String,
     /// The question that a model answers.

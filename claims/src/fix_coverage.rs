@@ -1,6 +1,7 @@
 //! Tells from the results of an audit which pieces of its fix are guarded.
 
-use crate::{Audit, ClaimResult, ControlResult, ControlVerdict, FixOutline, Unguarded, Verdict};
+use crate::internal::{Audit, ClaimResult, ControlResult, ControlVerdict, Verdict};
+use crate::{FixOutline, Unguarded};
 
 /// The extent to which an audit guards its fix.
 #[derive(Clone, Debug, PartialEq, Eq)]

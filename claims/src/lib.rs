@@ -24,6 +24,9 @@
 //! its digests with today's source. `draft` proposes the claims of `audit new`, and `draft/fix`
 //! those of a fix.
 //!
+//! The tool works on the types in `internal`. `compat` converts them to the released ones, which
+//! have the same names.
+//!
 //! In `src/audit`, `change` resolves a fix, `needed_build` picks its features, and `fix_draft`
 //! analyses it and its parent once each. `fix_tests` tries the added tests. `listing`
 //! (in `claims`) selects the lines that explain a fix, and `audit_markdown/brief` (in `reports`)
@@ -52,6 +55,7 @@ mod place;
 mod points;
 mod reading;
 mod record;
+mod remark;
 mod rename;
 mod review;
 mod subject;
@@ -61,47 +65,52 @@ mod traversal;
 mod undo;
 mod verdict;
 
-pub use audit::{
-    Activity, Audit, CheckResult, ClaimResult, ControlMode, Means, NotRunPolicy, Progress,
-    TargetInfo, run, run_builds, run_with,
-};
-pub use control::{AppliedEdit, ControlResult, ControlVerdict};
+pub use audit::{Activity, ControlMode, Means, NotRunPolicy, Progress, TargetInfo};
+pub use compat::audit::{Audit, ClaimResult, run, run_builds, run_with};
+pub use compat::manifest::{Build, Manifest, Reading};
+pub use compat::outcome::{CheckResult, ControlResult, Evidence, EvidenceStep, Outcome};
+pub use compat::verdict::{ControlVerdict, Verdict, recorded_verdict};
+pub use control::AppliedEdit;
 pub use copies::{ChangedCopy, Copies, TreeChange};
 pub use draft::{Draft, DraftClaim, DraftControl, FixCommit, Head};
-pub use execution::{Environment, Execution, Runner, RunnerOptions, shell_word};
+pub use execution::{Environment, Runner, RunnerOptions, shell_word};
 use internal::{Diff, FixOutline, OldCode, Undo, UndoEdit, Unguarded};
 pub use manifest::{
-    Assume, Assumed, Bound, Build, Change, Check, CheckKind, Claim, Control, ControlEdit,
-    EventRule, Manifest, ManifestError, Method, ModelCheck, OrderRule, Override, Preface, Problem,
-    Qualifier, QualifierKey, Restoration, RestoredBug, Symbol, Target, TargetSource, TestCheck,
+    Assume, Assumed, Bound, Change, Check, CheckKind, Claim, Control, ControlEdit, EventRule,
+    ManifestError, Method, ModelCheck, OrderRule, Override, Preface, Problem, Qualifier,
+    QualifierKey, Restoration, RestoredBug, Symbol, Target, TargetSource, TestCheck,
 };
-pub use outcome::{Evidence, EvidenceStep, Outcome, Status};
+pub use outcome::Status;
 pub use place::{Excerpt, Place, Site};
-pub use reading::Reading;
 pub use record::{
-    AuditDiff, Changes, ClaimDiff, Record, RecordError, RecordedCheck, RecordedClaim,
+    AuditDiff, Changes, ClaimDiff, Execution, Record, RecordError, RecordedCheck, RecordedClaim,
     RecordedControl, Trend,
 };
 pub use symbol_record::{SymbolDigest, SymbolRecord};
-pub use verdict::{Confidence, Grounds, Verdict, recorded_verdict};
+pub use verdict::{Confidence, Grounds};
 
 /// Items that only this project's crates share. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::audit::run_with_listings;
+    pub use crate::audit::{Audit, CheckResult, ClaimResult, run_with_listings};
+    pub use crate::control::{ControlResult, ControlVerdict};
     pub use crate::draft::added_tests::{make_ids_unique, test_claim};
     pub use crate::draft::fix::{ChangedFunction, DraftedFix};
     pub use crate::draft::history::{BlamedLines, Commit, Version};
     pub use crate::events::Role;
-    pub use crate::execution::{Recorder, Recording};
+    pub use crate::execution::{Execution, ExecutionKind, ExecutionResult, Recorder, Recording};
     pub use crate::fix_coverage::{FixCoverage, Piece};
     pub use crate::listing::{ListedLine, Listing};
-    pub use crate::manifest::{FixOutline, Terms, Unguarded, parse_with_terms};
+    pub use crate::manifest::{Build, FixOutline, Manifest, Terms, Unguarded, parse_with_terms};
+    pub use crate::outcome::{Evidence, EvidenceStep, Outcome};
+    pub use crate::reading::Reading;
+    pub use crate::remark::Remark;
     pub use crate::rename::{Rename, SourceNames};
     pub use crate::review::{
         Review, ReviewItem, ReviewTopic, ReviewVerdict, ReviewedVersion, Siblings,
     };
     pub use crate::undo::{Diff, OldCode, Undo, UndoEdit};
+    pub use crate::verdict::{Verdict, VerdictKind};
 }
 
 /// The former path of the crate `interlock-model-runner`.

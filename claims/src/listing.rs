@@ -8,10 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{FileId, Function, Held, HeldAtError, Workspace};
 
+use crate::internal::{ClaimResult, ControlResult, ControlVerdict, Evidence};
 use crate::points::points;
-use crate::{
-    ClaimResult, ControlResult, ControlVerdict, Evidence, Method, Place, QualifierKey, Status,
-};
+use crate::{Method, Place, QualifierKey, Status};
 pub(crate) use changes::callees;
 use changes::{Changes, Relevance};
 

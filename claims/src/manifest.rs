@@ -1,7 +1,6 @@
 //! The `audit.toml` manifest: a target and the claims about it. Code is referenced by symbol, never
 //! by line.
 
-mod build_flags;
 mod event_rule;
 mod method;
 mod read;
@@ -16,11 +15,6 @@ use sha2::{Digest, Sha256};
 pub use event_rule::{Bound, EventRule, Qualifier, QualifierKey};
 pub use method::{Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCheck};
 pub use terms::{FixOutline, Terms, Unguarded, parse_with_terms};
-
-/// The words with which a problem reports a key that its table does not have.
-pub(crate) const UNKNOWN_KEY: &str = "unknown key";
-/// The words with which a problem reports a value of the wrong type.
-pub(crate) const MUST_BE: &str = "must be";
 
 /// A parsed `audit.toml`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,14 +61,9 @@ impl Manifest {
     /// `read` fails.
     pub fn read_patches<E>(
         &mut self,
-        mut read: impl FnMut(&str) -> Result<String, E>,
+        read: impl FnMut(&str) -> Result<String, E>,
     ) -> Result<(), E> {
-        for bug in self.claims.iter_mut().flat_map(|claim| &mut claim.bugs) {
-            if let Restoration::Patch { file, text } = &mut bug.by {
-                *text = Some(read(file)?);
-            }
-        }
-        Ok(())
+        read_patches(&mut self.claims, read)
     }
 
     /// Returns `true` if a check builds and runs code of the target.
@@ -83,6 +72,18 @@ impl Manifest {
         let mut methods = self.claims.iter().flat_map(|claim| &claim.methods);
         methods.any(Method::is_executed)
     }
+}
+
+pub(crate) fn read_patches<E>(
+    claims: &mut [Claim],
+    mut read: impl FnMut(&str) -> Result<String, E>,
+) -> Result<(), E> {
+    for bug in claims.iter_mut().flat_map(|claim| &mut claim.bugs) {
+        if let Restoration::Patch { file, text } = &mut bug.by {
+            *text = Some(read(file)?);
+        }
+    }
+    Ok(())
 }
 
 /// The code base that an audit examines.
@@ -105,11 +106,15 @@ pub struct Build {
     pub no_default_features: bool,
     /// The packages that are analysed, with those that they depend on. Empty means all.
     pub packages: Vec<String>,
+    /// `true` if all features are enabled.
+    pub all_features: bool,
+    /// The cargo profile, unless it is the default one.
+    pub profile: Option<String>,
 }
 
 impl fmt::Display for Build {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.has_all_features() {
+        f.write_str(if self.all_features {
             "all features"
         } else if self.no_default_features {
             "no default features"
@@ -123,10 +128,10 @@ impl fmt::Display for Build {
             let packages = self.packages.join("`, `");
             write!(f, ", only `{packages}` with dependencies")?;
         }
-        if let Some(profile) = self.profile() {
+        if let Some(profile) = &self.profile {
             write!(f, ", profile `{profile}`")?;
         }
-        self.written_cfgs()
+        self.cfgs
             .iter()
             .try_for_each(|cfg| write!(f, ", cfg `{cfg}`"))
     }

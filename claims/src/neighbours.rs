@@ -219,14 +219,7 @@ impl Neighbours {
         let mut named: Vec<String> = trail.followed.iter().map(ToString::to_string).collect();
         for (check, method) in claim.checks.iter().zip(&claim.methods) {
             let kind = &check.kind;
-            named.extend(
-                method
-                    .to_string()
-                    .split('`')
-                    .skip(1)
-                    .step_by(2)
-                    .map(str::to_owned),
-            );
+            named.extend(method.names().into_iter().map(str::to_owned));
             named.extend(
                 kind.lock()
                     .iter()
@@ -235,6 +228,11 @@ impl Neighbours {
             );
             // A condition is an expression, with names inside.
             if let Method::Events { rules, .. } = method.unguarded() {
+                named.extend(
+                    rules
+                        .iter()
+                        .map(|rule| EventName::parse(&rule.event).operation),
+                );
                 let qualifiers = rules.iter().flat_map(|rule| &rule.qualifiers);
                 named.extend(
                     qualifiers

@@ -1,7 +1,7 @@
 //! The outcome of a check: its status, the code locations examined, and the evidence.
 
 use interlock_lints::Certainty;
-use interlock_lints::internal::Finding;
+use interlock_lints::internal::{Finding, StepKind};
 use interlock_source::internal::INITIALISER;
 use interlock_source::{ChainStep, Function, Subject, Workspace};
 
@@ -120,6 +120,8 @@ pub struct EvidenceStep {
     pub place: Place,
     /// A description of the step, as a lower-case fragment.
     pub message: String,
+    /// The called function, if the step is only a call.
+    pub callee: Option<String>,
 }
 
 impl Evidence {
@@ -144,6 +146,10 @@ impl Evidence {
         let steps = steps.map(|step| EvidenceStep {
             place: place(&step.place),
             message: step.message(),
+            callee: match &step.kind {
+                StepKind::Call(callee) => Some(callee.clone()),
+                _ => None,
+            },
         });
         Evidence {
             steps: steps.collect(),
@@ -155,6 +161,17 @@ impl Evidence {
         self.steps.push(EvidenceStep {
             place,
             message: message.into(),
+            callee: None,
+        });
+        self
+    }
+
+    /// Appends the step of one call.
+    pub(crate) fn calling(mut self, place: Place, callee: &str) -> Evidence {
+        self.steps.push(EvidenceStep {
+            place,
+            message: format!("calls `{callee}`"),
+            callee: Some(callee.to_owned()),
         });
         self
     }
@@ -163,7 +180,7 @@ impl Evidence {
     pub(crate) fn through(mut self, workspace: &Workspace, chain: &[ChainStep]) -> Evidence {
         for step in chain {
             let place = Place::new(workspace, step.span, &step.item);
-            self = self.because(place, format!("calls `{}`", step.callee));
+            self = self.calling(place, &step.callee);
         }
         self
     }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use interlock_source::Workspace;
 use interlock_source::internal::RealPath;
 
-use crate::Build;
+use crate::internal::Build;
 use crate::manifest::sha256;
 
 /// A record of everything that the audit read from the target.

@@ -2,19 +2,25 @@
 
 mod built_files;
 mod changes;
+mod definition;
 mod diff;
 mod digests;
+mod execution;
+mod keywords;
 mod recall;
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use crate::{Environment, Execution};
+use crate::Environment;
 pub(crate) use built_files::file_digests;
 pub use changes::Changes;
+pub(crate) use definition::definition;
 pub use diff::{AuditDiff, ClaimDiff, Trend};
-pub(crate) use digests::{definition, function_digests, of_tokens};
+pub(crate) use digests::{function_digests, of_tokens};
+pub use execution::Execution;
+pub(crate) use execution::Execution as RecordedExecution;
 pub(crate) use recall::{Recall, moved_symbols};
 
 /// The recorded result of an audit. A JSON report contains a record, so it can be read as one.

@@ -7,10 +7,11 @@ use interlock_source::{Function, LineCol, LockClass, TextRange, Workspace, norma
 
 use crate::analysis::Analysis;
 use crate::checks::lint_absent::locks_of;
+use crate::internal::CheckResult;
 use crate::nearest::last_two_segments;
 use crate::points::{held_of, points};
 use crate::rename::relocation::names_mut;
-use crate::{Change, CheckKind, CheckResult, Claim, Method, Status, subject};
+use crate::{Change, CheckKind, Claim, Method, Status, subject};
 
 /// Returns suggestions for the functions and locks that a claim's checks name but the target no
 /// longer has.

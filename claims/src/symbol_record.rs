@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use interlock_source::{Function, Name, Workspace};
 
+use crate::internal::CheckResult;
 use crate::manifest::sha256;
-use crate::{CheckResult, Claim, Excerpt, Method, Place};
+use crate::{Claim, Excerpt, Method, Place};
 
 /// A function that a claim names.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -14,28 +14,24 @@
 
 use std::fmt;
 
+use crate::CheckKind;
+use crate::internal::{CheckResult, ControlResult, ControlVerdict};
 use crate::outcome::Status;
-use crate::{CheckKind, CheckResult, ControlResult, ControlVerdict, SymbolDigest};
-
-/// The reason why a control is not run if it concerns only models and tests that did not pass.
-pub(crate) const WAITS_FOR_EXECUTION: &str = "no model or test passes without it";
-
-/// The reason that makes an inconclusive verdict GUARDED.
-const GUARDED: &str = "the code that was followed has no counterexample and every control is \
-                       noticed, but some calls were not followed";
-
-/// The reason that makes a verdict GUARDED in an audit that is not strict.
-const LOWERED: &str =
-    "no check fails, but the claim has a new doubt or a control that is no longer noticed";
 
 /// The verdict of an audit on one claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// The claim holds, and the checks would notice if it did not.
     Verified,
+    /// The claim is not proven, but its checks would notice the bug's return, and the manifest
+    /// records every doubt.
+    Guarded,
+    /// The claim is GUARDED only because the audit is not strict. Its remarks say what a strict
+    /// audit would object to.
+    Lowered,
     /// The claim does not hold.
     Refuted,
-    /// The checks cannot decide the claim. See also [`Verdict::guarded`].
+    /// The checks cannot decide the claim.
     Inconclusive(String),
     /// The verdict was recorded for functions that have changed since.
     Stale,
@@ -43,30 +39,84 @@ pub enum Verdict {
     NotRun(String),
 }
 
-impl Verdict {
-    /// Returns the verdict GUARDED: the claim is not proven, but its checks would notice the bug's
-    /// return, and the manifest records every doubt. It is the only inconclusive verdict that
-    /// passes an audit.
+/// A verdict without its reason, as records and overrides name it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum VerdictKind {
+    /// See [`Verdict::Refuted`].
+    Refuted,
+    /// See [`Verdict::Inconclusive`].
+    Inconclusive,
+    /// See [`Verdict::Stale`].
+    Stale,
+    /// See [`Verdict::NotRun`].
+    NotRun,
+    /// See [`Verdict::Guarded`] and [`Verdict::Lowered`].
+    Guarded,
+    /// See [`Verdict::Verified`].
+    Verified,
+}
+
+impl VerdictKind {
+    /// The verdicts, worst first.
+    pub const ALL: [VerdictKind; 6] = [
+        Self::Refuted,
+        Self::Inconclusive,
+        Self::Stale,
+        Self::NotRun,
+        Self::Guarded,
+        Self::Verified,
+    ];
+
+    /// Returns the verdict's name, which `docs/schema/audit-1.json` fixes.
     #[must_use]
-    pub fn guarded() -> Verdict {
-        Verdict::Inconclusive(GUARDED.to_owned())
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Refuted => "REFUTED",
+            Self::Inconclusive => "INCONCLUSIVE",
+            Self::Stale => "STALE",
+            Self::NotRun => "NOT RUN",
+            Self::Guarded => "GUARDED",
+            Self::Verified => "VERIFIED",
+        }
     }
 
-    /// Returns `true` for the verdict [GUARDED](Verdict::guarded).
+    /// Returns the verdict with this name.
+    #[must_use]
+    pub fn parse(word: &str) -> Option<VerdictKind> {
+        Self::ALL.into_iter().find(|kind| kind.word() == word)
+    }
+
+    /// Returns `true` for VERIFIED and GUARDED, the verdicts that pass an audit.
+    #[must_use]
+    pub fn holds(self) -> bool {
+        matches!(self, Self::Verified | Self::Guarded)
+    }
+}
+
+impl fmt::Display for VerdictKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.word())
+    }
+}
+
+impl Verdict {
+    /// Returns the verdict without its reason.
+    #[must_use]
+    pub fn kind(&self) -> VerdictKind {
+        match self {
+            Verdict::Verified => VerdictKind::Verified,
+            Verdict::Guarded | Verdict::Lowered => VerdictKind::Guarded,
+            Verdict::Refuted => VerdictKind::Refuted,
+            Verdict::Inconclusive(_) => VerdictKind::Inconclusive,
+            Verdict::Stale => VerdictKind::Stale,
+            Verdict::NotRun(_) => VerdictKind::NotRun,
+        }
+    }
+
+    /// Returns `true` for the verdict GUARDED.
     #[must_use]
     pub fn is_guarded(&self) -> bool {
-        matches!(self, Verdict::Inconclusive(why) if why == GUARDED) || self.is_lowered()
-    }
-
-    pub(crate) fn lowered() -> Verdict {
-        Verdict::Inconclusive(LOWERED.to_owned())
-    }
-
-    /// Returns `true` if the verdict is GUARDED only because the audit is not strict. The claim's
-    /// remarks say what a strict audit would object to.
-    #[must_use]
-    pub fn is_lowered(&self) -> bool {
-        matches!(self, Verdict::Inconclusive(why) if why == LOWERED)
+        self.kind() == VerdictKind::Guarded
     }
 
     /// Returns the reason for a GUARDED, INCONCLUSIVE or NOT RUN verdict.
@@ -74,6 +124,14 @@ impl Verdict {
     pub fn reason(&self) -> Option<&str> {
         match self {
             Verdict::Inconclusive(why) | Verdict::NotRun(why) => Some(why),
+            Verdict::Guarded => Some(
+                "the code that was followed has no counterexample and every control is noticed, \
+                 but some calls were not followed",
+            ),
+            Verdict::Lowered => Some(
+                "no check fails, but the claim has a new doubt or a control that is no longer \
+                 noticed",
+            ),
             Verdict::Verified | Verdict::Refuted | Verdict::Stale => None,
         }
     }
@@ -81,14 +139,7 @@ impl Verdict {
 
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Verdict::Verified => "VERIFIED",
-            Verdict::Refuted => "REFUTED",
-            Verdict::Inconclusive(_) if self.is_guarded() => "GUARDED",
-            Verdict::Inconclusive(_) => "INCONCLUSIVE",
-            Verdict::Stale => "STALE",
-            Verdict::NotRun(_) => "NOT RUN",
-        })
+        self.kind().fmt(f)
     }
 }
 
@@ -108,6 +159,10 @@ impl Confidence {
     /// The rule by which confidence is computed, for printing next to the value.
     pub const RULE: &'static str = "HIGH = static proof + failing control + executed model or test; \
                                     MEDIUM = two of the three; LOW = one; an assumed call lowers it by one level";
+
+    /// The levels, strongest first.
+    #[doc(hidden)]
+    pub const ALL: [Confidence; 3] = [Self::High, Self::Medium, Self::Low];
 
     /// Returns the next lower level, or the lowest.
     pub(crate) fn lowered(self) -> Confidence {
@@ -151,12 +206,13 @@ pub struct Grounds {
 impl Grounds {
     /// Determines the kinds of evidence that support a claim. Beside a model or test, a static check
     /// counts only if a control made it fail, so that a check of something else cannot give HIGH.
+    #[doc(hidden)]
     #[must_use]
-    pub fn of(checks: &[CheckResult], controls: &[ControlResult]) -> Grounds {
+    pub fn of_results(checks: &[CheckResult], controls: &[ControlResult]) -> Grounds {
         let passes = |check: &CheckResult| check.outcome.status == Status::Pass;
-        let execution = checks.iter().any(|own| is_executed(own) && passes(own));
+        let execution = checks.iter().any(|own| own.is_executed && passes(own));
         let is_proof = |(idx, check): (usize, &CheckResult)| {
-            passes(check) && !is_executed(check) && (!execution || is_challenged(idx, controls))
+            passes(check) && !check.is_executed && (!execution || is_challenged(idx, controls))
         };
         Grounds {
             static_proof: checks.iter().enumerate().any(is_proof),
@@ -181,10 +237,6 @@ impl Grounds {
             .map(|(_, name)| name)
             .collect()
     }
-}
-
-fn is_executed(check: &CheckResult) -> bool {
-    matches!(check.check.kind.word(), "model" | "test")
 }
 
 fn is_challenged(check: usize, controls: &[ControlResult]) -> bool {
@@ -213,7 +265,7 @@ pub(crate) fn verdict(checks: &[CheckResult], controls: &[ControlResult]) -> Ver
     let mut doubts = check_doubts(checks);
     // A control that waits for a check that was not run is no doubt of its own.
     let is_waiting = |control: &ControlResult| {
-        matches!(&control.verdict, ControlVerdict::NotRun(why) if why == WAITS_FOR_EXECUTION)
+        control.verdict == ControlVerdict::AwaitsExecution
             && checks
                 .iter()
                 .any(|own| matches!(own.outcome.status, Status::NotRun(_)))
@@ -239,7 +291,7 @@ pub(crate) fn lenient_verdict(
 ) -> (Verdict, Vec<String>) {
     let mut excused = controls.to_vec();
     for control in &mut excused {
-        if !matches!(control.verdict, ControlVerdict::NotRun(_)) {
+        if control.verdict.was_tried() {
             control.verdict = ControlVerdict::MadeFail;
             control.failed_checks = (0..checks.len()).collect();
         }
@@ -258,7 +310,7 @@ fn check_doubts(checks: &[CheckResult]) -> Vec<String> {
     for (idx, check) in checks.iter().enumerate() {
         if check.outcome.status == Status::Pass
             && check.outcome.sites.is_empty()
-            && !is_executed(check)
+            && !check.is_executed
         {
             doubts.push(format!("check {}: it looked at nothing", idx + 1));
         }
@@ -287,7 +339,8 @@ fn control_doubts(
     is_exempt: impl Fn(&ControlResult) -> bool,
 ) -> Vec<String> {
     if let [first, _, ..] = controls
-        && let ControlVerdict::NotRun(why) = &first.verdict
+        && !first.verdict.was_tried()
+        && let Some(why) = first.verdict.reason()
         && !is_exempt(first)
         && controls.iter().all(|own| own.verdict == first.verdict)
     {
@@ -298,16 +351,13 @@ fn control_doubts(
         .filter(|(_, control)| !is_exempt(control))
         .filter_map(|(idx, control)| {
             let n = idx + 1;
-            match &control.verdict {
-                ControlVerdict::MadeFail => None,
-                ControlVerdict::DidNotFail(why) => {
-                    Some(format!("control {n} did not make the check fail: {why}"))
-                }
-                ControlVerdict::CouldNotApply(why) => {
-                    Some(format!("control {n} could not be applied: {why}"))
-                }
-                ControlVerdict::NotRun(why) => Some(format!("control {n} was not run: {why}")),
-            }
+            let what = match control.verdict {
+                ControlVerdict::MadeFail => return None,
+                ControlVerdict::DidNotFail(_) => "did not make the check fail",
+                ControlVerdict::CouldNotApply(_) => "could not be applied",
+                ControlVerdict::NotRun(_) | ControlVerdict::AwaitsExecution => "was not run",
+            };
+            Some(format!("control {n} {what}: {}", control.verdict.reason()?))
         })
         .collect()
 }
@@ -318,7 +368,7 @@ fn control_doubts(
 fn unchallenged(checks: &[CheckResult], controls: &[ControlResult]) -> Vec<String> {
     if controls
         .iter()
-        .any(|control| matches!(&control.verdict, ControlVerdict::NotRun(why) if why != WAITS_FOR_EXECUTION))
+        .any(|control| matches!(control.verdict, ControlVerdict::NotRun(_)))
     {
         return Vec::new();
     }
@@ -333,21 +383,6 @@ fn unchallenged(checks: &[CheckResult], controls: &[ControlResult]) -> Vec<Strin
     unchallenged
         .map(|idx| format!("no control made check {} fail", idx + 1))
         .collect()
-}
-
-/// Returns the recorded verdict, or STALE if a function that it depends on was changed, added or
-/// removed.
-#[must_use]
-pub fn recorded_verdict(
-    recorded: &Verdict,
-    then: &[SymbolDigest],
-    today: &[SymbolDigest],
-) -> Verdict {
-    if then == today {
-        recorded.clone()
-    } else {
-        Verdict::Stale
-    }
 }
 
 #[cfg(test)]
@@ -381,6 +416,7 @@ mod tests {
         };
         CheckResult {
             check: Check { line: 1, kind },
+            is_executed: false,
             outcome: Outcome {
                 status,
                 sites,
@@ -522,21 +558,6 @@ mod tests {
             &[],
             "INCONCLUSIVE: check 2: why",
         );
-    }
-
-    #[test]
-    fn a_recorded_verdict_is_stale_once_a_symbol_changed() {
-        let digest = |digest: &str| {
-            [SymbolDigest {
-                path: "f".to_owned(),
-                digest: digest.to_owned(),
-            }]
-        };
-        let recorded =
-            |today: &[SymbolDigest]| recorded_verdict(&Verdict::Verified, &digest("a"), today);
-        assert_eq!(recorded(&digest("a")), Verdict::Verified);
-        assert_eq!(recorded(&digest("b")), Verdict::Stale);
-        assert_eq!(recorded(&[]), Verdict::Stale);
     }
 
     #[test]

@@ -15,16 +15,13 @@ mod page;
 mod sample;
 mod text;
 
-pub use audit::draft::{audit_draft, audit_draft_tests};
-pub use audit::html::audit_html;
-pub use audit::in_toto::audit_in_toto;
-pub use audit::json::{audit_json, audit_record};
-pub use audit::junit::audit_junit;
-pub use audit::markdown::{Provenance, audit_markdown};
+pub use audit::draft::audit_draft_tests;
+pub use audit::markdown::Provenance;
 pub use audit::overview::{audit_diff_json, audit_diff_markdown, audit_overview};
-pub use audit::report::{AuditReport, claim_override, claim_reason};
-pub use audit::sarif::audit_sarif;
-pub use audit::summary::audit_github_summary;
+pub use compat::audit::{
+    AuditReport, audit_draft, audit_github_summary, audit_html, audit_in_toto, audit_json,
+    audit_junit, audit_markdown, audit_record, audit_sarif, claim_override, claim_reason,
+};
 pub use compat::findings::{
     github, gitlab, hang_json, hang_text, html, human, json, json_with_witnesses, junit, markdown,
     markdown_with_witnesses, overview, overview_with_witnesses, proof_json, proof_text,
@@ -55,13 +52,14 @@ pub use text::visible::visible;
 /// Items that only this project's crates share. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::audit::draft::audit_draft;
     pub use crate::audit::fix::{ONLY_PINS, fix_lines, fixes_markdown, only_pins};
     pub use crate::audit::html::pages_html;
     pub use crate::audit::in_toto::pages_in_toto;
-    pub use crate::audit::json::{pages_json, records_agree};
+    pub use crate::audit::json::{audit_record, pages_json, records_agree};
     pub use crate::audit::junit::pages_junit;
     pub use crate::audit::markdown::page_markdown;
-    pub use crate::audit::report::AuditPage;
+    pub use crate::audit::report::{AuditPage, AuditReport, claim_override, claim_reason};
     pub use crate::audit::sarif::pages_sarif;
     pub use crate::audit::summary::pages_github_summary;
     pub use crate::explain::hang::{hang_json, hang_text};
@@ -75,7 +73,7 @@ pub mod internal {
     pub use crate::findings::junit::junit;
     pub use crate::findings::markdown::markdown_with_witnesses;
     pub use crate::findings::overview::{first_screen, overview_with_witnesses, short};
-    pub use crate::findings::review::review_markdown;
+    pub use crate::findings::review::{review_markdown, review_verdict};
     pub use crate::findings::rustc_json::rustc_json;
     pub use crate::findings::sarif::sarif;
     pub use crate::findings::steps_table::steps_table_with_witnesses;

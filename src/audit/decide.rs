@@ -5,15 +5,16 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::Context;
-use interlock_claims::internal::{FixCoverage, Listing, Terms, run_with_listings};
+use interlock_claims::internal::{
+    Audit, Build, FixCoverage, Listing, Manifest, Terms, run_with_listings,
+};
 use interlock_claims::{
-    Activity, Audit, Build, ControlMode, Manifest, Means, Progress, Record, Restoration, Runner,
-    RunnerOptions,
+    Activity, ControlMode, Means, Progress, Record, Restoration, Runner, RunnerOptions,
 };
 use interlock_model_runner::internal::CargoFlags;
-use interlock_reports::{AuditReport, Provenance};
-use interlock_source::internal::RealPath;
-use interlock_source::internal::check_profile;
+use interlock_reports::Provenance;
+use interlock_reports::internal::AuditReport;
+use interlock_source::internal::{RealPath, check_profile, profile_cfg};
 use interlock_source::{LoadError, LoadOptions, Sources, Workspace};
 
 use super::given_build::cargo_flags;
@@ -342,11 +343,13 @@ pub(super) fn load_options(build: &Build, root: &Path) -> LoadOptions {
     } else {
         root.to_owned()
     };
+    let mut cfgs = build.cfgs.clone();
+    cfgs.extend(build.profile.as_deref().map(profile_cfg));
     LoadOptions {
         manifest_path: Some(manifest_path),
         features: build.features.clone(),
-        all_features: build.has_all_features(),
-        cfgs: build.cfgs.clone(),
+        all_features: build.all_features,
+        cfgs,
         no_default_features: build.no_default_features,
         ..LoadOptions::default()
     }

@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use interlock_claims::{AuditDiff, Record};
-use interlock_reports::{audit_diff_json, audit_diff_markdown, audit_record};
+use interlock_reports::internal::audit_record;
+use interlock_reports::{audit_diff_json, audit_diff_markdown};
 
 use super::decide::Decider;
 use super::manifests::{Selection, read_record};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use interlock_claims::internal::DraftedFix;
-use interlock_claims::{Build, shell_word};
+use interlock_claims::internal::{Build, DraftedFix};
+use interlock_claims::shell_word;
 use interlock_source::internal::{LineState, RealPath, discover};
 use interlock_source::{LoadError, LoadOptions, Project, Workspace};
 

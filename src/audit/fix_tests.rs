@@ -1,11 +1,12 @@
 //! Runs the tests of a fix with the fix undone, and adds each one that fails to the claim of its bug.
 
 use anyhow::Context;
-use interlock_claims::internal::{Listing, Terms, Undo, make_ids_unique, test_claim};
-use interlock_claims::{
-    Audit, ClaimResult, Copies, Draft, DraftClaim, Manifest, Method, Runner, TreeChange, Verdict,
+use interlock_claims::internal::{
+    Audit, ClaimResult, ExecutionResult, Listing, Manifest, Terms, Undo, Verdict, make_ids_unique,
+    test_claim,
 };
-use interlock_reports::{audit_draft, claim_reason};
+use interlock_claims::{Copies, Draft, DraftClaim, Method, Runner, TreeChange};
+use interlock_reports::internal::{audit_draft, claim_reason};
 
 use super::decide::{self, RecordUse, new_runner};
 use super::fix_draft::FixDraft;
@@ -153,8 +154,8 @@ impl<'a> Trial<'a> {
             let results = self.results(open.iter().map(|(_, claim)| claim.clone()).collect())?;
             for ((found, mut claim), result) in std::mem::take(&mut open).into_iter().zip(results) {
                 if result.verdict == Verdict::Verified {
-                    let is_concurrency_bug =
-                        ended_at_parent(&result, "hung") || !matches!(claim.check, Method::Test(_));
+                    let is_concurrency_bug = ended_at_parent(&result, &ExecutionResult::Hung)
+                        || !matches!(claim.check, Method::Test(_));
                     failing.push(FailingTest {
                         found,
                         claim,
@@ -179,7 +180,7 @@ impl<'a> Trial<'a> {
         let passes = result
             .executions
             .iter()
-            .any(|own| own.control.is_none() && own.result == "passed");
+            .any(|own| own.control.is_none() && own.result == ExecutionResult::Passed);
         passes
             && matches!(claim.check, Method::Test(_))
             && claim.control.is_none()
@@ -292,7 +293,7 @@ impl<'a> Trial<'a> {
 /// Returns the next dearer way to run a test that has not told the fix from its parent.
 fn next_method(tried: &Method, result: &ClaimResult) -> Option<Method> {
     match tried {
-        Method::Test(test) if ended_at_parent(result, "passed") => {
+        Method::Test(test) if ended_at_parent(result, &ExecutionResult::Passed) => {
             Some(Method::RecordedTest(test.clone()))
         }
         Method::RecordedTest(test) => Some(Method::OverlaidTest(test.clone())),
@@ -300,9 +301,9 @@ fn next_method(tried: &Method, result: &ClaimResult) -> Option<Method> {
     }
 }
 
-fn ended_at_parent(result: &ClaimResult, word: &str) -> bool {
+fn ended_at_parent(result: &ClaimResult, ending: &ExecutionResult) -> bool {
     let mut runs = result.executions.iter();
-    runs.any(|own| own.control.is_some() && own.result == word)
+    runs.any(|own| own.control.is_some() && own.result == *ending)
 }
 
 fn why_left_out(claim: &DraftClaim, result: &ClaimResult) -> String {
@@ -311,7 +312,7 @@ fn why_left_out(claim: &DraftClaim, result: &ClaimResult) -> String {
     let at_parent = result.controls.iter().find_map(|own| own.verdict.reason());
     let reason = || claim_reason(result).unwrap_or_default();
     let why = match at_fix.and_then(|own| own.reason()) {
-        _ if ended_at_parent(result, "passed") => {
+        _ if ended_at_parent(result, &ExecutionResult::Passed) => {
             "it passes at the parent too, also under the overlay".to_owned()
         }
         Some(why) => format!("it has no result at the fix: {why}"),
@@ -322,7 +323,7 @@ fn why_left_out(claim: &DraftClaim, result: &ClaimResult) -> String {
         ),
     };
     match claim.check {
-        Method::OverlaidTest(_) if !ended_at_parent(result, "passed") => format!(
+        Method::OverlaidTest(_) if !ended_at_parent(result, &ExecutionResult::Passed) => format!(
             "left out: the test `{name}`, because it passes at the parent too, and under the overlay {why}"
         ),
         _ => format!("left out: the test `{name}`, because {why}"),

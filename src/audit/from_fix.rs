@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use interlock_claims::internal::{Listing, parse_with_terms};
-use interlock_claims::{Audit, Manifest, shell_word};
-use interlock_reports::audit_draft;
+use interlock_claims::internal::{Audit, Listing, Manifest, parse_with_terms};
+use interlock_claims::shell_word;
+use interlock_reports::internal::audit_draft;
 
 use super::change::Change;
 use super::decide::{Decided, Start, finish};

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::Context;
-use interlock_claims::Build;
+use interlock_claims::internal::Build;
 use interlock_model_runner::internal::CargoFlags;
 use interlock_source::internal::discover;
 
@@ -22,11 +22,9 @@ pub(super) fn extend_build(build: &mut Build, cargo: &CargoArgs, cfgs: &[String]
     build.features.extend(cargo.feature_names());
     build.cfgs.extend_from_slice(cfgs);
     build.no_default_features |= cargo.no_default_features;
-    if cargo.all_features {
-        build.enable_all_features();
-    }
+    build.all_features |= cargo.all_features;
     if let Some(profile) = &cargo.profile {
-        build.set_profile(profile);
+        build.profile = Some(profile.clone());
     }
 }
 
@@ -55,8 +53,8 @@ pub(super) fn cargo_flags(
             true => Vec::new(),
             false => members(selection, root)?,
         },
-        all_features: build.has_all_features(),
-        profile: build.profile().map(str::to_owned),
+        all_features: build.all_features,
+        profile: build.profile.clone(),
         target: None,
     })
 }

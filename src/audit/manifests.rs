@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use interlock_claims::internal::{Terms, parse_with_terms};
-use interlock_claims::{Manifest, Method, Record, TargetSource};
+use interlock_claims::internal::{Manifest, Terms, parse_with_terms};
+use interlock_claims::{Method, Record, TargetSource};
 use interlock_source::internal::RealPath;
 
 use super::given_build::{extend_build, select_packages};

@@ -3,7 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
-use interlock_claims::{Build, Manifest, Method, TargetSource};
+use interlock_claims::internal::{Build, Manifest};
+use interlock_claims::{Method, TargetSource};
 use interlock_source::LoadError;
 use interlock_source::internal::{RealPath, discover};
 

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use interlock_claims::Build;
+use interlock_claims::internal::Build;
 use interlock_source::Sources;
 use interlock_source::internal::{LineState, Switches, compile_errors, line_states};
 

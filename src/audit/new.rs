@@ -4,10 +4,10 @@ use std::io::Write;
 use std::path::Path;
 
 use anyhow::Context;
-use interlock_claims::internal::{Terms, parse_with_terms, run_with_listings};
-use interlock_claims::{Build, Draft, Head, Manifest, Means};
+use interlock_claims::internal::{Build, Manifest, Terms, parse_with_terms, run_with_listings};
+use interlock_claims::{Draft, Head, Means};
 use interlock_lints::internal::join_places;
-use interlock_reports::audit_draft;
+use interlock_reports::internal::audit_draft;
 use interlock_source::internal::RealPath;
 use interlock_source::{SourceFile, Workspace};
 

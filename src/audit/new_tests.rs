@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
-use interlock_claims::{Build, TestCheck};
+use interlock_claims::TestCheck;
+use interlock_claims::internal::Build;
 use interlock_model_runner::TestTarget;
 use interlock_source::internal::{
     LineState, Switches, TestFunction, WrittenItem, test_functions, tested_module, written_items,
@@ -111,8 +112,8 @@ fn checks(
     }
 
     // A test gets the features and the profile of a build, but not its cfgs.
-    let (mut build, written) = (audited.clone(), audited.written_cfgs());
-    build.cfgs.retain(|own| !written.contains(own));
+    let mut build = audited.clone();
+    build.cfgs.clear();
     build
         .features
         .extend(added.iter().flat_map(|(file, _)| required_features(file)));

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use interlock_claims::{Audit, TargetSource, shell_word};
+use interlock_claims::internal::Audit;
+use interlock_claims::{TargetSource, shell_word};
 use interlock_source::Workspace;
 use interlock_source::internal::{RealPath, configuration_files};
 

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use anyhow::Context;
-use interlock_claims::internal::{Rename, SourceNames};
-use interlock_claims::{Manifest, Restoration};
+use interlock_claims::Restoration;
+use interlock_claims::internal::{Manifest, Rename, SourceNames};
 use interlock_reports::fix_diff;
 use interlock_source::Workspace;
 use interlock_source::internal::RealPath;

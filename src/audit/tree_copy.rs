@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use anyhow::{Context, bail, ensure};
-use interlock_claims::{Build, ChangedCopy, Copies, TestCheck, TreeChange};
+use interlock_claims::internal::Build;
+use interlock_claims::{ChangedCopy, Copies, TestCheck, TreeChange};
 use interlock_source::Workspace;
 use interlock_source::internal::RealPath;
 use tempfile::TempDir;

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use interlock_claims::Record;
+use interlock_reports::audit_overview;
 use interlock_reports::internal::{
-    AuditPage, fixes_markdown, page_markdown, pages_github_summary, pages_html, pages_in_toto,
-    pages_json, pages_junit, pages_sarif, records_agree,
+    AuditPage, AuditReport, audit_record, fixes_markdown, page_markdown, pages_github_summary,
+    pages_html, pages_in_toto, pages_json, pages_junit, pages_sarif, records_agree,
 };
-use interlock_reports::{AuditReport, audit_overview, audit_record};
 use interlock_source::internal::RealPath;
 
 use super::decide::Decided;

@@ -5,7 +5,7 @@ use interlock_lints::internal::{Report, sort_by_harm};
 use interlock_lints::{FindingWitnesses, Level};
 use interlock_lockgraph::LockGraph;
 use interlock_reports::internal::{
-    self as reports, first_screen, review_markdown, visible_line, without_commands,
+    self as reports, first_screen, review_markdown, review_verdict, visible_line, without_commands,
 };
 use interlock_reports::{Heading, HumanStyle, RepositoryFiles};
 use interlock_source::Workspace;
@@ -31,9 +31,10 @@ pub(super) enum Format {
     Markdown,
     Html,
     Review,
+    ReviewVerdict,
 }
 
-const FORMATS: [(&str, Format); 13] = [
+const FORMATS: [(&str, Format); 14] = [
     ("human", Format::Human),
     ("full", Format::Full),
     ("short", Format::Short),
@@ -47,6 +48,7 @@ const FORMATS: [(&str, Format); 13] = [
     ("markdown", Format::Markdown),
     ("html", Format::Html),
     ("review", Format::Review),
+    ("review-verdict", Format::ReviewVerdict),
 ];
 
 /// Parses the requested documents.
@@ -63,7 +65,7 @@ pub(super) fn asks_for_review(args: &CheckArgs) -> bool {
     let mut asked = targets(&args.message_format, &FORMATS)
         .into_iter()
         .flatten();
-    asked.any(|target| target.format == Format::Review)
+    asked.any(|target| matches!(target.format, Format::Review | Format::ReviewVerdict))
 }
 
 impl Format {
@@ -77,6 +79,7 @@ impl Format {
                 | Format::Github
                 | Format::Gitlab
                 | Format::Review
+                | Format::ReviewVerdict
         )
     }
 }
@@ -179,6 +182,7 @@ impl Checked<'_> {
                 workspace,
             ),
             Format::Review => self.review.iter().map(review_markdown).collect(),
+            Format::ReviewVerdict => self.review.iter().map(review_verdict).collect(),
             Format::RustcJson => {
                 let findings = reports::rustc_json(
                     report,

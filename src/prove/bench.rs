@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, anyhow, bail};
-use interlock_claims::{Build, Copies, TreeChange};
+use interlock_claims::internal::Build;
+use interlock_claims::{Copies, TreeChange};
 use interlock_lints::internal::SourceLines;
 use interlock_model_runner::{ModelRun, ShardResults, can_instrument, merge};
 use interlock_source::{FileId, Membership, Sources, Workspace};

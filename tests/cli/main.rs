@@ -11,6 +11,7 @@ mod audit_from_fix;
 mod audit_new;
 mod audit_records;
 mod audit_upkeep;
+mod audit_wording;
 mod audits;
 mod baselines;
 mod cargo_habits;

@@ -6,19 +6,22 @@ use std::collections::BTreeSet;
 
 use interlock_source::{Name, Workspace};
 
+use super::controls::awaits_execution;
 use crate::analysis::Analysis;
 use crate::context::{CheckContext, VisitedCode};
 use crate::doubts::{Bearing, Doubt, assuming_block, merged, numbered, recording_block};
+use crate::internal::{
+    Build, CheckResult, ClaimResult, ControlResult, ControlVerdict, Execution, Manifest, Remark,
+};
 use crate::listing::BestListing;
 use crate::neighbours::{Neighbours, duplicate_claim_doubt};
 use crate::outcome::{Outcome, Status, doubtful_reason};
-use crate::record::{definition, function_digests};
+use crate::record::{RecordedExecution, definition, function_digests};
 use crate::subject::counted;
 use crate::symbol_record::{named_symbols, rests_on};
 use crate::verdict::{Grounds, Verdict, confidence, lenient_verdict, verdict};
 use crate::{
-    Assume, Assumed, Build, CheckResult, Claim, ClaimResult, ControlResult, ControlVerdict,
-    Execution, Manifest, Method, RecordedClaim, Runner, check, control, subject, suggestions,
+    Assume, Assumed, Claim, Method, RecordedClaim, Runner, check, control, subject, suggestions,
 };
 
 /// The maximum number of locations listed per `cfg` predicate. The rest are only counted.
@@ -44,7 +47,7 @@ struct SortedDoubts {
     excused: Vec<usize>,
     /// The doubts that need an assumption.
     open: Vec<Doubt>,
-    remarks: Vec<String>,
+    remarks: Vec<Remark>,
 }
 
 /// A claim whose checks have run.
@@ -56,7 +59,7 @@ pub(super) struct Checked<'m> {
     pub(super) control_digests: Vec<Option<String>>,
     pub(super) listing: BestListing,
     pub(super) executions: Vec<Execution>,
-    pub(super) remarks: Vec<String>,
+    pub(super) remarks: Vec<Remark>,
     /// Signs that the manifest checks the wrong code. Any of them prevents a VERIFIED verdict.
     doubts: Vec<String>,
     /// The assumptions that the checks rely on.
@@ -91,10 +94,12 @@ impl SortedDoubts {
                 let others = doubts
                     .iter()
                     .filter(|doubt| doubt.bearing == Bearing::Elsewhere);
-                self.remarks
-                    .extend(others.map(|doubt| {
-                        format!("outside the claim, at {}", doubt.evidence.located())
-                    }));
+                self.remarks.extend(others.map(|doubt| {
+                    Remark::new(format!(
+                        "outside the claim, at {}",
+                        doubt.evidence.located()
+                    ))
+                }));
             }
             Err(block) => {
                 self.remarks.extend(block);
@@ -143,7 +148,11 @@ impl<'m> Checked<'m> {
                 doubts.unwrap_or_default(),
             );
             let check = check.clone();
-            checks.push(CheckResult { check, outcome });
+            checks.push(CheckResult {
+                check,
+                is_executed: method.is_executed(),
+                outcome,
+            });
         }
 
         let passes = static_checks_pass(claim, &checks);
@@ -181,12 +190,9 @@ impl<'m> Checked<'m> {
             }
             Policy::Strict | Policy::Lenient => sorted.open.extend(neighbours.bugs),
         }
-        remarks.extend(
-            sorted
-                .remarks
-                .into_iter()
-                .chain(assuming_block(&sorted.open)),
-        );
+        let mut remarks = Vec::from_iter(remarks.into_iter().map(Remark::new));
+        remarks.extend(sorted.remarks);
+        remarks.extend(assuming_block(&sorted.open));
 
         Checked {
             claim,
@@ -237,7 +243,22 @@ impl<'m> Checked<'m> {
         for (idx, _) in methods.filter(|(_, method)| method.is_executed()) {
             self.checks[idx].outcome = Outcome::without_sites(then.status(idx));
         }
-        self.executions.clone_from(&then.executions);
+        self.executions = then
+            .executions
+            .iter()
+            .map(RecordedExecution::restored)
+            .collect();
+
+        // A record has one result for all controls that were not run. Its checks tell them apart.
+        let statuses = Vec::from_iter((0..self.checks.len()).map(|idx| then.status(idx)));
+        if statuses.contains(&Status::Fail) {
+            return;
+        }
+        for idx in 0..self.controls.len() {
+            if !self.controls[idx].verdict.was_tried() && awaits_execution(self, idx) {
+                self.controls[idx].verdict = ControlVerdict::AwaitsExecution;
+            }
+        }
     }
 
     /// Returns the paths of the functions that the claim names or its checks examined.
@@ -272,15 +293,15 @@ impl<'m> Checked<'m> {
         lapses.extend(objections.into_iter().flatten());
         let verdict = match scope_verdict(workspaces[0], claim, verdict) {
             Verdict::Verified if !doubts.is_empty() => Verdict::Inconclusive(doubts.join("; ")),
-            Verdict::Verified if !lapses.is_empty() || !excused.is_empty() => Verdict::lowered(),
-            Verdict::Verified if !guarded.is_empty() => Verdict::guarded(),
+            Verdict::Verified if !lapses.is_empty() || !excused.is_empty() => Verdict::Lowered,
+            Verdict::Verified if !guarded.is_empty() => Verdict::Guarded,
             Verdict::Inconclusive(why) => {
                 let rename = suggestions::for_rename(&builds[0], claim, &checks);
                 // Editing the check alone would leave the old name in the kept code.
                 let (advice, rename) = match claim.bugs.iter().any(|bug| bug.by.undo().is_some()) {
                     true => (BTreeSet::new(), rename),
                     false => {
-                        remarks.extend(rename);
+                        remarks.extend(rename.map(Remark::new));
                         (suggestions::for_names(&builds[0], claim), None)
                     }
                 };
@@ -297,7 +318,7 @@ impl<'m> Checked<'m> {
             verdict => verdict,
         };
 
-        remarks.extend(lapses);
+        remarks.extend(lapses.into_iter().map(Remark::new));
 
         // Recorded doubts let the controls run, but they are no proof.
         for idx in guarded {
@@ -312,7 +333,7 @@ impl<'m> Checked<'m> {
         let is_lowered = assumed.iter().any(assumes_a_call);
 
         let (grounds, symbols) = (
-            Grounds::of(&checks, &controls),
+            Grounds::of_results(&checks, &controls),
             named_symbols(workspaces[0], claim),
         );
         let rests_on = rests_on(&workspaces, &symbols, &checks, &trail.followed);
@@ -386,13 +407,13 @@ pub(crate) fn in_builds(
 /// Makes a check pass if the manifest records all of its `doubts`.
 ///
 /// # Errors
-/// A doubt is new. The text is the block that records them all, if they can be recorded.
+/// A doubt is new. The remark has the block that records them all, if they can be recorded.
 fn accept(
     outcome: &mut Outcome,
     check: usize,
     doubts: &[Doubt],
     recorded: &[String],
-) -> Result<(), Option<String>> {
+) -> Result<(), Option<Remark>> {
     let (new, known): (Vec<&Doubt>, Vec<&Doubt>) =
         doubts.iter().partition(|own| !own.is_among(recorded));
     let known = known.iter().filter(|own| own.bearing != Bearing::Elsewhere);

@@ -11,12 +11,12 @@ use super::{Activity, ControlMode, Means};
 use crate::analysis::Analysis;
 use crate::control::{self, Plan, Trial};
 use crate::copies::{Copies, TreeChange};
-use crate::execution::{Observed, Runner, expects_hang};
+use crate::execution::{ExecutionResult, Observed, Runner, expects_hang};
+use crate::internal::{CheckResult, ControlResult, ControlVerdict, Execution, Remark};
 use crate::listing::Origin;
 use crate::manifest::sha256;
 use crate::outcome::Status;
-use crate::verdict::WAITS_FOR_EXECUTION;
-use crate::{CheckResult, Control, ControlResult, ControlVerdict, Execution, Method, Restoration};
+use crate::{Control, Method, Restoration};
 
 /// A control, split by the kind of check that must notice it.
 struct Halves {
@@ -39,15 +39,13 @@ pub(super) fn run(
     for (at, claim) in claims.iter_mut().enumerate() {
         fail_by_known_hangs(claim);
         for (idx, control) in claim.claim.controls.iter().enumerate() {
-            let why = why_not_run(claim, idx, mode);
-            let verdict = why.map_or(ControlVerdict::MadeFail, |why| {
-                ControlVerdict::NotRun(why.to_owned())
-            });
+            let not_run = why_not_run(claim, idx, mode);
+            let verdict = not_run.clone().unwrap_or(ControlVerdict::MadeFail);
             claim
                 .controls
                 .push(control::without_edits(control, verdict));
             claim.control_digests.push(digest(claim, idx));
-            if why.is_none() {
+            if not_run.is_none() {
                 positions.push((at, idx, Halves::of(claim, idx)));
             }
         }
@@ -121,7 +119,11 @@ impl Halves {
 
 /// Fails the checks whose test hangs, if a control that keeps the test says that the bug does that.
 fn fail_by_known_hangs(claim: &mut Checked<'_>) {
-    for run in claim.executions.iter().filter(|own| own.result == "hung") {
+    for run in claim
+        .executions
+        .iter()
+        .filter(|own| own.result == ExecutionResult::Hung)
+    {
         let why = run.failure.as_ref().unwrap_or(&run.summary);
         let mut bugs = claim.claim.bugs.iter();
         if bugs.any(|bug| bug.by.keeps_tests() && expects_hang(Some(bug), why)) {
@@ -134,7 +136,36 @@ fn passes(check: &CheckResult) -> bool {
     check.outcome.status == Status::Pass
 }
 
-fn why_not_run(claim: &Checked<'_>, idx: usize, mode: ControlMode) -> Option<&'static str> {
+fn why_not_run(claim: &Checked<'_>, idx: usize, mode: ControlMode) -> Option<ControlVerdict> {
+    let checks = &claim.checks;
+    let why = if mode == ControlMode::Skip {
+        "the audit was told not to run controls"
+    } else if checks
+        .iter()
+        .any(|check| check.outcome.status == Status::Fail)
+    {
+        "a check fails without it"
+    } else if only_awaits_execution(claim, idx) {
+        return Some(ControlVerdict::AwaitsExecution);
+    } else if !checks.iter().any(passes) {
+        "no check passes without it"
+    } else {
+        return None;
+    };
+    Some(ControlVerdict::NotRun(why.to_owned()))
+}
+
+/// Returns `true` if a control, or its executed half, lacks a model or test that passes.
+pub(super) fn awaits_execution(claim: &Checked<'_>, idx: usize) -> bool {
+    let to_run = Halves::of(claim, idx).to_run;
+    let is_half_waiting = claim.checks.iter().any(passes)
+        && !to_run.is_empty()
+        && !to_run.iter().any(|check| passes(&claim.checks[*check]));
+    is_half_waiting || only_awaits_execution(claim, idx)
+}
+
+/// Returns `true` if all checks that could notice a control are models or tests that did not pass.
+fn only_awaits_execution(claim: &Checked<'_>, idx: usize) -> bool {
     let (checks, methods) = (&claim.checks, &claim.claim.methods);
     let named = &claim.claim.controls[idx].checks;
     let is_switch = matches!(claim.claim.bugs[idx].by, Restoration::Switch { .. });
@@ -144,18 +175,7 @@ fn why_not_run(claim: &Checked<'_>, idx: usize, mode: ControlMode) -> Option<&'s
     };
     let concerned: Vec<usize> = (0..checks.len()).filter(is_concerned).collect();
     let is_waiting = |at: &usize| methods[*at].is_executed() && !passes(&checks[*at]);
-
-    if mode == ControlMode::Skip {
-        Some("the audit was told not to run controls")
-    } else if checks.iter().any(|own| own.outcome.status == Status::Fail) {
-        Some("a check fails without it")
-    } else if !concerned.is_empty() && concerned.iter().all(is_waiting) {
-        Some(WAITS_FOR_EXECUTION)
-    } else if !checks.iter().any(passes) {
-        Some("no check passes without it")
-    } else {
-        None
-    }
+    !concerned.is_empty() && concerned.iter().all(is_waiting)
 }
 
 /// Returns the identity of the change that a control makes, if the manifest determines it.
@@ -233,7 +253,7 @@ fn run_edits(
     results.extend(tried.into_iter().zip(ran));
     for ((at, idx, moved), result) in results {
         let remark = moved.map(|moved| format!("control {}: {moved}", idx + 1));
-        claims[at].remarks.extend(remark);
+        claims[at].remarks.extend(remark.map(Remark::new));
         claims[at].controls[idx] = result;
     }
 }
@@ -356,7 +376,7 @@ fn run_rest(
     let to_run = halves.to_run.iter().copied();
     let to_run: Vec<usize> = to_run.filter(|at| passes(&claim.checks[*at])).collect();
     let (Some(runner), false) = (means.runner.as_deref_mut(), to_run.is_empty()) else {
-        return Err(ControlVerdict::NotRun(WAITS_FOR_EXECUTION.to_owned()));
+        return Err(ControlVerdict::AwaitsExecution);
     };
     let methods: Vec<&Method> = to_run.iter().map(|at| &methods[*at]).collect();
     let tests = Vec::from_iter(methods.iter().filter_map(|own| own.test()));

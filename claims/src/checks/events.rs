@@ -280,7 +280,7 @@ fn broken_rule(trace: &Trace<'_>, function: &Function, rule: &EventRule) -> Evid
         message,
     );
     for call in calls.iter().rev() {
-        evidence = evidence.because(call.place(), format!("calls `{}`", call.name()));
+        evidence = evidence.calling(call.place(), &call.name().to_string());
     }
     evidence.because(first.place(), first.name().quoted())
 }

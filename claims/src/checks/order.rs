@@ -6,6 +6,7 @@ use interlock_lints::Certainty;
 use interlock_source::{Breach, DeclaredOrder, Function, Goal, OrderDoubt, OrderStep, Subject};
 
 use crate::Assumed;
+use crate::compat::old_wording::read_call;
 use crate::context::CheckContext;
 use crate::doubts::{Doubt, subject_name};
 use crate::outcome::{Evidence, Outcome, Search, Status};
@@ -90,7 +91,11 @@ fn evidence(context: &CheckContext<'_, '_>, breach: &Breach) -> Evidence {
     let with_steps = |found: Evidence| {
         let steps = breach.steps.iter();
         steps.fold(found, |found, step| {
-            found.because(place(step), &step.message)
+            // `OrderStep` is released, and has only its message to tell a call by.
+            match read_call(&step.message) {
+                Some(callee) => found.calling(place(step), callee),
+                None => found.because(place(step), &step.message),
+            }
         })
     };
     let Some(doubt) = &breach.doubt else {

@@ -8,7 +8,8 @@ use interlock_source::{Name, Span, Workspace};
 use super::plan::OVERLAP;
 use super::{Plan, run, without_edits};
 use crate::analysis::Analysis;
-use crate::{Assume, CheckResult, Control, ControlResult, ControlVerdict, Method};
+use crate::internal::{CheckResult, ControlResult, ControlVerdict};
+use crate::{Assume, Control, Method};
 
 /// The number of controls up to which each gets its own analysis. Batching is avoided for small
 /// audits, because other edits would shift the line numbers in the evidence. The pieces of a fix

@@ -5,7 +5,8 @@ use interlock_source::{PointKind, Subject, Workspace};
 
 use crate::callee::Callee;
 use crate::context::covers;
-use crate::{Assume, Evidence, Method, Place};
+use crate::internal::Evidence;
+use crate::{Assume, Method, Place};
 
 /// Returns the first of `assumed` that covers a function or a call on the path of a counterexample
 /// in `workspace`.

@@ -11,7 +11,8 @@ use super::{DraftClaim, DraftControl, prose};
 use crate::callee::bare_name;
 use crate::events::difference::{ChangeKind, ChangedPlace, EventChange, FunctionChange};
 use crate::events::{EventName, Role};
-use crate::{Evidence, Method, Place, QualifierKey, Undo};
+use crate::internal::Evidence;
+use crate::{Method, Place, QualifierKey, Undo};
 
 /// The number of pinned functions up to which a commit is taken to be about one thing.
 const N_PIECES_SMALL: usize = 3;

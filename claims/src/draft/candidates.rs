@@ -10,9 +10,10 @@ use crate::analysis::Analysis;
 use crate::audit::checked::in_builds;
 use crate::context::{CheckContext, VisitedCode};
 use crate::doubts::{Bearing, Doubt};
+use crate::internal::Evidence;
 use crate::neighbours::Neighbours;
 use crate::outcome::{Outcome, Status};
-use crate::{Check, Claim, Evidence, Method, Place, check, doubts};
+use crate::{Check, Claim, Method, Place, check, doubts};
 
 /// The alternative claims about one bug or change, strongest first. There is at least one.
 pub(super) struct Candidate(pub(super) Vec<DraftClaim>);

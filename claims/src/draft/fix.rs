@@ -19,7 +19,8 @@ use super::{Draft, DraftControl, FixCommit, bugs, findings, pieces, suspects};
 use crate::analysis::{Analysis, LintGroup};
 use crate::events::difference::{FunctionChange, differences};
 use crate::events::{Role, Trace};
-use crate::{Evidence, FixOutline, Undo};
+use crate::internal::Evidence;
+use crate::{FixOutline, Undo};
 
 /// The static claims of a fix, with the facts that are needed to add its tests.
 #[derive(Debug, Default)]

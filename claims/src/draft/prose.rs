@@ -9,10 +9,11 @@ use super::fix::Change;
 use crate::callee::{Callee, bare_name};
 use crate::checks::lint_absent::REENTRIES;
 use crate::events::difference::{ChangeKind, ChangedPlace, EventChange};
+use crate::internal::Evidence;
 use crate::nearest::last_two_segments;
 use crate::points::points;
 use crate::subject::counted;
-use crate::{CheckKind, Evidence, Method};
+use crate::{CheckKind, Method};
 
 /// The number of words of a commit's message that the symptom takes, besides the subject.
 const N_WORDS_MAX: usize = 50;

@@ -17,7 +17,8 @@ use super::fix::Change;
 use super::{Draft, findings, nestings};
 use crate::analysis::LintGroup;
 use crate::checks::lint_absent::REENTRIES;
-use crate::{Evidence, Method};
+use crate::internal::Evidence;
+use crate::{CheckKind, Method};
 
 /// The number of suspects whose checks are tried.
 const N_SUSPECTS_MAX: usize = 200;
@@ -246,7 +247,8 @@ impl Change<'_, '_> {
         for claim in &candidate.0 {
             // A lint's check has the same doubts, except that it lets a map be read twice.
             let is_narrower = matches!(&claim.check, Method::LintAbsentFor { lint, .. } if lint.starts_with("dashmap"));
-            if claim.check.word() == "lint-absent" && !is_narrower && best.is_ok() {
+            let is_lint = matches!(claim.check.kind(), CheckKind::LintAbsent { .. });
+            if is_lint && !is_narrower && best.is_ok() {
                 break;
             }
             match (Trial::of((self.before, self.after), claim), &best) {

@@ -5,7 +5,8 @@ use interlock_source::{Edition, Sources, Workspace};
 use super::difference::{checks, differences};
 use crate::analysis::Analysis;
 use crate::context::CheckContext;
-use crate::{Manifest, Method, Status, Symbol, check};
+use crate::internal::Manifest;
+use crate::{Method, Status, Symbol, check};
 
 const ITEMS: &str = "
 use std::io::Write;

@@ -8,7 +8,7 @@ use interlock_model_runner::{
 };
 
 use super::runner::Site;
-use super::{Execution, Observed, portable, shell_word};
+use super::{Execution, ExecutionKind, ExecutionResult, Observed, portable, shell_word};
 use crate::nearest::{did_you_mean, nearest};
 use crate::outcome::Status;
 use crate::{ControlMode, ModelCheck};
@@ -173,10 +173,10 @@ pub(super) fn execution(site: &Site, run: &ModelRun, check: &ModelCheck) -> Exec
             .map(|own| format!(" {}", shell_word(&own))),
     );
     Execution {
-        kind: "model".to_owned(),
+        kind: ExecutionKind::Model,
         name: run.name.clone(),
         bug: run.twin.as_ref().map(|twin| twin.bug.clone()),
-        result: run.verdict.kind().to_owned(),
+        result: ExecutionResult::of_model(&run.verdict),
         summary: summary(run),
         question: described(|own| &own.question),
         property: described(|own| &own.property),

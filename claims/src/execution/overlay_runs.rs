@@ -10,7 +10,7 @@ use interlock_model_runner::{
 
 use super::runner::Site;
 use super::test_runs::expects_hang;
-use super::{Execution, Observed, model_runs, shell_word};
+use super::{Execution, ExecutionKind, ExecutionResult, Observed, model_runs, shell_word};
 use crate::outcome::Status;
 use crate::{ModelCheck, RestoredBug, TestCheck};
 
@@ -63,16 +63,18 @@ impl OverlaidTests {
         let unresolved = || Status::Unresolved(format!("under the overlay: {summary}"));
         let (result, status) = match &run.verdict {
             _ if run.is_failure() && symptom.is_none_or(|own| failure.contains(own)) => {
-                ("failed", Status::Fail)
+                (ExecutionResult::Failed, Status::Fail)
             }
             _ if run.is_failure() => {
                 let why = format!("it fails with another symptom: {failure}");
-                ("failed", Status::Unresolved(why))
+                (ExecutionResult::Failed, Status::Unresolved(why))
             }
-            Verdict::Hung(_) if expects_hang(bug, summary) => ("hung", Status::Fail),
-            Verdict::Hung(_) => ("hung", unresolved()),
-            verdict if run.is_fine() && *verdict != Verdict::NotRun => ("passed", Status::Pass),
-            _ => ("no-result", unresolved()),
+            Verdict::Hung(_) if expects_hang(bug, summary) => (ExecutionResult::Hung, Status::Fail),
+            Verdict::Hung(_) => (ExecutionResult::Hung, unresolved()),
+            verdict if run.is_fine() && *verdict != Verdict::NotRun => {
+                (ExecutionResult::Passed, Status::Pass)
+            }
+            _ => (ExecutionResult::NoResult, unresolved()),
         };
 
         let mut arguments = site.workspace.test_arguments(&test.target);
@@ -80,9 +82,9 @@ impl OverlaidTests {
         arguments.push(test.name.clone());
         let arguments = Vec::from_iter(arguments.iter().map(|own| shell_word(own)));
         let execution = Execution {
-            kind: "test".to_owned(),
+            kind: ExecutionKind::Test,
             name: test.name.clone(),
-            result: result.to_owned(),
+            result,
             summary: format!("{summary}, under the overlay"),
             command: format!(
                 "cargo interlock model run --overlay {}",

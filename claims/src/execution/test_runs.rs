@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use interlock_model_runner::{RunOptions, TestBinaries, TestTarget, TestVerdict};
 
 use super::runner::Site;
-use super::{Execution, Observed, Recording, portable, shell_word};
+use super::{Execution, ExecutionKind, ExecutionResult, Observed, Recording, portable, shell_word};
 use crate::nearest::{did_you_mean, nearest};
 use crate::outcome::Status;
 use crate::{Method, Restoration, RestoredBug, TestCheck};
@@ -156,7 +156,7 @@ impl Tests {
         };
         let name = &request.test.name;
         let (result, failure, status) = match verdict {
-            TestVerdict::Passed => ("passed", None, Status::Pass),
+            TestVerdict::Passed => (ExecutionResult::Passed, None, Status::Pass),
             TestVerdict::Failed { message, output } => {
                 // The harness prints the test's name, which may contain the symptom's words.
                 let said = format!("{message}\n{}", output.replace(name, ""));
@@ -166,22 +166,30 @@ impl Tests {
                     )),
                     None => Status::Fail,
                 };
-                ("failed", Some(portable(message)), status)
+                (ExecutionResult::Failed, Some(portable(message)), status)
             }
             TestVerdict::Hung(why) if expects_hang(bug, why) => {
-                ("hung", Some(why.clone()), Status::Fail)
+                (ExecutionResult::Hung, Some(why.clone()), Status::Fail)
             }
-            TestVerdict::Hung(why) => ("hung", Some(why.clone()), Status::Unresolved(why.clone())),
-            TestVerdict::NoResult(why) => ("no-result", None, Status::Unresolved(portable(why))),
+            TestVerdict::Hung(why) => (
+                ExecutionResult::Hung,
+                Some(why.clone()),
+                Status::Unresolved(why.clone()),
+            ),
+            TestVerdict::NoResult(why) => (
+                ExecutionResult::NoResult,
+                None,
+                Status::Unresolved(portable(why)),
+            ),
             _ => return Observed::nothing("the test's verdict is not understood"),
         };
 
         let execution = Execution {
-            kind: "test".to_owned(),
+            kind: ExecutionKind::Test,
             name: name.clone(),
             bug: request.switch.as_ref().map(|(_, bug)| bug.clone()),
-            result: result.to_owned(),
-            summary: result.replace('-', " "),
+            summary: result.word().replace('-', " "),
+            result,
             failure,
             command: request.command(site),
             ..Execution::default()
@@ -221,10 +229,11 @@ impl Tests {
     }
 }
 
-/// Returns `true` if a hang, which `why` describes, is a symptom of the bug.
+/// Returns `true` if a hang, which `why` describes, is a symptom of the bug. The symptom `hung`
+/// stands for any hang, however it is described.
 pub(crate) fn expects_hang(bug: Option<&RestoredBug>, why: &str) -> bool {
     bug.is_some_and(|bug| match &bug.symptom {
-        Some(symptom) => why.contains(symptom),
+        Some(symptom) => symptom == ExecutionResult::Hung.word() || why.contains(symptom),
         None => bug.by.keeps_tests(),
     })
 }

@@ -73,6 +73,14 @@ pub enum Method {
         /// The rules. There is at least one.
         rules: Vec<EventRule>,
     },
+    /// A check with an unknown key or a value of the wrong type. It is never run.
+    #[doc(hidden)]
+    Malformed {
+        /// The kind as written.
+        kind: String,
+        /// The problems with the keys.
+        why: String,
+    },
 }
 
 /// The order that a check of kind `order` requires.
@@ -119,7 +127,7 @@ pub enum Restoration {
     Patch {
         /// The file's path, relative to the manifest.
         file: String,
-        /// The file's content, once [`Manifest::read_patches`](super::Manifest::read_patches) has
+        /// The file's content, once [`Manifest::read_patches`](crate::Manifest::read_patches) has
         /// read it.
         text: Option<String>,
     },
@@ -171,7 +179,7 @@ impl Method {
             Method::Guarded { check, .. } => check.word(),
             Method::Model(_) => "model",
             Method::Test(_) | Method::OverlaidTest(_) | Method::RecordedTest(_) => "test",
-            Method::Incomplete { kind, .. } => kind,
+            Method::Incomplete { kind, .. } | Method::Malformed { kind, .. } => kind,
         }
     }
 
@@ -207,6 +215,35 @@ impl Method {
         }
     }
 
+    /// Returns `true` if the check cannot run, because its keys are missing or wrong.
+    #[must_use]
+    pub fn is_incomplete(&self) -> bool {
+        matches!(self, Method::Incomplete { .. } | Method::Malformed { .. })
+    }
+
+    /// Returns the functions, locks, events and other names among the check's arguments.
+    pub(crate) fn names(&self) -> Vec<&str> {
+        let mut names: Vec<&str> = match self {
+            Method::Guarded { check, .. } => return check.names(),
+            Method::Function(CheckKind::LintAbsent { lint, .. }) => vec![lint],
+            Method::Function(CheckKind::CallAbsentUnderLock { call, lock, .. }) => vec![call, lock],
+            Method::Function(CheckKind::CallPresent { call, .. }) => vec![call],
+            Method::Function(kind) => Vec::from_iter(kind.lock()),
+            Method::Order { order, .. } => order.names(),
+            Method::Events { rules, .. } => rules.iter().flat_map(names_in_rule).collect(),
+            Method::GraphAcyclic { module } => Vec::from_iter(module.as_deref()),
+            Method::AcquiredBefore { first, second, .. } => vec![first, second],
+            Method::LintAbsentFor { lint, lock, .. } => vec![lint, lock],
+            Method::Model(model) => vec![&model.name],
+            Method::Test(test) | Method::OverlaidTest(test) | Method::RecordedTest(test) => {
+                vec![&test.name]
+            }
+            Method::Incomplete { .. } | Method::Malformed { .. } => Vec::new(),
+        };
+        names.extend(self.symbol().map(|symbol| symbol.pattern.as_str()));
+        names
+    }
+
     /// Returns `true` if the check builds and runs code of the target.
     #[must_use]
     pub fn is_executed(&self) -> bool {
@@ -233,6 +270,32 @@ impl Method {
                 Some(test)
             }
             _ => None,
+        }
+    }
+}
+
+fn names_in_rule(rule: &EventRule) -> Vec<&str> {
+    let mut names = vec![rule.event.as_str()];
+    names.extend(
+        rule.qualifiers
+            .iter()
+            .map(|qualifier| qualifier.value.as_str()),
+    );
+    names
+}
+
+impl OrderRule {
+    fn names(&self) -> Vec<&str> {
+        match self {
+            OrderRule::Declared(id) => vec![id],
+            OrderRule::Stated {
+                after,
+                require,
+                before,
+            } => {
+                let events = after.iter().chain(require).chain(before);
+                events.map(String::as_str).collect()
+            }
         }
     }
 }
@@ -308,7 +371,9 @@ impl fmt::Display for Method {
                 "a recorded run of the test `{}` has no finding",
                 test.name
             ),
-            Method::Incomplete { kind, .. } => write!(f, "a check of kind `{kind}`"),
+            Method::Incomplete { kind, .. } | Method::Malformed { kind, .. } => {
+                write!(f, "a check of kind `{kind}`")
+            }
         }
     }
 }

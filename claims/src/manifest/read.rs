@@ -15,6 +15,7 @@ use super::{
     TargetSource, sha256,
 };
 use crate::nearest::{did_you_mean, nearest};
+use crate::verdict::VerdictKind;
 
 /// The check kinds.
 const KINDS: [&str; 11] = [
@@ -32,7 +33,12 @@ const KINDS: [&str; 11] = [
 ];
 
 /// The verdicts that an override can accept.
-const OVERRIDABLE: [&str; 4] = ["REFUTED", "INCONCLUSIVE", "STALE", "NOT RUN"];
+const OVERRIDABLE: [VerdictKind; 4] = [
+    VerdictKind::Refuted,
+    VerdictKind::Inconclusive,
+    VerdictKind::Stale,
+    VerdictKind::NotRun,
+];
 
 pub(super) fn manifest(file: &str, text: &str) -> Result<(Manifest, Terms), ManifestError> {
     let failed = |problems| ManifestError {
@@ -126,18 +132,14 @@ fn target(root: &Table<'_>, defaults: &mut Defaults) -> Option<(Target, Vec<Buil
 
 fn build(table: &Table<'_>, packages: &[String]) -> Build {
     let no_default_features = table.flag("default_features") == Some(false);
-    let mut build = Build {
+    let build = Build {
         features: table.texts("features"),
         cfgs: table.texts("cfg"),
         no_default_features,
         packages: packages.to_vec(),
+        all_features: table.flag("all_features") == Some(true),
+        profile: table.optional("profile"),
     };
-    if table.flag("all_features") == Some(true) {
-        build.enable_all_features();
-    }
-    if let Some(profile) = table.optional("profile") {
-        build.set_profile(&profile);
-    }
     table.reject_unknown_keys();
     build
 }
@@ -246,8 +248,9 @@ fn overridden(claim: &Table<'_>) -> Option<Override> {
     let table = claim.optional_table("override", "`[claim.override]`")?;
     let written = table.required("accepts");
     let accepts = written.value.trim().to_uppercase().replace(['-', '_'], " ");
-    if !accepts.is_empty() && !OVERRIDABLE.contains(&accepts.as_str()) {
-        let message = format!("`accepts` must be one of {}", OVERRIDABLE.join(", "));
+    let words = OVERRIDABLE.map(VerdictKind::word);
+    if !accepts.is_empty() && !words.contains(&accepts.as_str()) {
+        let message = format!("`accepts` must be one of {}", words.join(", "));
         table.document.problem(written.line, message);
     }
     let overridden = Override {
@@ -322,8 +325,7 @@ pub(super) fn symbol(table: &Table<'_>, key: &'static str) -> Symbol {
 
 fn check(table: &Table<'_>, defaults: &Defaults) -> (Check, Method) {
     let mut method = unguarded(table, defaults);
-    if table.has("doubts") && !method.is_executed() && !matches!(method, Method::Incomplete { .. })
-    {
+    if table.has("doubts") && !method.is_executed() && !method.is_incomplete() {
         method = Method::Guarded {
             check: Box::new(method),
             doubts: table.texts("doubts"),

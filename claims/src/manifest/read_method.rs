@@ -26,7 +26,7 @@ pub(super) struct Defaults {
 /// Parses a check of the given kind. Manifests have always been allowed to give these kinds any
 /// keys, so a wrong key leaves the check undecided and does not make the manifest invalid.
 pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Method {
-    let (method, problems) = table.tentatively(|table| {
+    let (method, document) = table.tentatively(|table| {
         table.has("kind");
         let method = match kind {
             "order" => order(table),
@@ -57,6 +57,8 @@ pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Meth
         table.reject_unknown_keys();
         method
     });
+    let is_malformed = document.is_malformed();
+    let problems = document.into_problems();
     if problems.is_empty() {
         return method;
     }
@@ -65,9 +67,12 @@ pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Meth
         .iter()
         .map(|problem| format!("line {}: {}", problem.line, problem.message))
         .collect();
-    Method::Incomplete {
-        kind: kind.to_owned(),
-        why: problems.join("; "),
+    let kind = kind.to_owned();
+    let why = problems.join("; ");
+    if is_malformed {
+        Method::Malformed { kind, why }
+    } else {
+        Method::Incomplete { kind, why }
     }
 }
 

@@ -1,14 +1,14 @@
 //! A TOML table that tracks its line and the keys that were read, so that all other keys can be
 //! reported as unknown.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::ops::Range;
 use std::rc::Rc;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::{MUST_BE, Problem, UNKNOWN_KEY};
+use super::Problem;
 use crate::nearest::nearest;
 
 /// A manifest's line index and the problems found so far.
@@ -16,6 +16,8 @@ pub(super) struct Document {
     /// The byte offsets of the newlines.
     newlines: Rc<[usize]>,
     problems: RefCell<Vec<Problem>>,
+    /// `true` if a key is unknown, or a value has the wrong type.
+    is_malformed: Cell<bool>,
 }
 
 impl Document {
@@ -23,6 +25,7 @@ impl Document {
         Document {
             newlines: text.match_indices('\n').map(|(at, _)| at).collect(),
             problems: RefCell::default(),
+            is_malformed: Cell::default(),
         }
     }
 
@@ -35,6 +38,16 @@ impl Document {
             line,
             message: message.into(),
         });
+    }
+
+    /// Records an unknown key, or a value of the wrong type.
+    fn mistake(&self, line: usize, message: String) {
+        self.is_malformed.set(true);
+        self.problem(line, message);
+    }
+
+    pub(super) fn is_malformed(&self) -> bool {
+        self.is_malformed.get()
     }
 
     pub(super) fn into_problems(self) -> Vec<Problem> {
@@ -77,13 +90,14 @@ impl<'a> Table<'a> {
     }
 
     /// Reads the table with `read`, and returns its problems instead of recording them.
-    pub(super) fn tentatively<T>(&self, read: impl FnOnce(&Table<'_>) -> T) -> (T, Vec<Problem>) {
+    pub(super) fn tentatively<T>(&self, read: impl FnOnce(&Table<'_>) -> T) -> (T, Document) {
         let document = Document {
             newlines: self.document.newlines.clone(),
             problems: RefCell::default(),
+            is_malformed: Cell::default(),
         };
         let value = read(&Table::new(self.what, self.line, &document, self.entries));
-        (value, document.into_problems())
+        (value, document)
     }
 
     /// Returns the value of `key`, and marks the key as known.
@@ -108,9 +122,9 @@ impl<'a> Table<'a> {
 
     fn wrong_type(&self, key: &str, value: &Spanned<DeValue<'_>>, expected: &str) {
         let found = value.get_ref().type_str();
-        self.document.problem(
+        self.document.mistake(
             self.document.line(value.span()),
-            format!("`{key}` of {} {MUST_BE} {expected}, not {found}", self.what),
+            format!("`{key}` of {} must be {expected}, not {found}", self.what),
         );
     }
 
@@ -159,7 +173,7 @@ impl<'a> Table<'a> {
         if day.is_none() {
             let message = format!("`{key}` of {} must be a day, such as 2027-03-31", self.what);
             self.document
-                .problem(self.document.line(value.span()), message);
+                .mistake(self.document.line(value.span()), message);
         }
         day.map(|day| day.to_string()).unwrap_or_default()
     }
@@ -282,9 +296,9 @@ impl<'a> Table<'a> {
                 .first()
                 .map_or(String::new(), |near| format!("; did you mean `{near}`?"));
             let line = self.document.line(key.span());
-            self.document.problem(
+            self.document.mistake(
                 line,
-                format!("{UNKNOWN_KEY} `{name}` in {}{suggestion}", self.what),
+                format!("unknown key `{name}` in {}{suggestion}", self.what),
             );
         }
     }

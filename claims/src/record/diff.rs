@@ -1,9 +1,7 @@
 //! The differences between two records of an audit.
 
 use super::{Changes, Record, RecordedClaim};
-
-/// The confidence levels, weakest first.
-const CONFIDENCES: [&str; 3] = ["LOW", "MEDIUM", "HIGH"];
+use crate::verdict::{Confidence, VerdictKind};
 
 /// The differences between two records.
 #[derive(Clone, Debug)]
@@ -85,19 +83,20 @@ impl<'r> AuditDiff<'r> {
     /// gone, otherwise 0.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
-        let is = |claim: Option<&RecordedClaim>, word| claim.is_some_and(|own| own.verdict == word);
-        let is_refuted = |own: &ClaimDiff<'_>| is(own.new, "REFUTED") && !is(own.old, "REFUTED");
-        let is_lost = |own: &ClaimDiff<'_>| {
-            (is(own.old, "VERIFIED") || is(own.old, "GUARDED"))
-                && matches!(own.trend, Trend::Worse | Trend::Removed)
-        };
-        if self.claims.iter().any(is_refuted) {
-            3
-        } else if self.claims.iter().any(is_lost) {
-            4
-        } else {
-            0
+        let mut code = 0;
+        for claim in &self.claims {
+            let old = claim.old.and_then(RecordedClaim::verdict_kind);
+            let new = claim.new.and_then(RecordedClaim::verdict_kind);
+            if new == Some(VerdictKind::Refuted) && old != new {
+                return 3;
+            }
+            if old.is_some_and(VerdictKind::holds)
+                && matches!(claim.trend, Trend::Worse | Trend::Removed)
+            {
+                code = 4;
+            }
         }
+        code
     }
 }
 
@@ -125,13 +124,12 @@ fn trend(old: Option<&RecordedClaim>, new: Option<&RecordedClaim>) -> Trend {
     }
 }
 
-fn strength(claim: &RecordedClaim) -> (u8, Option<usize>) {
-    let verdict = match claim.verdict.as_str() {
-        "REFUTED" => 0,
-        "GUARDED" => 2,
-        "VERIFIED" => 3,
+fn strength(claim: &RecordedClaim) -> (u8, Option<Confidence>) {
+    let verdict = match claim.verdict_kind() {
+        Some(VerdictKind::Refuted) => 0,
+        Some(VerdictKind::Guarded) => 2,
+        Some(VerdictKind::Verified) => 3,
         _ => 1,
     };
-    let is_it = |word: &&str| claim.confidence.as_deref() == Some(word);
-    (verdict, CONFIDENCES.iter().position(is_it))
+    (verdict, claim.confidence_level())
 }

@@ -1,59 +1,13 @@
-//! The digests that a record keeps of a claim and of functions.
+//! The digests that a record keeps of functions.
 
 use std::collections::BTreeMap;
 
 use interlock_source::Workspace;
 
 use crate::manifest::sha256;
-use crate::{Build, Claim, Method, OrderRule, Restoration, control};
 
 /// The number of hexadecimal digits that a record keeps of a SHA-256.
 const N_DIGITS: usize = 24;
-
-/// Returns the digest of everything in the manifest that decides a claim's verdict.
-pub(crate) fn definition(claim: &Claim, builds: &[Build], workspace: &Workspace) -> String {
-    let mut lines = vec![claim.title.clone()];
-    lines.extend(builds.iter().map(ToString::to_string));
-    lines.extend(claim.scope.iter().map(|symbol| symbol.pattern.clone()));
-    lines.extend(claim.assumes.iter().map(|own| own.about.to_string()));
-    for method in &claim.methods {
-        let matches = method.symbol().map(|symbol| symbol.matches);
-        lines.push(format!("{method} {matches:?}"));
-        if let Method::Guarded { doubts, .. } = method {
-            lines.push(format!("{doubts:?}"));
-        }
-        match method.unguarded() {
-            Method::Model(model) => lines.extend(model.package.clone()),
-            Method::Test(test) | Method::OverlaidTest(test) | Method::RecordedTest(test) => {
-                lines.extend(test.target.arguments())
-            }
-            Method::Order {
-                order: OrderRule::Declared(id),
-                ..
-            } => {
-                let declared = workspace.declared_orders().iter();
-                lines.extend(
-                    declared
-                        .filter(|own| own.id == *id)
-                        .map(ToString::to_string),
-                );
-            }
-            _ => {}
-        }
-    }
-    for (control, bug) in claim.controls.iter().zip(&claim.bugs) {
-        lines.push(format!("{:?} {:?}", control.checks, bug.symptom));
-        lines.push(match &bug.by {
-            Restoration::Edits => control::described(control),
-            Restoration::Patch { text, .. } => text.clone().unwrap_or_default(),
-            Restoration::Commit { revision, files } => format!("{revision} {files:?}"),
-            Restoration::CommitWithTests { revision } => format!("{revision} with tests"),
-            Restoration::Undo(undo) => undo.described(),
-            Restoration::Switch { bug, variable } => format!("{bug} {variable:?}"),
-        });
-    }
-    short(&lines.join("\0"))
-}
 
 /// Returns the digest of the functions at each path, from the first build that has the path. The
 /// function's own name is left out, so that a renamed function keeps its digest.

@@ -9,10 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_source::{SymbolPattern, Workspace};
 
 use super::{Changes, Record, RecordedClaim, RecordedControl, file_digests, function_digests};
+use crate::internal::{ClaimResult, Verdict};
 use crate::outcome::Status;
 use crate::suggestions::symbol_of;
 use crate::symbol_record::patterns;
-use crate::{Claim, ClaimResult, ControlResult, ControlVerdict, Copies, RestoredBug, Verdict};
+use crate::{Claim, Copies, RestoredBug};
 
 /// A record, compared with today's source.
 pub(crate) struct Recall<'r> {
@@ -97,38 +98,6 @@ fn moved_revisions(claim: &Claim, then: &RecordedClaim, copies: &dyn Copies) -> 
         .zip(&then.controls)
         .filter_map(moved)
         .collect()
-}
-
-impl RecordedClaim {
-    /// Returns the recorded status of a check.
-    pub(crate) fn status(&self, check: usize) -> Status {
-        let why = self.checks[check].reason.clone().unwrap_or_default();
-        match self.checks[check].status.as_str() {
-            "pass" => Status::Pass,
-            "fail" => Status::Fail,
-            "not run" => Status::NotRun(why),
-            _ => Status::Unresolved(why),
-        }
-    }
-}
-
-impl RecordedControl {
-    pub(crate) fn restored(&self, title: Option<String>) -> ControlResult {
-        let why = self.reason.clone().unwrap_or_default();
-        let failed = self.failed_checks.iter();
-        ControlResult {
-            title,
-            edits: Vec::new(),
-            failed_checks: failed.filter_map(|own| own.checked_sub(1)).collect(),
-            evidence: Vec::new(),
-            verdict: match self.result.as_str() {
-                "noticed" => ControlVerdict::MadeFail,
-                "not noticed" => ControlVerdict::DidNotFail(why),
-                "could not be applied" => ControlVerdict::CouldNotApply(why),
-                _ => ControlVerdict::NotRun(why),
-            },
-        }
-    }
 }
 
 /// Proposes a new symbol for each one that matches no function today, if exactly one function has

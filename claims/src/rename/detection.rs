@@ -6,10 +6,11 @@ use super::relocation::{Relocation, has_code_of, meant_functions, relocate};
 use super::rewriting::{Content, is_operation, strings};
 use super::words::{Comparison, paths, words};
 use super::{Rename, SourceNames, is_capitalised};
+use crate::UndoEdit;
 use crate::analysis::Analysis;
 use crate::callee::bare_name;
+use crate::internal::Manifest;
 use crate::nearest::last_two_segments;
-use crate::{Manifest, UndoEdit};
 
 /// The old and new code from which renames are inferred.
 struct Detection<'a> {

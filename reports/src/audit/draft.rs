@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use interlock_claims::internal::{FixOutline, Undo};
+use interlock_claims::internal::{Build, FixOutline, Undo};
 use interlock_claims::{
-    Assumed, Bound, Build, CheckKind, Draft, DraftClaim, DraftControl, EventRule, Method, OrderRule,
+    Assumed, Bound, CheckKind, Draft, DraftClaim, DraftControl, EventRule, Method, OrderRule,
 };
 
 use crate::text::visible::visible_line;
@@ -23,10 +23,10 @@ pub fn audit_draft(draft: &Draft, path: &str, build: &Build) -> String {
         .to_owned();
     target += &key("path", path);
     target += &list("features", &build.features);
-    target += &list("cfg", &build.written_cfgs());
+    target += &list("cfg", &build.cfgs);
     target += &list("packages", &build.packages);
-    target.extend(build.profile().map(|name| key("profile", name)));
-    if build.has_all_features() {
+    target.extend(build.profile.as_ref().map(|name| key("profile", name)));
+    if build.all_features {
         target += "all_features = true\n";
     }
     if build.no_default_features {

@@ -1,7 +1,7 @@
 //! Says how much of a fix an audit guards, in the words that all formats share.
 
-use interlock_claims::internal::{FixCoverage, Piece, Unguarded};
-use interlock_claims::{ClaimResult, Method};
+use interlock_claims::Method;
+use interlock_claims::internal::{ClaimResult, FixCoverage, Piece, Unguarded};
 use serde_json::{Value, json};
 
 use crate::audit::report::AuditPage;

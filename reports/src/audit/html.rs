@@ -1,24 +1,18 @@
 //! Renders audits as one self-contained HTML page. The content is that of the Markdown report, so
 //! the two cannot differ.
 
+use interlock_claims::internal::VerdictKind;
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd, html::push_html};
 
 use crate::audit::markdown::{FOLDS, page_markdown};
-use crate::audit::report::{AuditPage, AuditReport, VERDICTS, is_web};
+use crate::audit::report::{AuditPage, is_web};
 use crate::text::visible::visible;
 
 const STYLE: &str = include_str!("html.css");
 const SIGNATURE: &str =
     "<p class=\"signature\"><span>Read by</span><span>Date</span><span>Signature</span></p>\n";
 
-/// Renders audits as an HTML page without scripts or external resources. In print, each audit starts
-/// a page, and ends with a line to sign.
-#[must_use]
-pub fn audit_html(reports: &[AuditReport<'_>]) -> String {
-    pages_html(&AuditPage::without_code(reports))
-}
-
-/// Renders [`audit_html`] with the code of each claim.
+/// Renders [`audit_html`](crate::audit_html) with the code of each claim.
 #[must_use]
 pub fn pages_html(pages: &[AuditPage<'_>]) -> String {
     let names: Vec<&str> = pages.iter().map(|own| own.report.name).collect();
@@ -60,7 +54,7 @@ fn html(markdown: &str) -> String {
             }
             Event::Text(text) if is_in_diff => Event::Html(diff(&text).into()),
             Event::Start(Tag::Strong) => match events.get(at + 1) {
-                Some(Event::Text(word)) if VERDICTS.contains(&&**word) => {
+                Some(Event::Text(word)) if VerdictKind::parse(word).is_some() => {
                     let class = word.to_lowercase().replace(' ', "-");
                     Event::Html(format!("<strong class=\"verdict {class}\">").into())
                 }

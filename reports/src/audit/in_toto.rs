@@ -1,20 +1,13 @@
 //! Renders audits as unsigned in-toto statements with the predicate for test results.
 
-use interlock_claims::{ClaimResult, Verdict};
+use interlock_claims::internal::{ClaimResult, Verdict};
 use serde_json::{Value, json};
 
 use crate::audit::fix::{fix_json, pinning_claims};
-use crate::audit::report::{AuditPage, AuditReport};
+use crate::audit::report::AuditPage;
 use crate::text::visible::json_text;
 
-/// Renders each audit as one line with an in-toto statement. The commit is a subject only if the
-/// audited source was exactly that commit's. A GUARDED claim is not proven, so it counts as warned.
-#[must_use]
-pub fn audit_in_toto(reports: &[AuditReport<'_>]) -> String {
-    pages_in_toto(&AuditPage::without_code(reports))
-}
-
-/// Renders [`audit_in_toto`] with the pieces of each fix.
+/// Renders [`audit_in_toto`](crate::audit_in_toto) with the pieces of each fix.
 #[must_use]
 pub fn pages_in_toto(pages: &[AuditPage<'_>]) -> String {
     let line = |page| json_text(&statement(page).to_string());

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use interlock_claims::internal::{ClaimResult, Evidence, Execution};
 use interlock_claims::{
-    AppliedEdit, ClaimResult, Confidence, ControlMode, Environment, Evidence, Execution, Method,
-    Place, Record, Restoration,
+    AppliedEdit, Confidence, ControlMode, Environment, Method, Place, Record, Restoration,
 };
 use serde_json::{Value, json};
 
@@ -65,13 +65,7 @@ fn functions(report: &AuditReport<'_>) -> impl Iterator<Item = Value> {
     users.into_iter().map(entry)
 }
 
-/// Renders each audit as one line of JSON.
-#[must_use]
-pub fn audit_json(reports: &[AuditReport<'_>]) -> String {
-    pages_json(&AuditPage::without_code(reports))
-}
-
-/// Renders [`audit_json`] with the pieces of each fix.
+/// Renders [`audit_json`](crate::audit_json) with the pieces of each fix.
 #[must_use]
 pub fn pages_json(pages: &[AuditPage<'_>]) -> String {
     let line = |page| json_text(&full(page).to_string());
@@ -151,10 +145,10 @@ fn execution(run: &Execution) -> Value {
     let mut fields = json!({
         "check": run.check,
         "control": run.control,
-        "kind": run.kind,
+        "kind": run.kind.word(),
         "name": run.name,
         "bug": run.bug,
-        "result": run.result,
+        "result": run.result.word(),
         "summary": run.summary,
         "question": run.question,
         "property": run.property,
@@ -231,7 +225,7 @@ fn add_evidence(object: &mut Value, result: &ClaimResult) {
         "scope": symbols.collect::<Value>(),
         "assumptions": assumed.collect::<Value>(),
         "unread": result.unread,
-        "remarks": result.remarks,
+        "remarks": Value::from_iter(result.remarks.iter().map(ToString::to_string)),
         "changes": result.changes,
         "last_verified": result.last_verified,
     });

@@ -1,20 +1,20 @@
 //! Renders audits as JUnit XML: one suite per audit, and one test case per claim.
 
-use interlock_claims::{ClaimResult, Verdict};
+use interlock_claims::internal::{ClaimResult, Verdict};
 
 use crate::audit::fix::fix_notes;
-use crate::audit::report::{AuditPage, AuditReport, claim_outcome, claim_override, unfollowed};
+use crate::audit::report::{AuditPage, claim_outcome, claim_override, unfollowed};
 use crate::model::junit::escaped;
 
-/// Renders audits as JUnit XML. A REFUTED claim is a failure, and an INCONCLUSIVE or STALE one an
-/// error. A claim that was NOT RUN, or whose override applies, is skipped. A GUARDED claim passes,
-/// and its output lists the calls that were not followed.
-#[must_use]
-pub fn audit_junit(reports: &[AuditReport<'_>]) -> String {
-    pages_junit(&AuditPage::without_code(reports))
+/// The XML element that marks a test case as no success.
+#[derive(Clone, Copy, PartialEq)]
+enum Element {
+    Failure,
+    Error,
+    Skipped,
 }
 
-/// Renders [`audit_junit`] with the pieces of each fix.
+/// Renders [`audit_junit`](crate::audit_junit) with the pieces of each fix.
 #[must_use]
 pub fn pages_junit(pages: &[AuditPage<'_>]) -> String {
     let all = || pages.iter().flat_map(|page| &page.report.audit.claims);
@@ -24,7 +24,7 @@ pub fn pages_junit(pages: &[AuditPage<'_>]) -> String {
         let (name, claims) = (escaped(report.name), report.audit.claims.iter());
         let environment = report.audit.environment.as_ref();
         let time = environment.map_or(0, |own| own.duration_s);
-        let is_skipped = |own: &&ClaimResult| element(own) == Some("skipped");
+        let is_skipped = |own: &&ClaimResult| element(own) == Some(Element::Skipped);
         let (counts, n_skipped) = (
             counts(claims.clone()),
             claims.clone().filter(is_skipped).count(),
@@ -45,19 +45,19 @@ pub fn pages_junit(pages: &[AuditPage<'_>]) -> String {
 fn counts<'a>(claims: impl Iterator<Item = &'a ClaimResult>) -> String {
     let elements: Vec<_> = claims.map(element).collect();
     let n_of = |name| elements.iter().filter(|own| **own == Some(name)).count();
-    let (n_tests, n_failures, n_errors) = (elements.len(), n_of("failure"), n_of("error"));
+    let (n_tests, n_failures, n_errors) =
+        (elements.len(), n_of(Element::Failure), n_of(Element::Error));
     format!("tests=\"{n_tests}\" failures=\"{n_failures}\" errors=\"{n_errors}\"")
 }
 
 /// Returns the XML element that marks a claim's test case, or `None` for a success.
-fn element(result: &ClaimResult) -> Option<&'static str> {
+fn element(result: &ClaimResult) -> Option<Element> {
     match result.verdict {
-        Verdict::Verified => None,
-        _ if result.verdict.is_guarded() => None,
-        _ if result.is_overridden => Some("skipped"),
-        Verdict::NotRun(_) => Some("skipped"),
-        Verdict::Refuted => Some("failure"),
-        Verdict::Inconclusive(_) | Verdict::Stale => Some("error"),
+        Verdict::Verified | Verdict::Guarded | Verdict::Lowered => None,
+        _ if result.is_overridden => Some(Element::Skipped),
+        Verdict::NotRun(_) => Some(Element::Skipped),
+        Verdict::Refuted => Some(Element::Failure),
+        Verdict::Inconclusive(_) | Verdict::Stale => Some(Element::Error),
     }
 }
 
@@ -65,12 +65,11 @@ fn case(suite: &str, result: &ClaimResult) -> String {
     let mut outcome = claim_outcome(result);
     outcome.extend(claim_override(result).map(|why| format!("; {why}")));
     let message = escaped(&outcome);
+    let verdict = &result.verdict;
     let marker = match element(result) {
-        Some("skipped") => format!("<skipped message=\"{message}\"/>"),
-        Some(name) => format!(
-            "<{name} message=\"{message}\" type=\"{}\"/>",
-            result.verdict
-        ),
+        Some(Element::Skipped) => format!("<skipped message=\"{message}\"/>"),
+        Some(Element::Failure) => format!("<failure message=\"{message}\" type=\"{verdict}\"/>"),
+        Some(Element::Error) => format!("<error message=\"{message}\" type=\"{verdict}\"/>"),
         None => String::new(),
     };
 

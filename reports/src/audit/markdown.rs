@@ -48,11 +48,11 @@ mod summary;
 mod symbol;
 mod words;
 
-use interlock_claims::internal::Listing;
-use interlock_claims::{Audit, ControlMode, Environment, TargetInfo, TargetSource, Verdict};
+use interlock_claims::internal::{Audit, Listing, Verdict};
+use interlock_claims::{ControlMode, Environment, TargetInfo, TargetSource};
 
 use crate::audit::fix::headline;
-use crate::audit::report::{AuditPage, AuditReport};
+use crate::audit::report::AuditPage;
 use crate::findings::coverage_text::counted;
 use crate::text::markdown::{code, prose};
 use brief::{Section, brief};
@@ -102,29 +102,7 @@ pub(crate) enum PartKind {
     Folded,
 }
 
-/// Renders the audit as Markdown.
-#[must_use]
-pub fn audit_markdown(audit: &Audit, provenance: Provenance<'_>) -> String {
-    let path = match &audit.target.target.source {
-        TargetSource::Path(path) => Some(path.as_str()),
-        TargetSource::Commit { .. } => None,
-    };
-    let report = AuditReport {
-        name: &audit.target.name,
-        audit,
-        provenance: Provenance {
-            source_base: provenance.source_base.or(path),
-            ..provenance
-        },
-        repository: None,
-        is_dirty: false,
-        workspace_prefix: "",
-        manifest_path: &audit.manifest_file,
-    };
-    page_markdown(&AuditPage::without_code(&[report])[0])
-}
-
-/// Renders [`audit_markdown`] with the code of each claim.
+/// Renders the audit as Markdown, with the code of each claim.
 #[must_use]
 pub fn page_markdown(page: &AuditPage<'_>) -> String {
     let text: String = parts(page).into_iter().map(|part| part.text).collect();
@@ -351,7 +329,8 @@ mod tests {
     use interlock_source::Coverage;
 
     use super::*;
-    use crate::sample;
+    use crate::internal::AuditReport;
+    use crate::{audit_markdown, sample};
 
     const PROVENANCE: Provenance<'static> = Provenance {
         date: Some("2026-01-02"),
@@ -418,7 +397,7 @@ mod tests {
 
     #[track_caller]
     fn check_says(audit: &Audit, provenance: Provenance<'_>, expected: &[&str]) {
-        let text = audit_markdown(audit, provenance);
+        let text = audit_markdown(&audit.clone().into(), provenance);
         let missing: Vec<_> = expected
             .iter()
             .filter(|line| !text.lines().any(|other| other == **line))

@@ -1,9 +1,11 @@
 //! Renders the table of several audits, and the differences between two records of one.
 
-use interlock_claims::{AuditDiff, ClaimDiff, Record, RecordedClaim, Trend};
+use std::fmt::Display;
+
+use interlock_claims::internal::VerdictKind;
+use interlock_claims::{AuditDiff, ClaimDiff, Confidence, Record, RecordedClaim, Trend};
 use serde_json::{Value, json};
 
-use crate::audit::report::VERDICTS;
 use crate::text::markdown::{cell, code, prose};
 use crate::text::visible::json_text;
 
@@ -26,23 +28,32 @@ pub fn audit_overview(audits: &[(String, Result<Record, String>)]) -> String {
 }
 
 fn row(record: &Record) -> [String; 5] {
-    let tally = |words: &[&str], of: fn(&RecordedClaim) -> Option<&str>| {
-        let counts = words.iter().filter_map(|word| {
-            let with = record.claims.iter().filter(|own| of(own) == Some(word));
-            let n_claims = with.count();
-            (n_claims > 0).then(|| format!("{n_claims} {word}"))
-        });
-        counts.collect::<Vec<_>>().join(", ")
-    };
     let controls = || record.claims.iter().flat_map(|claim| &claim.controls);
-    let n_noticed = controls().filter(|own| own.result == "noticed").count();
+    let n_noticed = controls().filter(|own| own.is_noticed()).count();
     [
         record.title.clone().unwrap_or_default(),
-        tally(&VERDICTS, |own| Some(&own.verdict)),
-        tally(&["HIGH", "MEDIUM", "LOW"], |own| own.confidence.as_deref()),
+        tally(record, &VerdictKind::ALL, RecordedClaim::verdict_kind),
+        tally(record, &Confidence::ALL, RecordedClaim::confidence_level),
         format!("{n_noticed} of {}", controls().count()),
         record.origin(),
     ]
+}
+
+/// Counts the claims that have each of `values`.
+fn tally<T: Copy + Display + PartialEq>(
+    record: &Record,
+    values: &[T],
+    value_of: fn(&RecordedClaim) -> Option<T>,
+) -> String {
+    let mut counts = Vec::new();
+    for value in values {
+        let found = record.claims.iter().filter_map(value_of);
+        let n_claims = found.filter(|found| found == value).count();
+        if n_claims > 0 {
+            counts.push(format!("{n_claims} {value}"));
+        }
+    }
+    counts.join(", ")
 }
 
 /// Renders the differences between two records as Markdown.

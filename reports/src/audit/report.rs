@@ -1,19 +1,9 @@
 //! The input of the audit formats, and the wording that they share.
 
-use interlock_claims::internal::{FixCoverage, Listing};
-use interlock_claims::{Audit, ClaimResult, Evidence, Place, Status, Verdict};
+use interlock_claims::internal::{Audit, ClaimResult, Evidence, FixCoverage, Listing, Verdict};
+use interlock_claims::{Place, Status};
 
 use crate::Provenance;
-
-/// The verdicts, worst first.
-pub(crate) const VERDICTS: [&str; 6] = [
-    "REFUTED",
-    "INCONCLUSIVE",
-    "STALE",
-    "NOT RUN",
-    "GUARDED",
-    "VERIFIED",
-];
 
 /// An audit, with the facts about its run that the formats for machines need.
 #[derive(Clone, Copy, Debug)]
@@ -46,13 +36,14 @@ pub struct AuditPage<'a> {
 }
 
 impl<'a> AuditPage<'a> {
-    pub(crate) fn without_code(reports: &[AuditReport<'a>]) -> Vec<AuditPage<'a>> {
-        let page = |report: &AuditReport<'a>| AuditPage {
-            report: *report,
+    /// Returns the page of an audit that has no listings and is about no fix.
+    #[must_use]
+    pub fn without_code(report: AuditReport<'a>) -> AuditPage<'a> {
+        AuditPage {
+            report,
             listings: &[],
             fix: None,
-        };
-        reports.iter().map(page).collect()
+        }
     }
 
     /// Returns the page for a document that travels without the source tree.
@@ -69,7 +60,7 @@ pub(crate) fn is_web(address: &str) -> bool {
 
 /// Returns `true` for VERIFIED and GUARDED, the verdicts that pass an audit.
 pub(crate) fn holds(verdict: &Verdict) -> bool {
-    *verdict == Verdict::Verified || verdict.is_guarded()
+    verdict.kind().holds()
 }
 
 /// Returns the calls that keep a GUARDED claim from being VERIFIED.
@@ -91,13 +82,12 @@ pub(crate) fn counterexample(result: &ClaimResult) -> Option<&Evidence> {
 #[must_use]
 pub fn claim_reason(result: &ClaimResult) -> Option<String> {
     match &result.verdict {
-        Verdict::Verified => None,
         Verdict::Refuted => Some(failures(result).join("; ")),
-        Verdict::Inconclusive(why) | Verdict::NotRun(why) => Some(why.clone()),
         Verdict::Stale if result.changes.is_empty() => {
             Some("a function that the recorded verdict rests on has changed since".to_owned())
         }
         Verdict::Stale => Some(result.changes.join("; ")),
+        verdict => verdict.reason().map(str::to_owned),
     }
 }
 
@@ -105,7 +95,7 @@ pub fn claim_reason(result: &ClaimResult) -> Option<String> {
 fn failures(result: &ClaimResult) -> Vec<String> {
     let checks = (1..).zip(&result.checks);
     let failed = checks.filter(|(_, check)| check.outcome.status == Status::Fail);
-    let failure = |(number, check): (usize, &interlock_claims::CheckResult)| {
+    let failure = |(number, check): (usize, &interlock_claims::internal::CheckResult)| {
         let mut runs = result.executions.iter();
         let run = runs.find(|run| run.check == number && run.control.is_none());
         let found = check.outcome.evidence.first().map(|found| &found.message);
@@ -144,22 +134,23 @@ pub(crate) fn first_place(result: &ClaimResult) -> Option<&Place> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{audit_in_toto, audit_json, audit_junit, audit_sarif, sample};
+    use crate::internal::{AuditPage, pages_in_toto, pages_json, pages_junit, pages_sarif};
+    use crate::sample;
 
     #[test]
     fn a_guarded_claim_passes_but_is_never_verified() {
         let mut audit = sample::audit::audit();
         audit.claims.retain(|own| own.verdict.is_guarded());
-        let reports = [sample::audit::report(&audit)];
+        let pages = [AuditPage::without_code(sample::audit::report(&audit))];
         for (text, expected) in [
-            (audit_json(&reports), r#""verdict":"GUARDED""#),
-            (audit_sarif(&reports), r#""results": []"#),
+            (pages_json(&pages), r#""verdict":"GUARDED""#),
+            (pages_sarif(&pages), r#""results": []"#),
             (
-                audit_junit(&reports),
+                pages_junit(&pages),
                 r#"failures="0" errors="0" skipped="0""#,
             ),
-            (audit_junit(&reports), "not followed: src/cluster.rs:4"),
-            (audit_in_toto(&reports), r#""warnedTests":["hooked"]"#),
+            (pages_junit(&pages), "not followed: src/cluster.rs:4"),
+            (pages_in_toto(&pages), r#""warnedTests":["hooked"]"#),
         ] {
             assert!(text.contains(expected), "{expected} in {text}");
             assert!(!text.contains("VERIFIED"), "{text}");

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use interlock_claims::{ClaimResult, Place, Status, Verdict};
+use interlock_claims::internal::{ClaimResult, Verdict};
+use interlock_claims::{Place, Status};
 use percent_encoding::utf8_percent_encode;
 use serde_json::{Value, json};
 
@@ -17,15 +18,7 @@ use crate::text::visible::{json_text, visible_line};
 /// The maximum length of a rule's description that GitHub accepts.
 const N_DESCRIPTION_CHARS_MAX: usize = 1024;
 
-/// Renders audits as one SARIF log with one run. A result's `kind` is `fail` for REFUTED, `review`
-/// for STALE, and otherwise `open`. A VERIFIED or GUARDED claim has no result, because code scanning
-/// shows every result as an open alert.
-#[must_use]
-pub fn audit_sarif(reports: &[AuditReport<'_>]) -> String {
-    pages_sarif(&AuditPage::without_code(reports))
-}
-
-/// Renders [`audit_sarif`] with the pieces of each fix.
+/// Renders [`audit_sarif`](crate::audit_sarif) with the pieces of each fix.
 #[must_use]
 pub fn pages_sarif(pages: &[AuditPage<'_>]) -> String {
     let reports = &Vec::from_iter(pages.iter().map(|page| page.report))[..];

@@ -1,19 +1,12 @@
 //! Renders audits as the summary of a GitHub Actions step.
 
 use crate::audit::markdown::parts;
-use crate::audit::report::{AuditPage, AuditReport};
+use crate::audit::report::AuditPage;
 
 /// The size of a step's summary above which GitHub drops all of it, less room for the last line.
 const N_BYTES_MAX: usize = 1024 * 1024 - 1024;
 
-/// Renders the Markdown report of each audit. Sections that do not fit GitHub's limit are left out
-/// and counted, the folded ones first.
-#[must_use]
-pub fn audit_github_summary(reports: &[AuditReport<'_>]) -> String {
-    pages_github_summary(&AuditPage::without_code(reports))
-}
-
-/// Renders [`audit_github_summary`] with the code of each claim.
+/// Renders [`audit_github_summary`](crate::audit_github_summary) with the code of each claim.
 #[must_use]
 pub fn pages_github_summary(pages: &[AuditPage<'_>]) -> String {
     within(pages, N_BYTES_MAX)
@@ -47,7 +40,7 @@ mod tests {
     #[test]
     fn the_details_are_the_first_to_go() {
         let audit = sample::audit::audit();
-        let pages = AuditPage::without_code(&[sample::audit::report(&audit)]);
+        let pages = [AuditPage::without_code(sample::audit::report(&audit))];
         let whole = within(&pages, usize::MAX);
         assert!(!whole.contains("did not fit") && !whole.contains("]("));
 

@@ -1,3 +1,4 @@
-//! Released items that the tool itself no longer uses.
+//! The released renderers. Each converts its released input, and calls its twin in `internal`.
 
+pub(crate) mod audit;
 pub(crate) mod findings;

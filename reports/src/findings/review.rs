@@ -47,6 +47,20 @@ pub fn review_markdown(review: &Review) -> String {
     document(review, &shown)
 }
 
+/// Renders the verdict of a review as one fixed word, for scripts.
+#[must_use]
+pub fn review_verdict(review: &Review) -> String {
+    let word = match review.verdict() {
+        ReviewVerdict::NewWarnings => "new-warnings",
+        ReviewVerdict::Incomplete => "incomplete",
+        ReviewVerdict::FewerWarnings => "fewer-warnings",
+        ReviewVerdict::ReadClosely => "read-closely",
+        ReviewVerdict::Changed => "changed",
+        ReviewVerdict::Unchanged => "unchanged",
+    };
+    format!("{word}\n")
+}
+
 /// Makes one entry of a function's items in each `grouped` topic. Items with siblings stay apart.
 fn entries<'a>(review: &'a Review, grouped: &[ReviewTopic]) -> Vec<Entry<'a>> {
     let (mut entries, mut firsts) = (Vec::<Entry<'_>>::new(), BTreeMap::new());

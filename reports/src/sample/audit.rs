@@ -1,16 +1,19 @@
 //! A hand-written audit with one claim for each verdict, for testing the renderers.
 
-use interlock_claims::internal::{ListedLine, Listing};
+use interlock_claims::internal::{
+    Audit, CheckResult, ClaimResult, ControlResult, ControlVerdict, Evidence, EvidenceStep,
+    ListedLine, Listing, Outcome, Verdict,
+};
 use interlock_claims::{
-    AppliedEdit, Audit, Change, Check, CheckKind, CheckResult, Claim, ClaimResult, Confidence,
-    Control, ControlEdit, ControlMode, ControlResult, ControlVerdict, Evidence, EvidenceStep,
-    Excerpt, Grounds, Method, Outcome, Place, Preface, Restoration, RestoredBug, Site, Status,
-    Symbol, SymbolDigest, SymbolRecord, Target, TargetInfo, TargetSource, Verdict,
+    AppliedEdit, Change, Check, CheckKind, Claim, Confidence, Control, ControlEdit, ControlMode,
+    Excerpt, Grounds, Method, Place, Preface, Restoration, RestoredBug, Site, Status, Symbol,
+    SymbolDigest, SymbolRecord, Target, TargetInfo, TargetSource,
 };
 use interlock_lints::Certainty;
 
+use crate::Provenance;
+use crate::internal::AuditReport;
 use crate::sample::{self, range};
-use crate::{AuditReport, Provenance};
 
 const RUN: &str = "mycrate::Cluster::run";
 const LOCK: &str = "crate::Cluster::raft_node";
@@ -54,6 +57,7 @@ fn evidence(certainty: Certainty, steps: &[(u32, &str)]) -> Evidence {
     let step = |(line, message): &(u32, &str)| EvidenceStep {
         place: place(*line, "self.raft_node.lock().await"),
         message: (*message).to_owned(),
+        callee: None,
     };
     Evidence {
         certainty,
@@ -81,6 +85,7 @@ fn check(line: usize, status: Status, sites: Vec<Site>, evidence: Vec<Evidence>)
     };
     CheckResult {
         check: Check { line, kind },
+        is_executed: false,
         outcome: Outcome {
             status,
             sites,
@@ -194,7 +199,7 @@ fn claim(
         },
         verdict,
         confidence: None,
-        grounds: Grounds::of(&checks, &controls),
+        grounds: Grounds::of_results(&checks, &controls),
         checks,
         controls,
         symbols: vec![record],
@@ -275,7 +280,7 @@ fn guarded() -> ClaimResult {
     let status = Status::Unresolved("4 doubts".to_owned());
     let check = check(70, status, sites(1), (4..8).map(call).collect());
     let controls = vec![(wanted(replacement(), &[0]), noticed())];
-    claim("hooked", Verdict::guarded(), check, controls)
+    claim("hooked", Verdict::Guarded, check, controls)
 }
 
 /// Returns the code of the first claim.
@@ -333,7 +338,7 @@ pub(crate) fn audit() -> Audit {
         features: vec!["shared-lock".to_owned()],
     };
     Audit {
-        reading: interlock_claims::Reading {
+        reading: interlock_claims::internal::Reading {
             digest: "5e".repeat(32),
             ..Default::default()
         },

@@ -39,6 +39,18 @@ fn a_fix_that_brings_a_warning_is_headed_by_the_warning() {
 }
 
 #[test]
+fn the_draft_of_a_fix_is_shown_however_the_review_is_worded() {
+    let scratch = change("summary-reworded", &double_lock(), CLEAN);
+    let check = action(&[("since", "HEAD~")]);
+    let reword = r#"echo 'Better.' > "$RUNNER_TEMP/interlock-review.md""#;
+    bash(&scratch, &format!("{check}\n{reword}")).assert_exit(0, "");
+    let (run, summary) = audit_step(&scratch, &[("since", "HEAD~"), ("audit-since", "HEAD~")]);
+    run.assert_exit(0, "");
+    assert!(summary.starts_with("earlier\nBetter.\n"), "{summary}");
+    assert!(summary.contains("The drafted audit"), "{summary}");
+}
+
+#[test]
 fn an_ordinary_change_gets_one_line_and_no_file_of_the_check_is_replaced() {
     let scratch = change("summary-line", CLEAN, &format!("{CLEAN}pub fn more() {{}}"));
     let args = "--each-feature --format json=all.json";

@@ -1,8 +1,10 @@
 //! Renders the part of a claim that is not folded away: the bug, the fix, the evidence and its
 //! limits, within a number of words.
 
-use interlock_claims::internal::Listing;
-use interlock_claims::{ClaimResult, ControlVerdict, Execution, Restoration, Status, Verdict};
+use interlock_claims::internal::{
+    ClaimResult, ControlVerdict, Execution, ExecutionKind, ExecutionResult, Listing, Verdict,
+};
+use interlock_claims::{Restoration, Status};
 
 use super::claim::runs_of;
 use super::execution::outcome;
@@ -82,7 +84,7 @@ impl Section<'_> {
         // The author's account of the fix does not apply to code that has the bug.
         let fix = claim.fix.as_deref();
         let fix = fix.filter(|_| self.result.verdict != Verdict::Refuted);
-        let holds = self.result.verdict == Verdict::Verified || self.result.verdict.is_guarded();
+        let holds = self.result.verdict.kind().holds();
         let about_fix = if holds && !only_pins(self.result) {
             "Why the fix works"
         } else {
@@ -118,12 +120,7 @@ impl Section<'_> {
         if let Some(run) = self.failed_test() {
             let how = match &run.failure {
                 // The message of a hang is a predicate already.
-                Some(failure)
-                    if failure.starts_with(&format!("{}:", run.summary))
-                        || *failure == run.summary =>
-                {
-                    room.prose(failure)
-                }
+                Some(failure) if run.result == ExecutionResult::Hung => room.prose(failure),
                 Some(failure) => format!("{}: {}", outcome(run), room.prose(failure)),
                 None => format!("{}.", outcome(run)),
             };
@@ -135,8 +132,8 @@ impl Section<'_> {
     /// Returns the run in which a test noticed the bug of an earlier commit.
     fn failed_test(&self) -> Option<&Execution> {
         self.result.executions.iter().find(|own| {
-            own.kind == "test"
-                && matches!(&*own.result, "failed" | "hung")
+            own.kind == ExecutionKind::Test
+                && matches!(own.result, ExecutionResult::Failed | ExecutionResult::Hung)
                 && own
                     .control
                     .is_some_and(|number| self.source_of(number - 1).is_some())
@@ -298,7 +295,7 @@ impl Section<'_> {
         let noticed = controls.filter(|own| own.verdict == ControlVerdict::MadeFail);
         let subject = if n_checks == 1 { "the" } else { "a" };
         let mut runs = result.executions.iter();
-        let run = runs.find(|own| own.control.is_some() && own.kind == "test");
+        let run = runs.find(|own| own.control.is_some() && own.kind == ExecutionKind::Test);
         let how = run.map_or_else(String::new, |own| format!(": the test {}", outcome(own)));
         lines.extend(match (noticed.count(), result.controls.len()) {
             (0, _) => None,
@@ -320,7 +317,7 @@ impl Section<'_> {
         let (result, method) = (self.result, &self.result.claim.methods[idx]);
         let own = &result.checks[idx].outcome;
         let found = match (runs_of(result, idx).next(), &own.status) {
-            (Some(run), _) if run.kind == "model" => outcome(run),
+            (Some(run), _) if run.kind == ExecutionKind::Model => outcome(run),
             (_, Status::Pass) if method.is_executed() => "passed".to_owned(),
             (_, Status::Pass) => "true by analysis of the source".to_owned(),
             (_, Status::Unresolved(_)) if result.verdict.is_guarded() => {

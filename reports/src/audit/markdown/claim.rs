@@ -1,7 +1,8 @@
 //! Renders the details of one claim: the original issue, the implementation, the verification and the
 //! status.
 
-use interlock_claims::{ClaimResult, Evidence, Method, Status};
+use interlock_claims::internal::{ClaimResult, Evidence, ExecutionKind};
+use interlock_claims::{Method, Status};
 use interlock_lints::Certainty;
 
 use super::control::push_controls;
@@ -90,12 +91,10 @@ fn method(result: &ClaimResult) -> String {
     };
     let parts = [
         words("static analysis by ", |own| {
-            !own.is_executed() && !matches!(own, Method::Incomplete { .. })
+            !own.is_executed() && !own.is_incomplete()
         }),
         words("execution of a ", Method::is_executed),
-        words("incomplete: ", |own| {
-            matches!(own, Method::Incomplete { .. })
-        }),
+        words("incomplete: ", Method::is_incomplete),
         Some(counted(result.claim.controls.len(), "control")),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
@@ -137,7 +136,7 @@ fn push_overview(text: &mut String, result: &ClaimResult) {
     for (idx, (method, check)) in result.claim.methods.iter().zip(&result.checks).enumerate() {
         let status = check.outcome.status.word();
         let found = match runs_of(result, idx).next() {
-            Some(run) if run.kind == "model" => format!("{status}: {}", outcome(run)),
+            Some(run) if run.kind == ExecutionKind::Model => format!("{status}: {}", outcome(run)),
             None if !check.outcome.sites.is_empty() => {
                 format!(
                     "{status}: {} read",
@@ -172,7 +171,7 @@ fn push_overview(text: &mut String, result: &ClaimResult) {
 pub(super) fn runs_of(
     result: &ClaimResult,
     check: usize,
-) -> impl Iterator<Item = &interlock_claims::Execution> {
+) -> impl Iterator<Item = &interlock_claims::internal::Execution> {
     let runs = result.executions.iter();
     runs.filter(move |run| run.check == check + 1 && run.control.is_none())
 }
@@ -233,10 +232,10 @@ fn push_status(text: &mut String, result: &ClaimResult) {
         .iter()
         .for_each(|unread| text.push_str(&format!("- not read: {}\n", one_line(unread))));
     for remark in &result.remarks {
-        // The further lines of a remark are text for the manifest.
-        let (first, block) = remark.split_once('\n').unwrap_or((remark, ""));
-        text.push_str(&format!("- remark: {}\n", one_line(first)));
-        text.extend((!block.is_empty()).then(|| format!("\n{}\n", fenced("toml", block))));
+        text.push_str(&format!("- remark: {}\n", one_line(&remark.text)));
+        if let Some(toml) = &remark.toml {
+            text.push_str(&format!("\n{}\n", fenced("toml", toml)));
+        }
     }
     let history = [
         ("override", claim_override(result)),

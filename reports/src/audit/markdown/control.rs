@@ -1,9 +1,9 @@
 //! Renders controls, which put a bug back. Each is shown with its change, the
 //! expected failure and the observed result.
 
+use interlock_claims::internal::{ClaimResult, ControlResult, ControlVerdict};
 use interlock_claims::{
-    AppliedEdit, Change, CheckKind, ClaimResult, Control, ControlEdit, ControlResult,
-    ControlVerdict, Method, Restoration, RestoredBug,
+    AppliedEdit, Change, CheckKind, Control, ControlEdit, Method, Restoration, RestoredBug,
 };
 
 use super::evidence::push_evidence;
@@ -32,7 +32,7 @@ pub(crate) fn push_controls(text: &mut String, links: &Links, result: &ClaimResu
 fn why_none(result: &ClaimResult) -> &'static str {
     let methods = || result.claim.methods.iter();
     let is_presence = |own: &Method| matches!(own, Method::Function(CheckKind::CallPresent { .. }));
-    if methods().any(|own| !is_presence(own) && !matches!(own, Method::Incomplete { .. })) {
+    if methods().any(|own| !is_presence(own) && !own.is_incomplete()) {
         "Nothing shows that the checks would notice if the bug came back."
     } else if methods().any(is_presence) {
         "The checks pass by finding something, so none is needed."
@@ -143,7 +143,8 @@ fn observed(result: &ControlResult) -> String {
         ControlVerdict::CouldNotApply(why) => {
             format!("nothing: the change could not be made: {}", one_line(why))
         }
-        ControlVerdict::NotRun(why) => {
+        ControlVerdict::NotRun(_) | ControlVerdict::AwaitsExecution => {
+            let why = result.verdict.reason().unwrap_or_default();
             format!("nothing: the control was not run: {}", one_line(why))
         }
     }

@@ -1,7 +1,8 @@
 //! Renders a check's evidence and the code locations that it examined. A location is shown with its
 //! function's name, and the reasoning as numbered steps.
 
-use interlock_claims::{Evidence, Place, Site};
+use interlock_claims::internal::Evidence;
+use interlock_claims::{Place, Site};
 use interlock_lints::Certainty;
 
 use super::link::Links;

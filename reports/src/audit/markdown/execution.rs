@@ -1,6 +1,7 @@
 //! Renders the runs of models and tests: how much was explored, the failure, and how to repeat it.
 
-use interlock_claims::{Execution, shell_word};
+use interlock_claims::internal::Execution;
+use interlock_claims::shell_word;
 
 use super::one_line;
 use crate::text::markdown::code;
@@ -28,7 +29,7 @@ pub(super) fn push_execution(text: &mut String, run: &Execution) {
             value.iter().for_each(|value| push(label, one_line(value)));
         }
     }
-    let name = format!("{} {}", one_line(&run.kind), code(&run.name));
+    let name = format!("{} {}", one_line(run.kind.word()), code(&run.name));
     push(&name, outcome(run));
 
     let mut push = |label: &str, value: String| text.push_str(&format!("  - {label}: {value}\n"));

@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_claims::{Audit, Build, ClaimResult, ControlVerdict, Execution, Status, Verdict};
+use interlock_claims::Status;
+use interlock_claims::internal::{
+    Audit, Build, ClaimResult, ControlVerdict, Execution, ExecutionKind, ExecutionResult, Verdict,
+};
 
 use super::one_line;
 use crate::audit::report::holds;
@@ -44,7 +47,8 @@ fn tried(audit: &Audit) -> Vec<String> {
         ));
     }
 
-    let (models, tests) = (runs(audit, "model"), runs(audit, "test"));
+    let models = runs(audit, &ExecutionKind::Model);
+    let tests = runs(audit, &ExecutionKind::Test);
     if !models.is_empty() {
         let n_schedules = models.iter().filter_map(|run| run.executions).sum::<u64>();
         lines.push(format!(
@@ -60,7 +64,7 @@ fn tried(audit: &Audit) -> Vec<String> {
 
     let controls: Vec<_> = claims().flat_map(|own| &own.controls).collect();
     let is_noticed =
-        |own: &&&interlock_claims::ControlResult| own.verdict == ControlVerdict::MadeFail;
+        |own: &&&interlock_claims::internal::ControlResult| own.verdict == ControlVerdict::MadeFail;
     lines.push(format!(
         "**Controls** plant a bug on purpose, to show that the checks can fail: {} of {} were noticed.",
         controls.iter().filter(is_noticed).count(),
@@ -76,20 +80,22 @@ fn tried(audit: &Audit) -> Vec<String> {
 }
 
 /// Returns each model or test that ran on the unchanged code, once.
-fn runs<'a>(audit: &'a Audit, kind: &str) -> Vec<&'a Execution> {
+fn runs<'a>(audit: &'a Audit, kind: &ExecutionKind) -> Vec<&'a Execution> {
     let all = audit.claims.iter().flat_map(|own| &own.executions);
     let mut seen = BTreeSet::new();
-    all.filter(|run| run.control.is_none() && run.kind == kind && seen.insert(&run.command))
+    all.filter(|run| run.control.is_none() && run.kind == *kind && seen.insert(&run.command))
         .collect()
 }
 
 fn extent(run: &Execution) -> &str {
-    match run.result.as_str() {
-        "complete" => "tried every schedule",
-        "complete-up-to" | "complete-up-to-delays" => "tried every schedule up to a bound",
-        "sampled" => "tried a sample",
-        "passed" => "passed within an unknown bound",
-        "failed" | "crashed" => "failed",
+    match run.result {
+        ExecutionResult::Complete => "tried every schedule",
+        ExecutionResult::CompleteUpToPreemptions | ExecutionResult::CompleteUpToDelays => {
+            "tried every schedule up to a bound"
+        }
+        ExecutionResult::Sampled => "tried a sample",
+        ExecutionResult::Passed => "passed within an unknown bound",
+        ExecutionResult::Failed | ExecutionResult::Crashed => "failed",
         _ => "gave no result",
     }
 }
@@ -101,14 +107,15 @@ fn tally<'a>(words: impl Iterator<Item = &'a str>) -> String {
     one_line(&counts.collect::<Vec<_>>().join(", "))
 }
 
-/// Returns the numbers of the claims that satisfy `is_such`, as `claim 1` or `claims 1, 2`.
-fn numbers(audit: &Audit, is_such: impl Fn(&ClaimResult) -> bool) -> Option<String> {
+/// Returns the numbers of the claims that satisfy `is_such`, as `claim 1` or `claims 1, 2`, or
+/// `for_all` if all of several do.
+fn numbers(audit: &Audit, for_all: &str, is_such: impl Fn(&ClaimResult) -> bool) -> Option<String> {
     let such = (1..).zip(&audit.claims).filter(|(_, own)| is_such(own));
     let numbers: Vec<String> = such.map(|(n, _): (usize, _)| n.to_string()).collect();
     match &numbers[..] {
         [] => None,
         [one] => Some(format!("claim {one}")),
-        all if all.len() == audit.claims.len() => Some("any claim".to_owned()),
+        all if all.len() == audit.claims.len() => Some(for_all.to_owned()),
         some => Some(format!("claims {}", some.join(", "))),
     }
 }
@@ -116,10 +123,15 @@ fn numbers(audit: &Audit, is_such: impl Fn(&ClaimResult) -> bool) -> Option<Stri
 fn unknown(audit: &Audit) -> Vec<String> {
     let is_verified = |own: &ClaimResult| own.verdict == Verdict::Verified;
     let is_open = |own: &ClaimResult| !holds(&own.verdict) && own.verdict != Verdict::Refuted;
-    let unexecuted = numbers(audit, |own| holds(&own.verdict) && !own.grounds.execution);
-    let unproven = numbers(audit, |own| is_verified(own) && !own.grounds.static_proof);
+    let unexecuted = numbers(audit, "any claim", |own| {
+        holds(&own.verdict) && !own.grounds.execution
+    });
+    let unproven = numbers(audit, "any claim", |own| {
+        is_verified(own) && !own.grounds.static_proof
+    });
     let mut lines: Vec<String> = [
-        numbers(audit, is_open).map(|own| format!("Nothing is shown either way for {own}.")),
+        numbers(audit, "any claim", is_open)
+            .map(|own| format!("Nothing is shown either way for {own}.")),
         unexecuted.map(|own| format!("No model or test ran for {own}.")),
         unproven.map(|own| {
             format!("No static check supports {own}: only the cases that ran are known.")
@@ -129,8 +141,10 @@ fn unknown(audit: &Audit) -> Vec<String> {
     .flatten()
     .collect();
 
-    let is_partial = |run: &&Execution| run.result != "complete";
-    if runs(audit, "model").iter().any(is_partial) || !runs(audit, "test").is_empty() {
+    let is_partial = |run: &&Execution| run.result != ExecutionResult::Complete;
+    if runs(audit, &ExecutionKind::Model).iter().any(is_partial)
+        || !runs(audit, &ExecutionKind::Test).is_empty()
+    {
         let limit = "A model or test covers its own scenario, and a model only the schedules within its bound.";
         lines.push(limit.to_owned());
     }
@@ -162,10 +176,9 @@ fn assumptions(audit: &Audit) -> Vec<String> {
             let is_same = |own: &interlock_claims::Assume| {
                 own.about == assume.about && own.reason == assume.reason
             };
-            let users = numbers(audit, |own| own.assumed.iter().any(is_same))?;
+            let users = numbers(audit, "every claim", |own| own.assumed.iter().any(is_same))?;
             Some(format!(
-                "For {}, {}: {}",
-                users.replace("any claim", "every claim"),
+                "For {users}, {}: {}",
                 code(&assume.about.to_string()),
                 one_line(&assume.reason)
             ))

@@ -1,7 +1,8 @@
 //! The closing sections of an audit: the methodology, what was not analysed, and how to reproduce
 //! the verdicts.
 
-use interlock_claims::{Audit, Confidence, ControlMode};
+use interlock_claims::internal::Audit;
+use interlock_claims::{Confidence, ControlMode};
 
 use super::{Provenance, one_line};
 use crate::findings::coverage_text::{counted, coverage_lines};

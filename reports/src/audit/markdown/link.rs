@@ -5,7 +5,7 @@ use interlock_claims::{Place, TargetSource};
 use interlock_source::TextRange;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 
-use crate::AuditReport;
+use crate::audit::report::AuditReport;
 use crate::text::markdown::code;
 use crate::text::visible::visible_line;
 

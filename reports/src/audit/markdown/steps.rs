@@ -1,6 +1,6 @@
 //! Renders the steps that lead to a bug, with consecutive calls as one step.
 
-use interlock_claims::Evidence;
+use interlock_claims::internal::Evidence;
 
 use super::link::Links;
 use super::one_line;
@@ -13,7 +13,9 @@ const N_WORDS_MAX: usize = 24;
 pub(super) struct Step<'a> {
     file: &'a str,
     line: u32,
-    text: String,
+    text: &'a str,
+    /// The called function, if the step is only a call.
+    callee: Option<&'a str>,
 }
 
 /// Splits a root cause into its prose, and its lines of the form `file:line: text`.
@@ -34,28 +36,38 @@ fn step_in(line: &str) -> Option<Step<'_>> {
     Some(Step {
         file: Some(file).filter(|own| own.ends_with(".rs") && !own.contains(' '))?,
         line: line.parse().ok()?,
-        text: text.to_owned(),
+        text,
+        callee: written_callee(text),
     })
 }
 
+/// Returns `f` if the author of a manifest has written a step as ``calls `f` ``.
+fn written_callee(text: &str) -> Option<&str> {
+    let callee = text.strip_prefix("calls `")?.strip_suffix('`')?;
+    (!callee.contains('`')).then_some(callee)
+}
+
 pub(super) fn of_evidence(found: &Evidence) -> Vec<Step<'_>> {
-    let steps = found.steps.iter().map(|own| (&own.place, &*own.message));
-    let primary = found.steps.is_empty().then_some((&found.primary, "here"));
-    let steps = steps.chain(primary).map(|(place, text)| Step {
-        file: &place.file,
-        line: place.range.start.line,
-        text: text.to_owned(),
+    if found.steps.is_empty() {
+        return vec![Step {
+            file: &found.primary.file,
+            line: found.primary.range.start.line,
+            text: "here",
+            callee: None,
+        }];
+    }
+    let steps = found.steps.iter().map(|step| Step {
+        file: &step.place.file,
+        line: step.place.range.start.line,
+        text: &step.message,
+        callee: step.callee.as_deref(),
     });
     steps.collect()
 }
 
 /// Formats steps as a numbered list. Of too many, the last one and the first ones are kept.
 pub(super) fn list(links: &Links, steps: &[Step<'_>], n_steps_max: usize) -> String {
-    let is_call = |step: &Step<'_>| {
-        let callee = step.text.strip_prefix("calls `");
-        callee.is_some_and(|own| own.find('`').is_some_and(|at| at + 1 == own.len()))
-    };
-    let runs = steps.chunk_by(|one, next| is_call(one) && is_call(next));
+    let runs = steps.chunk_by(|one, next| one.callee.is_some() && next.callee.is_some());
     let runs: Vec<&[Step<'_>]> = runs.collect();
 
     let mut text = String::new();
@@ -73,12 +85,12 @@ pub(super) fn list(links: &Links, steps: &[Step<'_>], n_steps_max: usize) -> Str
 }
 
 fn joined(run: &[Step<'_>]) -> String {
-    let callees = run[1..].iter();
-    let mut callees: Vec<&str> = callees.map(|own| &own.text["calls ".len()..]).collect();
+    let callees = run[1..].iter().filter_map(|step| step.callee);
+    let mut callees = Vec::from_iter(callees.map(|callee| format!("`{callee}`")));
     if callees.len() > 3 {
-        callees.splice(1..callees.len() - 1, ["…"]);
+        callees.splice(1..callees.len() - 1, ["…".to_owned()]);
     }
-    callees.insert(0, &run[0].text);
+    callees.insert(0, run[0].text.to_owned());
     callees.join(" → ")
 }
 

@@ -1,15 +1,15 @@
 //! The opening of a report: the overall verdict and its meaning, the calls that were not followed,
 //! and a table of the claims.
 
-use interlock_claims::internal::FixCoverage;
-use interlock_claims::{Audit, ControlMode};
+use interlock_claims::ControlMode;
+use interlock_claims::internal::{Audit, FixCoverage, Verdict, VerdictKind};
 
 use super::claim::on_assumptions;
 use super::link::Links;
 use super::one_line;
 use super::words::{clipped, with_short_paths};
 use crate::audit::fix::entries;
-use crate::audit::report::{VERDICTS, unfollowed};
+use crate::audit::report::unfollowed;
 use crate::findings::coverage_text::counted;
 use crate::text::markdown::{cell, code};
 
@@ -62,7 +62,9 @@ pub(super) fn all_pieces(fix: &FixCoverage) -> String {
 /// Returns the worst verdict, followed by the number of claims per verdict.
 pub(super) fn status(audit: &Audit) -> String {
     let present = present(audit);
-    let worst = present.first().map_or("NOT RUN", |(word, _)| word);
+    let worst = present
+        .first()
+        .map_or(VerdictKind::NotRun, |(kind, _)| *kind);
     let claims = counted(audit.claims.len(), "claim");
     let counts: Vec<String> = present
         .iter()
@@ -75,38 +77,48 @@ pub(super) fn status(audit: &Audit) -> String {
 }
 
 /// Returns the verdicts that occur, worst first, each with its count.
-fn present(audit: &Audit) -> Vec<(&'static str, usize)> {
-    let n_with = |word: &str| {
+fn present(audit: &Audit) -> Vec<(VerdictKind, usize)> {
+    let mut counts = Vec::new();
+    for kind in VerdictKind::ALL {
         let claims = audit.claims.iter();
-        claims.filter(|own| own.verdict.to_string() == word).count()
-    };
-    let counts = VERDICTS.into_iter().map(|word| (word, n_with(word)));
-    counts.filter(|(_, n_claims)| *n_claims > 0).collect()
+        let n_claims = claims.filter(|claim| claim.verdict.kind() == kind).count();
+        if n_claims > 0 {
+            counts.push((kind, n_claims));
+        }
+    }
+    counts
 }
 
-fn meaning(verdict: &str) -> &'static str {
+fn meaning(verdict: VerdictKind) -> &'static str {
     match verdict {
-        "REFUTED" => "a check finds the bug in this code. Correct the code, or withdraw the claim.",
-        "INCONCLUSIVE" => "neither the fix nor the bug is shown.",
-        "STALE" => "the recorded verdict is about other source. Run the audit again.",
-        "NOT RUN" => "a check was left out of this run.",
-        "GUARDED" => {
+        VerdictKind::Refuted => {
+            "a check finds the bug in this code. Correct the code, or withdraw the claim."
+        }
+        VerdictKind::Inconclusive => "neither the fix nor the bug is shown.",
+        VerdictKind::Stale => "the recorded verdict is about other source. Run the audit again.",
+        VerdictKind::NotRun => "a check was left out of this run.",
+        VerdictKind::Guarded => {
             "the checks catch the old bug and no longer find it. That is no proof, because this \
              code was not followed, or could not be cleared:"
         }
-        _ => "the checks pass on this code, and fail when the bug is put back.",
+        VerdictKind::Verified => "the checks pass on this code, and fail when the bug is put back.",
     }
 }
 
 /// Appends the meaning of each verdict that occurs, and what limits the whole run.
 pub(super) fn push_meanings(text: &mut String, links: &Links, audit: &Audit) {
-    for (word, _) in present(audit) {
-        if word == "GUARDED" && audit.claims.iter().any(|own| own.verdict.is_lowered()) {
+    for (kind, _) in present(audit) {
+        if kind == VerdictKind::Guarded
+            && audit
+                .claims
+                .iter()
+                .any(|own| own.verdict == Verdict::Lowered)
+        {
             push_lowered(text, links, audit);
             continue;
         }
-        text.push_str(&format!("\n{word} means that {}\n", meaning(word)));
-        if word == "GUARDED" {
+        text.push_str(&format!("\n{kind} means that {}\n", meaning(kind)));
+        if kind == VerdictKind::Guarded {
             push_unfollowed(text, links, audit);
         }
     }
@@ -136,7 +148,7 @@ fn push_lowered(text: &mut String, links: &Links, audit: &Audit) {
     push_unfollowed(text, links, audit);
     for (position, result) in (1..)
         .zip(&audit.claims)
-        .filter(|(_, own)| own.verdict.is_lowered())
+        .filter(|(_, own)| own.verdict == Verdict::Lowered)
     {
         let lapsed = (1..)
             .zip(&result.controls)

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use interlock_claims::{ClaimResult, Method, Place, SymbolRecord};
+use interlock_claims::internal::ClaimResult;
+use interlock_claims::{Method, Place, SymbolRecord};
 
 use super::evidence::N_LISTED_MAX;
 use super::link::Links;
