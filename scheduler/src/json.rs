@@ -79,6 +79,11 @@ impl Value {
         }
     }
 
+    /// Returns the elements of an array. Any other value has none.
+    pub(crate) fn elements(&self) -> std::slice::Iter<'_, Value> {
+        self.as_array().unwrap_or_default().iter()
+    }
+
     pub(crate) fn as_array(&self) -> Option<&[Value]> {
         match self {
             Value::Array(elements) => Some(elements),
@@ -137,6 +142,7 @@ impl fmt::Display for Value {
             Value::Number(number) => write!(f, "{number}"),
             Value::String(text) => {
                 f.write_char('"')?;
+                // RFC 8259, section 7, requires only these escapes.
                 for char in text.chars() {
                     match char {
                         '"' | '\\' => write!(f, "\\{char}")?,

@@ -1,4 +1,5 @@
-//! Random numbers that a replay token can rely on: SplitMix64, which no release may change.
+//! Random numbers that a replay token can rely on: SplitMix64, which no release may change (Steele,
+//! Lea and Flood, "Fast Splittable Pseudorandom Number Generators", OOPSLA 2014).
 
 /// A stream of random numbers.
 #[derive(Clone, Debug)]

@@ -73,18 +73,14 @@ pub(crate) struct Turn {
 
 impl Settings {
     pub(crate) fn from_environment() -> Result<Settings, String> {
-        let json = |name| Value::parse(&std::env::var(name).ok()?);
-        let (Some(out), Some(request), Some(options)) =
-            (std::env::var_os(OUT), json(REQUEST), json(OPTIONS))
-        else {
-            return Err("the request is no JSON".to_owned());
-        };
+        const MALFORMED: &str = "the request is no JSON";
+        let out = std::env::var_os(OUT).ok_or(MALFORMED)?;
+        let request = json_variable(REQUEST).ok_or(MALFORMED)?;
+        let options = json_variable(OPTIONS).ok_or(MALFORMED)?;
         if request["protocol"].as_u64() != Some(1) {
             return Err(format!("protocol {} is unknown", request["protocol"]));
         }
 
-        let text = |value: &Value| value.as_str().map(str::to_owned);
-        let list = |name: &str| options[name].as_array().into_iter().flatten();
         let by_scale = if request["scale"] == "full" {
             N_SCHEDULES_FULL
         } else {
@@ -105,37 +101,47 @@ impl Settings {
             keeps_runtime: options["keep_runtime"] == true
                 || std::env::var_os(KEEP_ORDER).is_some(),
             hints: std::env::var_os(HINTS).map(PathBuf::from),
-            turn: json(TURN).and_then(|turn| {
-                Some(Turn {
-                    file: text(&turn["file"])?.into(),
-                    slice: Duration::from_millis(turn["slice_ms"].as_u64()?),
-                    is_basic: turn["basic"] == true,
-                    spare: Duration::from_millis(turn["spare_ms"].as_u64()?),
-                })
-            }),
-            tested_crates: list("crates")
+            turn: Turn::from_environment(),
+            tested_crates: options["crates"]
+                .elements()
                 .filter_map(text)
                 .chain(test_crate())
                 .collect(),
-            symbolizer: list("symbolizer").filter_map(text).collect(),
-            roll_call: list("roll_call").filter_map(text).collect(),
+            symbolizer: options["symbolizer"].elements().filter_map(text).collect(),
+            roll_call: options["roll_call"].elements().filter_map(text).collect(),
             has_native_code: options["native_code"] == true,
-            sources: list("sources")
+            sources: options["sources"]
+                .elements()
                 .filter_map(|pair| Some((text(&pair[0])?.into(), text(&pair[1]))))
                 .collect(),
         })
     }
 }
 
+impl Turn {
+    fn from_environment() -> Option<Turn> {
+        let turn = json_variable(TURN)?;
+        Some(Turn {
+            file: turn["file"].as_str()?.into(),
+            slice: Duration::from_millis(turn["slice_ms"].as_u64()?),
+            is_basic: turn["basic"] == true,
+            spare: Duration::from_millis(turn["spare_ms"].as_u64()?),
+        })
+    }
+}
+
+fn json_variable(name: &str) -> Option<Value> {
+    Value::parse(&std::env::var(name).ok()?)
+}
+
+fn text(value: &Value) -> Option<String> {
+    value.as_str().map(str::to_owned)
+}
+
 /// Returns the name of the test's own crate, which may be that of a trusted library.
 fn test_crate() -> Option<String> {
     let program = std::env::current_exe().ok()?;
-    Some(
-        program
-            .file_name()?
-            .to_str()?
-            .rsplit_once('-')?
-            .0
-            .to_owned(),
-    )
+    // Cargo names a test binary `<crate>-<hash>`.
+    let (name, _hash) = program.file_name()?.to_str()?.rsplit_once('-')?;
+    Some(name.to_owned())
 }

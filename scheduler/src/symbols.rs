@@ -79,7 +79,8 @@ impl Symbols {
 
         let test = test.replace("r#", "");
         let mut mains = Vec::new();
-        let (mut has_libtest, mut has_test_function) = (false, false);
+        let mut has_libtest = false;
+        let mut has_test_function = false;
         for (range, name) in all
             .into_iter()
             .filter(|(range, _)| code.contains(&range.start))
@@ -103,9 +104,9 @@ impl Symbols {
         }
         // The harness's `main` is generated into the user's crate.
         if has_libtest && has_test_function {
-            mains
-                .into_iter()
-                .for_each(|entries| symbols.set(entries, Class::default()));
+            for entries in mains {
+                symbols.set(entries, Class::default());
+            }
         }
         // Each page that the process keeps makes every fork slower.
         sys::trim_heap();

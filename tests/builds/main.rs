@@ -28,6 +28,8 @@ mod overlay;
 mod overlay_machines;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod overlay_suites;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod overlay_system_calls;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod overlay_tokens;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]

@@ -19,6 +19,8 @@ const BUSY_STEPS: u64 = 3_000;
 const LONG_BUSY_STEPS: u64 = 20_000;
 /// The number of readings of the clock after which a loop that polls it yields.
 const READS_PER_YIELD: u64 = 64;
+/// The skew beyond which a timer may have fired only because time was sped up.
+const SKEW_MAX_NS: u64 = 1_000_000;
 
 /// The clock of one execution.
 pub(crate) struct Clock {
@@ -30,10 +32,18 @@ pub(crate) struct Clock {
     /// The time that was gained by speeding up although the threads did not seem to wait.
     skew_ns: u64,
     n_reads: u64,
-    /// The last reading of the processor's clock.
-    pub(crate) ticks: u64,
-    /// The armed timer descriptors, each with its deadline and period.
-    alarms: Vec<(i32, u64, u64)>,
+    /// The time during which no thread ran.
+    idle_ns: u64,
+    timers: Vec<Timer>,
+}
+
+/// An armed timer descriptor.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timer {
+    pub(crate) descriptor: i32,
+    pub(crate) deadline_ns: u64,
+    /// The time between two expiries, or 0 if there is only one.
+    pub(crate) period_ns: u64,
 }
 
 impl Clock {
@@ -45,8 +55,8 @@ impl Clock {
             n_waiting_steps: 0,
             skew_ns: 0,
             n_reads: 0,
-            ticks: 0,
-            alarms: Vec::new(),
+            idle_ns: 0,
+            timers: Vec::new(),
         }
     }
 
@@ -55,43 +65,50 @@ impl Clock {
         self.n_waiting_steps += 1;
     }
 
-    /// Arms a timer descriptor with a deadline and a period, or disarms it.
-    pub(crate) fn set_alarm(&mut self, descriptor: i32, times_ns: Option<(u64, u64)>) {
-        self.alarms.retain(|(known, ..)| *known != descriptor);
-        self.alarms
-            .extend(times_ns.map(|(deadline, period)| (descriptor, deadline, period)));
+    /// Returns the time during which any thread ran.
+    pub(crate) fn processor_time_ns(&self) -> u64 {
+        self.now_ns.saturating_sub(self.idle_ns)
+    }
+
+    pub(crate) fn arm(&mut self, timer: Timer) {
+        self.timers.push(timer);
+    }
+
+    /// Removes and returns the timer of a descriptor.
+    pub(crate) fn disarm(&mut self, descriptor: i32) -> Option<Timer> {
+        let index = self
+            .timers
+            .iter()
+            .position(|timer| timer.descriptor == descriptor)?;
+        Some(self.timers.remove(index))
     }
 
     /// Makes the timer descriptors readable whose deadline has passed.
-    fn ring_alarms(&mut self) {
-        let now_ns = self.now_ns;
-        self.alarms
-            .retain_mut(|(descriptor, deadline_ns, period_ns)| {
-                if *deadline_ns > now_ns {
-                    return true;
-                }
-                sys::expire_timer(*descriptor);
-                *deadline_ns = now_ns.saturating_add(*period_ns);
-                *period_ns > 0
-            });
+    fn expire_timers(&mut self) {
+        self.timers.retain_mut(|timer| {
+            if timer.deadline_ns > self.now_ns {
+                return true;
+            }
+            sys::expire_timer(timer.descriptor);
+            timer.deadline_ns = self.now_ns.saturating_add(timer.period_ns);
+            timer.period_ns > 0
+        });
     }
 }
 
 impl Execution {
     /// Returns the earliest deadline.
     pub(super) fn next_deadline_ns(&self) -> Option<u64> {
-        let of_threads = self.threads.iter().filter_map(|thread| match thread.state {
+        let of_threads = (0..self.threads.len()).filter_map(|thread| self.deadline_ns(thread));
+        let of_timers = self.clock.timers.iter().map(|timer| timer.deadline_ns);
+        of_threads.chain(of_timers).min()
+    }
+
+    fn deadline_ns(&self, thread: usize) -> Option<u64> {
+        match self.threads[thread].state {
             State::Blocked { deadline_ns, .. } => deadline_ns,
             State::Runnable | State::Finished => None,
-        });
-        of_threads
-            .chain(
-                self.clock
-                    .alarms
-                    .iter()
-                    .map(|(_, deadline_ns, _)| *deadline_ns),
-            )
-            .min()
+        }
     }
 
     /// Lets the time of one step pass.
@@ -100,23 +117,14 @@ impl Execution {
             self.clock.now_ns += STEP_NS;
             return;
         };
-        // The idle threads of a library's pool have timeouts too, which do not concern the test.
-        let has_timer = |thread: usize| {
-            matches!(
-                self.threads[thread].state,
-                State::Blocked {
-                    deadline_ns: Some(_),
-                    ..
-                }
-            )
-        };
-        let is_timed =
-            (0..self.threads.len()).any(|thread| has_timer(thread) && self.is_under_test(thread));
-        if is_timed || !self.clock.alarms.is_empty() {
+        // The idle threads of a library's pool have timeouts too, which the test cannot observe.
+        let is_timed = (0..self.threads.len())
+            .any(|thread| self.deadline_ns(thread).is_some() && self.is_under_test(thread));
+        if is_timed || !self.clock.timers.is_empty() {
             self.saw(Seen::TIME);
         }
         let left_ns = deadline_ns.saturating_sub(self.clock.now_ns);
-        let passes_ns = self.hold_back(me, Some(left_ns)) + self.busy_step_ns();
+        let passes_ns = self.inject_delay(me, Some(left_ns)) + self.busy_step_ns();
         self.advance_to(self.clock.now_ns + passes_ns.min(left_ns.max(STEP_NS)));
     }
 
@@ -126,7 +134,7 @@ impl Execution {
         let mut passes_ns = STEP_NS;
         if frame.has_user {
             self.clock.count_wait();
-            passes_ns = self.hold_back(me, None) + self.busy_step_ns();
+            passes_ns = self.inject_delay(me, None) + self.busy_step_ns();
         }
         if frame.is_user {
             self.saw(Seen::TIME);
@@ -140,9 +148,10 @@ impl Execution {
         )
     }
 
-    fn hold_back(&mut self, me: usize, next_timer_ns: Option<u64>) -> u64 {
+    fn inject_delay(&mut self, me: usize, next_timer_ns: Option<u64>) -> u64 {
         let delay_ns = self.decide_delay(me, next_timer_ns);
         if delay_ns > 0 {
+            self.clock.idle_ns = self.clock.idle_ns.saturating_add(delay_ns);
             self.shared.outcome.delay_ns = self.shared.outcome.delay_ns.saturating_add(delay_ns);
             self.record(me, EventKind::Delay, delay_ns);
         }
@@ -159,19 +168,23 @@ impl Execution {
         self.shared.outcome.seen.add(Seen::SPED_UP);
         let is_waiting =
             clock.n_waiting_steps * 16 > clock.n_busy_steps || self.n_quiet_steps > BUSY_STEPS / 2;
-        let extra_ns =
-            clock.n_busy_steps.saturating_sub(BUSY_STEPS) * if is_waiting { 10 } else { 1 };
-        // Otherwise the timeouts of a stress test would fire before its end.
-        let is_capped =
-            self.shared.plan.is_unlimited && !is_waiting && clock.n_busy_steps > LONG_BUSY_STEPS;
-        let extra_ns = if is_capped { READ_NS } else { extra_ns };
-        clock.skew_ns += if is_waiting { 0 } else { extra_ns };
-        STEP_NS + extra_ns
+        let n_excess_steps = clock.n_busy_steps - BUSY_STEPS;
+        if is_waiting {
+            return STEP_NS + 10 * n_excess_steps;
+        }
+
+        // Without a cap, the timeouts of a stress test would fire before its end.
+        let is_capped = self.shared.plan.is_unlimited && clock.n_busy_steps > LONG_BUSY_STEPS;
+        let skew_ns = if is_capped { READ_NS } else { n_excess_steps };
+        clock.skew_ns += skew_ns;
+        STEP_NS + skew_ns
     }
 
     /// Jumps to a deadline, because no thread can run before it.
     pub(super) fn sleep_until(&mut self, deadline_ns: u64) {
-        (self.clock.n_busy_steps, self.clock.n_waiting_steps) = (0, 0);
+        self.clock.n_busy_steps = 0;
+        self.clock.n_waiting_steps = 0;
+        self.clock.idle_ns += deadline_ns.saturating_sub(self.clock.now_ns);
         self.advance_to(deadline_ns);
     }
 
@@ -185,12 +198,13 @@ impl Execution {
         {
             return;
         }
-        if self.clock.skew_ns > 1_000_000 {
+        if self.clock.skew_ns > SKEW_MAX_NS {
             self.saw(Seen::CLOCK_SKEW);
         }
-        self.clock.ring_alarms();
+        self.clock.expire_timers();
         for thread in 0..self.threads.len() {
-            if matches!(self.threads[thread].state, State::Blocked { deadline_ns: Some(deadline_ns), .. } if deadline_ns <= now_ns)
+            if let Some(deadline_ns) = self.deadline_ns(thread)
+                && deadline_ns <= now_ns
             {
                 self.wake(thread);
                 self.threads[thread].has_timed_out = true;

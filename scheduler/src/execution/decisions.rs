@@ -15,19 +15,22 @@ impl Execution {
         would_preempt: bool,
     ) -> usize {
         let key = self.next_key(kind, thread);
+        // While a schedule is simplified, a deviation may name a thread that cannot run.
         let given = self
             .given(key)
             .map(|value| value as usize)
             .filter(|value| options.contains(value));
         self.shared.outcome.n_applied += usize::from(given.is_some());
+        let may_sample =
+            !self.is_long() && self.shared.outcome.n_decided > self.shared.plan.n_fixed;
         let picked = match given {
-            None if !self.is_long() && self.shared.outcome.n_decided > self.shared.plan.n_fixed => {
-                self.sampler.pick(kind, options, default)
-            }
-            _ => given.unwrap_or(default),
+            Some(given) => given,
+            None if may_sample => self.sampler.pick(kind, options, default),
+            None => default,
         };
 
         let is_systematic = self.shared.plan.strategy == Strategy::Systematic;
+        // The alternatives are reported as the bits of one word.
         if is_systematic && options.iter().any(|option| *option >= u64::BITS as usize) {
             self.saw(Seen::PRUNED);
         }

@@ -18,6 +18,7 @@ mod waits;
 use std::collections::BTreeMap;
 
 use clock::Clock;
+pub(crate) use clock::Timer;
 pub(crate) use frames::{Access, Values, access, enter, leave};
 use sampler::Sampler;
 use threads::{Pause, Thread};

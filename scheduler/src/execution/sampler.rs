@@ -1,4 +1,12 @@
 //! The strategies that draw an execution's decisions at random.
+//!
+//! Most of them run the thread with the highest priority, and differ in when priorities change:
+//!
+//! - PCT: Burckhardt et al., "A Randomized Scheduler with Probabilistic Guarantees of Finding Bugs",
+//!   ASPLOS 2010.
+//! - POS: Yuan, Yang and Gu, "Partial Order Aware Concurrency Sampling", CAV 2018.
+//! - Pausing a thread before its second lock: Joshi et al., "A Randomized Dynamic Program Analysis
+//!   Technique for Detecting Real Deadlocks", PLDI 2009.
 
 use crate::random::{Random, mix};
 use crate::shared::{Choice, Plan, Strategy};
@@ -41,6 +49,8 @@ impl Sampler {
         let n_choices = plan.n_choices.max(2) as usize;
         let period = match plan.strategy {
             Strategy::Random => random.among(&[1, 2, 4, 16]),
+            // PCT needs d - 1 changes of priority for a bug of depth d. The length of the execution
+            // is only an estimate, so they are drawn at a rate, and not at fixed steps.
             Strategy::Pct => (n_choices / random.among(&[1, 2, 3, 5])).max(2),
             _ => random.among(&[4, 8, 16, 32, 64]),
         };
@@ -125,11 +135,13 @@ impl Sampler {
 
     /// Picks one of the options of a decision.
     pub(super) fn pick(&mut self, kind: Choice, options: &[usize], default: usize) -> usize {
-        match self.strategy {
-            Strategy::Given | Strategy::Systematic => default,
-            _ if kind == Choice::Wake => self.random.among(options),
-            _ if kind == Choice::Task => self.pick_task(options),
-            _ if kind == Choice::Yield && self.yield_is_promising => {
+        if matches!(self.strategy, Strategy::Given | Strategy::Systematic) {
+            return default;
+        }
+        match kind {
+            Choice::Wake => self.random.among(options),
+            Choice::Task => self.pick_task(options),
+            Choice::Yield if self.yield_is_promising => {
                 let period = if self.holds_threads() {
                     2
                 } else {
@@ -137,16 +149,22 @@ impl Sampler {
                 };
                 usize::from(self.random.one_in(period))
             }
-            _ if kind.orders_tasks() => usize::from(self.random.one_in(self.yield_period)),
-            Strategy::Random if self.random.one_in(self.period) => self.random.among(options),
-            Strategy::Random => default,
-            _ => {
-                let highest = options.iter().max_by_key(|thread| {
-                    (self.held[**thread].is_none(), self.priorities[**thread])
-                });
-                highest.copied().unwrap_or(default)
-            }
+            Choice::Yield | Choice::Batch => usize::from(self.random.one_in(self.yield_period)),
+            Choice::Run | Choice::Delay => self.pick_thread(options).unwrap_or(default),
         }
+    }
+
+    /// Returns the thread that runs next, or `None` to keep the default.
+    fn pick_thread(&mut self, threads: &[usize]) -> Option<usize> {
+        if self.strategy == Strategy::Random {
+            let preempts = self.random.one_in(self.period);
+            return preempts.then(|| self.random.among(threads));
+        }
+        // A thread that is held back runs only if no other can.
+        threads
+            .iter()
+            .copied()
+            .max_by_key(|&thread| (self.held[thread].is_none(), self.priorities[thread]))
     }
 
     fn holds_threads(&self) -> bool {
@@ -180,7 +198,9 @@ impl Sampler {
             }
         }
         if self.strategy == Strategy::Given || self.holds_threads() {
-            return next_timer_ns.filter(|own| *own <= left_ns).unwrap_or(0);
+            return next_timer_ns
+                .filter(|delay_ns| *delay_ns <= left_ns)
+                .unwrap_or(0);
         }
         if left_ns == 0 || !self.random.one_in(self.delay_period) {
             return 0;

@@ -35,8 +35,8 @@ pub(super) struct Thread {
     /// housekeeping to do before its next step: starting up, or looking for a task.
     pub(super) is_eager: bool,
     pub(super) has_timed_out: bool,
-    /// `true` if a signal has ended the thread's wait for descriptors.
-    pub(super) is_interrupted: bool,
+    /// The signal that has ended the thread's sleep, or its wait for descriptors.
+    pub(super) signal: Option<sys::Signal>,
     pub(super) n_decisions: [u32; Choice::COUNT],
     pub(super) batch: Batch,
     pub(super) locks: LockState,
@@ -165,7 +165,10 @@ impl Execution {
     pub(crate) fn started(&mut self, thread: usize, handle: Option<sys::ThreadHandle>) {
         match handle {
             Some(handle) => self.threads[thread].handle = handle,
-            None => self.threads[thread].state = State::Finished,
+            None => {
+                self.threads[thread].state = State::Finished;
+                self.shared.outcome.n_running -= 1;
+            }
         }
     }
 

@@ -124,22 +124,22 @@ impl Execution {
         waiting.into_iter().map(|(_, index)| index).collect()
     }
 
-    /// Ends a thread's wait for descriptors, as a signal does.
-    pub(crate) fn interrupt(&mut self, thread: usize) {
+    /// Ends a thread's sleep or its wait for descriptors, as a signal does.
+    pub(crate) fn interrupt(&mut self, thread: usize, signal: sys::Signal) {
         if matches!(
             self.threads[thread].state,
             State::Blocked {
-                wait: Wait::Descriptors(_),
+                wait: Wait::Descriptors(_) | Wait::Time,
                 ..
             }
         ) {
-            self.threads[thread].is_interrupted = true;
+            self.threads[thread].signal = Some(signal);
             self.wake(thread);
         }
     }
 
-    pub(crate) fn take_interruption(&mut self, me: usize) -> bool {
-        std::mem::take(&mut self.threads[me].is_interrupted)
+    pub(crate) fn take_interruption(&mut self, me: usize) -> Option<sys::Signal> {
+        self.threads[me].signal.take()
     }
 
     /// Wakes the threads that wait for the others to settle. Returns `true` if there are any.

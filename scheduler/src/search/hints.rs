@@ -7,18 +7,21 @@ use super::places::Place;
 use crate::json::Value;
 
 /// Some lines of a file.
-struct Lines(String, RangeInclusive<u64>);
+struct Lines {
+    file: String,
+    range: RangeInclusive<u64>,
+}
 
 impl Lines {
     fn of(entry: &Value) -> Option<Lines> {
-        Some(Lines(
-            entry[0].as_str()?.to_owned(),
-            entry[1].as_u64()?..=entry[2].as_u64()?,
-        ))
+        Some(Lines {
+            file: entry[0].as_str()?.to_owned(),
+            range: entry[1].as_u64()?..=entry[2].as_u64()?,
+        })
     }
 
-    fn has(&self, (file, line): &Place) -> bool {
-        self.1.contains(&u64::from(*line)) && self.0 == *file
+    fn contains(&self, (file, line): &Place) -> bool {
+        self.range.contains(&u64::from(*line)) && self.file == *file
     }
 }
 
@@ -40,11 +43,15 @@ impl Hints {
     pub(super) fn read(path: &Path) -> Hints {
         let text = std::fs::read_to_string(path).unwrap_or_default();
         let hints = Value::parse(&text).unwrap_or_default();
-        let list = |name: &str| hints[name].as_array().into_iter().flatten();
-        let lock = |entry: &Value| Some((Lines::of(entry)?, entry[3].as_str().map(str::to_owned)));
+        let mut locks = Vec::new();
+        for entry in hints["locks"].elements() {
+            if let Some(lines) = Lines::of(entry) {
+                locks.push((lines, entry[3].as_str().map(str::to_owned)));
+            }
+        }
         Hints {
-            locks: list("locks").filter_map(lock).collect(),
-            aims: list("aims").filter_map(Lines::of).collect(),
+            locks,
+            aims: hints["aims"].elements().filter_map(Lines::of).collect(),
             only_aimed: hints["only_aimed"] == true,
             reorders: hints["reorders"] == true,
             are_lost: hints == Value::Null,
@@ -56,7 +63,7 @@ impl Hints {
     }
 
     pub(super) fn aims_at(&self, place: &Place) -> bool {
-        self.aims.iter().any(|lines| lines.has(place))
+        self.aims.iter().any(|lines| lines.contains(place))
     }
 
     /// Returns the name of the only lock that is taken in a line.
@@ -67,11 +74,12 @@ impl Hints {
     }
 
     pub(super) fn is_in_wrapper(&self, place: &Place) -> bool {
+        // `None` sorts first, so this means that there are acquisitions, and that none has a name.
         self.names_at(place).max() == Some(None)
     }
 
     fn names_at(&self, place: &Place) -> impl Iterator<Item = Option<&str>> {
-        let here = self.locks.iter().filter(|(lines, _)| lines.has(place));
+        let here = self.locks.iter().filter(|(lines, _)| lines.contains(place));
         here.map(|(_, name)| name.as_deref())
     }
 }

@@ -106,6 +106,7 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
         return failure::replay(&mut runs, token);
     }
 
+    // The name is the seed, so that a test gets the same samples in every run.
     let seed = settings
         .test
         .bytes()
@@ -122,7 +123,9 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
         is_parallel: !settings.keeps_runtime,
         n_choices: [0; 4],
         longest: None,
-        is_stress: last_turn.as_ref().is_some_and(|own| own["stress"] == true),
+        is_stress: last_turn
+            .as_ref()
+            .is_some_and(|progress| progress["stress"] == true),
         last_new_order: 0,
         has_searched: false,
         last_turn,
@@ -159,7 +162,8 @@ impl Search<'_> {
             return self.call_roll();
         }
         let first = self.first_run()?;
-        let (seen, settings) = (first.outcome.seen, self.runs.settings);
+        let seen = first.outcome.seen;
+        let settings = self.runs.settings;
         self.coverage.has_choice = has_choice(&first) || first.ending != Ending::Passed;
         if !self.coverage.has_choice {
             let n_seeds =
@@ -171,18 +175,25 @@ impl Search<'_> {
             self.resume();
             return self.sample(settings.n_schedules.min(n_seeds));
         }
-        let again = self.judge(&first.schedule).map_err(Halt::after_pass)?;
+        // A search relies on a schedule having the same steps each time.
+        let again = self
+            .run_and_check(&first.schedule)
+            .map_err(Halt::after_pass)?;
         self.coverage.is_nondeterministic =
             !self.is_stress && again.outcome.digest != first.outcome.digest;
         self.resume();
 
-        let with_granularity = |granularity| Plan {
+        let coarse = Plan {
             strategy: Strategy::Systematic,
-            granularity,
+            granularity: Granularity::Reduced,
             ..first.schedule.plan
         };
+        let fine = Plan {
+            granularity: Granularity::Around,
+            ..coarse
+        };
         if let Some(bound) = settings.preemptions {
-            return self.systematic(with_granularity(Granularity::Around), bound, u64::MAX);
+            return self.systematic(fine, bound, u64::MAX);
         }
         if self.coverage.n_sampled < N_FIRST_HOLDING {
             self.sample(settings.n_schedules.min(N_FIRST_HOLDING))?;
@@ -193,19 +204,11 @@ impl Search<'_> {
             return self.sample(settings.n_schedules);
         }
         // The coarse search gets further, but only the fine one can be complete.
-        self.systematic(
-            with_granularity(Granularity::Reduced),
-            u32::MAX,
-            settings.n_schedules / 2,
-        )?;
+        self.systematic(coarse, u32::MAX, settings.n_schedules / 2)?;
         let is_small = self.coverage.is_complete();
         self.coverage.searched = Searched::Part;
         if is_small {
-            self.systematic(
-                with_granularity(Granularity::Around),
-                u32::MAX,
-                settings.n_schedules,
-            )?;
+            self.systematic(fine, u32::MAX, settings.n_schedules)?;
         }
         if !self.coverage.is_complete() {
             self.sample(settings.n_schedules)?;
@@ -219,13 +222,13 @@ impl Search<'_> {
         self.first_run()?;
         let parts = &self.runs.settings.roll_call;
         let absent = self.runs.server.shared().roll_call.absent(parts);
-        Err(match absent.is_empty() {
-            true => Halt::PassedOnce("every known function was entered"),
-            false => Halt::CutOff(format!(
-                "no function is recognised as `{}`",
-                absent.join("`, `")
-            )),
-        })
+        if absent.is_empty() {
+            return Err(Halt::PassedOnce("every known function was entered"));
+        }
+        let names = absent.join("`, `");
+        Err(Halt::CutOff(format!(
+            "no function is recognised as `{names}`"
+        )))
     }
 
     /// Runs the default schedule: first with the runtime that the test asks for, so that a test which
@@ -241,9 +244,9 @@ impl Search<'_> {
         let has_passed = self
             .last_turn
             .as_ref()
-            .is_some_and(|own| own["executions"].as_u64() != Some(0));
+            .is_some_and(|progress| progress["executions"].as_u64() != Some(0));
         let mut run = self
-            .judge(&Schedule::of(Plan {
+            .run_and_check(&Schedule::of(Plan {
                 is_unlimited,
                 ..plan
             }))
@@ -260,12 +263,12 @@ impl Search<'_> {
             ));
         }
         if self.runs.settings.turn.is_some() && shares_nothing(&run) {
-            return match has_choice(&run) || run.outcome.seen.has(Seen::RUNTIME) {
-                true => Err(Halt::PassedOnce(
+            if has_choice(&run) || run.outcome.seen.has(Seen::RUNTIME) {
+                return Err(Halt::PassedOnce(
                     "no two threads or tasks touch a common object, so one execution is enough",
-                )),
-                false => Ok(run),
-            };
+                ));
+            }
+            return Ok(run);
         }
         self.is_parallel &= run.outcome.seen.has(Seen::RUNTIME);
         if !self.is_parallel {
@@ -273,14 +276,16 @@ impl Search<'_> {
             return Ok(run);
         }
         self.coverage.seen = Seen::default();
-        let parallel = self.judge(&Schedule::of(Plan {
+        let parallel = self.run_and_check(&Schedule::of(Plan {
             is_parallel: true,
             ..plan
         }))?;
-        if !self.is_parallel {
-            self.coverage.seen = run.outcome.seen;
+        if self.is_parallel {
+            return Ok(parallel);
         }
-        Ok(if self.is_parallel { parallel } else { run })
+        // The test has turned out to need its current-thread runtime.
+        self.coverage.seen = run.outcome.seen;
+        Ok(run)
     }
 
     /// Runs the default order while each timer fires as early as it can. Few samples have a long
@@ -288,7 +293,7 @@ impl Search<'_> {
     fn probe_timers(&mut self, plan: Plan) -> Result<(), Halt> {
         for max_delay_ns in PROBED_DELAYS_NS {
             if self.probes() {
-                self.judge(&Schedule::of(Plan {
+                self.run_and_check(&Schedule::of(Plan {
                     max_delay_ns,
                     is_parallel: self.is_parallel,
                     ..plan
@@ -307,9 +312,10 @@ impl Search<'_> {
     fn sample(&mut self, n: u64) -> Result<(), Halt> {
         while self.coverage.n_sampled < n {
             // The next turn must draw an unfinished sample again: a long one may be the hang.
-            let (before, plan) = (self.random.clone(), self.draw_plan());
+            let before = self.random.clone();
+            let plan = self.draw_plan();
             let run = self
-                .judge(&Schedule::of(plan))
+                .run_and_check(&Schedule::of(plan))
                 .inspect_err(|_| self.random = before)?;
             self.n_choices[plan.granularity as usize] = run.outcome.n_choices;
             self.coverage.n_sampled += 1;
@@ -337,10 +343,12 @@ impl Search<'_> {
         };
         Plan {
             seed: random.next(),
-            strategy: match holds {
-                true if aims => Strategy::Aimed,
-                true => Strategy::Nested,
-                false => random.among(&[Strategy::Random, Pct, Pos, Sites]),
+            strategy: if aims {
+                Strategy::Aimed
+            } else if holds {
+                Strategy::Nested
+            } else {
+                random.among(&[Strategy::Random, Pct, Pos, Sites])
             },
             keeps_order: self.runs.keeps_order(),
             granularity,
@@ -360,15 +368,15 @@ impl Search<'_> {
         let mut frontier = Frontier::new(bound, n);
         self.coverage.is_pruned = false;
         while let Some(deviations) = frontier.next() {
-            let run = self.judge(&Schedule { plan, deviations })?;
+            let run = self.run_and_check(&Schedule { plan, deviations })?;
             self.coverage.is_nondeterministic |=
                 run.outcome.n_applied != run.schedule.deviations.len();
             self.coverage.is_pruned |= run.outcome.seen.has(Seen::PRUNED);
             frontier.extend(&run.decisions);
             self.coverage.searched = frontier.searched();
             // The samples cover the fine granularity better than a part of its search would.
-            let is_pointless = plan.granularity == Granularity::Around && frontier.is_overfull();
-            if is_pointless || until.is_some_and(|until| Instant::now() > until) {
+            let cannot_finish = plan.granularity == Granularity::Around && frontier.is_overfull();
+            if cannot_finish || until.is_some_and(|until| Instant::now() > until) {
                 break;
             }
         }
@@ -383,26 +391,27 @@ impl Search<'_> {
         if !is_suspect || run.outcome.delay_ns > self.runs.settings.max_delay_ns {
             return Ok(run);
         }
-        let mut calm = run.schedule.clone();
-        (calm.plan.has_steady_clock, calm.plan.is_unlimited) = (true, true);
+        let mut steady = run.schedule.clone();
+        steady.plan.has_steady_clock = true;
+        steady.plan.is_unlimited = true;
         let was_working = run.outcome.seen.has(Seen::CLOCK_SKEW);
         if !(was_working && run.schedule.plan.is_unlimited) {
-            calm.plan.steps_max = LIVELOCK_FACTOR * run.outcome.n_steps;
+            steady.plan.steps_max = LIVELOCK_FACTOR * run.outcome.n_steps;
         }
-        let calm = self.runs.run(&calm).ok_or(Halt::OutOfTime)?;
-        Ok(match calm.ending {
+        let steady = self.runs.run(&steady).ok_or(Halt::OutOfTime)?;
+        Ok(match steady.ending {
             Ending::Passed => Run {
                 schedule: run.schedule,
                 decisions: run.decisions,
-                ..calm
+                ..steady
             },
-            Ending::Failed(_) if was_working => calm,
+            Ending::Failed(_) if was_working => steady,
             _ => run,
         })
     }
 
     /// Runs a schedule, and halts the search if it shows a failure or a limit.
-    fn judge(&mut self, schedule: &Schedule) -> Result<Run, Halt> {
+    fn run_and_check(&mut self, schedule: &Schedule) -> Result<Run, Halt> {
         let turn = self.runs.settings.turn.as_ref();
         if let Some(turn) = turn.filter(|_| self.runs.n_executions > 0) {
             self.check_turn(turn)?;
@@ -430,7 +439,6 @@ impl Search<'_> {
         let is_endless = self
             .longest
             .is_some_and(|longest| longest * LIVELOCK_FACTOR <= run.outcome.n_steps);
-        let cut_off = |reason: &str| Err(Halt::CutOff(reason.to_owned()));
         // A test that never ends must not pass as a stress test.
         let may_be_cut = turn.is_some()
             && (self.is_stress || self.longest.is_some())
@@ -439,6 +447,7 @@ impl Search<'_> {
         match run.ending {
             Ending::Passed => self.longest = self.longest.max(Some(run.outcome.n_steps)),
             Ending::NeedsCurrentThread => self.is_parallel = false,
+            // A cycle is a deadlock whatever delay it needs. Other late failures are only notes.
             _ if run.has_cycle() => return Err(Halt::Failed(Box::new(run))),
             Ending::Steps if is_shortened => self.coverage.n_cut += 1,
             Ending::Steps | Ending::Threads | Ending::WaitsOutside if is_late => {}
@@ -457,6 +466,10 @@ impl Search<'_> {
         }
         Ok(run)
     }
+}
+
+fn cut_off(reason: &str) -> Result<Run, Halt> {
+    Err(Halt::CutOff(reason.to_owned()))
 }
 
 fn has_choice(first: &Run) -> bool {

@@ -21,8 +21,6 @@ pub(super) struct Runs<'a> {
     /// The number of executions of the search, without those that examine a failure.
     pub(super) n_executions: u64,
     last_progress: Instant,
-    /// `true` once an execution was abandoned, which leaves the server unusable.
-    is_abandoned: bool,
     /// `true` if the test takes locks through more calls than the search can aim at.
     pub(super) has_missed_aims: bool,
 }
@@ -66,7 +64,6 @@ impl<'a> Runs<'a> {
             deadline: started + settings.budget,
             n_executions: 0,
             last_progress: started,
-            is_abandoned: false,
             has_missed_aims: false,
         }
     }
@@ -86,7 +83,8 @@ impl<'a> Runs<'a> {
             self.execute(&schedule, Recording::Counts)?;
         }
         let shared = self.server.shared();
-        (shared.totals, shared.focus) = (shared.tally, whole.outcome.focus);
+        shared.totals = shared.tally;
+        shared.focus = whole.outcome.focus;
         let recorded = self.execute(&schedule, Recording::Records)?;
         Some(if whole.goes_on_beside_cycle() {
             whole
@@ -115,46 +113,41 @@ impl<'a> Runs<'a> {
         self.has_missed_aims = self.server.shared().acquisitions.is_full();
         let calls = self.server.shared().acquisitions.all();
         for call in calls.iter_mut().filter(|call| !call.is_located) {
-            (call.is_located, call.is_aimed) = (true, self.places.is_aimed(call.address));
+            call.is_located = true;
+            call.is_aimed = self.places.is_aimed(call.address);
         }
         self.has_missed_aims || calls.iter().any(|call| call.is_aimed)
     }
 
     fn execute(&mut self, schedule: &Schedule, recording: Recording) -> Option<Run> {
-        if self.is_abandoned || Instant::now() >= self.deadline {
+        if self.server.is_abandoned() || Instant::now() >= self.deadline {
             return None;
         }
         let shared = self.server.shared();
         let n_given = schedule.deviations.len().min(DECISIONS_MAX);
         shared.given[..n_given].copy_from_slice(&schedule.deviations[..n_given]);
+        // The execution looks its decisions up by binary search.
         shared.given[..n_given].sort_unstable();
         shared.plan = Plan {
             n_given,
             recording,
             ..schedule.plan
         };
-        (shared.outcome, shared.tally) = (Outcome::default(), Tally::ZERO);
+        shared.outcome = Outcome::default();
+        shared.tally = Tally::ZERO;
 
         // An execution that calls no function writes no lines, so that the runner sees it hang.
-        let (settings, n_executions, started, deadline) = (
-            self.settings,
-            self.n_executions,
-            self.started,
-            self.deadline,
-        );
         let mut n_calls_before = 0;
         let status = self.server.run(|n_calls| {
             let is_alive = std::mem::replace(&mut n_calls_before, n_calls) != n_calls;
             if is_alive {
-                protocol::progress(settings, n_executions, started);
+                protocol::progress(self.settings, self.n_executions, self.started);
             }
-            !is_alive || Instant::now() < deadline
-        });
-        self.is_abandoned = status.is_none();
-        let status = status?;
+            !is_alive || Instant::now() < self.deadline
+        })?;
         if self.last_progress.elapsed() > Duration::from_millis(500) {
             self.last_progress = Instant::now();
-            protocol::progress(settings, n_executions, started);
+            protocol::progress(self.settings, self.n_executions, self.started);
         }
 
         let shared = self.server.shared();
@@ -164,6 +157,7 @@ impl<'a> Runs<'a> {
             key: decision.key,
             value: decision.value,
         });
+        // The deviations hold all that the sampler decided, so a replay needs no sampler.
         let plan = Plan {
             strategy: Strategy::Given,
             max_delay_ns: 0,

@@ -64,10 +64,8 @@ impl Connection {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()?;
-        let (requests, answers) = child
-            .stdin
-            .zip(child.stdout)
-            .ok_or(io::ErrorKind::BrokenPipe)?;
+        let requests = child.stdin.ok_or(io::ErrorKind::BrokenPipe)?;
+        let answers = child.stdout.ok_or(io::ErrorKind::BrokenPipe)?;
         Ok(Connection {
             requests,
             answers: BufReader::new(answers),
@@ -81,7 +79,12 @@ impl Connection {
         let Some(Value::Array(frames)) = Value::parse(&answer) else {
             return Err(io::Error::other("the symbolizer gave no answer"));
         };
-        let line = |frame: &Value| Some((frame[0].as_str()?.into(), frame[1].as_u64()? as u32));
-        Ok(frames.iter().map(line).collect())
+        Ok(frames.iter().map(parse_line).collect())
     }
+}
+
+fn parse_line(frame: &Value) -> Line {
+    let file = frame[0].as_str()?;
+    let line = frame[1].as_u64()?;
+    Some((file.into(), line as u32))
 }

@@ -1,6 +1,7 @@
 //! The systematic search. A schedule is a list of deviations from the default decisions. Its children
 //! add one deviation after its last, so every schedule is reached exactly once. Schedules with fewer
-//! preemptions run first.
+//! preemptions run first, since most bugs need few (Musuvathi and Qadeer, "Iterative Context Bounding
+//! for Systematic Testing of Multithreaded Programs", PLDI 2007).
 
 use std::collections::VecDeque;
 

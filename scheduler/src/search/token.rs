@@ -1,6 +1,7 @@
-//! Schedules, and their text: `is1:<granularity><runtime>[u][c]:<seed>:<deviation>,..`. A deviation is a letter
-//! for its kind, then its thread, index and value, separated by dots. `u` lifts the limit on steps,
-//! and `c` keeps time from speeding up.
+//! Schedules, and their text: `is1:<granularity><runtime>[u][c]:<seed>:<deviation>,..`.
+//!
+//! A deviation is a letter for its kind, then its thread, index and value, separated by dots.
+//! `u` lifts the limit on steps, and `c` keeps time from speeding up.
 
 use crate::shared::{Choice, Deviation, Granularity, Key, Plan};
 
@@ -43,13 +44,7 @@ impl Schedule {
             is_parallel,
             ..
         } = self.plan;
-        let text = |Deviation { key, value }: &Deviation| {
-            format!(
-                "{}{}.{}.{value}",
-                KINDS[key.kind as usize].1, key.thread, key.index
-            )
-        };
-        let deviations: Vec<String> = self.deviations.iter().map(text).collect();
+        let deviations: Vec<String> = self.deviations.iter().map(format_deviation).collect();
         let runtime = if is_parallel { 'p' } else { 'k' };
         let limit = if self.plan.is_unlimited { "u" } else { "" };
         let pace = if self.plan.has_steady_clock { "c" } else { "" };
@@ -81,7 +76,7 @@ impl Schedule {
         };
         let deviations = deviations
             .split_terminator(',')
-            .map(deviation)
+            .map(parse_deviation)
             .collect::<Option<_>>()?;
         Some(Schedule { plan, deviations })
     }
@@ -94,7 +89,12 @@ fn letter<'a, T: Copy>(letters: &[(T, char)], text: &'a str) -> Option<(T, &'a s
         .find_map(|(value, letter)| Some((*value, text.strip_prefix(*letter)?)))
 }
 
-fn deviation(text: &str) -> Option<Deviation> {
+fn format_deviation(Deviation { key, value }: &Deviation) -> String {
+    let (_, letter) = KINDS[key.kind as usize];
+    format!("{letter}{}.{}.{value}", key.thread, key.index)
+}
+
+fn parse_deviation(text: &str) -> Option<Deviation> {
     let (kind, numbers) = letter(&KINDS, text)?;
     let [thread, index, value] = numbers.split('.').collect::<Vec<_>>()[..] else {
         return None;

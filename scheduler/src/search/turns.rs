@@ -37,12 +37,15 @@ impl Search<'_> {
     /// Continues from the last turn, if there was one. The executions so far only repeated its first.
     pub(super) fn resume(&mut self) -> Option<()> {
         let progress = self.last_turn.take()?;
-        let number = |name: &str| progress[name].as_u64();
-        (self.random.0, self.runs.n_executions) = (number("random")?, number("executions")?);
-        (self.coverage.n_sampled, self.coverage.n_cut) = (number("sampled")?, number("cut")?);
-        self.last_new_order = number("last_new_order")?;
+        self.random.0 = progress["random"].as_u64()?;
+        self.runs.n_executions = progress["executions"].as_u64()?;
+        self.coverage.n_sampled = progress["sampled"].as_u64()?;
+        self.coverage.n_cut = progress["cut"].as_u64()?;
+        self.last_new_order = progress["last_new_order"].as_u64()?;
         self.has_searched = progress["searched"] == true;
-        self.coverage.seen.add(Seen(number("seen")? as u32));
+        self.coverage
+            .seen
+            .add(Seen(progress["seen"].as_u64()? as u32));
         self.coverage.late_failure = progress["late_failure"].as_str().map(str::to_owned);
         let orders = self.runs.server.shared().orders.iter_mut();
         for (word, saved) in orders.zip(progress["orders"].as_array()?) {

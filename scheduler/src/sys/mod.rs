@@ -10,6 +10,7 @@ mod arch;
 mod hooks;
 mod linux;
 mod running;
+mod shims;
 mod start;
 
 pub(crate) use linux::c::{pollfd as PollRequest, pthread_t as ThreadHandle};

@@ -9,7 +9,7 @@ use std::ffi::{CStr, c_long};
     reason = "the names are those of the C headers"
 )]
 pub(crate) mod c {
-    use crate::sys::linux::c::{c_int, c_long, c_ulong, c_void, sigset_t};
+    use crate::sys::linux::c::{c_int, c_long, c_ulong, c_void};
 
     constants! { c_long:
         SYS_accept4 = 288,
@@ -25,10 +25,12 @@ pub(crate) mod c {
         SYS_nanosleep = 35,
         SYS_poll = 7,
         SYS_ppoll = 271,
+        SYS_preadv2 = 327,
         SYS_read = 0,
         SYS_readv = 19,
         SYS_recvfrom = 45,
         SYS_recvmsg = 47,
+        SYS_rt_sigprocmask = 14,
         SYS_sched_getaffinity = 204,
         SYS_sched_yield = 24,
         SYS_sendto = 44,
@@ -50,11 +52,7 @@ pub(crate) mod c {
         SIGBUS = 7, SIGSYS = 31, SI_KERNEL = 0x80,
     }
     structure! { mcontext_t { gregs: [i64; 23], ..[u64; 9] } }
-    structure! { sigaction { sa_sigaction: usize, sa_mask: sigset_t, sa_flags: c_int, ..usize } }
     structure! { ucontext_t { uc_flags: c_ulong, uc_link: *mut c_void, uc_stack: [usize; 3], uc_mcontext: mcontext_t, ..[u64; 84] } }
-    functions! {
-        fn sigaction(signal: c_int, new: *const sigaction, old: *mut sigaction) -> c_int;
-    }
 }
 
 /// The current version of the functions of condition variables. `dlsym` would find an older one.

@@ -1,32 +1,26 @@
 //! The functions of the C library that wait, transfer data, or read the clock or random numbers. Each is the
-//! system call of its name, so it goes through [`system_calls`].
+//! system call of its name, so it goes through [`shims`].
 
-use super::system_calls;
 use crate::sys::linux::c::{
     self, c_char, c_int, c_long, c_uint, c_ulong, c_void, cpu_set_t, epoll_event, iovec,
     itimerspec, msghdr, pid_t, pollfd, siginfo_t, sigset_t, sockaddr, socklen_t, statx, timespec,
 };
 use crate::sys::linux::kernel;
+use crate::sys::shims;
 
 /// The size of the kernel's set of signals, which is smaller than `sigset_t`.
 const SIGNAL_SET_BYTES: usize = 8;
 
-/// Converts the kernel's result to the C library's: -1 and `errno` for an error.
-fn with_errno(result: isize) -> isize {
-    if !(-4_095..0).contains(&result) {
-        return result;
-    }
-    // SAFETY: the location of `errno` is valid for the calling thread.
-    unsafe { *c::__errno_location() = -result as i32 };
-    -1
-}
-
-/// Makes a system call whose remaining arguments are zero.
-unsafe fn call(number: c_long, given: &[usize]) -> isize {
-    let mut arguments = [0; 6];
-    arguments[..given.len()].copy_from_slice(given);
+/// Makes a system call, and reports an error as the C library does: by -1 and `errno`.
+unsafe fn call<const N: usize>(number: c_long, arguments: [usize; N]) -> isize {
     // SAFETY: the caller vouches for the arguments.
-    with_errno(unsafe { system_calls::make(number, arguments) })
+    match unsafe { shims::system_call(number, kernel::pad(arguments)) } {
+        Ok(value) => value as isize,
+        Err(errno) => {
+            errno.set_last();
+            -1
+        }
+    }
 }
 
 /// Defines replacements for functions of the C library, whose signatures the tests' build checks.
@@ -45,7 +39,7 @@ macro_rules! system_calls {
         replace! {
             fn $name($($parameter: $type),*) -> $result {
                 // SAFETY: the caller vouches for the arguments.
-                unsafe { call(c::$number, &[$($parameter as usize),*]) as $result }
+                unsafe { call(c::$number, [$($parameter as usize),*]) as $result }
             }
         }
     )*};
@@ -78,10 +72,10 @@ system_calls! {
 
 replace! {
     fn poll(start: *mut pollfd, n: c_ulong, timeout_ms: c_int) -> c_int {
-        let mut timeout = kernel::timeout_of(timeout_ms);
+        let mut timeout = timespec::from_ms(timeout_ms);
         let arguments = [start as usize, n as usize, kernel::address_of(&mut timeout)];
         // SAFETY: the caller vouches for the descriptors.
-        unsafe { call(c::SYS_ppoll, &arguments) as c_int }
+        unsafe { call(c::SYS_ppoll, arguments) as c_int }
     }
 
     fn ppoll(start: *mut pollfd, n: c_ulong, timeout: *const timespec, signals: *const sigset_t) -> c_int {
@@ -90,7 +84,7 @@ replace! {
             let mut timeout = timeout.as_ref().copied();
             let timeout = kernel::address_of(&mut timeout);
             let arguments = [start as usize, n as usize, timeout, signals as usize, SIGNAL_SET_BYTES];
-            call(c::SYS_ppoll, &arguments) as c_int
+            call(c::SYS_ppoll, arguments) as c_int
         }
     }
 
@@ -101,25 +95,38 @@ replace! {
         timeout: *const timespec,
         signals: *const sigset_t,
     ) -> c_int {
-        let (timeout, signals) = (timeout as usize, signals as usize);
+        let timeout = timeout as usize;
+        let signals = signals as usize;
         let arguments = [epoll as usize, events as usize, n as usize, timeout, signals, SIGNAL_SET_BYTES];
         // SAFETY: the caller vouches for the arguments.
-        unsafe { call(c::SYS_epoll_pwait2, &arguments) as c_int }
+        unsafe { call(c::SYS_epoll_pwait2, arguments) as c_int }
     }
 
     /// Sleeps. Unlike the others, this function returns the error's number.
     fn clock_nanosleep(clock: c_int, flags: c_int, time: *const timespec, left: *mut timespec) -> c_int {
+        // The kernel says `EOPNOTSUPP`, but clock_nanosleep(2) promises `EINVAL`.
+        if clock == c::CLOCK_THREAD_CPUTIME_ID {
+            return c::EINVAL;
+        }
         let arguments = [clock as usize, flags as usize, time as usize, left as usize, 0, 0];
         // SAFETY: the caller vouches for the arguments.
-        -unsafe { system_calls::make(c::SYS_clock_nanosleep, arguments) } as c_int
+        match unsafe { shims::system_call(c::SYS_clock_nanosleep, arguments) } {
+            Ok(_) => 0,
+            Err(errno) => errno.0,
+        }
     }
 
     fn sched_getaffinity(process: pid_t, size: usize, set: *mut cpu_set_t) -> c_int {
-        // SAFETY: the caller passes a set of this size. The kernel fills only a part of it.
+        // SAFETY: the caller passes a set of this size. The kernel fills only a part of it, and
+        // returns the size of that part (sched_getaffinity(2), "C library/kernel differences").
         unsafe {
-            set.cast::<u8>().write_bytes(0, size);
-            call(c::SYS_sched_getaffinity, &[process as usize, size, set as usize]).min(0) as c_int
+            let result = call(c::SYS_sched_getaffinity, [process as usize, size, set as usize]);
+            let Ok(n_filled) = usize::try_from(result) else {
+                return -1;
+            };
+            set.cast::<u8>().add(n_filled).write_bytes(0, size - n_filled);
         }
+        0
     }
 }
 
@@ -136,5 +143,5 @@ unsafe extern "C" fn syscall(
     f: usize,
 ) -> c_long {
     // SAFETY: the caller vouches for the arguments.
-    with_errno(unsafe { system_calls::make(number, [a, b, c, d, e, f]) }) as c_long
+    unsafe { call(number, [a, b, c, d, e, f]) as c_long }
 }

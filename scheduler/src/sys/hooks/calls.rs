@@ -1,9 +1,9 @@
 //! The hooks at the entry and exit of each function, and at a panic.
 
+use super::original::Original;
 use crate::execution::{self, with};
 use crate::sys::arch;
 use crate::sys::linux::c::{c_int, c_void};
-use crate::sys::linux::kernel::Original;
 
 /// Calls `entered` with the return address and the stack pointer added.
 #[unsafe(no_mangle)]

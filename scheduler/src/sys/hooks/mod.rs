@@ -3,8 +3,8 @@
 mod atomics;
 mod c_library;
 mod calls;
+mod original;
 mod pthread_locks;
-mod system_calls;
 mod threads;
 mod tokio;
 #[cfg(target_arch = "x86_64")]

@@ -1,11 +1,11 @@
 //! The hooks for the C library's mutexes and condition variables, which foreign code and some older
 //! crates use. They are no steps; they only let another thread run while one is blocked.
 
-use super::system_calls::deadline_on_either_clock;
+use super::original::Original;
 use crate::execution::{self, Wait, with};
 use crate::shared::Seen;
 use crate::sys::linux::c::{self, c_int, c_void, pthread_cond_t, pthread_mutex_t, timespec};
-use crate::sys::linux::kernel::Original;
+use crate::sys::shims::time::deadline_of_condition;
 
 type Unary = unsafe extern "C" fn(*mut c_void) -> c_int;
 
@@ -24,10 +24,16 @@ unsafe extern "C" fn pthread_mutex_lock(mutex: *mut pthread_mutex_t) -> c_int {
     // SAFETY: the original has this signature, and the caller vouches for the mutex.
     unsafe {
         while is_imitated() {
-            match c::pthread_mutex_trylock(mutex) {
-                c::EBUSY => execution::block(Wait::Futex(mutex as usize), None),
-                result => return result,
-            };
+            let result = c::pthread_mutex_trylock(mutex);
+            if result != c::EBUSY {
+                return result;
+            }
+            // Only a call that may wait tells the owner of an error-checking mutex `EDEADLK`.
+            let result = c::pthread_mutex_timedlock(mutex, &timespec::PAST);
+            if result != c::ETIMEDOUT {
+                return result;
+            }
+            execution::block(Wait::Futex(mutex as usize), None);
         }
         ORIGINAL.get::<Unary>()(mutex)
     }
@@ -61,10 +67,10 @@ unsafe extern "C" fn pthread_cond_wait(
     static ORIGINAL: Original = Original::of_condition(c"pthread_cond_wait");
     // SAFETY: the original has this signature, and the caller vouches for the arguments.
     unsafe {
-        match is_imitated() {
-            true => wait(condition, mutex, None),
-            false => ORIGINAL.get::<unsafe extern "C" fn(_, _) -> c_int>()(condition, mutex),
+        if !is_imitated() {
+            return ORIGINAL.get::<unsafe extern "C" fn(_, _) -> c_int>()(condition, mutex);
         }
+        wait(condition, mutex, None)
     }
 }
 
@@ -77,11 +83,13 @@ unsafe extern "C" fn pthread_cond_timedwait(
     static ORIGINAL: Original = Original::of_condition(c"pthread_cond_timedwait");
     // SAFETY: the original has this signature, and the caller vouches for the arguments.
     unsafe {
-        match is_imitated() {
-            true => wait(condition, mutex, deadline_on_either_clock(time as usize)),
-            false => {
-                ORIGINAL.get::<unsafe extern "C" fn(_, _, _) -> c_int>()(condition, mutex, time)
-            }
+        if !is_imitated() {
+            let original = ORIGINAL.get::<unsafe extern "C" fn(_, _, _) -> c_int>();
+            return original(condition, mutex, time);
+        }
+        match deadline_of_condition(*time) {
+            Some(deadline_ns) => wait(condition, mutex, Some(deadline_ns)),
+            None => c::EINVAL,
         }
     }
 }
@@ -91,11 +99,16 @@ unsafe fn wait(
     mutex: *mut pthread_mutex_t,
     deadline_ns: Option<u64>,
 ) -> c_int {
-    // SAFETY: the caller holds the mutex.
-    unsafe {
-        pthread_mutex_unlock(mutex);
-        let is_woken = execution::block(Wait::Futex(condition as usize), deadline_ns);
-        pthread_mutex_lock(mutex);
-        if is_woken { 0 } else { c::ETIMEDOUT }
+    // SAFETY: the caller vouches for the mutex.
+    let error = unsafe { pthread_mutex_unlock(mutex) };
+    if error != 0 {
+        return error;
+    }
+    // Unlocking is no step, so no notification can come between it and the wait.
+    let is_woken = execution::block(Wait::Futex(condition as usize), deadline_ns);
+    // SAFETY: as above.
+    match unsafe { pthread_mutex_lock(mutex) } {
+        0 if !is_woken => c::ETIMEDOUT,
+        result => result,
     }
 }

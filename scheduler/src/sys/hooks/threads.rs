@@ -3,18 +3,19 @@
 use std::ffi::{CStr, c_char, c_int, c_void};
 use std::sync::OnceLock;
 
+use super::original::Original;
 use super::traps;
 use crate::execution::{self, Wait, step_if_due, with};
 use crate::shared::Seen;
 use crate::sys::linux::c::{
     self, cpu_set_t, posix_spawn_file_actions_t, posix_spawnattr_t, pthread_attr_t, pthread_t,
 };
-use crate::sys::linux::kernel::Original;
-use crate::sys::running;
+use crate::sys::{Signal, running};
 
 type StartFunction = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
 
-/// The number of rounds in which the C library runs the destructors of thread-specific values.
+/// The number of rounds in which the C library runs the destructors of thread-specific values:
+/// `PTHREAD_DESTRUCTOR_ITERATIONS` (pthread_key_create(3p)).
 const DESTRUCTOR_ROUNDS: usize = 4;
 
 /// The key of the thread-specific value whose destructor ends a thread.
@@ -122,6 +123,13 @@ unsafe extern "C" fn pthread_join(handle: pthread_t, result: *mut *mut c_void) -
     if thread == me {
         return c::EDEADLK;
     }
+    // The real thread never ends, so this only asks the C library whether it is joinable.
+    // SAFETY: the handle is that of a live thread.
+    if unsafe { c::pthread_timedjoin_np(handle, std::ptr::null_mut(), &c::timespec::PAST) }
+        == c::EINVAL
+    {
+        return c::EINVAL;
+    }
     // A join only waits, so the other threads need no turn before it.
     with(|execution, me| execution.skip_step(me));
     let value = loop {
@@ -140,33 +148,39 @@ unsafe extern "C" fn pthread_join(handle: pthread_t, result: *mut *mut c_void) -
 #[unsafe(no_mangle)]
 unsafe extern "C" fn pthread_kill(handle: pthread_t, signal: c_int) -> c_int {
     static ORIGINAL: Original = Original::new(c"pthread_kill");
-    with(|execution, _| {
-        execution
-            .thread_of(handle)
-            .filter(|_| signal != 0)
-            .map(|thread| execution.interrupt(thread))
-    });
     // SAFETY: the original has this signature, and the caller vouches for the arguments.
-    unsafe { ORIGINAL.get::<unsafe extern "C" fn(pthread_t, c_int) -> c_int>()(handle, signal) }
+    let error = unsafe { ORIGINAL.get::<unsafe extern "C" fn(_, _) -> c_int>()(handle, signal) };
+    // Signal 0 only checks the handle (pthread_kill(3)).
+    if error == 0 && signal != 0 {
+        with(|execution, _| {
+            if let Some(thread) = execution.thread_of(handle) {
+                execution.interrupt(thread, Signal(signal));
+            }
+        });
+    }
+    error
 }
 
 /// Stores the name for the table of steps. `std` names only the calling thread.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn pthread_setname_np(handle: pthread_t, name: *const c_char) -> c_int {
     static ORIGINAL: Original = Original::new(c"pthread_setname_np");
+    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    let error = unsafe { ORIGINAL.get::<unsafe extern "C" fn(_, _) -> c_int>()(handle, name) };
+    if error != 0 {
+        return error;
+    }
     // SAFETY: the caller passes a C string.
     let bytes = unsafe { CStr::from_ptr(name) }.to_bytes();
     with(|execution, _| {
         if let Some(thread) = execution.thread_of(handle) {
-            for (stored, byte) in execution.shared.names[thread].iter_mut().zip(bytes) {
-                *stored = *byte;
-            }
+            // A name of more than 15 bytes has been refused (pthread_setname_np(3)).
+            let stored = &mut execution.shared.names[thread];
+            stored.fill(0);
+            stored[..bytes.len()].copy_from_slice(bytes);
         }
     });
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
-    unsafe {
-        ORIGINAL.get::<unsafe extern "C" fn(pthread_t, *const c_char) -> c_int>()(handle, name)
-    }
+    0
 }
 
 /// Lifts the restrictions of the calling thread that a new process would inherit.

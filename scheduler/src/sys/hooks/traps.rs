@@ -3,15 +3,23 @@
 
 use std::ffi::{c_int, c_void};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::system_calls;
+use crate::execution::with;
+use crate::shared::Seen;
 use crate::sys::linux::c::{
     self, REG_R8, REG_R9, REG_R10, REG_RAX, REG_RCX, REG_RDI, REG_RDX, REG_RIP, REG_RSI,
 };
+use crate::sys::shims::{self, time};
 
-/// The `prctl` operation of syscall user dispatch (Linux 5.11), and its argument for turning it on.
+/// The `prctl` operation of syscall user dispatch (Linux 5.11), and its argument for turning it on:
+/// <https://docs.kernel.org/admin-guide/syscall-user-dispatch.html>.
 const SET_DISPATCH: c_int = 59;
 const DISPATCH_ON: usize = 1;
+
+/// The encodings of the instructions that read the time-stamp counter.
+const RDTSC: &[u8] = &[0x0f, 0x31];
+const RDTSCP: &[u8] = &[0x0f, 0x01, 0xf9];
 
 /// The end of the test binary's code. Shared libraries lie above it.
 static END_OF_CODE: OnceLock<usize> = OnceLock::new();
@@ -60,10 +68,14 @@ unsafe extern "C" fn on_system_call(_: c_int, _: *mut c::siginfo_t, context: *mu
     // SAFETY: the kernel passes the interrupted context, and the caller vouches for its arguments.
     unsafe {
         let registers = &mut (*context.cast::<c::ucontext_t>()).uc_mcontext.gregs;
+        // syscall(2) lists the registers.
         let arguments = [REG_RDI, REG_RSI, REG_RDX, REG_R10, REG_R8, REG_R9]
             .map(|name| registers[name as usize] as usize);
-        registers[REG_RAX as usize] =
-            system_calls::make(registers[REG_RAX as usize], arguments) as i64;
+        let result = shims::system_call(registers[REG_RAX as usize], arguments);
+        registers[REG_RAX as usize] = match result {
+            Ok(value) => value as i64,
+            Err(errno) => -i64::from(errno.0),
+        };
     }
 }
 
@@ -74,25 +86,45 @@ unsafe extern "C" fn on_fault(signal: c_int, cause: *mut c::siginfo_t, context: 
     unsafe {
         let registers = &mut (*context.cast::<c::ucontext_t>()).uc_mcontext.gregs;
         let code = registers[REG_RIP as usize] as *const u8;
-        let is = |bytes: &[u8]| {
-            (*cause).si_code == c::SI_KERNEL
-                && (0..bytes.len()).all(|at| *code.add(at) == bytes[at])
-        };
-        let length = if is(&[0x0f, 0x31]) {
-            2
-        } else if is(&[0x0f, 0x01, 0xf9]) {
+        let is_refused = (*cause).si_code == c::SI_KERNEL;
+        let length = if is_refused && starts_with(code, RDTSC) {
+            RDTSC.len()
+        } else if is_refused && starts_with(code, RDTSCP) {
+            // This instruction also gives the processor's number.
             registers[REG_RCX as usize] = 0;
-            3
+            RDTSCP.len()
         } else {
             c::signal(signal, c::SIG_DFL);
             c::raise(signal);
             return;
         };
-        let Some(time_ns) = system_calls::read_ticks() else {
+        let Some(time_ns) = read_ticks() else {
             return allow_processor_clock();
         };
         registers[REG_RAX as usize] = (time_ns & 0xffff_ffff) as i64;
         registers[REG_RDX as usize] = (time_ns >> 32) as i64;
-        registers[REG_RIP as usize] += length;
+        registers[REG_RIP as usize] += length as i64;
     }
+}
+
+/// Compares the instruction at `code` with an encoding.
+///
+/// # Safety
+/// The instruction must be readable.
+unsafe fn starts_with(code: *const u8, encoding: &[u8]) -> bool {
+    // SAFETY: the comparison stops at the first difference, and so within the instruction.
+    (0..encoding.len()).all(|index| unsafe { *code.add(index) } == encoding[index])
+}
+
+/// Returns the processor's clock, which counts virtual nanoseconds. A reading takes no time unless it
+/// would repeat the last one, so that a calibration against the system's clock is exact.
+fn read_ticks() -> Option<u64> {
+    static LAST: AtomicU64 = AtomicU64::new(0);
+    let mut ticks = with(|execution, _| execution.clock.now_ns)?;
+    if ticks == LAST.load(Ordering::Acquire) {
+        ticks = time::read_clock()?;
+    }
+    LAST.store(ticks, Ordering::Release);
+    with(|execution, _| execution.saw(Seen::TIME));
+    Some(ticks)
 }

@@ -14,7 +14,6 @@ pub(crate) type socklen_t = u32;
 // The scheduler only passes pointers to these on.
 pub(crate) type epoll_event = c_void;
 pub(crate) type iovec = c_void;
-pub(crate) type itimerspec = c_void;
 pub(crate) type msghdr = c_void;
 pub(crate) type posix_spawn_file_actions_t = c_void;
 pub(crate) type posix_spawnattr_t = c_void;
@@ -25,8 +24,10 @@ pub(crate) type sockaddr = c_void;
 pub(crate) type statx = c_void;
 
 structure! { cpu_set_t { ..[u64; 16] } }
+structure! { itimerspec { it_interval: timespec, it_value: timespec, } }
 structure! { pollfd { fd: c_int, events: c_short, revents: c_short, } }
 structure! { rlimit { rlim_cur: u64, rlim_max: u64, } }
+structure! { sigaction { sa_sigaction: usize, sa_mask: sigset_t, sa_flags: c_int, ..usize } }
 structure! { siginfo_t { si_signo: c_int, si_errno: c_int, si_code: c_int, ..[u64; 14] } }
 structure! { sigset_t { ..[u64; 16] } }
 structure! { timespec { tv_sec: i64, tv_nsec: i64, } }
@@ -47,27 +48,74 @@ impl cpu_set_t {
 
 impl siginfo_t {
     /// Returns the child that `waitid` reports. It is the first field of the union.
-    pub(crate) fn si_pid(&self) -> pid_t {
-        self.rest[0] as pid_t
+    ///
+    /// # Safety
+    /// That field must be initialised. The others need not be.
+    pub(crate) unsafe fn si_pid(info: *const siginfo_t) -> pid_t {
+        // SAFETY: the caller vouches for the field.
+        unsafe { (&raw const (*info).rest).cast::<pid_t>().read_unaligned() }
+    }
+}
+
+pub(crate) const SECOND_NS: u64 = 1_000_000_000;
+
+impl timespec {
+    /// A deadline at which the C library gives up without a system call.
+    pub(crate) const PAST: timespec = timespec {
+        tv_sec: -1,
+        tv_nsec: 0,
+    };
+
+    pub(crate) fn from_ns(time_ns: u64) -> timespec {
+        timespec {
+            tv_sec: (time_ns / SECOND_NS) as i64,
+            tv_nsec: (time_ns % SECOND_NS) as i64,
+        }
+    }
+
+    /// Converts a timeout of poll(2), for which a negative value means none.
+    pub(crate) fn from_ms(timeout_ms: c_int) -> Option<timespec> {
+        let timeout_ms = u64::try_from(timeout_ms).ok()?;
+        Some(timespec::from_ns(timeout_ms * 1_000_000))
+    }
+
+    /// Returns `None` for a time that the kernel refuses (nanosleep(2), `EINVAL`).
+    pub(crate) fn to_ns(self) -> Option<u64> {
+        let seconds = u64::try_from(self.tv_sec).ok()?;
+        let nanoseconds = u64::try_from(self.tv_nsec).ok()?;
+        if nanoseconds >= SECOND_NS {
+            return None;
+        }
+        Some(
+            seconds
+                .saturating_mul(SECOND_NS)
+                .saturating_add(nanoseconds),
+        )
     }
 }
 
 constants! { c_int:
     ADDR_NO_RANDOMIZE = 0x4_0000,
-    CLOCK_REALTIME = 0, CLOCK_MONOTONIC = 1, CLOCK_REALTIME_COARSE = 5,
-    EINTR = 4, EAGAIN = 11, EWOULDBLOCK = 11, EBUSY = 16, EINVAL = 22, EDEADLK = 35, ETIMEDOUT = 110,
-    FUTEX_WAIT = 0, FUTEX_WAKE = 1, FUTEX_WAIT_BITSET = 9, FUTEX_WAKE_BITSET = 10,
+    CLOCK_REALTIME = 0, CLOCK_MONOTONIC = 1, CLOCK_PROCESS_CPUTIME_ID = 2, CLOCK_THREAD_CPUTIME_ID = 3,
+    CLOCK_REALTIME_COARSE = 5, CLOCK_MONOTONIC_COARSE = 6, CLOCK_REALTIME_ALARM = 8, CLOCK_TAI = 11,
+    EPERM = 1, EINTR = 4, EAGAIN = 11, EWOULDBLOCK = 11, EFAULT = 14, EBUSY = 16, EINVAL = 22,
+    EDEADLK = 35, ENOSYS = 38, EOPNOTSUPP = 95, ETIMEDOUT = 110,
+    FUTEX_WAIT = 0, FUTEX_WAKE = 1, FUTEX_REQUEUE = 3, FUTEX_CMP_REQUEUE = 4,
+    FUTEX_WAIT_BITSET = 9, FUTEX_WAKE_BITSET = 10,
     FUTEX_PRIVATE_FLAG = 128, FUTEX_CLOCK_REALTIME = 256,
     FUTEX_CMD_MASK = !0x780,
     F_GETFL = 3, F_SETFL = 4,
     LOCK_NB = 4,
     MAP_SHARED = 1, MAP_ANONYMOUS = 0x20, PROT_READ = 1, PROT_WRITE = 2,
-    MSG_DONTWAIT = 0x40,
+    MSG_PEEK = 2, MSG_DONTWAIT = 0x40, MSG_WAITALL = 0x100, MSG_ERRQUEUE = 0x2000,
     M_ARENA_MAX = -8,
     O_WRONLY = 1, O_APPEND = 0x400, O_NONBLOCK = 0x800,
     PR_SET_PDEATHSIG = 1,
-    SIGABRT = 6, SIGKILL = 9, SIGSEGV = 11, SIGPIPE = 13, SIGTERM = 15, SIG_BLOCK = 0,
-    SOL_SOCKET = 1, SO_RCVTIMEO = 20,
+    RWF_NOWAIT = 8,
+    SA_RESTART = 0x1000_0000, SA_RESETHAND = c_int::MIN,
+    SIGABRT = 6, SIGKILL = 9, SIGSEGV = 11, SIGPIPE = 13, SIGTERM = 15, SIG_BLOCK = 0, SIG_SETMASK = 2,
+    SOCK_STREAM = 1, SOCK_NONBLOCK = 0x800, SOCK_CLOEXEC = 0x8_0000,
+    SOL_SOCKET = 1, SO_TYPE = 3, SO_RCVTIMEO = 20, SO_ACCEPTCONN = 30,
     STDERR_FILENO = 2,
     TFD_TIMER_ABSTIME = 1, TIMER_ABSTIME = 1,
     WNOHANG = 1,
@@ -105,14 +153,17 @@ functions! {
     fn personality(flags: c_ulong) -> c_int;
     fn pthread_atfork(before: Callback, in_parent: Callback, in_child: Callback) -> c_int;
     fn pthread_key_create(key: *mut pthread_key_t, destructor: Option<unsafe extern "C" fn(*mut c_void)>) -> c_int;
+    fn pthread_mutex_timedlock(mutex: *mut pthread_mutex_t, time: *const timespec) -> c_int;
     fn pthread_mutex_trylock(mutex: *mut pthread_mutex_t) -> c_int;
     fn pthread_setspecific(key: pthread_key_t, value: *const c_void) -> c_int;
     fn pthread_sigmask(how: c_int, new: *const sigset_t, old: *mut sigset_t) -> c_int;
+    fn pthread_timedjoin_np(thread: pthread_t, result: *mut *mut c_void, time: *const timespec) -> c_int;
     fn raise(signal: c_int) -> c_int;
     fn sched_getcpu() -> c_int;
     fn sched_setaffinity(process: pid_t, size: usize, set: *const cpu_set_t) -> c_int;
     fn setpgid(process: pid_t, group: pid_t) -> c_int;
     fn setrlimit(resource: c_uint, limit: *const rlimit) -> c_int;
+    fn sigaction(signal: c_int, new: *const sigaction, old: *mut sigaction) -> c_int;
     fn sigismember(set: *const sigset_t, signal: c_int) -> c_int;
     fn signal(signal: c_int, handler: usize) -> usize;
     fn waitpid(process: pid_t, status: *mut c_int, options: c_int) -> pid_t;

@@ -25,6 +25,9 @@ use crate::sys::linux::kernel;
 /// The number of bytes that are read from the end of an execution's output.
 const OUTPUT_BYTES_MAX: u64 = 64 << 10;
 
+/// The argument with which personality(2) changes nothing.
+const QUERY_PERSONALITY: c::c_ulong = 0xffff_ffff;
+
 /// The executions' directory for temporary files. They get the same random numbers, and may be
 /// killed, so it is emptied for each.
 static TEMPORARY: OnceLock<PathBuf> = OnceLock::new();
@@ -42,6 +45,7 @@ pub(crate) struct ForkServer {
     socket: UnixStream,
     /// The standard output and error of the last execution.
     output: File,
+    is_abandoned: bool,
 }
 
 /// Restarts the program without address randomisation, if the system allows that. Code that hashes
@@ -53,11 +57,11 @@ pub(crate) unsafe fn fix_addresses() {
     let fixed = c::ADDR_NO_RANDOMIZE;
     // SAFETY: `personality` only reads and sets flags of this process.
     let is_changed = unsafe {
-        let before = c::personality(0xffff_ffff);
+        let before = c::personality(QUERY_PERSONALITY);
         before >= 0
             && before & fixed == 0
             && c::personality((before | fixed) as c::c_ulong) >= 0
-            && c::personality(0xffff_ffff) & fixed != 0
+            && c::personality(QUERY_PERSONALITY) & fixed != 0
     };
     if is_changed {
         // If this fails, the search goes on with random addresses.
@@ -94,60 +98,92 @@ unsafe fn restart() -> Option<()> {
 /// # Safety
 /// The process must have only one thread.
 pub(crate) unsafe fn start() -> Result<Role, String> {
-    let failed = |call: &str| format!("{call}: {}", std::io::Error::last_os_error());
-    let (socket, theirs) = UnixStream::pair().map_err(|_| failed("socketpair"))?;
-    let temporary = new_directory().ok_or_else(|| failed("a temporary directory"))?;
-    let temporary = TEMPORARY.get_or_init(|| temporary);
-    let (access, flags) = (
-        c::PROT_READ | c::PROT_WRITE,
-        c::MAP_SHARED | c::MAP_ANONYMOUS,
-    );
-    // SAFETY: the mapping and the descriptor are new. Before `main`, there is only one thread.
-    unsafe {
-        std::env::set_var("TMPDIR", temporary);
-        let shared = c::mmap(
+    let (socket, server_socket) = UnixStream::pair().map_err(|_| last_error("socketpair"))?;
+    let temporary = new_directory().ok_or_else(|| last_error("a temporary directory"))?;
+    // SAFETY: there is only one thread.
+    unsafe { std::env::set_var("TMPDIR", TEMPORARY.get_or_init(|| temporary)) };
+    let shared = map_shared().ok_or_else(|| last_error("shared memory"))?;
+    let output = new_output_file().ok_or_else(|| last_error("shared memory"))?;
+
+    // SAFETY: there is only one thread, so the child inherits no held lock (fork(2)).
+    let process = unsafe { c::fork() };
+    if process < 0 {
+        return Err(last_error("fork"));
+    }
+    if process == 0 {
+        drop(socket);
+        // SAFETY: there is only one thread. Zero bytes are a valid `Shared`, and the search does
+        // not borrow it while an execution runs.
+        unsafe {
+            prepare_environment();
+            let symbols = read_symbols(&server_socket)?;
+            serve(server_socket, &output);
+            return Ok(Role::Execution(&mut *shared, symbols));
+        }
+    }
+
+    drop(server_socket);
+    let mut server = ForkServer {
+        process,
+        shared,
+        socket,
+        output,
+        is_abandoned: false,
+    };
+    let settings = Settings::from_environment()?;
+    server
+        .introduce(&settings)
+        .map_err(|_| "the fork server has ended")?;
+    Ok(Role::Search(server, Box::new(settings)))
+}
+
+fn last_error(subject: &str) -> String {
+    format!("{subject}: {}", std::io::Error::last_os_error())
+}
+
+/// Maps zeroed memory that stays shared across a fork (mmap(2)).
+fn map_shared() -> Option<*mut Shared> {
+    let access = c::PROT_READ | c::PROT_WRITE;
+    let flags = c::MAP_SHARED | c::MAP_ANONYMOUS;
+    // SAFETY: the kernel chooses an unused address.
+    let start = unsafe {
+        c::mmap(
             std::ptr::null_mut(),
             size_of::<Shared>(),
             access,
             flags,
             -1,
             0,
-        );
-        let output = c::memfd_create(c"output".as_ptr(), c::MFD_CLOEXEC);
-        if shared == c::MAP_FAILED || output < 0 {
-            return Err(failed("shared memory"));
+        )
+    };
+    (start != c::MAP_FAILED).then_some(start.cast())
+}
+
+/// Creates a file in memory. Unlike a pipe, it never blocks an execution that prints a lot.
+fn new_output_file() -> Option<File> {
+    // SAFETY: the name is a C string, and nothing else owns the new descriptor.
+    unsafe {
+        let descriptor = c::memfd_create(c"output".as_ptr(), c::MFD_CLOEXEC);
+        if descriptor < 0 {
+            return None;
         }
-        c::fcntl(output, c::F_SETFL, c::O_APPEND);
-        let (shared, output) = (shared.cast::<Shared>(), File::from_raw_fd(output));
-        match c::fork() {
-            ..0 => Err(failed("fork")),
-            0 => {
-                drop(socket);
-                // Programs that the test starts must not answer the request too.
-                for name in settings::VARIABLES {
-                    std::env::remove_var(name);
-                }
-                // A backtrace takes longer than a hundred executions.
-                std::env::set_var("RUST_BACKTRACE", "0");
-                let symbols = read_symbols(&theirs)?;
-                serve(theirs, &output);
-                Ok(Role::Execution(&mut *shared, symbols))
-            }
-            process @ 1.. => {
-                drop(theirs);
-                let mut server = ForkServer {
-                    process,
-                    shared,
-                    socket,
-                    output,
-                };
-                let settings = Settings::from_environment()?;
-                server
-                    .introduce(&settings)
-                    .map_err(|_| "the fork server has ended")?;
-                Ok(Role::Search(server, Box::new(settings)))
-            }
+        // The processes share one offset, which truncating the file does not reset.
+        c::fcntl(descriptor, c::F_SETFL, c::O_APPEND);
+        Some(File::from_raw_fd(descriptor))
+    }
+}
+
+/// # Safety
+/// The process must have only one thread.
+unsafe fn prepare_environment() {
+    // SAFETY: no other thread reads the environment.
+    unsafe {
+        // Programs that the test starts must not answer the request too.
+        for name in settings::VARIABLES {
+            std::env::remove_var(name);
         }
+        // A backtrace takes longer than a hundred executions.
+        std::env::set_var("RUST_BACKTRACE", "0");
     }
 }
 
@@ -158,7 +194,7 @@ fn read_symbols(socket: &UnixStream) -> Result<Symbols, String> {
         .read_line(&mut line)
         .map_err(|error| error.to_string())?;
     let names = Value::parse(&line).ok_or("the search has ended")?;
-    let crates = names["crates"].as_array().into_iter().flatten();
+    let crates = names["crates"].elements();
     let crates = Vec::from_iter(crates.filter_map(Value::as_str).map(str::to_owned));
     Symbols::of_executable(names["test"].as_str().unwrap_or_default(), &crates)
 }
@@ -183,9 +219,11 @@ fn new_directory() -> Option<PathBuf> {
 unsafe fn serve(mut socket: UnixStream, output: &File) {
     // SAFETY: these calls take no pointers except to local variables, and there is only one thread.
     unsafe {
+        // The whole group ends with the search, even if that is killed (prctl(2)).
         c::setpgid(0, 0);
         c::signal(c::SIGTERM, end_group as extern "C" fn(i32) as usize);
         c::prctl(c::PR_SET_PDEATHSIG, c::SIGTERM);
+        // A crash is repeated many times while its schedule is simplified.
         c::setrlimit(
             c::RLIMIT_CORE,
             &c::rlimit {
@@ -249,16 +287,43 @@ impl ForkServer {
         self.socket.read_exact(&mut [0])
     }
 
-    /// Returns the shared memory. No execution may be running.
+    /// Returns the shared memory.
     pub(crate) fn shared(&mut self) -> &mut Shared {
-        // SAFETY: the mapping is never removed, and `run` returns only after the execution ended or
-        // just before the search does.
+        // SAFETY: the mapping is never removed, and `run` leaves no execution running.
         unsafe { &mut *self.shared }
     }
 
-    /// Runs one execution. While it lasts, `waits` is called twice a second with its number of
-    /// calls. Returns `None` if `waits` returned `false`, or if the server has died.
-    pub(crate) fn run(&mut self, mut waits: impl FnMut(u64) -> bool) -> Option<ExitStatus> {
+    /// Runs one execution. While it lasts, `keeps_waiting` is called twice a second with its number
+    /// of calls. If that returns `false`, or if the server has died, this call and all later ones
+    /// return `None`.
+    pub(crate) fn run(&mut self, keeps_waiting: impl FnMut(u64) -> bool) -> Option<ExitStatus> {
+        if self.is_abandoned {
+            return None;
+        }
+        let status = self.execute(keeps_waiting);
+        if status.is_none() {
+            self.abandon();
+        }
+        status
+    }
+
+    pub(crate) fn is_abandoned(&self) -> bool {
+        self.is_abandoned
+    }
+
+    /// Ends the server, and with it an execution that is still running.
+    fn abandon(&mut self) {
+        if std::mem::replace(&mut self.is_abandoned, true) {
+            return;
+        }
+        // SAFETY: the process is a child of this one, and has not been waited for.
+        unsafe {
+            c::kill(self.process, c::SIGTERM);
+            c::waitpid(self.process, std::ptr::null_mut(), 0);
+        }
+    }
+
+    fn execute(&mut self, mut keeps_waiting: impl FnMut(u64) -> bool) -> Option<ExitStatus> {
         self.output.set_len(0).ok()?;
         for entry in std::fs::read_dir(TEMPORARY.get()?)
             .into_iter()
@@ -274,7 +339,7 @@ impl ForkServer {
         while kernel::poll(&mut [kernel::readable(self.socket.as_raw_fd())], timeout_ms) <= 0 {
             // SAFETY: the counter is aligned and mapped. A stale value does no harm.
             let n_calls = unsafe { (&raw const (*self.shared).outcome.n_calls).read_volatile() };
-            if !waits(n_calls) {
+            if !keeps_waiting(n_calls) {
                 return None;
             }
         }
@@ -298,12 +363,7 @@ impl ForkServer {
 }
 
 impl Drop for ForkServer {
-    /// Ends the server, and with it an execution that is still running.
     fn drop(&mut self) {
-        // SAFETY: the process is a child of this one, and has not been waited for.
-        unsafe {
-            c::kill(self.process, c::SIGTERM);
-            c::waitpid(self.process, std::ptr::null_mut(), 0);
-        }
+        self.abandon();
     }
 }

@@ -3,4 +3,5 @@
 pub(super) mod c;
 pub(super) mod fork_server;
 pub(super) mod kernel;
+pub(super) mod memory;
 pub(super) mod process;

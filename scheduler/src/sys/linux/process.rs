@@ -6,9 +6,9 @@ use std::process::ExitStatus;
 
 use super::c::{self, c_int, c_void};
 
-/// A signal that ended a process.
+/// The number of a signal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Signal(c_int);
+pub(crate) struct Signal(pub(in crate::sys) c_int);
 
 impl Signal {
     pub(crate) const ABORT: Signal = Signal(c::SIGABRT);

@@ -41,7 +41,7 @@ const LOCAL_SET: &str = "task/local.rs";
 const SEMAPHORE: &str = "sync/batch_semaphore.rs";
 const ENDS_BATCH: &str = "$0 if unsafe { crate::__interlock_tokio_ends_batch() } { break; }";
 
-/// The text that is appended to `lib.rs`. The functions are in `scheduler/src/hooks/tokio.rs`.
+/// The text that is appended to `lib.rs`. The functions are in `scheduler/src/sys/hooks/tokio.rs`.
 const HOOKS: &str = r#"extern "C" {
     fn __interlock_tokio_workers() -> usize;
     fn __interlock_tokio_is_parallel() -> bool;

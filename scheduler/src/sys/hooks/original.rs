@@ -1,0 +1,54 @@
+//! The functions that the hooks hide, found with `RTLD_NEXT` (dlsym(3)).
+
+use std::ffi::CStr;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use crate::sys::arch;
+use crate::sys::linux::c;
+
+/// The original of a function that a hook replaces.
+pub(super) struct Original {
+    name: &'static CStr,
+    version: Option<&'static CStr>,
+    address: AtomicUsize,
+}
+
+impl Original {
+    pub(super) const fn new(name: &'static CStr) -> Original {
+        Original {
+            name,
+            version: None,
+            address: AtomicUsize::new(0),
+        }
+    }
+
+    /// Names a function of condition variables, of which the C library may also keep an older version.
+    pub(super) const fn of_condition(name: &'static CStr) -> Original {
+        Original {
+            version: arch::CONDITION_VERSION,
+            ..Original::new(name)
+        }
+    }
+
+    /// Returns the function.
+    ///
+    /// # Safety
+    /// `F` must be the function's pointer type.
+    pub(super) unsafe fn get<F: Copy>(&self) -> F {
+        // A `OnceLock` could block, which would enter the hooks. Racing threads find the same address.
+        let mut address = self.address.load(Ordering::Acquire);
+        if address == 0 {
+            // SAFETY: the name ends in a null byte.
+            address = unsafe {
+                match self.version {
+                    Some(version) => c::dlvsym(c::RTLD_NEXT, self.name.as_ptr(), version.as_ptr()),
+                    None => c::dlsym(c::RTLD_NEXT, self.name.as_ptr()),
+                }
+            } as usize;
+            assert!(address != 0, "no library defines {:?}", self.name);
+            self.address.store(address, Ordering::Release);
+        }
+        // SAFETY: the caller vouches for the type.
+        unsafe { std::mem::transmute_copy(&address) }
+    }
+}
