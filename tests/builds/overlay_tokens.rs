@@ -2,11 +2,19 @@
 
 use super::overlay::command_with;
 
-/// The tokens are never written anew. They count steps of compiled code, so they hold for Rust 1.95
-/// on x86-64 and the fixture's lock file.
+#[test]
+fn the_tokens_of_09bd164_replay() {
+    check_replays(include_str!("../../fixtures/overlaid/tokens-09bd164.tsv"));
+}
+
 #[test]
 fn the_tokens_of_5d022d72_replay() {
-    let table = include_str!("../../fixtures/overlaid/tokens-5d022d72.tsv");
+    check_replays(include_str!("../../fixtures/overlaid/tokens-5d022d72.tsv"));
+}
+
+/// The tokens are never written anew. They count steps of compiled code, so they hold for Rust 1.95
+/// on x86-64 and the fixture's lock file.
+fn check_replays(table: &str) {
     let rows = Vec::from_iter(table.lines().skip(1));
     assert!(rows.len() >= 20);
     for row in rows {
