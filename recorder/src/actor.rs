@@ -33,6 +33,8 @@ pub(crate) struct Actor {
     pub(crate) parent_epoch: u32,
     /// `true` while the last entry of `held` is only waited for.
     pub(crate) is_acquiring: AtomicBool,
+    /// Spares the drop of a joined handle the lock of `state`.
+    pub(crate) is_joined: AtomicBool,
     /// `true` if the signal handler of `callers` is to take this actor's stack.
     pub(crate) is_stack_requested: AtomicBool,
     /// The number of sends, each of which may have carried a guard away.
@@ -263,6 +265,7 @@ impl Actor {
             parent: 0,
             parent_epoch: 0,
             is_acquiring: AtomicBool::new(false),
+            is_joined: AtomicBool::new(false),
             is_stack_requested: AtomicBool::new(false),
             n_sent: AtomicU32::new(0),
             history: History::default(),

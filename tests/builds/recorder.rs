@@ -161,6 +161,40 @@ fn a_test_without_a_recorded_wait_is_ended_unless_it_computes() {
 }
 
 #[test]
+fn a_hang_is_explained_without_unstable_features() {
+    let package = program("recorded-stable");
+    package.write(
+        "src/main.rs",
+        r#"#[test]
+fn waits() {
+    let mut child = std::process::Command::new(std::env::current_exe().unwrap());
+    assert!(child.arg("locks").env_clear().status().unwrap().success());
+    let (_sender, receiver) = std::sync::mpsc::channel::<()>();
+    std::thread::spawn(|| std::fs::File::open("no-such-file"));
+    receiver.recv().unwrap();
+}
+#[test]
+fn locks() { drop(std::sync::Mutex::new(()).lock()) }
+"#,
+    );
+    let target = package.0.join("target");
+    let variables = [
+        ("RUSTC_BOOTSTRAP", std::path::Path::new("-1")),
+        ("CARGO_TARGET_DIR", &target),
+    ];
+    interlock_with(
+        &package.0,
+        &variables,
+        &["test", "--hang-after=1s", "waits"],
+    )
+    .assert_exit(1, "(spawned at src/main.rs:6:5) returned an `Err`")
+    .assert_exit(1, "may have handled: No such file")
+    .assert_exit(1, "only under `-- --nocapture`");
+    // A child that has lost the variables is no deployed program.
+    assert!(!package.0.join("interlock-record").exists());
+}
+
+#[test]
 fn slow_waits_are_no_deadlock_and_long_holds_and_lost_failures_are_listed() {
     let run = test("slow", "|--tests|--held-over=300ms|--|--test-threads=8");
     run.assert_exit(0, "waits.rs:71:23, was held for over 300 ms")

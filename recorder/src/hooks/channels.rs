@@ -1,6 +1,7 @@
 //! Waits for channels, `Notify` and condition variables. A move cannot be seen, so the ends of a
 //! channel are known only by their users.
 
+use std::cell::Cell;
 use std::num::NonZeroU32;
 use std::panic::Location;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
@@ -112,14 +113,13 @@ impl Channel {
     /// Returns `None` for a dependency's use of its own channel.
     #[inline]
     fn id(&self, at: Line) -> Option<u32> {
-        static NEXT: AtomicU32 = AtomicU32::new(1);
         if !is_in_workspace(at) && !is_in_workspace(self.made_at) {
             return None;
         }
         if self.id.load(Relaxed) == 0 {
             let _ = self
                 .id
-                .compare_exchange(0, NEXT.fetch_add(1, Relaxed), Relaxed, Relaxed);
+                .compare_exchange(0, next_channel_id(), Relaxed, Relaxed);
         }
         Some(self.id.load(Relaxed))
     }
@@ -132,6 +132,20 @@ impl Channel {
             last_peer: NonZeroU32::new(last_peer.load(Relaxed)),
         }
     }
+}
+
+/// Each thread takes its numbers in blocks, because a server makes a channel for every request.
+fn next_channel_id() -> u32 {
+    const N_IN_BLOCK: u32 = 256;
+    static NEXT_BLOCK: AtomicU32 = AtomicU32::new(0);
+    thread_local!(static NEXT: Cell<u32> = const { Cell::new(0) });
+
+    let mut id = NEXT.get();
+    if id % N_IN_BLOCK == 0 {
+        id = NEXT_BLOCK.fetch_add(N_IN_BLOCK, Relaxed) + 1;
+    }
+    NEXT.set(id.wrapping_add(1));
+    id
 }
 
 /// A needless store would take the cache line from the thread at the other end.

@@ -5,6 +5,7 @@ use std::fmt::Debug;
 use std::mem::discriminant;
 use std::panic::Location;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll};
 
 use super::{Caller, WaitPoint};
@@ -45,11 +46,12 @@ pub(crate) fn spawn(role: Role) -> (ActorGuard, Handle) {
 
 /// Orders the running actor after the events of `clock`.
 pub(crate) fn join(clock: &Clock) {
-    with_local(|local| {
-        let mut state = local.actor.act();
-        state.clock.merge(clock);
-        state.epoch = state.epoch.saturating_add(1);
-    });
+    with_local(|local| order_after(&mut local.actor.act(), clock));
+}
+
+fn order_after(state: &mut State, clock: &Clock) {
+    state.clock.merge(clock);
+    state.epoch = state.epoch.saturating_add(1);
 }
 
 impl Handle {
@@ -69,31 +71,41 @@ impl Handle {
     pub fn polled<T>(&self, result: Poll<T>, context: &Context<'_>) -> Poll<T> {
         if result.is_ready() {
             self.joined();
+        } else {
+            self.wait_point().suspend(context);
         }
-        self.wait_point().polled(result, context)
+        result
     }
 
+    /// Ends the wait for the actor, and orders the running actor after it.
+    #[track_caller]
     pub(crate) fn joined(&self) {
-        if let Some(actor) = &self.0 {
-            let mut state = actor.state();
-            state.handle = HandleState::Read;
-            let clock = std::mem::take(&mut state.clock);
-            drop(state);
-            join(&clock);
-        }
+        let Some(actor) = &self.0 else { return };
+        actor.is_joined.store(true, Relaxed);
+        let mut state = actor.state();
+        state.handle = HandleState::Read;
+        let clock = std::mem::take(&mut state.clock);
+        drop(state);
+
+        let at = Location::caller();
+        with_local(|local| {
+            let mut state = local.actor.act();
+            state.end_wait(Target::Join(actor.id), at);
+            order_after(&mut state, &clock);
+        });
     }
 }
 
 impl Drop for Handle {
     fn drop(&mut self) {
         let Some(actor) = &self.0 else { return };
-        with_local(|_| {
-            let mut state = actor.state();
-            if state.handle == HandleState::Unread {
+        if !actor.is_joined.load(Relaxed) {
+            with_local(|_| {
+                let mut state = actor.state();
                 state.handle = HandleState::Dropped;
                 note_lost_failure(actor, &state);
-            }
-        });
+            });
+        }
     }
 }
 
@@ -187,8 +199,11 @@ fn is_err<T>(output: &T) -> bool {
         && hash(discriminant(output)) == hash(discriminant(&Err::<(), ()>(())))
 }
 
+#[inline]
 fn is_result(name: &str) -> bool {
-    name.split('<').next() == type_name::<Result<(), ()>>().split('<').next()
+    // Unlike a search for the `<`, this folds into a constant.
+    let start = type_name::<Result<u8, u8>>().strip_suffix("u8, u8>");
+    start.is_some_and(|start| name.starts_with(start))
 }
 
 /// Notes the failure of an actor whose handle has not been read.
