@@ -1,8 +1,7 @@
 //! The calls that wait for input on one descriptor.
 //!
 //! The real call is made once the descriptor is readable. One with bad arguments must fail without
-//! that wait, so it is first tried in a form that cannot block. Setting `O_NONBLOCK` for a moment
-//! would not do: other processes share that flag (open(2), "Open file descriptions").
+//! that wait, so it is first tried in a form that cannot block.
 
 use super::signals::Restart;
 use super::{polling, time};
@@ -42,8 +41,7 @@ pub(super) unsafe fn readv(arguments: Arguments) -> Result {
     }
 }
 
-/// Reads without blocking. Returns `None` if there is no input, or if the kernel or a sandbox does
-/// not offer that for this kind of file.
+/// Reads without blocking. Returns `None` if there is no input, or no way to try.
 unsafe fn try_read(descriptor: usize, vectors: usize, n: usize) -> Option<Result> {
     // An offset of -1 stands for the current one (preadv2(2)).
     let arguments = [
@@ -55,10 +53,32 @@ unsafe fn try_read(descriptor: usize, vectors: usize, n: usize) -> Option<Result
         c::RWF_NOWAIT as usize,
     ];
     // SAFETY: the caller vouches for the buffers.
-    match unsafe { kernel::call(c::SYS_preadv2, arguments) } {
-        Err(Errno(c::EAGAIN | c::EOPNOTSUPP | c::ENOSYS | c::EPERM)) => None,
-        result => Some(result),
+    let mut result = unsafe { kernel::call(c::SYS_preadv2, arguments) };
+    // Older kernels offer the flag for few kinds of file, and emulators and sandboxes may lack the call.
+    if let Err(Errno(c::EOPNOTSUPP | c::ENOSYS | c::EPERM)) = result {
+        let file = descriptor as c_int;
+        if may_be_shared(file) {
+            return None;
+        }
+        // SAFETY: as above. These commands of `fcntl` take no pointer.
+        unsafe {
+            let flags = c::fcntl(file, c::F_GETFL);
+            c::fcntl(file, c::F_SETFL, flags | c::O_NONBLOCK);
+            result = kernel::call(c::SYS_readv, [descriptor, vectors, n]);
+            c::fcntl(file, c::F_SETFL, flags);
+        }
     }
+    (result != Err(Errno(c::EAGAIN))).then_some(result)
+}
+
+/// Returns `true` if code outside the scheduler could see a change of a descriptor's flags (open(2),
+/// "Open file descriptions").
+fn may_be_shared(descriptor: c_int) -> bool {
+    // SAFETY: `F_GETFD` takes no pointer.
+    let may_be_inherited = unsafe { c::fcntl(descriptor, c::F_GETFD) } & c::FD_CLOEXEC == 0;
+    let others = [Seen::PROCESS, Seen::FOREIGN_THREAD];
+    may_be_inherited
+        || with(|execution, _| execution.shared.outcome.seen.has_any(&others)) == Some(true)
 }
 
 pub(super) unsafe fn recvfrom(arguments: Arguments) -> Result {
