@@ -5,16 +5,19 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
-use interlock_model_runner::internal::{catch_interrupt, is_interrupted, run_in_turns};
+use interlock_model_runner::internal::{
+    ModelReport, Note, RunEvent, StaticFacts, Verdict, catch_interrupt, describe_all,
+    is_interrupted, merge, replay, run_all, run_in_turns,
+};
 use interlock_model_runner::{
     BuildError, BuildOptions, Discovery, FoundModel, ListEvent, ModelCommand as Done, ModelKind,
-    ModelReport, ModelWorkspace, ReplayToken, RunEvent, RunOptions, Shard, ShardResults, Suite,
-    SuiteError, SuiteRequest, Verdict, describe_all, discover, matching, merge, replay, run_all,
-    suites, watches_memory,
+    ModelWorkspace, ReplayToken, RunOptions, Shard, ShardResults, Suite, SuiteError, SuiteRequest,
+    discover, matching, suites, watches_memory,
 };
-use interlock_reports::{
-    Heading, ModelTextStyle, model_github, model_json, model_junit, model_markdown, model_text,
+use interlock_reports::internal::{
+    model_github, model_json, model_junit, model_markdown, model_text,
 };
+use interlock_reports::{Heading, ModelTextStyle};
 use interlock_source::LoadOptions;
 use interlock_source::internal::check_profile;
 
@@ -85,6 +88,8 @@ pub(crate) struct Built {
     _lock: Option<File>,
     /// The workspace's configuration, or `None` with `--overlay`.
     pub(crate) settings: Option<Settings>,
+    /// The analysis that guides an overlay's search, if there was one.
+    pub(crate) facts: Option<StaticFacts>,
 }
 
 fn list(args: &ModelListArgs) -> anyhow::Result<Outcome> {
@@ -109,7 +114,10 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
         ..Documents::of(&args.output)?
     };
     let mut built = build(&args.build)?;
-    built.discovery.models = chosen(&built.discovery, &args.names)?;
+    built.discovery.models = match chosen(&built.discovery, &args.names) {
+        Err(_) if args.may_be_missing => return Ok(Outcome::NothingAnalysed),
+        models => models?,
+    };
     let is_skipped = |model: &FoundModel| args.skip.iter().any(|text| model.name.contains(text));
     if !built.discovery.models.is_empty() && built.discovery.models.iter().all(is_skipped) {
         return Err(UsageError("--skip leaves no model".to_owned()).into());
@@ -133,8 +141,8 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
     );
     let shared = suite_budget(args);
     options.budget = shared.unwrap_or(options.budget);
-    let mut told = ModelProgress::new(args.build.quiet, options.budget);
-    told.n_sharing = shared.map(|_| built.discovery.models.len());
+    let mut display = ModelProgress::new(args.build.quiet, options.budget);
+    display.n_sharing = shared.map(|_| built.discovery.models.len());
     let mut failures = Failures::new(&built, &args.build, documents.with_twins);
     catch_interrupt().context("failed to handle interrupts")?;
     let run = if shared.is_some() {
@@ -146,13 +154,14 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
         if let RunEvent::Finished(run) = &mut event {
             failures.post_process(run);
         }
-        told.handle_event(event);
+        display.handle_event(event);
     });
-    told.clear();
+    display.clear();
     failures.error.map_or(Ok(()), Err)?;
 
     let mut report = report(&built, &options, Done::Run);
-    (report.runs, report.elsewhere) = (result.runs, result.elsewhere);
+    report.runs = result.runs;
+    report.elsewhere = result.elsewhere;
     report
         .problems
         .extend(is_interrupted().then(|| "the run was interrupted".to_owned()));
@@ -244,7 +253,7 @@ fn replay_failure(args: &ModelReplayArgs) -> anyhow::Result<Outcome> {
     failures.error.map_or(Ok(()), Err)?;
     if !run.verdict.is_failure() && !matches!(run.verdict, Verdict::Refused(_)) {
         run.notes
-            .push("the failure did not happen again".to_owned());
+            .push(Note::about("replay", "the failure did not happen again"));
     }
 
     let report = ModelReport {
@@ -288,14 +297,16 @@ fn build(args: &ModelBuildArgs) -> anyhow::Result<Built> {
     let mut built = find_models(args, &mut discover)?;
     if model_overlay::is_instrumented(args) {
         let file = built.workspace.target.join("hints.json");
-        guidance(
+        let (guidance, facts) = guidance(
             args,
             &built.workspace.root,
             &built.discovery.models,
             &mut built.notes,
-        )?
-        .give_to(&mut built.discovery.models, &file)
-        .with_context(|| format!("failed to write {}", file.display()))?;
+        )?;
+        built.facts = facts;
+        guidance
+            .give_to(&mut built.discovery.models, &file)
+            .with_context(|| format!("failed to write {}", file.display()))?;
     }
     Ok(built)
 }
@@ -400,6 +411,7 @@ impl Built {
             notes,
             _lock: lock,
             settings: None,
+            facts: None,
         })
     }
 }

@@ -4,9 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use interlock_model_runner::{ConcernOptions, Concerns, Failure, ModelKind, ModelRun, StepRow};
-use interlock_reports::internal::STEPS_SHOWN;
-use interlock_reports::model_steps_text;
+use interlock_model_runner::ModelKind;
+use interlock_model_runner::internal::{
+    Annotator, AnnotatorOptions, Failure, ModelRun, Note, StaticFacts, StepRow,
+};
+use interlock_reports::internal::{STEPS_SHOWN, model_steps_text};
 use interlock_source::LoadOptions;
 
 use crate::args::ModelBuildArgs;
@@ -19,8 +21,10 @@ const TOKEN_CHARACTERS_MAX: usize = 160;
 const QUOTED_CHARACTERS_MAX: usize = 100;
 
 /// The post-processor for the failures of a run.
-pub(crate) struct Failures {
-    concerns: Concerns,
+pub(crate) struct Failures<'a> {
+    annotator: Annotator,
+    /// The analysis that has guided an overlay's search.
+    overlay_facts: Option<&'a StaticFacts>,
     root: PathBuf,
     /// The directory for replay token files and step tables.
     folder: PathBuf,
@@ -33,8 +37,8 @@ pub(crate) struct Failures {
     pub(crate) error: Option<anyhow::Error>,
 }
 
-impl Failures {
-    pub(crate) fn new(built: &Built, args: &ModelBuildArgs, with_twins: bool) -> Failures {
+impl<'a> Failures<'a> {
+    pub(crate) fn new(built: &'a Built, args: &ModelBuildArgs, with_twins: bool) -> Self {
         let load = LoadOptions {
             target_directory: Some(built.workspace.target.clone()),
             ..args.load_options(&built.workspace.root)
@@ -45,14 +49,15 @@ impl Failures {
             .as_ref()
             .map(|settings| (settings.models.clone(), settings.lints.clone()));
         let (models, lints) = settings.unwrap_or_default();
-        let concerns = Concerns::new(ConcernOptions {
+        let annotator = Annotator::new(AnnotatorOptions {
             load,
             models,
             lints,
         });
 
         Failures {
-            concerns,
+            annotator,
+            overlay_facts: built.facts.as_ref(),
             root: built.workspace.root.clone(),
             folder: built.workspace.target.join("replay"),
             options: args.to_shell_words(),
@@ -65,15 +70,16 @@ impl Failures {
     /// long output to files.
     pub(crate) fn post_process(&mut self, run: &mut ModelRun) {
         run.replay_options = self.options.clone();
-        // The scheduler of an overlay has named the locks.
         if run.kind == ModelKind::Overlaid {
-            run.notes.extend(
-                run.failure
-                    .as_ref()
-                    .and_then(|failure| quoted_source(failure, &self.root)),
-            );
+            if let Some(failure) = &mut run.failure {
+                // The scheduler has named the locks, from the same analysis.
+                if let Some(facts) = self.overlay_facts {
+                    facts.add_lints(failure);
+                }
+                run.notes.extend(quoted_source(failure, &self.root));
+            }
         } else if self.with_twins || !run.is_fine() {
-            self.concerns.name(run);
+            self.annotator.annotate(run);
         }
         if let Err(error) =
             keep_long_token(run, &self.folder).and_then(|()| keep_long_table(run, &self.folder))
@@ -84,7 +90,7 @@ impl Failures {
 }
 
 /// Returns a note with the source of the steps that are shown. Atomics and channels have no other names.
-fn quoted_source(failure: &Failure, root: &Path) -> Option<String> {
+fn quoted_source(failure: &Failure, root: &Path) -> Option<Note> {
     let mut files: BTreeMap<&str, BTreeSet<u32>> = BTreeMap::new();
     for row in failure.step_rows(STEPS_SHOWN) {
         if let StepRow::Step(step) = row
@@ -107,7 +113,7 @@ fn quoted_source(failure: &Failure, root: &Path) -> Option<String> {
             }
         }
     }
-    (!quotes.is_empty()).then(|| format!("the source of the steps:{quotes}"))
+    (!quotes.is_empty()).then(|| Note::about("source", format!("the source of the steps:{quotes}")))
 }
 
 /// Writes a long replay token to a file, whose name is then printed instead.
@@ -141,12 +147,7 @@ fn keep_long_table(run: &mut ModelRun, folder: &Path) -> anyhow::Result<()> {
 /// Returns a file name for a run: the model's name, plus the bug that was put back, if any. Unsafe
 /// characters are replaced.
 fn file_name(run: &ModelRun) -> String {
-    let bug = run
-        .twin
-        .as_ref()
-        .map(|twin| format!("+{}", twin.bug))
-        .unwrap_or_default();
-    format!("{}{bug}", run.name).replace(
+    run.full_name().replace(
         |char: char| !char.is_ascii_alphanumeric() && !"+-_".contains(char),
         "_",
     )

@@ -7,20 +7,20 @@ use interlock_lints::ProofGoal;
 use interlock_lints::internal::{Joined, locking_lines, run_joined, waiting_lines};
 use interlock_lockgraph::LockGraph;
 use interlock_model_runner::FoundModel;
-use interlock_model_runner::internal::Guidance;
+use interlock_model_runner::internal::{Guidance, StaticFacts};
 use interlock_source::{LoadOptions, Workspace};
 
 use crate::args::{ModelBuildArgs, RecordChoice};
 use crate::record::store::Store;
 
-/// Returns the guidance for the workspace at `root`. The search works without the analyser, so its
-/// failure only adds a note.
+/// Returns the guidance for the workspace at `root`, and the analysis behind it. The search works
+/// without the analyser, so its failure only adds a note.
 pub(crate) fn guidance(
     args: &ModelBuildArgs,
     root: &Path,
     models: &[FoundModel],
     notes: &mut Vec<String>,
-) -> anyhow::Result<Guidance> {
+) -> anyhow::Result<(Guidance, Option<StaticFacts>)> {
     let mut guidance = Guidance {
         aims: args.aim.clone(),
         only_aimed: args.only_aimed,
@@ -29,10 +29,12 @@ pub(crate) fn guidance(
         keeps_order: crate::config::load(root)?.keeps_task_order,
         ..Guidance::default()
     };
-    if args.aim.is_empty()
-        && let Err(error) = add_analysis(args, root, &mut guidance)
-    {
-        notes.push(format!("the search is not aimed at findings: {error:#}"));
+    let mut facts = None;
+    if args.aim.is_empty() {
+        match add_analysis(args, root, &mut guidance) {
+            Ok(analysed) => facts = Some(analysed),
+            Err(error) => notes.push(format!("the search is not aimed at findings: {error:#}")),
+        }
     }
 
     // A name may belong to a package or target that was not built.
@@ -44,10 +46,14 @@ pub(crate) fn guidance(
             ));
         }
     }
-    Ok(guidance)
+    Ok((guidance, facts))
 }
 
-fn add_analysis(args: &ModelBuildArgs, root: &Path, guidance: &mut Guidance) -> anyhow::Result<()> {
+fn add_analysis(
+    args: &ModelBuildArgs,
+    root: &Path,
+    guidance: &mut Guidance,
+) -> anyhow::Result<StaticFacts> {
     let (sources, settings) = crate::run::read(&LoadOptions {
         features: args.cargo.feature_names(),
         all_features: args.cargo.all_features,
@@ -70,5 +76,5 @@ fn add_analysis(args: &ModelBuildArgs, root: &Path, guidance: &mut Guidance) -> 
     guidance
         .aims
         .extend(goals.flat_map(|goal| waiting_lines(&workspace, &goal)));
-    Ok(())
+    Ok(StaticFacts::new(&workspace, &findings))
 }

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
 
-use interlock_model_runner::{ModelKind, ModelRun, RunEvent};
+use interlock_model_runner::ModelKind;
+use interlock_model_runner::internal::{ModelRun, RunEvent};
 
 use crate::output::{print_stderr, progress, width};
 
@@ -97,12 +98,7 @@ impl ModelProgress {
     }
 
     fn finish(&mut self, run: &ModelRun) {
-        let bug = run
-            .twin
-            .as_ref()
-            .map(|twin| format!("+{}", twin.bug))
-            .unwrap_or_default();
-        let name = format!("{}{bug}", run.name);
+        let name = run.full_name();
         let shown = match (run.judgement(), run.set_aside()) {
             (Some(judgement), _) => judgement.to_string(),
             (None, Some(reason)) => reason.to_string(),

@@ -11,14 +11,15 @@ use std::time::Instant;
 use interlock_claims::shell_word;
 use interlock_lints::ProofGoal;
 use interlock_lints::internal::{Finding, join_places, waiting_lines};
-use interlock_model_runner::{Failure, ModelRun, Verdict, can_instrument};
+use interlock_model_runner::can_instrument;
+use interlock_model_runner::internal::{CutReason, Failure, ModelRun, Verdict};
 use interlock_reports::internal::{proof_json, proof_text, provable_text};
 use interlock_reports::{Heading, ProofReport};
 use interlock_source::{FileId, Sources, Trials, Workspace};
 
 use self::bench::{Bench, Ran};
 use self::records::Records;
-use self::steps::{TEST, is_stuck, stuck_tasks, task_at};
+use self::steps::{TEST, never_ends, stuck_tasks, task_at};
 use crate::args::{CheckArgs, ProveArgs};
 use crate::check::KnownFindings;
 use crate::documents::targets;
@@ -381,7 +382,7 @@ impl Attempt<'_> {
             let name = bench::test_name(&run).to_owned();
             match self.hang_of(run) {
                 Ok(failure) => {
-                    report.proof = Some((name, failure));
+                    report.proof = Some((name, failure.into()));
                     return;
                 }
                 Err(result) => report.misses.push((name, result)),
@@ -405,22 +406,23 @@ impl Attempt<'_> {
             (Verdict::NothingExplored(cause), _) if cause.is_empty() => {
                 return Err("did not get stuck".to_owned());
             }
-            (Verdict::CutOff { reason, .. }, _) if reason != "budget" => {
-                return Err(format!("was cut off: {reason}"));
-            }
-            (Verdict::CutOff { .. }, _) => {
+            (
+                Verdict::CutOff {
+                    reason: CutReason::Budget,
+                    ..
+                },
+                _,
+            ) => {
                 return Err("did not get stuck within the budget".to_owned());
             }
+            (Verdict::CutOff { reason, .. }, _) => return Err(format!("was cut off: {reason}")),
             (verdict, _) => {
                 let cause = verdict.cause().and_then(|cause| cause.lines().next());
                 let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
                 return Err(format!("ended as `{}`{cause}", verdict.kind()));
             }
         };
-        let mut hangs = ["deadlock!", "the test never ends"].iter();
-        if !failure.steps.iter().any(is_stuck)
-            || !hangs.any(|start| failure.message.starts_with(start))
-        {
+        if !never_ends(&failure) {
             let message = failure.message.lines().next().unwrap_or_default();
             return Err(format!("failed without a hang: {message}"));
         }

@@ -67,11 +67,13 @@ mod lines;
 #[cfg(feature = "model-loom")]
 mod loom_search;
 mod model;
+#[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod outcome;
 #[cfg(feature = "model-overlay")]
 mod overlaid;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod plan;
+mod released;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod replay_token;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
@@ -84,9 +86,12 @@ mod source;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod standalone;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
+mod step;
+#[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod table;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 mod unexplored;
+mod verdict;
 #[cfg(feature = "model-overlay")]
 mod watched;
 
@@ -95,13 +100,14 @@ pub use deprecated::*;
 #[cfg(feature = "model-shuttle")]
 pub use interlock_sync::model::choose;
 pub use model::{Limits, Model, Search, Twin};
-pub use outcome::{Bound, Cut, Failure, Holder, Outcome, Step, Verdict};
 #[cfg(feature = "model-overlay")]
 pub use overlaid::overlaid;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 pub use plan::Plan;
+pub use released::{Failure, Holder, Outcome, Step};
 pub use shard::Shard;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 pub use standalone::run_test;
 #[cfg(any(feature = "model-shuttle", feature = "model-loom"))]
 pub use unexplored::{WithoutExploration, without_exploration};
+pub use verdict::{Bound, Cut, Verdict};

@@ -8,9 +8,12 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 
 use crate::model::{Model, Search};
-use crate::outcome::{Bound, Failure, Holder, Outcome, Step, Verdict};
+use crate::outcome::{Failure, Outcome};
+use crate::released::Holder;
 use crate::replay_token::{Engine, Origin};
 use crate::shard::Shard;
+use crate::step::Step;
+use crate::verdict::{Bound, Verdict};
 
 /// The version of the protocol.
 pub(crate) const PROTOCOL: u64 = 1;
@@ -86,6 +89,7 @@ pub(crate) fn bound_value(bound: Bound, executions: u64, is_bounded: bool) -> Va
 fn failure_value(failure: &Failure, token: &str) -> Value {
     let mut value = json!({
         "line": "failure",
+        "kind": failure.kind.id(),
         "message": failure.message,
         "execution": failure.execution,
         "preemptions": failure.preemptions,
@@ -104,8 +108,28 @@ fn failure_value(failure: &Failure, token: &str) -> Value {
 
 /// Converts a step to JSON, omitting unknown fields.
 fn step_value(step: &Step) -> Value {
-    let mut value =
-        json!({"step": step.number, "task": step.task, "what": step.what, "object": step.object});
+    let mut value = json!({
+        "step": step.number,
+        "task": step.task,
+        "kind": step.kind.id(),
+        "what": step.kind.text(),
+        "object": step.object_text(),
+        "operation": step.operation,
+        "object_name": step.object_name,
+    });
+    if let Some(kind) = step.object_kind {
+        value["object_kind"] = json!(kind.id());
+    }
+    if let Some(id) = step.object_id {
+        value["object_id"] = json!(id);
+    }
+    if let Some(mode) = step.mode_of(&step.operation) {
+        value["mode"] = json!(mode);
+    }
+    if step.awaits() {
+        value["awaits"] = json!(true);
+    }
+
     if let Some((file, line)) = &step.place {
         value["file"] = json!(file);
         value["line"] = json!(line);
@@ -117,7 +141,11 @@ fn step_value(step: &Step) -> Value {
         value["held_by"] = json!(holder);
     }
     if !step.holders.is_empty() {
-        value["holders"] = step.holders.iter().map(holder_value).collect();
+        value["holders"] = step
+            .holders
+            .iter()
+            .map(|holder| holder_value(step, holder))
+            .collect();
     }
     if step.is_quiet {
         value["quiet"] = json!(true);
@@ -125,9 +153,10 @@ fn step_value(step: &Step) -> Value {
     value
 }
 
-fn holder_value(holder: &Holder) -> Value {
+fn holder_value(step: &Step, holder: &Holder) -> Value {
     let (file, line) = &holder.place;
-    json!({"task": holder.task, "operation": holder.operation, "file": file, "line": line})
+    let mode = step.mode_of(&holder.operation);
+    json!({"task": holder.task, "operation": holder.operation, "mode": mode, "file": file, "line": line})
 }
 
 /// Builds the `end` line, which comes last.
@@ -139,7 +168,8 @@ pub(crate) fn end_value(outcome: &Outcome, shard: Shard) -> Value {
         "prefixes": outcome.prefixes,
         "shard": [shard.index, shard.count],
         "elapsed_ms": outcome.elapsed_ms,
-        "notes": outcome.notes,
+        "notes": Vec::from_iter(outcome.notes.iter().map(|note| &note.text)),
+        "note_kinds": Vec::from_iter(outcome.notes.iter().map(|note| note.topic)),
     })
 }
 

@@ -14,8 +14,9 @@ use std::time::Instant;
 use interlock_sync::model::recorder;
 use loom::model::Builder;
 
-use crate::outcome::{Bound, Cut, Failure, Outcome, Verdict};
+use crate::outcome::{Failure, FailureKind, Outcome};
 use crate::plan::{Body, Plan, ReplayResult};
+use crate::verdict::{Bound, Cut, Verdict};
 use crate::{session, unexplored};
 
 /// The number of executions between loom's checks of its limits.
@@ -38,9 +39,10 @@ pub(crate) fn run(plan: &Plan, preemptions: Option<u32>, body: &Body) -> Outcome
     // Splitting the search across machines would stop loom from skipping equivalent schedules, so
     // the first shard runs the whole search.
     if plan.shard.index > 0 {
-        outcome
-            .notes
-            .push("loom's searches are not split: the first part does all of this one".to_owned());
+        outcome.note(
+            "not-split",
+            "loom's searches are not split: the first part does all of this one",
+        );
         return outcome;
     }
 
@@ -71,9 +73,10 @@ pub(crate) fn run(plan: &Plan, preemptions: Option<u32>, body: &Body) -> Outcome
         )
     {
         outcome.verdict = Verdict::NothingExplored;
-        outcome
-            .notes
-            .push("loom saw one order only: no two threads touched the same thing".to_owned());
+        outcome.note(
+            "one-order",
+            "loom saw one order only: no two threads touched the same thing",
+        );
     }
 
     outcome.notes.extend(unexplored::note());
@@ -244,6 +247,7 @@ fn failure(message: String, execution: u64, bound: Option<u32>) -> Option<Failur
     let table = crate::table::recorded().unwrap_or_default();
     let bound_text = bound.map_or_else(|| "none".to_owned(), |bound| bound.to_string());
     Some(Failure {
+        kind: FailureKind::of_panic(&message),
         message,
         execution,
         preemptions: bound,
@@ -271,9 +275,10 @@ fn record_failure_steps(plan: &Plan, body: &Body, outcome: &mut Outcome) {
         }
         None => {
             let why = again.other.unwrap_or_default();
-            outcome.notes.push(format!(
-                "the failing execution was run again in the same process: {why}"
-            ));
+            outcome.note(
+                "replay",
+                format!("the failing execution was run again in the same process: {why}"),
+            );
         }
     }
 }

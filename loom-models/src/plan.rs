@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::model::{Limits, Search};
-use crate::outcome::{Cut, Failure, Outcome, Verdict};
+use crate::outcome::{Failure, Outcome};
 use crate::shard::Shard;
+use crate::verdict::{Cut, Verdict};
 
 /// The body of a model, run once per execution.
 pub(crate) type Body = Arc<dyn Fn() + Send + Sync>;
@@ -41,8 +42,8 @@ impl Plan {
 
     /// Runs the search on the current thread. A model that aborts takes the process down with it,
     /// which is why `model!` uses one process per model.
-    pub fn run(&self, body: impl Fn() + Send + Sync + 'static) -> Outcome {
-        self.run_body(Arc::new(body))
+    pub fn run(&self, body: impl Fn() + Send + Sync + 'static) -> crate::Outcome {
+        self.run_body(Arc::new(body)).into_released()
     }
 
     pub(crate) fn run_body(&self, body: Body) -> Outcome {
@@ -96,7 +97,9 @@ impl ReplayResult {
         let mut outcome = Outcome::of(verdict);
         outcome.executions = 1;
         outcome.failure = self.failure;
-        outcome.notes.extend(self.other);
+        if let Some(difference) = self.other {
+            outcome.note("replay", difference);
+        }
         outcome
     }
 }
@@ -111,8 +114,9 @@ fn without_engine(search: Search) -> Outcome {
         }
     };
     let mut outcome = Outcome::of(Verdict::NothingExplored);
-    outcome
-        .notes
-        .push(format!("this search needs the feature `{feature}`"));
+    outcome.note(
+        "no-engine",
+        format!("this search needs the feature `{feature}`"),
+    );
     outcome
 }

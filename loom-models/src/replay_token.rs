@@ -162,6 +162,7 @@ mod tests {
 
     fn failure(way: String) -> Failure {
         Failure {
+            kind: crate::outcome::FailureKind::Panic,
             message: "lost".to_owned(),
             execution: 4,
             preemptions: Some(1),

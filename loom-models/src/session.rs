@@ -13,7 +13,8 @@ use std::time::Instant;
 use serde_json::{Value, json};
 
 use crate::lines::{Lines, bound_value};
-use crate::outcome::{Bound, Failure};
+use crate::outcome::Failure;
+use crate::verdict::Bound;
 
 /// A callback that builds the failure for a panic, including its schedule and steps, from the state
 /// at that moment. Returns `None` if the panic is not a failure.

@@ -3,7 +3,8 @@
 
 use interlock_sync::model::recorder::{self, Kind, Object, Record, SourceLocation};
 
-use crate::outcome::{Holder, Step};
+use crate::released::Holder;
+use crate::step::{ObjectKind, Step, StepKind};
 
 /// The maximum number of steps reported for one failure, about 25 MB of JSON.
 const STEPS_MAX: usize = 100_000;
@@ -40,18 +41,18 @@ pub(crate) fn of_switches(switches: &[Switch]) -> Table {
             .take_while(|next| next.task == first.task && !next.preempts)
             .count()
             + 1;
-        let what = if first.preempts { "interrupts" } else { "runs" };
+        let kind = if first.preempts {
+            StepKind::Preempt
+        } else {
+            StepKind::Run
+        };
         table.n_steps += 1;
         table.steps.push(Step {
             number: table.n_steps,
-            is_quiet: false,
             task: first.task.clone(),
-            place: None,
-            what: what.to_owned(),
-            object: format!("{length} step{}", if length == 1 { "" } else { "s" }),
-            made: None,
-            held_by: None,
-            holders: Vec::new(),
+            kind,
+            object_name: format!("{length} step{}", if length == 1 { "" } else { "s" }),
+            ..Step::default()
         });
         rest = &rest[length..];
     }
@@ -145,12 +146,15 @@ fn of_step(record: &Record, number: u64, step: &recorder::Step) -> Step {
         is_quiet: event.is_quiet,
         task: task(record, event.task),
         place: Some(place(event.place)),
-        what: if *is_stuck { "STUCK" } else { word(event.kind) }.to_owned(),
-        object: format!(
-            "{} {}",
-            event.operation,
-            object.map(name).unwrap_or_default()
-        ),
+        kind: if *is_stuck {
+            StepKind::Stuck
+        } else {
+            step_kind(event)
+        },
+        operation: event.operation.to_owned(),
+        object_name: object.map(name).unwrap_or_default(),
+        object_kind: object.map(|object| ObjectKind::of_type(object.kind)),
+        object_id: Some(event.object),
         made: object.map(|object| place(object.made)),
         held_by: (!words.is_empty()).then(|| words.join(", ")),
         holders,
@@ -178,16 +182,16 @@ fn place(place: SourceLocation) -> (String, u32) {
     (place.file().to_owned(), place.line())
 }
 
-fn word(kind: Kind) -> &'static str {
-    match kind {
-        Kind::Takes => "takes",
-        Kind::Waits => "waits",
-        Kind::Got => "got",
-        Kind::GoesOn => "goes on",
-        Kind::Leaves => "leaves",
-        Kind::Frees => "frees",
-        Kind::Does => "does",
-        Kind::Fires => "fires",
+fn step_kind(event: &recorder::Event) -> StepKind {
+    match event.kind {
+        Kind::Takes => StepKind::Acquire,
+        Kind::Waits => StepKind::Wait,
+        Kind::Got => StepKind::AcquireAfterWait,
+        Kind::GoesOn => StepKind::Resume,
+        Kind::Leaves => StepKind::Cancel,
+        Kind::Frees => StepKind::Release,
+        Kind::Does => StepKind::of_call(event.operation),
+        Kind::Fires => StepKind::Clock,
     }
 }
 

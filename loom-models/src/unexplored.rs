@@ -5,6 +5,8 @@ use std::cell::Cell;
 
 use interlock_sync::model::recorder;
 
+use crate::outcome::Note;
+
 thread_local! {
     static DEPTH: Cell<u32> = const { Cell::new(0) };
     static EVER: Cell<bool> = const { Cell::new(false) };
@@ -70,6 +72,9 @@ fn set_depth(depth: u32) {
 
 /// Returns a note to print with the search's result if any code ran in one fixed order, with its
 /// other schedules unexplored.
-pub(crate) fn note() -> Option<String> {
-    was_on().then(|| "what the model does quietly was run in one order".to_owned())
+pub(crate) fn note() -> Option<Note> {
+    was_on().then(|| Note {
+        topic: "fixed-order",
+        text: "what the model does quietly was run in one order".to_owned(),
+    })
 }

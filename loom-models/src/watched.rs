@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::explore::stack::Call;
 use crate::explore::trace::{Event, SchedulerTrace};
-use crate::outcome::Step;
+use crate::outcome::{Failure, FailureKind};
+use crate::step::{Step, StepKind};
 
 /// A task's run between two scheduling decisions. It begins with the call that the task was about
 /// to make.
@@ -57,7 +58,7 @@ pub(crate) fn steps(
     positions: &[Option<Call>],
     names: &BTreeMap<u32, String>,
     trace: &SchedulerTrace,
-    failure: &str,
+    failure: &Failure,
 ) -> Vec<Step> {
     let mut table = Table {
         names,
@@ -70,16 +71,15 @@ pub(crate) fn steps(
     };
 
     let nothing = Vec::new();
-    for (at, stretch) in time_slices.iter().enumerate() {
-        table.add(stretch, trace.time_slices.get(at).unwrap_or(&nothing));
+    for (at, slice) in time_slices.iter().enumerate() {
+        table.add(slice, trace.time_slices.get(at).unwrap_or(&nothing));
     }
 
-    if failure.contains("deadlock") {
+    if failure.kind == FailureKind::Deadlock {
         // The self-deadlocked task did not finish; it was torn down.
-        table
-            .ended
-            .retain(|task| Some(*task) != self_deadlocked_task(failure));
-        table.end(positions, self_deadlocked_task(failure));
+        let blamed = self_deadlocked_task(&failure.message);
+        table.ended.retain(|task| Some(*task) != blamed);
+        table.end(positions, blamed);
     }
     table.steps
 }
@@ -87,20 +87,18 @@ pub(crate) fn steps(
 impl Table<'_> {
     /// Adds a row for each event of a time slice. If there are no events, adds a row for the call
     /// with which the slice began.
-    fn add(&mut self, stretch: &TimeSlice, events: &[(u32, Event)]) {
+    fn add(&mut self, slice: &TimeSlice, events: &[(u32, Event)]) {
         let before = self.steps.len();
         for (task, event) in events {
-            self.event(*task, *event, stretch.call.as_ref());
+            self.event(*task, *event, slice.call.as_ref());
         }
-        let Some(call) = &stretch.call else { return };
-        let is_new = !self.is_repeated(stretch.task, call);
+        let Some(call) = &slice.call else { return };
+        let is_new = !self.is_repeated(slice.task, call);
         if self.steps.len() == before && is_new {
             self.step(
-                stretch.task,
-                "does",
-                verb(&call.operation).to_owned(),
+                slice.task,
+                StepKind::of_call(verb(&call.operation)),
                 Some(call),
-                None,
             );
         }
     }
@@ -112,7 +110,7 @@ impl Table<'_> {
         let last = self.steps.iter().rev().find(|step| step.task == name);
         last.is_some_and(|step| {
             step.place == call.place()
-                && (step.what == "frees" || step.object.starts_with(verb(&call.operation)))
+                && (step.kind == StepKind::Release || step.operation == verb(&call.operation))
         })
     }
 
@@ -120,12 +118,12 @@ impl Table<'_> {
         match event {
             Event::Takes(object) | Event::Tries(object, true) => {
                 self.hold(object, task, call);
-                self.used(task, "takes", object, call);
+                self.used(task, StepKind::Acquire, object, call);
             }
-            Event::Tries(object, false) => self.used(task, "cannot have", object, call),
+            Event::Tries(object, false) => self.used(task, StepKind::FailedTry, object, call),
             Event::Waits(object) => {
                 self.waits.insert(task, (self.steps.len(), Some(object)));
-                self.used(task, "waits", object, call);
+                self.used(task, StepKind::Wait, object, call);
                 let holders = self.holders(object);
                 self.steps
                     .last_mut()
@@ -135,10 +133,13 @@ impl Table<'_> {
             Event::Got(object, waiter) => self.got(object, waiter),
             Event::Frees(object) => {
                 self.free(object, task);
-                self.used(task, "frees", object, call);
+                self.used(task, StepKind::Release, object, call);
             }
             Event::Spawns(new) if new != task => {
-                self.step(task, "spawns", self.name(new), call, None)
+                let name = self.name(new);
+                let step = self.step(task, StepKind::Spawn, call);
+                step.operation.clear();
+                step.object_name = name;
             }
             Event::Spawns(_) => {}
             Event::Ends => {
@@ -149,22 +150,21 @@ impl Table<'_> {
 
     /// Adds the step in which a waiting task acquires its object, during another task's time slice.
     fn got(&mut self, object: usize, waiter: u32) {
-        let waited = self.waits.remove(&waiter).map(|(step, _)| step);
-        let place = waited.and_then(|step| self.steps[step].place.clone());
+        let waited = self
+            .waits
+            .remove(&waiter)
+            .map(|(step, _)| self.steps[step].clone())
+            .unwrap_or_default();
         self.holds.push(Hold {
             object,
             task: waiter,
-            place: place.clone(),
+            place: waited.place.clone(),
         });
-        let text = waited
-            .map(|step| self.steps[step].object.clone())
-            .unwrap_or_default();
         self.steps.push(Step {
             task: self.name(waiter),
-            place,
-            what: "got".to_owned(),
-            object: text,
-            ..Step::default()
+            kind: StepKind::AcquireAfterWait,
+            held_by: None,
+            ..waited
         });
     }
 
@@ -188,37 +188,29 @@ impl Table<'_> {
     }
 
     /// Adds a step on an object, labelled with the operation and the object's number.
-    fn used(&mut self, task: u32, what: &str, object: usize, call: Option<&Call>) {
+    fn used(&mut self, task: u32, kind: StepKind, object: usize, call: Option<&Call>) {
         let next = self.objects.len() + 1;
         let number = *self.objects.entry(object).or_insert(next);
-        let verb = call.map(|call| verb(&call.operation)).unwrap_or_default();
+        let step = self.step(task, kind, call);
+        step.object_name = format!("#{number}");
+        step.object_id = Some(number);
         // For a release, the operation is just the guard's drop, so it is omitted.
-        let text = if what == "frees" {
-            format!("#{number}")
-        } else {
-            format!("{verb} #{number}")
-        };
-        self.step(task, what, text, call, None);
+        if kind == StepKind::Release {
+            step.operation.clear();
+        }
     }
 
-    fn step(
-        &mut self,
-        task: u32,
-        what: &str,
-        object: String,
-        call: Option<&Call>,
-        held_by: Option<String>,
-    ) {
-        let place = call.and_then(Call::place);
-        let task = self.name(task);
+    /// Adds a step for a call, and returns it.
+    fn step(&mut self, task: u32, kind: StepKind, call: Option<&Call>) -> &mut Step {
+        let idx = self.steps.len();
         self.steps.push(Step {
-            task,
-            place,
-            what: what.to_owned(),
-            object,
-            held_by,
+            task: self.name(task),
+            place: call.and_then(Call::place),
+            kind,
+            operation: call.map_or("", |call| verb(&call.operation)).to_owned(),
             ..Step::default()
         });
+        &mut self.steps[idx]
     }
 
     /// Adds a `STUCK` step for each unfinished task of a deadlock.
@@ -235,24 +227,19 @@ impl Table<'_> {
                         ..self.steps[step].clone()
                     };
                     self.steps.push(Step {
-                        what: "STUCK".to_owned(),
+                        kind: StepKind::Stuck,
                         ..stuck
                     });
                 }
                 None => {
-                    let call = positions[task as usize].clone();
-                    let verb = call
-                        .as_ref()
-                        .map(|call| verb(&call.operation))
-                        .unwrap_or_default();
                     // Waits on anything other than a semaphore are not traced, so only the task's
                     // last position is known.
-                    let text = if blamed == Some(task) {
-                        verb.to_owned()
+                    let kind = if blamed == Some(task) {
+                        StepKind::Stuck
                     } else {
-                        format!("behind {verb}")
+                        StepKind::Unfinished
                     };
-                    self.step(task, "STUCK", text, call.as_ref(), None);
+                    self.step(task, kind, positions[task as usize].as_ref());
                 }
             }
         }

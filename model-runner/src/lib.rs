@@ -9,7 +9,7 @@
 //! `model-runner` finds the test targets (`suite`), builds them (`build`) and lists their models
 //! (`discover`). Each model and twin runs as a child process (`run`, `child`). The child reads its
 //! request from the environment and appends JSON lines to a file (protocol). Those lines and the
-//! exit status make the verdict (`model_run`). For a failure, `concern` asks the analyser which
+//! exit status make the verdict (`transcript`). For a failure, `annotate` asks the analyser which
 //! lock each step uses.
 //!
 //! `model list` gets a target's tests from `declared_tests` in `source-model`, and builds the
@@ -37,19 +37,14 @@ pub use discover::{Discovery, EmptyBinary, FoundModel, ModelId, matching};
 pub use protocol::bound::{Bound, BoundDone, Counted};
 pub use protocol::replay_token::ReplayToken;
 pub use protocol::shard::Shard;
-pub use protocol::steps::StepRow;
-pub use protocol::verdict::{Judgement, Verdict};
-pub use protocol::{
-    Description, Failure, FailureStep, HolderAt, LintConcerned, MadeAt, SearchPlan, Twin,
-};
-pub use results::concern::{ConcernOptions, Concerns};
-pub use results::merge::merge;
-pub use results::model_report::{ModelCommand, ModelCounts, ModelReport};
-pub use results::model_run::ModelRun;
-pub use results::part::{PartError, ShardResults};
+pub use protocol::step::MadeAt;
+pub use protocol::verdict::Judgement;
+pub use protocol::{Description, SearchPlan, Twin};
+pub use results::model_report::{ModelCommand, ModelCounts};
 pub use results::set_aside::SetAside;
+pub use results::shard_results::{PartError, ShardResults};
+pub use run::RunOptions;
 pub use run::test_run::{TestBinaries, TestVerdict};
-pub use run::{RunEvent, RunOptions, Runs, describe_all, replay, run_all, run_without_twins};
 pub use stand_ins::{Overlay, OverlayError, OverlayLibrary, OverlayRequest, overlay};
 pub use suite::cargo_flags::BuildOptions;
 pub use suite::instrumented::Instrumentation;
@@ -68,8 +63,19 @@ pub mod internal {
     pub use crate::build::wrapper::run_as_wrapper;
     pub use crate::discover::guidance::Guidance;
     pub use crate::process::interrupt::{catch_interrupt, is_interrupted};
-    pub use crate::results::order_assumption::assumes_order;
-    pub use crate::run::run_in_turns;
+    pub use crate::protocol::abridge::StepRow;
+    pub use crate::protocol::failure::{Diagnosis, Failure, FailureKind, RelatedLint};
+    pub use crate::protocol::note::{Note, NoteKind};
+    pub use crate::protocol::shard::ShardGap;
+    pub use crate::protocol::step::{FailureStep, HolderAt, ObjectKind, StepKind, mode_name};
+    pub use crate::protocol::verdict::{CutReason, Verdict};
+    pub use crate::results::annotate::{Annotator, AnnotatorOptions, StaticFacts};
+    pub use crate::results::merge::merge;
+    pub use crate::results::model_report::ModelReport;
+    pub use crate::results::model_run::ModelRun;
+    pub use crate::run::{
+        RunEvent, Runs, describe_all, replay, run_all, run_in_turns, run_without_twins,
+    };
     pub use crate::stand_ins::overlay_with;
     pub use crate::suite::cargo_flags::CargoFlags;
     pub use crate::suite::platform::SCHEDULED_PLATFORMS;

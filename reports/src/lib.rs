@@ -27,10 +27,12 @@ pub use compat::findings::{
     markdown_with_witnesses, overview, overview_with_witnesses, proof_json, proof_text,
     provable_text, rustc_json, sarif, short, steps_table, steps_table_with_witnesses, why_text,
 };
+pub use compat::model::{
+    model_github, model_json, model_junit, model_markdown, model_steps_text, model_text,
+};
 pub use explain::proof::ProofReport;
 pub use explain::why::{LevelSetting, why_unloaded_text};
 pub use findings::fix_text::{fix_diff, fix_text};
-pub use findings::github::model_github;
 pub use findings::human::HumanStyle;
 pub use findings::proposals::{order_table, proposals};
 pub use findings::stats_text::stats;
@@ -41,10 +43,7 @@ pub use graph::lock_order::{
     GraphChangeReport, graph_change_json, graph_change_text, held_at_json, held_at_text,
     lock_order_markdown, lock_order_table, lock_order_tables,
 };
-pub use model::json::model_json;
-pub use model::junit::model_junit;
-pub use model::markdown::model_markdown;
-pub use model::text::{ModelTextStyle, model_steps_text, model_text};
+pub use model::text::ModelTextStyle;
 pub use page::graph_html;
 pub use text::place::{Files, RepositoryFiles};
 pub use text::visible::visible;
@@ -66,7 +65,7 @@ pub mod internal {
     pub use crate::explain::proof::{proof_json, proof_text, provable_text};
     pub use crate::explain::why::{why_second_pass_text, why_text_with};
     pub use crate::findings::coverage_text::{counted, worth_of_silence};
-    pub use crate::findings::github::github;
+    pub use crate::findings::github::{github, model_github};
     pub use crate::findings::gitlab::gitlab;
     pub use crate::findings::human::human;
     pub use crate::findings::json::json_with_witnesses;
@@ -77,6 +76,10 @@ pub mod internal {
     pub use crate::findings::rustc_json::rustc_json;
     pub use crate::findings::sarif::sarif;
     pub use crate::findings::steps_table::steps_table_with_witnesses;
+    pub use crate::model::json::model_json;
+    pub use crate::model::junit::model_junit;
+    pub use crate::model::markdown::model_markdown;
+    pub use crate::model::text::{model_steps_text, model_text};
     pub use crate::model::words::STEPS_SHOWN;
     pub use crate::page::html;
     pub use crate::text::visible::{visible_line, without_commands};

@@ -250,6 +250,9 @@ pub(crate) struct ModelRunArgs {
     /// The models to run: those with these names, or else all whose names contain one of them
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
+    /// For `prove`: an unknown name means that there is nothing to run, and is no usage error
+    #[arg(long, hide = true)]
+    pub(crate) may_be_missing: bool,
     /// Run all models (the default if no name is given)
     #[arg(long, conflicts_with = "names")]
     pub(crate) all: bool,

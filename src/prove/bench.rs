@@ -8,7 +8,8 @@ use anyhow::{Context, anyhow, bail};
 use interlock_claims::internal::Build;
 use interlock_claims::{Copies, TreeChange};
 use interlock_lints::internal::SourceLines;
-use interlock_model_runner::{ModelRun, ShardResults, can_instrument, merge};
+use interlock_model_runner::internal::{ModelRun, merge};
+use interlock_model_runner::{ShardResults, can_instrument};
 use interlock_source::{FileId, Membership, Sources, Workspace};
 use tempfile::TempDir;
 
@@ -177,6 +178,7 @@ impl<'a> Bench<'a> {
             "model",
             "run",
             "--overlay",
+            "--may-be-missing",
             "--quiet",
             "--message-format",
             "json",
@@ -212,8 +214,7 @@ impl<'a> Bench<'a> {
         let mut runs = results.map(|own| merge(&[own]).runs).unwrap_or_default();
         runs.sort_by(|a, b| a.name.cmp(&b.name));
         let diagnostics = String::from_utf8_lossy(&output.stderr);
-        let has_no_test =
-            output.status.code() == Some(NO_MODEL) || diagnostics.contains("no model is called");
+        let has_no_test = output.status.code() == Some(NO_MODEL);
         Ok(match runs.is_empty() && !has_no_test {
             true => Err(diagnostics.into_owned()),
             false => Ok(runs),

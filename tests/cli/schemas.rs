@@ -22,6 +22,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("prove-1.json", 1, "81db71f48ee41a5b6cec746c68787608"),
     ("model-1.json", 1, "8a764f19d5416a636f498605584ec599"),
     ("model-1.json", 2, "5314d2b3d23971ae7a2f5c2b8992ed43"),
+    ("model-1.json", 3, "ae0c155bcfed1530bc2713dbe412ad16"),
 ];
 
 pub(super) const SOURCE: &str = "

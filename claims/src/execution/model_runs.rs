@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use interlock_model_runner::internal::{
+    FailureStep, ModelRun, RunEvent, run_all, run_without_twins,
+};
 use interlock_model_runner::{
-    FailureStep, FoundModel, Judgement, ModelId, ModelRun, RunEvent, SuiteRequest, discover,
-    matching, run_all, run_without_twins, suites,
+    FoundModel, Judgement, ModelId, SuiteRequest, discover, matching, suites,
 };
 
 use super::runner::Site;

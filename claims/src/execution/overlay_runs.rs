@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_model_runner::internal::instrument_in;
+use interlock_model_runner::internal::{
+    FailureStep, ModelRun, RunEvent, Verdict, instrument_in, run_without_twins,
+};
 use interlock_model_runner::{
-    FailureStep, Instrumentation, ModelRun, OverlayRequest, RunEvent, Suite, TestTarget, Verdict,
-    can_instrument, discover, run_without_twins,
+    Instrumentation, OverlayRequest, Suite, TestTarget, can_instrument, discover,
 };
 
 use super::runner::Site;

@@ -38,8 +38,8 @@
 use super::pick_request::PickRequest;
 use super::policy::{Next, Policy};
 use super::record::{Record, Stop};
-use crate::outcome::Bound;
 use crate::shard::Shard;
+use crate::verdict::Bound;
 
 /// The settings that divide a search among shards (parts that run on separate machines).
 #[derive(Clone, Copy, Debug)]

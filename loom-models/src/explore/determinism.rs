@@ -5,7 +5,7 @@ use super::pick_request::PickRequest;
 use super::policy::{Next, Policy};
 use super::record::{Record, Stop};
 use super::schedule::draw;
-use crate::outcome::Bound;
+use crate::verdict::Bound;
 
 /// The hint that lists the likely causes of a non-deterministic model.
 pub(crate) const LIKELY_CAUSES: &str = "likely causes: a hash map's random order, `thread_rng` or another random \

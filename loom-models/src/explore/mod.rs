@@ -33,8 +33,9 @@ use sampled::{Sampled, Sampler, UNIT};
 use schedule::ParsedSchedule;
 
 use crate::model::{Limits, Search};
-use crate::outcome::{Bound, Cut, Failure, Outcome, Verdict};
+use crate::outcome::{Failure, FailureKind, Outcome};
 use crate::plan::{Body, Plan, ReplayResult};
+use crate::verdict::{Bound, Cut, Verdict};
 use crate::{session, unexplored};
 
 /// The minimum number of prefixes (distinct beginnings of executions) to assign to each shard of a
@@ -104,11 +105,11 @@ impl Run<'_> {
         self.outcome.prefixes = record.prefixes;
         if record.ever_drew {
             let note = "draws without a stated range came from one fixed stream: other draws were not explored";
-            self.outcome.notes.push(note.to_owned());
+            self.outcome.note("fixed-random", note);
         }
         if record.ever_held_time_back {
             let note = "time went on only where nobody else could: what a slow task meets was not explored";
-            self.outcome.notes.push(note.to_owned());
+            self.outcome.note("steady-time", note);
         }
         self.outcome.notes.extend(unexplored::note());
 
@@ -119,9 +120,9 @@ impl Run<'_> {
             verdict
         };
         if matches!(self.outcome.verdict, Verdict::NothingExplored) {
-            self.outcome.notes.push(
-                "there was no step at which two tasks could go on, and nothing was chosen"
-                    .to_owned(),
+            self.outcome.note(
+                "no-choice",
+                "there was no step at which two tasks could go on, and nothing was chosen",
             );
         }
     }
@@ -322,9 +323,10 @@ impl Run<'_> {
             }
             (_, why) => {
                 let why = why.unwrap_or_default();
-                self.outcome.notes.push(format!(
-                    "the failing schedule was run again in the same process: {why}"
-                ));
+                self.outcome.note(
+                    "replay",
+                    format!("the failing schedule was run again in the same process: {why}"),
+                );
             }
         }
     }
@@ -473,6 +475,7 @@ fn failure(record: &Shared<Record>, message: String, scheduler: &str) -> Failure
         .or_else(|| Some(crate::table::of_switches(record?.switches.as_deref()?)))
         .unwrap_or_default();
     Failure {
+        kind: FailureKind::of_panic(&message),
         message,
         execution: record.map_or(0, |record| record.own + record.prefixes),
         preemptions: record.map(|record| record.preemptions),

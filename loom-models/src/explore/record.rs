@@ -8,8 +8,8 @@ use super::pick_request::PickRequest;
 use super::policy::Next;
 use super::schedule::{Schedule, draw};
 use super::turns::Turns;
-use crate::outcome::Cut;
 use crate::table::Switch;
+use crate::verdict::Cut;
 
 /// A value shared by the runner, the scheduler and the panic hook, which all run on one thread.
 pub(crate) type Shared<T> = Rc<RefCell<T>>;

@@ -5,8 +5,9 @@ use std::time::{Duration, Instant};
 use super::bounded::{Bounded, Split};
 use super::record::{Record, SearchBudget, shared};
 use super::{Run, run_policy};
-use crate::outcome::{Bound, Failure};
+use crate::outcome::Failure;
 use crate::session;
+use crate::verdict::Bound;
 
 /// The maximum number of executions spent on finding a simpler failing schedule. It is small,
 /// because a shorter report is not worth a long wait.
@@ -53,7 +54,7 @@ impl Run<'_> {
                         "shown in a schedule with {bound} preemption{}; it was found in one with {preemptions}",
                         if bound == 1 { "" } else { "s" }
                     );
-                    self.outcome.notes.push(note);
+                    self.outcome.note("simplified", note);
                     let Failure {
                         execution,
                         scheduler,

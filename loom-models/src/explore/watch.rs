@@ -16,7 +16,8 @@ use shuttle::scheduler::{Task, TaskId};
 use super::pick_request::number;
 use super::stack::{Call, caller};
 use super::trace;
-use crate::outcome::{Failure, Step};
+use crate::outcome::Failure;
+use crate::step::Step;
 use crate::table::Table;
 use crate::watched::{TimeSlice, steps};
 
@@ -141,7 +142,7 @@ pub(crate) fn end(mut failure: Failure, has_failed: bool) -> Failure {
         &watch.positions,
         &watch.names,
         &told,
-        &failure.message,
+        &failure,
     );
     if has_failed && !seen.is_empty() {
         let table = Table::of_seen(seen);

@@ -290,7 +290,7 @@ fn fault(run: &ModelRun, expected: Expected) -> Option<String> {
         _ if !run.needs_attention() => {
             (expected == Expected::Race).then(|| "a known race was missed".to_owned())
         }
-        (Verdict::CutOff { reason, .. }, _) => Some(reason.clone()),
+        (Verdict::CutOff { reason, .. }, _) => Some(reason.to_string()),
         (verdict, _) => Some(format!(
             "`{}` {verdict}: {}",
             run.name,

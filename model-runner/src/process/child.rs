@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The time to wait for the remaining output of a process that has exited.
 const OUTPUT_DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 /// The size of the protocol file, in bytes, above which a process is killed.
-const LINES_BYTES_MAX: u64 = 64 * 1024 * 1024;
+const LINES_BYTES_MAX: u64 = 96 * 1024 * 1024;
 /// The maximum number of bytes read from the protocol file at once.
 const READ_BYTES_MAX: u64 = 1024 * 1024;
 

@@ -6,9 +6,6 @@ use std::sync::{Arc, LazyLock};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::flag;
 
-/// The reason of a search that an interrupt has cut off.
-pub(crate) const REASON: &str = "interrupted";
-
 static IS_INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
 /// Makes the first Ctrl-C or termination signal stop the models, and only the second this process.

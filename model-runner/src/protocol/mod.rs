@@ -45,10 +45,10 @@
 //! | `checked` | `executions` | after shuttle's determinism check, which runs each execution twice |
 //! | `progress` | `bound executions elapsed_ms` | about once a second |
 //! | `bound` | `preemptions` or `delays`, `executions bounded` | when this shard completes a bound |
-//! | `failure` | `message execution preemptions delays scheduler token steps steps_total steps_quiet classes` | when an execution fails; `delays` only if counted |
+//! | `failure` | `kind message execution preemptions delays scheduler token steps steps_total steps_quiet classes explanation output` | when an execution fails; `delays` only if counted |
 //! | `taken-back` | | when the last failure's panic was caught and the execution succeeded |
 //! | `refused` | `reason` | when a replay token is rejected; the test fails without `end` |
-//! | `end` | `verdict executions prefixes shard elapsed_ms notes` | last |
+//! | `end` | `verdict executions prefixes shard elapsed_ms notes note_kinds explanation output` | last |
 //!
 //! # `model`
 //!
@@ -79,6 +79,21 @@
 //! - Optional fields are `file`, `line`, `made` (the object's creation site, with `file` and
 //!   `line`), `held_by` (text), `holders` (each with `task operation file line`) and `quiet` (true
 //!   in setup code that runs in one fixed order). For `STUCK`, the holders are those at the end.
+//!
+//! The texts are only shown. The runner decides by these fields, and derives them from the words
+//! above only for a failure or step without `kind` (`old_wording.rs`):
+//!
+//! | field | of | value |
+//! | --- | --- | --- |
+//! | `kind` | failure, step | a `FailureKind` or `StepKind`, in kebab case |
+//! | `operation`, `object_name` | step | the two parts of `object` |
+//! | `object_kind`, `object_id` | step | an `ObjectKind`, and a number that is unique within it |
+//! | `mode` | step, holder | `write`, `read`, `recursive-read`, `upgradable`, `upgrade`, `reentrant` or `permit` |
+//! | `awaits` | step | `true` if the wait suspends a future |
+//! | `joins` | step | the name of the joined task |
+//!
+//! For a hang, `explanation` has lines on who could have ended the waits, and `output` the end of
+//! the test's output. Without a `failure` line, both are on `end`.
 //!
 //! `steps` holds at most 100,000 entries, preferring `STUCK` steps, then the latest ones outside
 //! setup. `step`, `steps_total` and `steps_quiet` count the whole execution. `classes` lists known
@@ -113,19 +128,26 @@
 //!
 //! `notes` are sentences that qualify the verdict. On shuttle, the verdict is at best
 //! `complete-up-to` if setup ran in one fixed order or random numbers came from a fixed stream.
+//! `note_kinds` has one entry for each note: `no-choice`, `assumes-order`, or any other topic.
 
+pub(crate) mod abridge;
 pub(crate) mod bound;
+pub(crate) mod failure;
+pub(crate) mod note;
+pub(crate) mod old_wording;
 pub(crate) mod replay_token;
 pub(crate) mod shard;
-pub(crate) mod steps;
+pub(crate) mod step;
 pub(crate) mod verdict;
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use serde_json::json;
 
 use crate::protocol::bound::{Bound, BoundDone, Counted};
+use crate::protocol::failure::{Diagnosis, Failure};
+use crate::protocol::note::{Note, NoteKind};
 use crate::protocol::shard::Shard;
-use crate::protocol::verdict::Verdict;
+use crate::protocol::verdict::{CutReason, Verdict};
 
 /// The protocol version that the runner requests and understands.
 pub(crate) const PROTOCOL: u32 = 1;
@@ -150,7 +172,7 @@ pub(crate) enum Line {
         elapsed_ms: u64,
     },
     Bound(BoundDone),
-    Failure(Failure),
+    Failure(FailureObject),
     /// Retracts the last reported failure, because its panic was caught.
     #[serde(rename = "taken-back")]
     TakenBack,
@@ -277,113 +299,6 @@ pub struct Twin {
     pub found_within: Option<u32>,
 }
 
-/// The first failure of a model.
-#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
-#[serde(default)]
-pub struct Failure {
-    /// The message of the first panic.
-    pub message: String,
-    /// Number of the execution, from 1.
-    pub execution: u64,
-    /// The number of preemptions in the failing schedule, if they are counted.
-    pub preemptions: Option<u32>,
-    /// The number of times that the failing schedule skips a task in the round-robin order, if
-    /// these delays are counted.
-    pub delays: Option<u32>,
-    /// The scheduler that produced the schedule.
-    pub scheduler: String,
-    /// The schedule, as the model's own library encodes it.
-    pub token: String,
-    /// The steps of the execution. For a long execution, only some of them.
-    pub steps: Vec<FailureStep>,
-    /// The total number of steps. If it is missing, `steps` is complete.
-    pub steps_total: u64,
-    /// The number of steps in the model's set-up and clean-up, where tasks run in one fixed order.
-    pub steps_quiet: u64,
-    /// The file that contains all steps, if `steps` is incomplete.
-    pub steps_file: Option<String>,
-    /// The lock classes (locks grouped by their declaration) involved in the failure.
-    pub classes: Vec<String>,
-    /// The lints related to the failure.
-    pub lints: Vec<LintConcerned>,
-}
-
-/// A lint that covers the kind of bug that a failure shows.
-#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
-#[serde(default)]
-pub struct LintConcerned {
-    /// The lint's id.
-    pub id: String,
-    /// The reason why the lint applies, such as "a and b wait for each other".
-    pub because: String,
-    /// The lint's findings on the same locks, each as `file:line: message`.
-    pub findings: Vec<String>,
-}
-
-impl Failure {
-    /// Returns how far a search had to go to find this failure: its number of preemptions, delays
-    /// or schedules, as `counted` selects.
-    pub(crate) fn counted_in(&self, counted: Counted) -> Option<u64> {
-        match counted {
-            Counted::Preemptions => self.preemptions.map(u64::from),
-            Counted::Delays => self.delays.map(u64::from),
-            Counted::Schedules => Some(self.execution),
-        }
-    }
-}
-
-/// A step of a failing execution.
-#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
-#[serde(default)]
-pub struct FailureStep {
-    /// The step's number, starting at 1.
-    pub step: u64,
-    /// The task or thread.
-    pub task: String,
-    /// The source file of the step, if known.
-    pub file: Option<String>,
-    /// The line in `file`.
-    pub line: Option<u32>,
-    /// The action that the task performed or waits to perform.
-    pub what: String,
-    /// The operation and its object, such as `lock Mutex 1`.
-    pub object: String,
-    /// The source location where the object was created, if known.
-    pub made: Option<MadeAt>,
-    /// The holders of the object, as text.
-    pub held_by: Option<String>,
-    /// The holders of the object, as structured data.
-    pub holders: Vec<HolderAt>,
-    /// `true` if the step is part of the model's set-up or clean-up, where tasks run in one fixed
-    /// order.
-    pub quiet: bool,
-    /// The lock class (the declaration that created the lock), if known.
-    pub class: Option<String>,
-}
-
-/// A task that holds an object, with the location of the acquisition.
-#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
-#[serde(default)]
-pub struct HolderAt {
-    /// The name of the task.
-    pub task: String,
-    /// The operation that acquired the object.
-    pub operation: String,
-    /// The source file of the acquisition.
-    pub file: String,
-    /// The line of the acquisition.
-    pub line: u32,
-}
-
-/// The source location where an object was created.
-#[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
-pub struct MadeAt {
-    /// The source file.
-    pub file: String,
-    /// The line in `file`.
-    pub line: u32,
-}
-
 /// The final `end` line.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 pub(crate) struct End {
@@ -393,8 +308,45 @@ pub(crate) struct End {
     #[serde(default)]
     pub(crate) prefixes: u64,
     /// Caveats on the verdict.
-    #[serde(default)]
-    pub(crate) notes: Vec<String>,
+    #[serde(flatten)]
+    pub(crate) notes: NotesObject,
+    #[serde(flatten)]
+    pub(crate) diagnosis: Diagnosis,
+}
+
+/// A failure that was read from a line or shard of any version.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct FailureObject(pub(crate) Failure);
+
+impl<'de> Deserialize<'de> for FailureObject {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut failure = Failure::deserialize(deserializer)?;
+        old_wording::complete(&mut failure);
+        Ok(FailureObject(failure))
+    }
+}
+
+/// The JSON form of notes. The kinds are a list of their own, because older readers expect strings.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(default)]
+pub(crate) struct NotesObject {
+    notes: Vec<String>,
+    note_kinds: Vec<NoteKind>,
+}
+
+impl NotesObject {
+    /// Returns the notes on a verdict.
+    pub(crate) fn notes(&self, verdict: &VerdictObject) -> Vec<Note> {
+        let mut kinds = self.note_kinds.iter().cloned();
+        let mut notes = Vec::new();
+        for text in self.notes.iter().cloned() {
+            notes.push(match kinds.next() {
+                Some(kind) => Note { kind, text },
+                None => old_wording::note(text, verdict.cause.as_deref()),
+            });
+        }
+        notes
+    }
 }
 
 /// The JSON form of a verdict, used in the protocol and in the result files of shards.
@@ -430,7 +382,7 @@ impl VerdictObject {
             ("cut-off", _, _) => {
                 let done = Bound::of_fields(self.preemptions_done, self.delays_done);
                 Verdict::CutOff {
-                    reason: self.reason.unwrap_or_default(),
+                    reason: CutReason::from_protocol(self.reason.unwrap_or_default()),
                     done,
                 }
             }

@@ -82,6 +82,44 @@ impl std::fmt::Display for Shard {
     }
 }
 
+/// The way in which the shards of one model fail to add up to its search.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ShardGap {
+    /// No shard has the run.
+    Absent,
+    /// These shards are missing.
+    Missing(Vec<Shard>),
+    /// A shard is there more than once.
+    Duplicate,
+    /// The shards were built from different sources.
+    DifferentSources,
+    /// The shards describe different searches.
+    DifferentBounds,
+    /// The shards disagree on their number.
+    DifferentCounts,
+}
+
+impl std::fmt::Display for ShardGap {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            ShardGap::Absent => f.write_str("it is in none of the shards"),
+            ShardGap::Missing(shards) if shards.len() == 1 => {
+                write!(f, "shard {} is missing", shards[0])
+            }
+            ShardGap::Missing(shards) => {
+                let names = Vec::from_iter(shards.iter().map(Shard::to_string));
+                write!(f, "shards {} are missing", names.join(", "))
+            }
+            ShardGap::Duplicate => f.write_str("a shard of it is there more than once"),
+            ShardGap::DifferentSources => {
+                f.write_str("its shards were built from different sources")
+            }
+            ShardGap::DifferentBounds => f.write_str("its shards had different bounds"),
+            ShardGap::DifferentCounts => f.write_str("it was split in different ways"),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -2,7 +2,9 @@
 //! switched on (`Judgement`).
 
 use crate::protocol::bound::{Bound, Counted};
-use crate::protocol::{Failure, SearchPlan, Twin};
+use crate::protocol::failure::Failure;
+use crate::protocol::shard::ShardGap;
+use crate::protocol::{SearchPlan, Twin};
 
 /// The outcome of running one model.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -24,7 +26,7 @@ pub enum Verdict {
     /// The search stopped before it had done what was requested.
     CutOff {
         /// The limit that stopped the search.
-        reason: String,
+        reason: CutReason,
         /// The highest limit on preemptions or delays that was searched completely.
         done: Option<Bound>,
     },
@@ -47,6 +49,54 @@ pub enum Verdict {
     Refused(String),
     /// The model's output was not understood.
     Unknown(String),
+}
+
+/// The reason why a search did less than was requested.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CutReason {
+    /// The time budget ran out.
+    Budget,
+    /// The limit on executions was reached.
+    Executions,
+    /// An execution exceeded the limit on steps.
+    Steps,
+    /// The user interrupted the run.
+    Interrupted,
+    /// The merged shards do not add up to the whole search.
+    NotCovered(ShardGap),
+    /// Any other reason, as text that is only shown.
+    Other(String),
+}
+
+impl CutReason {
+    /// Reads the field `reason`, which is one of three ids or else text.
+    pub(crate) fn from_protocol(reason: String) -> CutReason {
+        match reason.as_str() {
+            "budget" => CutReason::Budget,
+            "executions" => CutReason::Executions,
+            "steps" => CutReason::Steps,
+            _ => CutReason::Other(reason),
+        }
+    }
+
+    /// Returns the field `reason`.
+    #[must_use]
+    pub fn to_protocol(&self) -> String {
+        match self {
+            CutReason::Budget => "budget".to_owned(),
+            CutReason::Executions => "executions".to_owned(),
+            CutReason::Steps => "steps".to_owned(),
+            CutReason::Interrupted => "interrupted".to_owned(),
+            CutReason::NotCovered(gap) => format!("not covered: {gap}"),
+            CutReason::Other(text) => text.clone(),
+        }
+    }
+}
+
+impl std::fmt::Display for CutReason {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.to_protocol())
+    }
 }
 
 impl Verdict {
@@ -452,7 +502,7 @@ mod tests {
             "complete up to 1 preemption and 9 passes by yields"
         );
 
-        let reason = "budget".to_owned();
+        let reason = CutReason::Budget;
         let cut = Verdict::CutOff {
             reason,
             done: Some(Bound::Preemptions(2)),

@@ -4,13 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::discover::ModelId;
-use crate::protocol::Twin;
 use crate::protocol::bound::{Bound, BoundDone};
-use crate::protocol::shard::Shard;
-use crate::protocol::verdict::Verdict;
+use crate::protocol::shard::{Shard, ShardGap};
+use crate::protocol::verdict::{CutReason, Verdict};
 use crate::results::model_report::{ModelCommand, ModelReport};
 use crate::results::model_run::ModelRun;
-use crate::results::part::ShardResults;
+use crate::results::shard_results::ShardResults;
 
 /// The key by which runs are merged: the model, and the known bug that was switched on, if any.
 type Key = (ModelId, Option<String>);
@@ -42,12 +41,12 @@ pub fn merge(parts: &[ShardResults]) -> ModelReport {
     joined.sort_by(|a, b| (&a.id, bug(a)).cmp(&(&b.id, bug(b))));
 
     for run in &joined {
-        if let Verdict::CutOff { reason, .. } = &run.verdict {
-            problems.extend(
-                reason
-                    .strip_prefix(NOT_COVERED)
-                    .map(|why| format!("{}: {why}", named(run))),
-            );
+        if let Verdict::CutOff {
+            reason: CutReason::NotCovered(gap),
+            ..
+        } = &run.verdict
+        {
+            problems.push(format!("{}: {gap}", run.full_name()));
         }
     }
 
@@ -66,10 +65,6 @@ pub fn merge(parts: &[ShardResults]) -> ModelReport {
     }
 }
 
-/// The prefix of the reason in `Verdict::CutOff` when the shards' results do not add up to a
-/// model's whole search.
-const NOT_COVERED: &str = "not covered: ";
-
 fn union<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
     items.fold(Vec::new(), |mut all, item| {
         if !all.contains(&item) {
@@ -85,10 +80,6 @@ fn bug(run: &ModelRun) -> Option<&str> {
 
 fn key(run: &ModelRun) -> Key {
     (run.id.clone(), bug(run).map(str::to_owned))
-}
-
-fn named(run: &ModelRun) -> String {
-    bug(run).map_or_else(|| run.name.clone(), |bug| format!("{}+{bug}", run.name))
 }
 
 /// Checks that the files are the shards of one run, each exactly once, and returns the problems
@@ -107,10 +98,9 @@ fn problems_of_files(parts: &[ShardResults]) -> Vec<String> {
             ));
         }
         if part.shard.count != first.shard.count {
-            let (a, b) = (first.shard, part.shard);
             problems.push(format!(
-                "{} is shard {a}, {} is shard {b}",
-                first.file, part.file
+                "{} is shard {}, {} is shard {}",
+                first.file, first.shard, part.file, part.shard
             ));
         }
         if (&part.scale, part.budget_ms) != (&first.scale, first.budget_ms) {
@@ -148,16 +138,15 @@ fn problems_of_files(parts: &[ShardResults]) -> Vec<String> {
 /// and one run for each known bug that a model declares.
 fn expected_runs(parts: &[ShardResults]) -> BTreeSet<Key> {
     let mut expected_runs = BTreeSet::new();
-    // The twins of an ignored model are not run either.
-    let has_twins = |run: &&ModelRun| run.twin.is_none() && run.set_aside().is_none();
     for part in parts {
         expected_runs.extend(part.elsewhere.iter().cloned());
-        for run in part.runs.iter().filter(has_twins) {
-            let twins = run
-                .description
-                .iter()
-                .flat_map(|description| &description.twins);
-            expected_runs.extend(twins.map(|twin| (run.id.clone(), Some(twin.bug.clone()))));
+        for run in &part.runs {
+            // The twins of an ignored model are not run either.
+            if run.twin.is_none() && run.set_aside().is_none() {
+                for twin in run.declared_twins() {
+                    expected_runs.insert((run.id.clone(), Some(twin.bug.clone())));
+                }
+            }
         }
     }
     expected_runs
@@ -165,46 +154,22 @@ fn expected_runs(parts: &[ShardResults]) -> BTreeSet<Key> {
 
 /// Builds a placeholder for an expected run that none of the shards contains.
 fn missing_run((id, bug): &Key, parts: &[ShardResults]) -> ModelRun {
-    let models = || {
-        parts
-            .iter()
-            .flat_map(|part| &part.runs)
-            .filter(|run| run.id == *id && run.twin.is_none())
+    let model = parts
+        .iter()
+        .flat_map(|part| &part.runs)
+        .find(|run| run.id == *id && run.twin.is_none());
+    let name = match model {
+        Some(model) => &model.name,
+        None => id.path.rsplit("::").next().unwrap_or(&id.path),
     };
-    let twins = || {
-        models().flat_map(|run| {
-            run.description
-                .iter()
-                .flat_map(|description| &description.twins)
-        })
-    };
-    let twin = bug.as_ref().map(|bug| {
-        let unstated = Twin {
-            bug: bug.clone(),
-            ..Twin::default()
-        };
-        twins()
-            .find(|twin| twin.bug == *bug)
-            .cloned()
-            .unwrap_or(unstated)
-    });
-
-    let short = || id.path.rsplit("::").next().unwrap_or(&id.path).to_owned();
-    ModelRun {
+    let mut run = ModelRun {
         id: id.clone(),
-        name: models().next().map_or_else(short, |run| run.name.clone()),
-        description: models().next().and_then(|run| run.description.clone()),
-        twin,
-        verdict: not_covered("it is in none of the shards"),
+        name: name.to_owned(),
+        description: model.and_then(|model| model.description.clone()),
         ..ModelRun::default()
-    }
-}
-
-fn not_covered(why: &str) -> Verdict {
-    Verdict::CutOff {
-        reason: format!("{NOT_COVERED}{why}"),
-        done: None,
-    }
+    };
+    run.twin = bug.as_deref().map(|bug| run.twin_for(bug));
+    run.cut_off(CutReason::NotCovered(ShardGap::Absent))
 }
 
 /// Merges the shards of one model. `runs` must not be empty.
@@ -237,13 +202,17 @@ fn join(runs: &[&ModelRun]) -> ModelRun {
         .min_by_key(|failure| (failure.delays, failure.preemptions, failure.execution))
         .cloned();
 
+    if let Some(hung) = runs.iter().find(|run| !run.diagnosis.is_empty()) {
+        joined.diagnosis = hung.diagnosis.clone();
+    }
+
     joined.verdict = joined_verdict(runs);
     if joined.executions == 0 && joined.verdict.claims_completion() {
         joined.verdict = Verdict::NothingExplored("none of its shards had an execution".to_owned());
     }
     // A failure stands even if other shards are missing.
-    if let Some(why) = gap(runs).filter(|_| !joined.verdict.is_failure()) {
-        joined.verdict = not_covered(&why);
+    if let Some(gap) = gap(runs).filter(|_| !joined.verdict.is_failure()) {
+        return joined.cut_off(CutReason::NotCovered(gap));
     }
     joined
 }
@@ -252,24 +221,30 @@ fn join(runs: &[&ModelRun]) -> ModelRun {
 /// if every shard completed it. The list ends at the first bound that excluded no schedule in any
 /// shard, because higher bounds explore nothing new.
 fn joined_bounds(runs: &[&ModelRun]) -> Vec<BoundDone> {
-    let of = |run: &ModelRun, bound| run.bounds.iter().find(|done| done.bound == bound).copied();
-    let join = |bound| {
-        let each: Option<Vec<BoundDone>> = runs.iter().map(|run| of(run, bound)).collect();
-        each.map(|each| BoundDone {
-            bound,
-            executions: each.iter().map(|done| done.executions).sum(),
-            is_bounded: each.iter().any(|done| done.is_bounded),
-        })
-    };
     let mut bounds: Vec<BoundDone> = runs[0]
         .bounds
         .iter()
-        .filter_map(|done| join(done.bound))
+        .filter_map(|done| joined_bound(runs, done.bound))
         .collect();
     if let Some(last) = bounds.iter().position(|done| !done.is_bounded) {
         bounds.truncate(last + 1);
     }
     bounds
+}
+
+/// Sums the shards' results for one bound, unless one of them did not complete it.
+fn joined_bound(runs: &[&ModelRun], bound: Bound) -> Option<BoundDone> {
+    let mut joined = BoundDone {
+        bound,
+        executions: 0,
+        is_bounded: false,
+    };
+    for run in runs {
+        let done = run.bounds.iter().find(|done| done.bound == bound)?;
+        joined.executions += done.executions;
+        joined.is_bounded |= done.is_bounded;
+    }
+    Some(joined)
 }
 
 fn reaches_all(bounds: &[BoundDone]) -> bool {
@@ -281,8 +256,8 @@ fn reaches_all(bounds: &[BoundDone]) -> bool {
 fn joined_verdict(runs: &[&ModelRun]) -> Verdict {
     let runs = non_empty_shards(runs);
     let runs = runs.as_slice();
-    let verdicts = || runs.iter().map(|run| &run.verdict);
-    let gravest = verdicts().max_by_key(|verdict| verdict.severity());
+    let verdicts = runs.iter().map(|run| &run.verdict);
+    let gravest = verdicts.clone().max_by_key(|verdict| verdict.severity());
 
     match gravest.cloned().unwrap_or_default() {
         // A note may mean that a shard omitted executions regardless of its bound.
@@ -294,7 +269,7 @@ fn joined_verdict(runs: &[&ModelRun]) -> Verdict {
             Verdict::Complete
         }
         Verdict::CompleteUpTo { .. } => {
-            let done = verdicts().filter_map(|verdict| match verdict {
+            let done = verdicts.filter_map(|verdict| match verdict {
                 Verdict::CompleteUpTo { bound, .. } => Some(*bound),
                 _ => None,
             });
@@ -305,7 +280,7 @@ fn joined_verdict(runs: &[&ModelRun]) -> Verdict {
             }
         }
         Verdict::Sampled(_) => {
-            let done = verdicts().filter_map(|verdict| match verdict {
+            let done = verdicts.filter_map(|verdict| match verdict {
                 Verdict::Sampled(done) => Some(*done),
                 _ => None,
             });
@@ -332,50 +307,47 @@ fn non_empty_shards<'a>(runs: &[&'a ModelRun]) -> Vec<&'a ModelRun> {
 /// Returns the limit on how often yielding tasks may skip another task, if any shard reached that
 /// limit.
 fn fairness_limit(runs: &[&ModelRun]) -> Option<u32> {
-    let of = |run: &&ModelRun| match run.verdict {
-        Verdict::CompleteUpTo { passed_over, .. } => passed_over,
-        _ => None,
-    };
-    runs.iter().filter_map(of).min()
+    runs.iter()
+        .filter_map(|run| match run.verdict {
+            Verdict::CompleteUpTo { passed_over, .. } => passed_over,
+            _ => None,
+        })
+        .min()
 }
 
 /// Checks that `runs` contains each shard of one model's search exactly once, with the same source
-/// and settings. Returns a description of the mismatch, if any.
-fn gap(runs: &[&ModelRun]) -> Option<String> {
-    let source = |run: &ModelRun| {
-        run.description
-            .as_ref()
-            .and_then(|description| description.source.clone())
-    };
-    if runs.iter().any(|run| source(run) != source(runs[0])) {
-        return Some("its shards were built from different sources".to_owned());
+/// and settings. Returns the mismatch, if any.
+fn gap(runs: &[&ModelRun]) -> Option<ShardGap> {
+    let first = runs[0];
+    if runs.iter().any(|run| source(run) != source(first)) {
+        return Some(ShardGap::DifferentSources);
     }
-    if runs
-        .iter()
-        .any(|run| run.description != runs[0].description)
-    {
-        return Some("its shards had different bounds".to_owned());
+    if runs.iter().any(|run| run.description != first.description) {
+        return Some(ShardGap::DifferentBounds);
+    }
+    let count = first.shard.count;
+    if runs.iter().any(|run| run.shard.count != count) {
+        return Some(ShardGap::DifferentCounts);
     }
 
-    let n_parts = runs[0].shard.count;
-    if runs.iter().any(|run| run.shard.count != n_parts) {
-        return Some("it was split in different ways".to_owned());
+    let mut missing = Vec::from_iter((0..count).map(|index| Shard { index, count }));
+    missing.retain(|shard| runs.iter().all(|run| run.shard != *shard));
+    if !missing.is_empty() {
+        return Some(ShardGap::Missing(missing));
     }
+    (runs.len() != count as usize).then_some(ShardGap::Duplicate)
+}
 
-    let missing = (0..n_parts).filter(|index| !runs.iter().any(|run| run.shard.index == *index));
-    let missing: Vec<String> = missing.map(|index| format!("{index}/{n_parts}")).collect();
-    match (missing.as_slice(), runs.len()) {
-        ([], n) if n == n_parts as usize => None,
-        ([], _) => Some("a shard of it is there more than once".to_owned()),
-        ([one], _) => Some(format!("shard {one} is missing")),
-        (many, _) => Some(format!("shards {} are missing", many.join(", "))),
-    }
+fn source(run: &ModelRun) -> Option<&str> {
+    run.description.as_ref()?.source.as_deref()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::{Description, Failure, SearchPlan};
+    use crate::protocol::failure::Failure;
+    use crate::protocol::note::Note;
+    use crate::protocol::{Description, SearchPlan, Twin};
 
     fn up_to(preemptions: u32) -> Verdict {
         Verdict::CompleteUpTo {
@@ -593,7 +565,7 @@ mod tests {
             (&Verdict::Complete, 50, 2)
         );
         // A note may indicate executions that were omitted for a reason other than the bound.
-        parts[1].runs[0].notes = vec!["timers were held back".to_owned()];
+        parts[1].runs[0].notes = vec![Note::about("time", "timers were held back")];
         assert_eq!(merge(&parts).runs[0].verdict, up_to(1));
         parts[1].runs[0].notes.clear();
         parts[1].runs[0].bounds[1].is_bounded = true;
@@ -605,7 +577,7 @@ mod tests {
     fn empty_shards_are_not_a_whole() {
         let mut parts = parts();
         parts[0].runs[0].verdict = Verdict::NothingExplored("no choice".to_owned());
-        parts[0].runs[0].notes = vec!["no choice".to_owned()];
+        parts[0].runs[0].notes = vec![Note::about("empty", "no choice")];
         let report = merge(&parts);
         assert_eq!(
             (
@@ -628,13 +600,13 @@ mod tests {
     fn the_gravest_verdict_counts_and_a_failure_needs_no_other_shard() {
         let mut parts = parts();
         parts[1].runs[0].verdict = Verdict::CutOff {
-            reason: "budget".to_owned(),
+            reason: CutReason::Budget,
             done: Some(Bound::Preemptions(0)),
         };
         parts[1].runs[0].bounds.pop();
         let report = merge(&parts);
         let expected = Verdict::CutOff {
-            reason: "budget".to_owned(),
+            reason: CutReason::Budget,
             done: Some(Bound::Preemptions(0)),
         };
         assert_eq!(

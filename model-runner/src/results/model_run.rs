@@ -1,32 +1,13 @@
-//! The result of one run of a model. The verdict is derived from the JSON lines that the model's
-//! process wrote and from its exit status.
-//!
-//! The runner keeps everything the process reported, but may worsen its verdict:
-//!
-//! - **crashed:** `end` is missing, a successful verdict is followed by a signal or non-zero exit
-//!   code, or the lines exceed 64 MiB.
-//! - **hung:** no line arrives within `--hang-after`.
-//! - **cut off:** the process runs for twice its budget.
-//! - **out of memory:** the process exceeds `--memory`, or an allocation fails.
-//! - **nothing explored:** an unsharded run reports success after zero executions.
-//! - **unknown:** `failed` has no `failure` line, a required number is missing, or the kind or
-//!   protocol is unknown.
+//! The result of one run of a model.
 
 use crate::discover::{FoundModel, ModelId};
-use crate::process::child::{Ended, Stop, Termination};
 use crate::protocol::bound::BoundDone;
+use crate::protocol::failure::{Diagnosis, Failure};
+use crate::protocol::note::{Note, NoteKind};
 use crate::protocol::shard::Shard;
-use crate::protocol::verdict::{Judgement, Verdict};
-use crate::protocol::{Description, End, Failure, Line, PROTOCOL, SearchPlan, Twin};
-use crate::results::set_aside::SetAside;
+use crate::protocol::verdict::{CutReason, Judgement, Verdict};
+use crate::protocol::{Description, SearchPlan, Twin};
 use crate::suite::ModelKind;
-
-/// The amount of output, in bytes, above which a run gets a note.
-const MUCH_OUTPUT_BYTES: u64 = 1 << 20;
-
-/// The cause of the verdict of a test that was built for the model checker but ran without it.
-pub(crate) const NOT_OVERLAID: &str =
-    "the checker did not run it: it has to panic, or has a harness of its own";
 
 /// The result of one run of a model, with or without a known bug switched on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -66,7 +47,9 @@ pub struct ModelRun {
     /// `pinned`.
     pub is_off_pin: bool,
     /// Additional notes on the run.
-    pub notes: Vec<String>,
+    pub notes: Vec<Note>,
+    /// The account of a hang that has no `failure`.
+    pub diagnosis: Diagnosis,
 }
 
 impl ModelRun {
@@ -83,11 +66,8 @@ impl ModelRun {
     }
 
     /// Returns the run as one that was cut off before it began.
-    pub(crate) fn cut_off(self, reason: &str) -> ModelRun {
-        let verdict = Verdict::CutOff {
-            reason: reason.to_owned(),
-            done: None,
-        };
+    pub(crate) fn cut_off(self, reason: CutReason) -> ModelRun {
+        let verdict = Verdict::CutOff { reason, done: None };
         ModelRun { verdict, ..self }
     }
 
@@ -111,9 +91,47 @@ impl ModelRun {
         };
         if pinned != self.executions {
             self.is_off_pin = true;
-            self.notes.push(format!(
-                "{pinned} executions are pinned: the model or its search has changed"
-            ));
+            let text =
+                format!("{pinned} executions are pinned: the model or its search has changed");
+            self.notes.push(Note::about("pinned", text));
+        }
+    }
+
+    /// Returns the twins that the model declares.
+    pub(crate) fn declared_twins(&self) -> &[Twin] {
+        self.description
+            .as_ref()
+            .map_or(&[], |description| &description.twins)
+    }
+
+    /// Returns the twin that switches `bug` on. If the model declares none, it has no symptom.
+    pub(crate) fn twin_for(&self, bug: &str) -> Twin {
+        match self.declared_twins().iter().find(|twin| twin.bug == bug) {
+            Some(twin) => twin.clone(),
+            None => Twin {
+                bug: bug.to_owned(),
+                ..Twin::default()
+            },
+        }
+    }
+
+    pub(crate) fn has_note(&self, kind: &NoteKind) -> bool {
+        self.notes.iter().any(|note| note.kind == *kind)
+    }
+
+    /// Returns `true` if a test seems to fail only because it assumes the order of tasks on one
+    /// thread.
+    #[must_use]
+    pub fn assumes_order(&self) -> bool {
+        self.verdict.is_failure() && self.has_note(&NoteKind::AssumesOrder)
+    }
+
+    /// Returns the model's name, followed by `+BUG` if a known bug is switched on.
+    #[must_use]
+    pub fn full_name(&self) -> String {
+        match &self.twin {
+            Some(twin) => format!("{}+{}", self.name, twin.bug),
+            None => self.name.clone(),
         }
     }
 
@@ -189,393 +207,13 @@ impl ModelRun {
             .as_ref()
             .filter(|failure| !failure.token.is_empty())?
             .token;
-        let bug = self
-            .twin
-            .as_ref()
-            .map(|twin| format!("+{}", twin.bug))
-            .unwrap_or_default();
-        Some(format!("{}{bug}={token}", self.name))
+        Some(format!("{}={token}", self.full_name()))
     }
-}
-
-/// The accumulated protocol lines of a process.
-#[derive(Debug, Default)]
-pub(crate) struct Transcript {
-    pub(crate) description: Option<Description>,
-    failure: Option<Failure>,
-    bounds: Vec<BoundDone>,
-    checked: u64,
-    /// The number of executions in the last progress line.
-    executions: u64,
-    refused: Option<String>,
-    end: Option<End>,
-}
-
-impl Transcript {
-    pub(crate) fn add_line(&mut self, line: &Line) {
-        match line {
-            Line::Model(description) => self.description = Some(description.clone()),
-            Line::Checked { executions } => self.checked += executions,
-            Line::Progress { executions, .. } => self.executions = *executions,
-            Line::Bound(bound) => self.bounds.push(*bound),
-            // The first failure line is written at the panic. A later one is the same failure with
-            // its steps, or one with fewer preemptions or delays.
-            Line::Failure(failure) => self.failure = Some(failure.clone()),
-            Line::TakenBack => self.failure = None,
-            Line::Refused { reason } => self.refused = Some(reason.clone().unwrap_or_default()),
-            Line::End(end) => self.end = Some(end.clone()),
-            Line::Unknown => {}
-        }
-    }
-
-    /// Stores the results in `run`.
-    pub(crate) fn fill(self, run: &mut ModelRun, ended: &Ended, budget_ms: u64) {
-        run.elapsed_ms = u64::try_from(ended.elapsed.as_millis()).unwrap_or(u64::MAX);
-        run.notes.extend(ended.unreadable.clone());
-        let printed = ended.printed_bytes();
-        if printed > MUCH_OUTPUT_BYTES {
-            run.notes.push(format!(
-                "it printed {} MB; the start and the end were read",
-                printed / 1_000_000
-            ));
-        }
-
-        run.verdict = match run.kind {
-            ModelKind::Interlock => self.verdict(ended, run.shard),
-            // The harness prints this if the checker caught the panic that the test expects.
-            ModelKind::Overlaid
-                if ended
-                    .stdout_text()
-                    .contains("test did not panic as expected") =>
-            {
-                not_overlaid(Verdict::Passed)
-            }
-            ModelKind::Overlaid if self.description.is_some() => self.verdict(ended, run.shard),
-            ModelKind::Overlaid => not_overlaid(own_verdict(ended, budget_ms)),
-            ModelKind::OwnTest => own_verdict(ended, budget_ms),
-        };
-
-        (run.executions, run.prefixes) = match &self.end {
-            Some(end) => {
-                run.notes.extend(end.notes.iter().cloned());
-                (end.executions, end.prefixes)
-            }
-            None => (self.executions_so_far(), 0),
-        };
-        run.failure = self.failure.or_else(|| own_failure(run, ended));
-        (run.checked, run.bounds) = (self.checked, self.bounds);
-        run.description = self.description.or(run.description.take());
-    }
-
-    /// Returns the number of executions that a process reported before it died. Progress lines come
-    /// only once a second, so a completed bound or a failure may tell of more.
-    fn executions_so_far(&self) -> u64 {
-        let of_bounds = self.bounds.iter().map(|done| done.executions).sum();
-        let of_failure = self.failure.as_ref().map_or(0, |failure| failure.execution);
-        self.executions.max(of_bounds).max(of_failure)
-    }
-
-    fn verdict(&self, ended: &Ended, shard: Shard) -> Verdict {
-        let version = self
-            .description
-            .as_ref()
-            .map_or(PROTOCOL, |description| description.protocol);
-        if version != PROTOCOL {
-            return Verdict::Unknown(format!(
-                "it speaks protocol {version}, this version speaks {PROTOCOL}"
-            ));
-        }
-        if let Some(reason) = &self.refused {
-            return Verdict::Refused(reason.clone());
-        }
-
-        let Some(end) = &self.end else {
-            return self.verdict_without_end(ended);
-        };
-
-        let has_no_choice = end
-            .notes
-            .iter()
-            .any(|note| SetAside::NoChoice.is_told_by(note));
-        match (end.verdict.clone().verdict(), &ended.ending) {
-            (Verdict::Failed, _) if self.failure.is_none() => {
-                Verdict::Unknown("it says `failed` without a failure".to_owned())
-            }
-            // One shard of a small search may be empty, but the whole search must not be.
-            (verdict, _)
-                if verdict.claims_completion() && end.executions == 0 && shard.is_whole() =>
-            {
-                Verdict::NothingExplored("it says that it is done after no execution".to_owned())
-            }
-            (Verdict::Failed, _) => Verdict::Failed,
-            // A process that crashes after its last line did not succeed, and its reported verdict
-            // cannot be trusted.
-            (verdict, Termination::Ended(status))
-                if (verdict.claims_completion() || has_no_choice) && !status.success() =>
-            {
-                Verdict::Crashed(format!("{status}, after it had said `{verdict}`"))
-            }
-            (verdict, _) => verdict,
-        }
-    }
-
-    fn verdict_without_end(&self, ended: &Ended) -> Verdict {
-        let panic = self
-            .failure
-            .as_ref()
-            .map(|failure| failure.message.clone())
-            .or_else(|| ended.first_panic());
-        let because = panic.map(|panic| format!(": {panic}")).unwrap_or_default();
-        match &ended.ending {
-            Termination::NotStarted(error) => Verdict::Crashed(format!("it did not run: {error}")),
-            Termination::Ended(status) => crash_verdict(status, &because, ended),
-            Termination::Stopped(stop) => stopped(*stop, &self.bounds),
-        }
-    }
-}
-
-/// Returns the verdict for a process that exited without an `end` line.
-fn crash_verdict(status: &std::process::ExitStatus, because: &str, ended: &Ended) -> Verdict {
-    let stderr = ended.stderr_text();
-    if let Some(line) = stderr
-        .lines()
-        .find(|line| line.starts_with("memory allocation of "))
-    {
-        return Verdict::OutOfMemory(format!("{line} ({status})"));
-    }
-    match status.code() {
-        Some(0) => Verdict::Crashed("it ended well, and said no verdict".to_owned()),
-        None if status.to_string().contains("SIGKILL") => Verdict::Crashed(format!(
-            "{status}, not by this command; the system kills so where memory runs out"
-        )),
-        // The runtime reports a stack overflow without a panic.
-        None if stderr.contains("has overflowed its stack") => {
-            Verdict::Crashed(format!("{status}: a thread has overflowed its stack"))
-        }
-        _ => Verdict::Crashed(format!("{status}{because}")),
-    }
-}
-
-fn stopped(stop: Stop, bounds: &[BoundDone]) -> Verdict {
-    match stop {
-        Stop::Silent { after, cpu_ms } => {
-            let doing = match cpu_ms {
-                Some(0..50) => "; it waits: it took no processor time",
-                Some(_) => "; it is busy: it took processor time all along",
-                None => "",
-            };
-            Verdict::Hung(format!("it said nothing for {after:?}{doing}"))
-        }
-        Stop::OutOfTime => {
-            let reason = "stopped: it did not keep to its budget".to_owned();
-            Verdict::CutOff {
-                reason,
-                done: bounds.last().map(|done| done.bound),
-            }
-        }
-        Stop::OutOfMemory { bytes } => Verdict::OutOfMemory(format!("it had {} MiB", bytes >> 20)),
-        Stop::Interrupted => Verdict::CutOff {
-            reason: crate::process::interrupt::REASON.to_owned(),
-            done: bounds.last().map(|done| done.bound),
-        },
-        Stop::TooManyLines => {
-            Verdict::Crashed("it was stopped: it wrote more lines than anyone can read".to_owned())
-        }
-    }
-}
-
-/// Adjusts the verdict of a test that was built for the model checker but ran without it. A plain
-/// pass or failure says nothing about schedules, so it becomes `NothingExplored`.
-fn not_overlaid(verdict: Verdict) -> Verdict {
-    match verdict {
-        Verdict::Passed | Verdict::Failed => Verdict::NothingExplored(NOT_OVERLAID.to_owned()),
-        other => other,
-    }
-}
-
-/// Returns the verdict of a test that writes no JSON lines for the runner, based on how its process
-/// ended.
-fn own_verdict(ended: &Ended, budget_ms: u64) -> Verdict {
-    match &ended.ending {
-        Termination::NotStarted(error) => Verdict::Crashed(format!("it did not run: {error}")),
-        Termination::Stopped(Stop::OutOfTime) => {
-            let reason = format!(
-                "stopped after {} s; it was still busy",
-                budget_ms.div_ceil(1000)
-            );
-            Verdict::CutOff { reason, done: None }
-        }
-        Termination::Stopped(Stop::Silent { after, .. }) => {
-            Verdict::Hung(format!("it waits: it took no processor time for {after:?}"))
-        }
-        Termination::Stopped(stop) => stopped(*stop, &[]),
-        Termination::Ended(status) => match status.code() {
-            Some(0) if ended.stdout_text().contains("test result: ok. 0 passed") => {
-                Verdict::NothingExplored("the test is ignored, or its name has changed".to_owned())
-            }
-            Some(0) => Verdict::Passed,
-            // The exit code of a test binary with failures.
-            Some(101) => Verdict::Failed,
-            _ => {
-                let panic = ended
-                    .first_panic()
-                    .map(|panic| format!(": {panic}"))
-                    .unwrap_or_default();
-                crash_verdict(status, &panic, ended)
-            }
-        },
-    }
-}
-
-/// Returns the first panic as the failure, for a test that writes no JSON lines for the runner.
-fn own_failure(run: &ModelRun, ended: &Ended) -> Option<Failure> {
-    if run.kind != ModelKind::OwnTest || !run.verdict.is_failure() {
-        return None;
-    }
-    Some(Failure {
-        message: ended.first_panic()?,
-        ..Failure::default()
-    })
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
-
-    fn ended(ending: Termination) -> Ended {
-        let elapsed = Duration::from_millis(5);
-        Ended {
-            ending,
-            elapsed,
-            stdout: Default::default(),
-            stderr: Default::default(),
-            unreadable: None,
-        }
-    }
-
-    fn said(lines: &[&str]) -> Transcript {
-        let mut said = Transcript::default();
-        for line in lines {
-            said.add_line(&serde_json::from_str(line).unwrap());
-        }
-        said
-    }
-
-    #[track_caller]
-    fn check(lines: &[&str], expected: &str) {
-        let mut run = ModelRun::default();
-        said(lines).fill(
-            &mut run,
-            &ended(Termination::Stopped(Stop::TooManyLines)),
-            1000,
-        );
-        assert_eq!(
-            format!(
-                "{} {}",
-                run.verdict,
-                run.verdict.cause().unwrap_or_default()
-            )
-            .trim(),
-            expected
-        );
-    }
-
-    #[test]
-    fn a_success_without_executions_is_nothing_explored() {
-        check(
-            &[r#"{"line":"end","verdict":{"kind":"complete"},"executions":0}"#],
-            "nothing explored it says that it is done after no execution",
-        );
-        check(
-            &[r#"{"line":"end","verdict":{"kind":"complete"},"executions":1}"#],
-            "complete",
-        );
-    }
-
-    #[test]
-    fn a_failure_has_to_be_shown() {
-        let end = r#"{"line":"end","verdict":{"kind":"failed"},"executions":3}"#;
-        check(&[end], "unknown it says `failed` without a failure");
-        check(&[r#"{"line":"failure","message":"stuck"}"#, end], "failed");
-        let mut run = ModelRun::default();
-        let lines = [
-            r#"{"line":"failure","message":"early"}"#,
-            r#"{"line":"failure","message":"with steps"}"#,
-            end,
-        ];
-        said(&lines).fill(
-            &mut run,
-            &ended(Termination::Stopped(Stop::TooManyLines)),
-            1000,
-        );
-        assert_eq!(
-            run.failure.map(|failure| failure.message).as_deref(),
-            Some("with steps")
-        );
-    }
-
-    #[test]
-    fn another_protocol_is_not_guessed_at() {
-        let end = r#"{"line":"end","verdict":{"kind":"complete"},"executions":3}"#;
-        check(
-            &[r#"{"line":"model","protocol":2}"#, end],
-            "unknown it speaks protocol 2, this version speaks 1",
-        );
-    }
-
-    #[test]
-    #[cfg(unix)]
-    fn what_dies_after_its_last_line_has_not_ended_well() {
-        use std::os::unix::process::ExitStatusExt;
-
-        let end = r#"{"line":"end","verdict":{"kind":"complete"},"executions":3}"#;
-        // In a raw wait status, the exit code is the second byte and the signal is the first.
-        for (status, expected) in [(0, "complete"), (101 << 8, "crashed"), (6, "crashed")] {
-            let mut run = ModelRun::default();
-            let ending = Termination::Ended(std::process::ExitStatus::from_raw(status));
-            said(&[end]).fill(&mut run, &ended(ending), 1000);
-            assert_eq!(run.verdict.kind(), expected);
-        }
-    }
-
-    #[test]
-    #[cfg(unix)]
-    fn a_test_without_a_choice_is_set_aside_only_if_it_ended_well() {
-        use std::os::unix::process::ExitStatusExt;
-
-        let note = SetAside::NoChoice.note();
-        let end = format!(
-            r#"{{"line":"end","verdict":{{"kind":"nothing-explored"}},"executions":1,"notes":["{note}"]}}"#
-        );
-        for (status, expected) in [(0, Some(SetAside::NoChoice)), (101 << 8, None)] {
-            let mut run = ModelRun {
-                kind: ModelKind::Overlaid,
-                ..ModelRun::default()
-            };
-            let ending = Termination::Ended(std::process::ExitStatus::from_raw(status));
-            said(&[r#"{"line":"model","protocol":1}"#, &end]).fill(&mut run, &ended(ending), 1000);
-            assert_eq!(run.set_aside(), expected);
-        }
-    }
-
-    #[test]
-    fn a_death_before_the_first_progress_line_keeps_its_executions() {
-        let mut run = ModelRun::default();
-        let stopped = ended(Termination::Stopped(Stop::TooManyLines));
-        said(&[r#"{"line":"failure","message":"stuck","execution":7}"#])
-            .fill(&mut run, &stopped, 1000);
-        assert_eq!(run.executions, 7);
-    }
-
-    #[test]
-    fn a_refusal_is_no_crash() {
-        check(
-            &[r#"{"line":"refused","reason":"the token is of another source"}"#],
-            "refused the token is of another source",
-        );
-    }
 
     #[test]
     fn another_number_than_the_pinned_one_is_noticed() {
@@ -595,29 +233,6 @@ mod tests {
             run.is_fine()
         };
         assert!(run(6, "ci") && !run(5, "ci") && run(5, "full"));
-    }
-
-    #[test]
-    fn a_run_without_end_keeps_what_was_said() {
-        let mut run = ModelRun::default();
-        let lines = [
-            r#"{"line":"bound","preemptions":1,"executions":9}"#,
-            r#"{"line":"progress","bound":2,"executions":40}"#,
-        ];
-        said(&lines).fill(
-            &mut run,
-            &ended(Termination::Stopped(Stop::Silent {
-                after: Duration::from_secs(2),
-                cpu_ms: Some(0),
-            })),
-            1000,
-        );
-        assert_eq!((run.executions, run.bounds.len()), (40, 1));
-        assert!(
-            run.verdict
-                .cause()
-                .is_some_and(|cause| cause.contains("it waits"))
-        );
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! The tests that do not count as models: ignored ones, and those that have only one schedule.
 
+use crate::protocol::note::{Note, NoteKind};
 use crate::protocol::verdict::Verdict;
-use crate::results::model_run::{ModelRun, NOT_OVERLAID};
+use crate::results::model_run::ModelRun;
 use crate::suite::ModelKind;
 
 /// The reason why a test is counted apart from the models, and leaves no question open.
@@ -36,8 +37,15 @@ impl SetAside {
         }
     }
 
-    pub(crate) fn is_told_by(self, note: &str) -> bool {
-        note.contains(self.note())
+    pub(crate) fn to_note(self) -> Note {
+        let kind = match self {
+            SetAside::Ignored => NoteKind::Ignored,
+            SetAside::NoChoice => NoteKind::NoChoice,
+        };
+        Note {
+            kind,
+            text: self.note().to_owned(),
+        }
     }
 }
 
@@ -55,18 +63,20 @@ impl ModelRun {
     /// without a choice does count, because it was written to have one.
     #[must_use]
     pub fn set_aside(&self) -> Option<SetAside> {
-        let is_noted = |reason: &SetAside| self.notes.iter().any(|note| reason.is_told_by(note));
-        let possible: &[SetAside] = match &self.verdict {
-            _ if self.twin.is_some() => &[],
-            Verdict::NothingExplored(cause)
-                if self.kind == ModelKind::Overlaid && cause != NOT_OVERLAID =>
-            {
-                &[SetAside::Ignored, SetAside::NoChoice]
+        if self.twin.is_some() {
+            return None;
+        }
+        match self.verdict {
+            Verdict::NothingExplored(_) | Verdict::NotRun if self.has_note(&NoteKind::Ignored) => {
+                Some(SetAside::Ignored)
             }
-            Verdict::NothingExplored(_) | Verdict::NotRun => &[SetAside::Ignored],
-            _ => &[],
-        };
-        possible.iter().copied().find(is_noted)
+            Verdict::NothingExplored(_)
+                if self.kind == ModelKind::Overlaid && self.has_note(&NoteKind::NoChoice) =>
+            {
+                Some(SetAside::NoChoice)
+            }
+            _ => None,
+        }
     }
 
     /// Returns `true` if the result is not as expected, and the test is not set aside.
@@ -82,11 +92,11 @@ mod tests {
     use crate::protocol::shard::Shard;
     use crate::results::model_report::ModelReport;
 
-    fn unexplored(kind: ModelKind, cause: &str, reason: SetAside) -> ModelRun {
+    fn unexplored(kind: ModelKind, reason: SetAside) -> ModelRun {
         ModelRun {
             kind,
-            verdict: Verdict::NothingExplored(cause.to_owned()),
-            notes: vec![reason.note().to_owned()],
+            verdict: Verdict::NothingExplored(String::new()),
+            notes: vec![reason.to_note()],
             ..ModelRun::default()
         }
     }
@@ -105,16 +115,15 @@ mod tests {
     }
 
     #[test]
-    fn only_an_overlaid_test_that_the_checker_ran_may_lack_a_choice() {
-        let check = |kind, cause| beside_a_model(unexplored(kind, cause, SetAside::NoChoice));
-        assert_eq!(check(ModelKind::Overlaid, ""), (1, 0));
-        assert_eq!(check(ModelKind::Overlaid, NOT_OVERLAID), (2, 4));
-        assert_eq!(check(ModelKind::Interlock, ""), (2, 4));
+    fn only_an_overlaid_test_may_lack_a_choice() {
+        let check = |kind| beside_a_model(unexplored(kind, SetAside::NoChoice));
+        assert_eq!(check(ModelKind::Overlaid), (1, 0));
+        assert_eq!(check(ModelKind::Interlock), (2, 4));
     }
 
     #[test]
     fn an_ignored_test_is_no_open_question_and_no_evidence() {
-        let ignored = unexplored(ModelKind::Interlock, "", SetAside::Ignored);
+        let ignored = unexplored(ModelKind::Interlock, SetAside::Ignored);
         assert!(!ignored.is_fine());
         assert_eq!(beside_a_model(ignored), (1, 0));
     }
@@ -122,7 +131,7 @@ mod tests {
     #[test]
     fn a_whole_run_has_to_explore_something_and_a_shard_does_not() {
         let mut report = ModelReport {
-            runs: vec![unexplored(ModelKind::Overlaid, "", SetAside::NoChoice)],
+            runs: vec![unexplored(ModelKind::Overlaid, SetAside::NoChoice)],
             ..ModelReport::default()
         };
         assert_eq!(report.exit_code(), 4);

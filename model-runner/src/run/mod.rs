@@ -13,12 +13,14 @@ use std::time::Duration;
 use crate::build::BUILD_VARIABLE;
 use crate::discover::{FoundModel, ModelId};
 use crate::process::child::{self, Limits, Liveness};
-use crate::process::interrupt::{self, is_interrupted};
+use crate::process::interrupt::is_interrupted;
+use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
-use crate::protocol::verdict::Verdict;
+use crate::protocol::verdict::{CutReason, Verdict};
 use crate::protocol::{Line, OUT_VARIABLE, REQUEST_VARIABLE, Request, RequestKind, Twin};
-use crate::results::model_run::{ModelRun, Transcript};
+use crate::results::model_run::ModelRun;
 use crate::results::set_aside::SetAside;
+use crate::results::transcript::Transcript;
 use crate::suite::ModelKind;
 
 /// The number of output bytes kept at the start of a process's output, and again at the end.
@@ -120,31 +122,37 @@ pub fn describe_all(
     options: &RunOptions,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Vec<ModelRun> {
-    let is_asked =
-        |model: &FoundModel| model.kind == ModelKind::Interlock && model.declared.is_none();
     let jobs = models
         .iter()
-        .filter(|model| is_asked(model))
+        .filter(|model| describes_itself(model))
         .map(|model| Job {
             model,
             run: ModelRun::of(model, None, Shard::WHOLE),
             ask: RequestKind::Describe,
         });
     let mut described = perform(jobs.collect(), options, on_event).into_iter();
-    let each = models.iter().map(|model| {
-        let mut run = match is_asked(model) {
-            true => described.next().unwrap_or_default(),
-            false => ModelRun {
+
+    let mut runs = Vec::new();
+    for model in models {
+        let mut run = if describes_itself(model) {
+            described.next().unwrap_or_default()
+        } else {
+            ModelRun {
                 description: model.declared.clone(),
                 ..ModelRun::of(model, None, Shard::WHOLE)
-            },
+            }
         };
         if model.is_ignored && !model.is_included {
-            run.notes.push(SetAside::Ignored.note().to_owned());
+            run.notes.push(SetAside::Ignored.to_note());
         }
-        run
-    });
-    each.collect()
+        runs.push(run);
+    }
+    runs
+}
+
+/// Returns `true` if only the model's process knows its description.
+fn describes_itself(model: &FoundModel) -> bool {
+    model.kind == ModelKind::Interlock && model.declared.is_none()
 }
 
 /// Runs each model once normally, and once with each of its known bugs switched on.
@@ -184,7 +192,8 @@ fn run_some(
 ) -> Runs {
     let described = describe_all(models, options, &mut |_| ());
     let mut result = Runs::default();
-    let (mut jobs, mut silent) = (Vec::new(), Vec::new());
+    let mut jobs = Vec::new();
+    let mut not_run = Vec::new();
 
     for (model, mut described) in models.iter().zip(described) {
         if described.set_aside() == Some(SetAside::Ignored) {
@@ -195,7 +204,7 @@ fn run_some(
         if described.verdict != Verdict::NotRun {
             // The model is ignored, or could not even describe itself, so it is not run.
             match options.shard.has(&key) {
-                true => silent.push(described),
+                true => not_run.push(described),
                 false => result.elsewhere.push((model.id.clone(), None)),
             }
             continue;
@@ -204,12 +213,7 @@ fn run_some(
             Some(shard) => jobs.push(job(model, &described, None, shard)),
             None => result.elsewhere.push((model.id.clone(), None)),
         }
-        for twin in described
-            .description
-            .iter()
-            .flat_map(|description| &description.twins)
-            .filter(is_wanted)
-        {
+        for twin in described.declared_twins().iter().filter(is_wanted) {
             // A run with a known bug only has to find that bug once, so it is never split among
             // shards.
             match options.shard.has(&format!("{key}+{}", twin.bug)) {
@@ -222,7 +226,7 @@ fn run_some(
     }
 
     result.runs = perform(jobs, options, on_event);
-    result.runs.extend(silent);
+    result.runs.extend(not_run);
     for run in &mut result.runs {
         run.check_pinned(&options.scale);
     }
@@ -248,22 +252,8 @@ pub fn replay(
         return described;
     }
 
-    let mut twins = described
-        .description
-        .iter()
-        .flat_map(|description| &description.twins);
-    let stated = bug.map(|bug| {
-        let unstated = Twin {
-            bug: bug.to_owned(),
-            ..Twin::default()
-        };
-        twins
-            .find(|twin| twin.bug == bug)
-            .cloned()
-            .unwrap_or(unstated)
-    });
-
-    let mut job = job(model, &described, stated.as_ref(), Shard::WHOLE);
+    let twin = bug.map(|bug| described.twin_for(bug));
+    let mut job = job(model, &described, twin.as_ref(), Shard::WHOLE);
     job.ask = RequestKind::Replay(token.to_owned());
     perform(vec![job], options, &mut |_| ())
         .pop()
@@ -356,20 +346,12 @@ fn run_confirmed(
     say: &dyn Fn(RunEvent<'static>),
 ) -> ModelRun {
     if is_interrupted() {
-        return job.run.clone().cut_off(interrupt::REASON);
+        return job.run.clone().cut_off(CutReason::Interrupted);
     }
     say(RunEvent::Started {
-        name: full_name(&job.run),
+        name: job.run.full_name(),
     });
     confirm(at, job, run_one(at, job, options, say), options)
-}
-
-/// Returns the model's name, followed by `+BUG` if a known bug is switched on.
-fn full_name(run: &ModelRun) -> String {
-    match &run.twin {
-        Some(twin) => format!("{}+{}", run.name, twin.bug),
-        None => run.name.clone(),
-    }
 }
 
 fn run_one(
@@ -379,7 +361,7 @@ fn run_one(
     say: &dyn Fn(RunEvent<'static>),
 ) -> ModelRun {
     let mut run = job.run.clone();
-    let name = full_name(&run);
+    let name = run.full_name();
     let budget_ms = u64::try_from(options.budget.as_millis()).unwrap_or(u64::MAX);
     let file = options
         .folder
@@ -461,11 +443,11 @@ fn distrust(run: &mut ModelRun, misfit: &str) {
         || matches!(run.verdict, Verdict::Passed | Verdict::NothingExplored(_))
     {
         run.verdict = Verdict::CutOff {
-            reason: misfit.to_owned(),
+            reason: CutReason::Other(misfit.to_owned()),
             done: None,
         };
     } else {
-        run.notes.push(misfit.to_owned());
+        run.notes.push(Note::about("canary", misfit));
     }
 }
 

@@ -13,7 +13,7 @@ use serde_json::json;
 use super::{Job, RunEvent, RunOptions, in_parallel, run_confirmed};
 use crate::build::files::digest;
 use crate::process::interrupt::is_interrupted;
-use crate::protocol::verdict::Verdict;
+use crate::protocol::verdict::{CutReason, Verdict};
 use crate::results::model_run::ModelRun;
 
 const TURN_VARIABLE: &str = "INTERLOCK_OVERLAY_TURN";
@@ -54,7 +54,7 @@ pub(super) fn perform(
     for job in jobs {
         // A run that was killed may have left the file.
         let _ = std::fs::remove_file(progress_file(&job.run, options));
-        open.push((job.run.clone().cut_off("budget"), job));
+        open.push((job.run.clone().cut_off(CutReason::Budget), job));
     }
 
     for round in [Round::First, Round::CatchUp, Round::CatchUp]

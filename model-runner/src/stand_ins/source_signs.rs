@@ -6,16 +6,21 @@ use std::path::{Path, PathBuf};
 
 /// Text patterns of shared-memory accesses at which the model checker cannot switch tasks, each
 /// with the note to print.
-const NO_STEPS: [(&str, &str); 6] = [
-    ("core::sync::atomic", "atomics of `core` are no steps"),
+const NO_STEPS: [(&[&str], &str); 3] = [
+    (&["core::sync::atomic"], "atomics of `core` are no steps"),
     (
-        "core::hint::spin_loop",
+        &["core::hint::spin_loop"],
         "spinning by `core` does not give way",
     ),
-    ("strong_count(", "the count of an `Arc` is no step"),
-    ("Arc::try_unwrap(", "the count of an `Arc` is no step"),
-    ("Arc::into_inner(", "the count of an `Arc` is no step"),
-    (".upgrade()", "the count of an `Arc` is no step"),
+    (
+        &[
+            "strong_count(",
+            "Arc::try_unwrap(",
+            "Arc::into_inner(",
+            ".upgrade()",
+        ],
+        "the count of an `Arc` is no step",
+    ),
 ];
 
 /// Returns the Rust files under a directory, recursively, or the path itself if it is a file.
@@ -65,11 +70,11 @@ pub(super) fn notes(file: &Path, name: &str) -> Vec<String> {
     let outlives = "a `static` outlives an execution";
     notes.extend(first_static.map(|line| format!("{name}:{line}: {outlives}")));
 
-    for (word, says) in NO_STEPS {
-        let found = numbered().find(|(line, _)| line.contains(word));
-        if let Some((_, line)) =
-            found.filter(|_| !notes.iter().any(|note: &String| note.ends_with(says)))
-        {
+    for (patterns, says) in NO_STEPS {
+        let found = patterns
+            .iter()
+            .find_map(|pattern| numbered().find(|(line, _)| line.contains(pattern)));
+        if let Some((_, line)) = found {
             notes.push(format!("{name}:{line}: {says}"));
         }
     }

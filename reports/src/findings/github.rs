@@ -2,12 +2,12 @@
 //! GitHub shows as annotations.
 
 use interlock_lints::internal::{Finding, Report};
-use interlock_model_runner::ModelReport;
+use interlock_model_runner::internal::ModelReport;
 
 use crate::findings::coverage_text::{LEVELS, verdict};
 use crate::findings::explanation::plain_explanation;
 use crate::model::junit::details;
-use crate::model::words::{full_name, shown, summary};
+use crate::model::words::{shown, summary};
 use crate::text::place::{Files, format_location};
 use crate::text::visible::visible_line;
 
@@ -77,7 +77,7 @@ pub fn model_github(report: &ModelReport) -> String {
         text += &format!(
             "::error {}title={}::{message}\n",
             place.unwrap_or_default(),
-            property(&full_name(run))
+            property(&run.full_name())
         );
     }
 

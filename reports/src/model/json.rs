@@ -23,14 +23,21 @@
 //! relevant steps and `steps_file` has all of them. A test that does not count among `models` also
 //! has `set_aside` (`ignored` or `no-choice`).
 //!
+//! Texts may be reworded. A program reads `note_kinds`, and the `kind` of a failure and of its steps.
+//! These, `explanation`, `output` and the further fields of a step are those of the model protocol
+//! (`model-runner/src/protocol/mod.rs`).
+//!
 //! Within a schema version, fields and reasons are only added. A reader must ignore those that it
 //! does not know.
 
 use crate::text::visible::json_text;
 
+use interlock_model_runner::internal::{
+    Diagnosis, Failure, FailureKind, FailureStep, HolderAt, ModelReport, ModelRun, NoteKind,
+    ObjectKind, RelatedLint, StepKind, Verdict, mode_name,
+};
 use interlock_model_runner::{
-    Bound, BoundDone, Description, Failure, FailureStep, HolderAt, LintConcerned, ModelId,
-    ModelKind, ModelReport, ModelRun, SearchPlan, SetAside, Twin, Verdict,
+    Bound, BoundDone, Description, ModelId, ModelKind, SearchPlan, SetAside, Twin,
 };
 use serde::Serialize;
 
@@ -107,7 +114,11 @@ struct RunLine<'a> {
     elapsed_ms: u64,
     failure: Option<FailureObject<'a>>,
     replay: Option<String>,
-    notes: &'a [String],
+    notes: Vec<&'a str>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    note_kinds: Vec<&'a NoteKind>,
+    #[serde(flatten)]
+    diagnosis: Option<DiagnosisObject<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     set_aside: Option<&'static str>,
 }
@@ -155,7 +166,7 @@ struct VerdictObject<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     schedules: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    reason: Option<&'a str>,
+    reason: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     preemptions_done: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -189,6 +200,15 @@ struct FailureObject<'a> {
     steps_file: Option<&'a str>,
     classes: &'a [String],
     lints: Vec<LintObject<'a>>,
+    kind: FailureKind,
+    #[serde(flatten)]
+    diagnosis: Option<DiagnosisObject<'a>>,
+}
+
+#[derive(Serialize)]
+struct DiagnosisObject<'a> {
+    explanation: &'a [String],
+    output: &'a str,
 }
 
 #[derive(Serialize)]
@@ -211,6 +231,19 @@ struct StepObject<'a> {
     holders: Vec<HolderObject<'a>>,
     quiet: bool,
     class: Option<&'a str>,
+    kind: StepKind,
+    operation: &'a str,
+    object_name: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    object_kind: Option<ObjectKind>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    object_id: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mode: Option<&'static str>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    awaits: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    joins: Option<&'a str>,
 }
 
 #[derive(Serialize)]
@@ -219,6 +252,8 @@ struct HolderObject<'a> {
     operation: &'a str,
     file: &'a str,
     line: u32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mode: Option<&'static str>,
 }
 
 #[derive(Serialize)]
@@ -270,15 +305,13 @@ pub fn model_json(report: &ModelReport, version: &str) -> String {
         );
     }
     for empty in &report.empty {
-        let (package, suite, binary, cause) =
-            (&empty.package, &empty.suite, &empty.binary, &empty.cause);
         push_line(
             &mut text,
             &Line::Empty {
-                package,
-                suite,
-                binary,
-                cause,
+                package: &empty.package,
+                suite: &empty.suite,
+                binary: &empty.binary,
+                cause: &empty.cause,
             },
         );
     }
@@ -333,16 +366,6 @@ fn place_object(id: &ModelId) -> PlaceObject<'_> {
 }
 
 fn run_line(run: &ModelRun) -> RunLine<'_> {
-    let bound = |done: &BoundDone| {
-        let (preemptions, delays) = done.bound.fields();
-        BoundObject {
-            preemptions,
-            delays,
-            executions: done.executions,
-            bounded: done.is_bounded,
-        }
-    };
-
     RunLine {
         place: place_object(&run.id),
         name: &run.name,
@@ -360,13 +383,32 @@ fn run_line(run: &ModelRun) -> RunLine<'_> {
         executions: run.executions,
         prefixes: run.prefixes,
         checked: run.checked,
-        bounds: run.bounds.iter().map(bound).collect(),
+        bounds: run.bounds.iter().map(bound_object).collect(),
         elapsed_ms: run.elapsed_ms,
         failure: run.failure.as_ref().map(failure_object),
         replay: run.replay_token(),
-        notes: &run.notes,
+        notes: run.notes.iter().map(|note| note.text.as_str()).collect(),
+        note_kinds: run.notes.iter().map(|note| &note.kind).collect(),
+        diagnosis: diagnosis_object(&run.diagnosis),
         set_aside: run.set_aside().map(SetAside::word),
     }
+}
+
+fn bound_object(done: &BoundDone) -> BoundObject {
+    let (preemptions, delays) = done.bound.fields();
+    BoundObject {
+        preemptions,
+        delays,
+        executions: done.executions,
+        bounded: done.is_bounded,
+    }
+}
+
+fn diagnosis_object(diagnosis: &Diagnosis) -> Option<DiagnosisObject<'_>> {
+    (!diagnosis.is_empty()).then_some(DiagnosisObject {
+        explanation: &diagnosis.explanation,
+        output: &diagnosis.output,
+    })
 }
 
 fn twin_object(twin: &Twin) -> TwinObject<'_> {
@@ -418,7 +460,7 @@ fn verdict_object(verdict: &Verdict) -> VerdictObject<'_> {
         }
         Verdict::Sampled(schedules) => object.schedules = Some(*schedules),
         Verdict::CutOff { reason, done } => {
-            object.reason = Some(reason.as_str());
+            object.reason = Some(reason.to_protocol());
             (object.preemptions_done, object.delays_done) =
                 done.map(Bound::fields).unwrap_or_default();
         }
@@ -442,10 +484,12 @@ fn failure_object(failure: &Failure) -> FailureObject<'_> {
         steps_file: failure.steps_file.as_deref(),
         classes: &failure.classes,
         lints: failure.lints.iter().map(lint_object).collect(),
+        kind: failure.kind,
+        diagnosis: diagnosis_object(&failure.diagnosis),
     }
 }
 
-fn lint_object(lint: &LintConcerned) -> LintObject<'_> {
+fn lint_object(lint: &RelatedLint) -> LintObject<'_> {
     LintObject {
         id: &lint.id,
         because: &lint.because,
@@ -459,6 +503,7 @@ fn holder_object(holder: &HolderAt) -> HolderObject<'_> {
         operation: &holder.operation,
         file: &holder.file,
         line: holder.line,
+        mode: holder.mode.and_then(mode_name),
     }
 }
 
@@ -478,12 +523,21 @@ fn step_object(step: &FailureStep) -> StepObject<'_> {
         holders: step.holders.iter().map(holder_object).collect(),
         quiet: step.quiet,
         class: step.class.as_deref(),
+        kind: step.kind,
+        operation: &step.operation,
+        object_name: &step.object_name,
+        object_kind: step.object_kind,
+        object_id: step.object_id,
+        mode: step.mode.and_then(mode_name),
+        awaits: step.awaits,
+        joins: step.joins.as_deref(),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use interlock_model_runner::{Shard, ShardResults, merge};
+    use interlock_model_runner::internal::merge;
+    use interlock_model_runner::{Shard, ShardResults};
 
     use super::*;
     use crate::sample;

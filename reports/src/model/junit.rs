@@ -1,9 +1,11 @@
 //! Renders model-checker results as JUnit XML. Each model is a suite, with one test case for the
 //! model itself and one for each twin (a rerun with a known bug put back).
 
-use interlock_model_runner::{ModelReport, ModelRun};
+use interlock_model_runner::internal::{ModelReport, ModelRun, Verdict};
 
-use crate::model::words::{full_name, left_out, lint_lines, message, remarks, shown, step_rows};
+use crate::model::words::{
+    diagnosis_lines, left_out, lint_lines, message, remarks, shown, step_rows,
+};
 use crate::text::visible::visible;
 
 /// Renders model results as JUnit XML.
@@ -47,9 +49,7 @@ fn case_outcome(run: &ModelRun) -> CaseOutcome {
         (true, _) => CaseOutcome::Failure,
         _ if run.set_aside().is_some() => CaseOutcome::Skipped,
         (false, false) => CaseOutcome::Error,
-        (false, true) if run.verdict == interlock_model_runner::Verdict::NotRun => {
-            CaseOutcome::Skipped
-        }
+        (false, true) if run.verdict == Verdict::NotRun => CaseOutcome::Skipped,
         (false, true) => CaseOutcome::Success,
     }
 }
@@ -85,7 +85,7 @@ fn push_suite(text: &mut String, runs: &[ModelRun]) {
 
 fn push_case(text: &mut String, run: &ModelRun) {
     let class = escaped(&format!("{}::{}", run.id.package, run.id.binary));
-    let (name, time) = (escaped(&full_name(run)), time(std::slice::from_ref(run)));
+    let (name, time) = (escaped(&run.full_name()), time(std::slice::from_ref(run)));
     text.push_str(&format!(
         "    <testcase name=\"{name}\" classname=\"{class}\" time=\"{time}\">\n"
     ));
@@ -127,9 +127,11 @@ fn push_case(text: &mut String, run: &ModelRun) {
 /// Returns the details of a run: the cause, the steps and the replay command.
 pub(crate) fn details(run: &ModelRun) -> String {
     let mut lines = remarks(run);
+    lines.extend(diagnosis_lines(&run.diagnosis));
     if let Some(failure) = &run.failure {
         lines.push(message(failure));
         lines.extend(lint_lines(failure));
+        lines.extend(diagnosis_lines(&failure.diagnosis));
         lines.extend(
             step_rows(failure)
                 .into_iter()

@@ -1,13 +1,14 @@
 //! Model results as Markdown: a table of all runs, and the steps of each failure.
 
-use interlock_model_runner::{ModelReport, ModelRun};
+use interlock_model_runner::internal::{Diagnosis, ModelReport, ModelRun};
 
 use crate::Heading;
 use crate::model::words::{
-    STEP_HEADER, asked, found, full_name, left_out, lint_lines, message, remarks, seconds, shown,
-    step_rows, summary, twin_expectation,
+    STEP_HEADER, asked, diagnosis_lines, found, left_out, lint_lines, message, remarks, seconds,
+    shown, step_rows, summary, twin_expectation,
 };
 use crate::text::markdown::{cell, code, prose};
+use crate::text::visible::visible;
 
 /// Renders model results as Markdown.
 #[must_use]
@@ -90,7 +91,7 @@ fn push_row(text: &mut String, run: &ModelRun) {
 fn push_details(text: &mut String, run: &ModelRun) {
     text.push_str(&format!(
         "\n## {}: {}\n\n",
-        code(&full_name(run)),
+        code(&run.full_name()),
         prose(&shown(run))
     ));
     if let Some(description) = run.description.as_ref().filter(|_| run.failure.is_some()) {
@@ -101,6 +102,8 @@ fn push_details(text: &mut String, run: &ModelRun) {
     for remark in remarks(run) {
         text.push_str(&format!("- {}\n", cell(&remark)));
     }
+
+    push_diagnosis(text, &run.diagnosis);
 
     let Some(failure) = &run.failure else { return };
     text.push_str(&format!("- failure: {}\n", cell(&message(failure))));
@@ -126,6 +129,8 @@ fn push_details(text: &mut String, run: &ModelRun) {
         text.push_str(&format!("- replay: {}\n", code(&command)));
     }
 
+    push_diagnosis(text, &failure.diagnosis);
+
     if failure.steps.is_empty() {
         return;
     }
@@ -139,6 +144,16 @@ fn push_details(text: &mut String, run: &ModelRun) {
             "| {} |\n",
             row.map(|text| cell(&text)).join(" | ")
         ));
+    }
+}
+
+fn push_diagnosis(text: &mut String, diagnosis: &Diagnosis) {
+    if !diagnosis.is_empty() {
+        let lines = visible(&diagnosis_lines(diagnosis).join("\n"));
+        // Only a fence at least as long ends the block: https://spec.commonmark.org/0.31.2/#fenced-code-blocks
+        let longest_run = lines.split(|char| char != '`').map(str::len).max();
+        let fence = "`".repeat(longest_run.unwrap_or(0).max(2) + 1);
+        text.push_str(&format!("\n{fence}text\n{lines}\n{fence}\n"));
     }
 }
 

@@ -2,15 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_model_runner::internal::assumes_order;
-use interlock_model_runner::{ModelRun, Verdict};
+use interlock_model_runner::internal::{ModelRun, NoteKind, Verdict};
 
 use crate::findings::coverage_text::counted;
-use crate::model::words::{remarks, shown};
+use crate::model::words::{causes, shown, shown_notes};
 use crate::text::visible::visible_line;
 
 /// The number of tests that a line names.
 const N_NAMES: usize = 3;
+
+/// The key by which the remarks on different tests share a line.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Remark<'a> {
+    Cause(String),
+    /// A kind, and the note's position among those of that kind on its test.
+    Note(&'a NoteKind, usize),
+}
 
 /// Returns one line for each verdict, with its number of tests.
 pub(crate) fn verdicts(runs: &[ModelRun]) -> String {
@@ -46,33 +53,51 @@ pub(crate) fn verdicts(runs: &[ModelRun]) -> String {
     text
 }
 
-/// Returns each note of the tests without a failure once. Notes that differ only after a colon are
-/// one, with the first as an example.
+/// Returns each remark on the tests without a failure once. Notes of one kind are one remark, with the
+/// first as an example.
 pub(crate) fn notes(runs: &[ModelRun]) -> String {
-    let mut groups: BTreeMap<String, Vec<(String, &ModelRun)>> = BTreeMap::new();
+    let mut groups: BTreeMap<Remark<'_>, Vec<(String, &ModelRun)>> = BTreeMap::new();
     for run in runs.iter().filter(|run| run.failure.is_none()) {
-        for note in remarks(run) {
-            let subject = note.split(": ").next().unwrap_or_default().to_owned();
-            groups.entry(subject).or_default().push((note, run));
+        for cause in causes(run) {
+            groups
+                .entry(Remark::Cause(cause.clone()))
+                .or_default()
+                .push((cause, run));
+        }
+        let mut counts = BTreeMap::new();
+        for note in shown_notes(run) {
+            let count = counts.entry(&note.kind).or_default();
+            *count += 1;
+            groups
+                .entry(Remark::Note(&note.kind, *count))
+                .or_default()
+                .push((note.text.clone(), run));
         }
     }
-    let line = |group: &Vec<(String, &ModelRun)>| {
-        let ((note, first), n_tests) = (&group[0], counted(group.len(), "test"));
-        let scope = match group.len() {
-            1 => first.name.clone(),
-            _ if group.iter().all(|(own, _)| own == note) => n_tests,
-            _ => format!("{n_tests}, such as {}", first.name),
-        };
-        visible_line(&format!("note: {note} [{scope}]")) + "\n"
+
+    let mut lines = Vec::from_iter(groups.values().map(|group| note_line(group)));
+    lines.sort_unstable();
+    lines.concat()
+}
+
+fn note_line(group: &[(String, &ModelRun)]) -> String {
+    let (note, first) = &group[0];
+    let n_tests = counted(group.len(), "test");
+    let scope = if group.len() == 1 {
+        first.name.clone()
+    } else if group.iter().all(|(text, _)| text == note) {
+        n_tests
+    } else {
+        format!("{n_tests}, such as {}", first.name)
     };
-    groups.values().map(line).collect()
+    visible_line(&format!("note: {note} [{scope}]")) + "\n"
 }
 
 /// Returns the advice for the tests that assume the order of tasks, if there are any.
 pub(crate) fn order_help(runs: &[ModelRun]) -> Option<String> {
     let paths = BTreeSet::from_iter(
         runs.iter()
-            .filter(|run| assumes_order(run))
+            .filter(|run| run.assumes_order())
             .map(|run| &run.id.path),
     );
     let list =

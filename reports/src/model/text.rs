@@ -1,12 +1,13 @@
 //! Model results for a terminal: a table of all runs, and the steps and replay token of each
 //! failure.
 
-use interlock_model_runner::{ModelCommand, ModelKind, ModelReport, ModelRun, Verdict};
+use interlock_model_runner::internal::{Diagnosis, ModelReport, ModelRun, Verdict};
+use interlock_model_runner::{ModelCommand, ModelKind};
 
 use crate::model::suite;
 use crate::model::words::{
-    STEP_HEADER, all_step_rows, asked, found, full_name, left_out, lint_lines, message, remarks,
-    row_name, seconds, shown, step_rows, summary, twin_expectation,
+    STEP_HEADER, all_step_rows, asked, diagnosis_lines, found, left_out, lint_lines, message,
+    remarks, row_name, seconds, shown, step_rows, summary, twin_expectation,
 };
 use crate::text::visible::{visible, visible_line};
 
@@ -40,6 +41,11 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
         .filter(|run| is_failure_shown(run, report, style))
     {
         push_failure(&mut text, run, style);
+    }
+    for run in report.runs.iter().filter(|run| !run.diagnosis.is_empty()) {
+        let headline = format!("{}: {}", run.full_name(), shown(run));
+        text.push_str(&format!("\n{}\n", painted(&headline, paint(run), style)));
+        push_diagnosis(&mut text, &run.diagnosis);
     }
     if is_suite {
         let verdicts = match report.runs.len() {
@@ -202,7 +208,7 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
     } else {
         Paint::Good
     };
-    let headline = format!("{}: {}", full_name(run), shown(run));
+    let headline = format!("{}: {}", run.full_name(), shown(run));
     text.push_str(&format!("\n{}\n", painted(&headline, paint, style)));
 
     if let Some(description) = &run.description {
@@ -225,6 +231,8 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
     for line in lint_lines(failure) {
         text.push_str(&format!("  lint:     {line}\n"));
     }
+
+    push_diagnosis(text, &failure.diagnosis);
 
     if !failure.steps.is_empty() {
         let mut rows = vec![STEP_HEADER.map(str::to_owned)];
@@ -252,6 +260,13 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
     }
 }
 
+fn push_diagnosis(text: &mut String, diagnosis: &Diagnosis) {
+    if !diagnosis.is_empty() {
+        let lines = visible(&diagnosis_lines(diagnosis).join("\n"));
+        text.push_str(&format!("\n  {}\n", lines.replace('\n', "\n  ")));
+    }
+}
+
 /// Renders all steps of a failure as text, for writing to a file. Returns `None` if the printed
 /// table already shows them all.
 #[must_use]
@@ -262,7 +277,7 @@ pub fn model_steps_text(run: &ModelRun) -> Option<String> {
     rows.extend(all_step_rows(failure));
     let heading = format!(
         "{}: {} steps, {} of them quiet",
-        full_name(run),
+        run.full_name(),
         failure.n_steps(),
         failure.steps_quiet
     );
@@ -276,31 +291,26 @@ fn one_line(text: &str) -> String {
 /// Formats the lines of a table. Each column is as wide as its widest cell, and the columns in
 /// `to_the_right` are right-aligned.
 pub(crate) fn table<const N: usize>(rows: &[[String; N]], to_the_right: &[usize]) -> Vec<String> {
-    let width = |column: usize| {
-        rows.iter()
-            .map(|row| row[column].chars().count())
-            .max()
-            .unwrap_or(0)
-    };
-    let widths: Vec<usize> = (0..N).map(width).collect();
-
-    let cell = |column: usize, text: &String| {
-        let width = widths[column];
-        if to_the_right.contains(&column) {
-            format!("{text:>width$}")
-        } else {
-            format!("{text:width$}")
+    let mut widths = [0; N];
+    for row in rows {
+        for (width, cell) in widths.iter_mut().zip(row) {
+            *width = cell.chars().count().max(*width);
         }
-    };
-    let line = |row: &[String; N]| {
-        let cells: Vec<String> = row
-            .iter()
-            .enumerate()
-            .map(|(column, text)| cell(column, text))
-            .collect();
-        visible_line(cells.join("  ").trim_end())
-    };
-    rows.iter().map(line).collect()
+    }
+
+    let mut lines = Vec::new();
+    for row in rows {
+        let mut line = String::new();
+        for (column, (cell, width)) in row.iter().zip(widths).enumerate() {
+            if to_the_right.contains(&column) {
+                line += &format!("{cell:>width$}  ");
+            } else {
+                line += &format!("{cell:width$}  ");
+            }
+        }
+        lines.push(visible_line(line.trim_end()));
+    }
+    lines
 }
 
 #[cfg(test)]

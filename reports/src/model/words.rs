@@ -1,11 +1,11 @@
 //! Text shared by all documents about models: the requested search, the result of a run, and the
 //! step table.
 
-use interlock_model_runner::internal::assumes_order;
-use interlock_model_runner::{
-    Bound, Failure, LintConcerned, ModelCommand, ModelReport, ModelRun, SearchPlan, SetAside,
-    StepRow, Twin,
+use interlock_model_runner::internal::{
+    Diagnosis, Failure, FailureStep, ModelReport, ModelRun, Note, NoteKind, RelatedLint, StepKind,
+    StepRow,
 };
+use interlock_model_runner::{Bound, ModelCommand, SearchPlan, SetAside, Twin};
 
 use crate::findings::coverage_text::{counted, counted_as};
 
@@ -38,7 +38,7 @@ pub(crate) fn shown(run: &ModelRun) -> String {
     match (run.judgement(), run.set_aside()) {
         (Some(judgement), _) => judgement.to_string(),
         (None, Some(reason)) => reason.to_string(),
-        (None, None) if assumes_order(run) => "failed (assumes the order of tasks)".to_owned(),
+        (None, None) if run.assumes_order() => "failed (assumes the order of tasks)".to_owned(),
         (None, None) => run.verdict.to_string(),
     }
 }
@@ -49,14 +49,6 @@ pub(crate) fn row_name(run: &ModelRun) -> String {
     run.twin
         .as_ref()
         .map_or_else(|| run.name.clone(), |twin| format!("+ {}", twin.bug))
-}
-
-/// Returns the model's name, followed by `+bug` for a rerun with a known bug put back.
-pub(crate) fn full_name(run: &ModelRun) -> String {
-    run.twin.as_ref().map_or_else(
-        || run.name.clone(),
-        |twin| format!("{}+{}", run.name, twin.bug),
-    )
 }
 
 /// Formats milliseconds as seconds.
@@ -86,9 +78,15 @@ pub(crate) fn found(failure: &Failure) -> Option<String> {
     Some(format!("execution {}{taken}{by}", failure.execution))
 }
 
-/// Returns the remarks on a run: the cause of its verdict and its notes. If a bug was put back and
-/// not caught, they include the expected symptom.
+/// Returns the remarks on a run: the causes of its result, and its notes.
 pub(crate) fn remarks(run: &ModelRun) -> Vec<String> {
+    let mut remarks = causes(run);
+    remarks.extend(shown_notes(run).map(Note::to_string));
+    remarks
+}
+
+/// Returns the cause of a run's verdict, and the expected symptom of a bug that was not caught.
+pub(crate) fn causes(run: &ModelRun) -> Vec<String> {
     let mut remarks: Vec<String> = run.verdict.cause().map(str::to_owned).into_iter().collect();
     if run.twin.is_some() && !run.is_fine() {
         let verdict = &run.verdict;
@@ -103,10 +101,30 @@ pub(crate) fn remarks(run: &ModelRun) -> Vec<String> {
             failure.map(|m| format!(": {m}")).unwrap_or_default()
         ));
     }
-    // The verdict of a test that is set aside already gives the reason.
-    let is_news = |note: &&String| run.set_aside().is_none_or(|reason| *note != reason.note());
-    remarks.extend(run.notes.iter().filter(is_news).cloned());
     remarks
+}
+
+/// Returns the notes of a run, except the one that its verdict already states.
+pub(crate) fn shown_notes(run: &ModelRun) -> impl Iterator<Item = &Note> {
+    let set_aside = run.set_aside();
+    run.notes.iter().filter(move |note| {
+        !matches!(
+            (&note.kind, set_aside),
+            (NoteKind::Ignored, Some(SetAside::Ignored))
+                | (NoteKind::NoChoice, Some(SetAside::NoChoice))
+        )
+    })
+}
+
+/// Returns the lines that explain a hang, followed by the end of the test's output.
+pub(crate) fn diagnosis_lines(diagnosis: &Diagnosis) -> Vec<String> {
+    let mut lines = diagnosis.explanation.clone();
+    let output = diagnosis.output.trim_end();
+    if !output.is_empty() {
+        lines.push("the end of the test's output:".to_owned());
+        lines.extend(output.lines().map(|line| format!("  | {line}")));
+    }
+    lines
 }
 
 /// The header of a table of steps.
@@ -149,11 +167,11 @@ pub(crate) fn all_step_rows(failure: &Failure) -> Vec<[String; 6]> {
 /// Describes which steps the abridged table shows. Returns `None` if it shows all of them.
 pub(crate) fn left_out(failure: &Failure) -> Option<String> {
     let step_rows = failure.step_rows(STEPS_SHOWN);
-    let n_told = step_rows
+    let n_shown = step_rows
         .iter()
-        .filter(|step_rows| matches!(step_rows, StepRow::Step(_)))
+        .filter(|row| matches!(row, StepRow::Step(_)))
         .count();
-    if step_rows.len() == n_told {
+    if step_rows.len() == n_shown {
         return None;
     }
     let quiet = match failure.steps_quiet {
@@ -161,19 +179,22 @@ pub(crate) fn left_out(failure: &Failure) -> Option<String> {
         n => format!(", {n} of them quiet"),
     };
     let n_steps = failure.n_steps();
-    let departs = failure.steps.iter().any(|step| step.what == "OVERTAKEN");
+    let departs = failure
+        .steps
+        .iter()
+        .any(|step| step.kind == StepKind::Overtaken);
     let around = if departs {
         "those around OVERTAKEN, "
     } else {
         ""
     };
     Some(format!(
-        "{n_told} of {n_steps} steps{quiet}: {around}all that are STUCK, who took what they wait for, and the last ones"
+        "{n_shown} of {n_steps} steps{quiet}: {around}all that are STUCK, who took what they wait for, and the last ones"
     ))
 }
 
-fn step_row(step_rows: StepRow<'_>) -> [String; 6] {
-    let step = match step_rows {
+fn step_row(row: StepRow<'_>) -> [String; 6] {
+    let step = match row {
         StepRow::Step(step) => step,
         StepRow::LeftOut(n) => {
             let object = format!("{n} step{} left out", if n == 1 { "" } else { "s" });
@@ -193,32 +214,29 @@ fn step_row(step_rows: StepRow<'_>) -> [String; 6] {
         (Some(file), None) => file.clone(),
         (Some(file), Some(line)) => format!("{file}:{line}"),
     };
-    let made = step
-        .made
-        .as_ref()
-        .map(|made| format!("made at {}:{}", made.file, made.line));
-    let object = match (&step.class, step.object.split_once(' ')) {
-        (Some(class), Some((operation, noun))) => {
-            let made = made.map(|made| format!(", {made}")).unwrap_or_default();
-            format!("{operation} {} ({noun}{made})", declared(class))
-        }
-        (Some(class), None) => format!("{} ({})", declared(class), step.object),
-        _ => format!(
-            "{}{}",
-            step.object,
-            made.map(|made| format!(", {made}")).unwrap_or_default()
-        ),
-    };
-
     let held_by = step.held_by.clone().unwrap_or_default();
     [
         step.step.to_string(),
         step.task.clone(),
         place,
         step.what.clone(),
-        object,
+        object_cell(step),
         held_by,
     ]
+}
+
+fn object_cell(step: &FailureStep) -> String {
+    let made = match &step.made {
+        Some(made) => format!(", made at {}:{}", made.file, made.line),
+        None => String::new(),
+    };
+    match step.class.as_deref().map(declared) {
+        None => format!("{}{made}", step.object),
+        Some(class) if step.operation.is_empty() || step.object_name.is_empty() => {
+            format!("{class} ({})", step.object)
+        }
+        Some(class) => format!("{} {class} ({}{made})", step.operation, step.object_name),
+    }
 }
 
 /// Returns a lock class without its module path.
@@ -231,17 +249,16 @@ fn declared(class: &str) -> &str {
 
 /// Returns one line of text for each lint related to a failure.
 pub(crate) fn lint_lines(failure: &Failure) -> Vec<String> {
-    let line = |lint: &LintConcerned| {
-        let found = match lint.findings.as_slice() {
-            [] => "check finds nothing here".to_owned(),
-            findings => format!("check: {}", findings.join("; ")),
-        };
-        format!(
-            "{}: {}; {found} (cargo interlock explain {})",
-            lint.id, lint.because, lint.id
-        )
+    failure.lints.iter().map(lint_line).collect()
+}
+
+fn lint_line(lint: &RelatedLint) -> String {
+    let RelatedLint { id, because, .. } = lint;
+    let found = match lint.findings.as_slice() {
+        [] => "check finds nothing here".to_owned(),
+        findings => format!("check: {}", findings.join("; ")),
     };
-    failure.lints.iter().map(line).collect()
+    format!("{id}: {because}; {found} (cargo interlock explain {id})")
 }
 
 /// Returns the final summary line, with the totals.
@@ -261,13 +278,14 @@ pub(crate) fn summary(report: &ModelReport) -> String {
         return parts.join("; ");
     }
 
-    let mut parts = match counts.models_fine == counts.models {
-        _ if counts.models == 0 && report.explored_nothing() => Vec::new(),
-        true => vec![format!("{models} as asked")],
-        false => vec![format!("{models}, {} as asked", counts.models_fine)],
-    };
+    let mut parts = Vec::new();
     if report.explored_nothing() {
-        parts.insert(0, "no test was explored".to_owned());
+        parts.push("no test was explored".to_owned());
+    }
+    if counts.models_fine != counts.models {
+        parts.push(format!("{models}, {} as asked", counts.models_fine));
+    } else if counts.models > 0 || !report.explored_nothing() {
+        parts.push(format!("{models} as asked"));
     }
     if counts.twins > 0 {
         parts.push(format!(
@@ -307,8 +325,11 @@ fn set_aside(report: &ModelReport) -> impl Iterator<Item = String> {
 fn executions(report: &ModelReport) -> String {
     let total = report.counts().executions;
     let known = format!("{total} execution{}", if total == 1 { "" } else { "s" });
-    let is_uncounted = |run: &&ModelRun| !run.counts_executions() && run.set_aside().is_none();
-    match report.runs.iter().filter(is_uncounted).count() {
+    let uncounted = report
+        .runs
+        .iter()
+        .filter(|run| !run.counts_executions() && run.set_aside().is_none());
+    match uncounted.count() {
         0 => known,
         _ if total == 0 => "executions not counted".to_owned(),
         n_tests => format!("{known}, and those of {}", counted(n_tests, "own test")),

@@ -1,8 +1,11 @@
 //! Hand-written model results, for testing the renderers.
 
+use interlock_model_runner::internal::{
+    Failure, FailureKind, FailureStep, ModelReport, ModelRun, StepKind, Verdict,
+};
 use interlock_model_runner::{
-    Bound, BoundDone, Description, EmptyBinary, Failure, FailureStep, MadeAt, ModelCommand,
-    ModelId, ModelKind, ModelReport, ModelRun, SearchPlan, Shard, Twin, Verdict,
+    Bound, BoundDone, Description, EmptyBinary, MadeAt, ModelCommand, ModelId, ModelKind,
+    SearchPlan, Shard, Twin,
 };
 
 fn text(text: &str) -> String {
@@ -82,29 +85,24 @@ fn step(
     step: u64,
     task: &str,
     line: u32,
-    what: &str,
+    (kind, what): (StepKind, &str),
     object: &str,
     held_by: Option<&str>,
 ) -> FailureStep {
-    let (task, file, what, object) = (
-        text(task),
-        Some(text("src/slot.rs")),
-        text(what),
-        text(object),
-    );
-    let made = (what == "STUCK lock").then(|| MadeAt {
+    let made = (kind == StepKind::Stuck).then(|| MadeAt {
         file: text("src/slot.rs"),
         line: 12,
     });
 
     FailureStep {
+        kind,
         made,
         step,
-        task,
-        file,
+        task: text(task),
+        file: Some(text("src/slot.rs")),
         line: Some(line),
-        what,
-        object,
+        what: text(what),
+        object: text(object),
         held_by: held_by.map(text),
         ..FailureStep::default()
     }
@@ -112,6 +110,7 @@ fn step(
 
 fn failure(message: &str) -> Failure {
     Failure {
+        kind: FailureKind::Panic,
         message: text(message),
         execution: 15,
         preemptions: Some(1),
@@ -119,12 +118,19 @@ fn failure(message: &str) -> Failure {
         scheduler: text("bounded"),
         token: text("b1.AQEC"),
         steps: vec![
-            step(1, "starter", 43, "takes", "mutex `slot`", None),
+            step(
+                1,
+                "starter",
+                43,
+                (StepKind::Acquire, "takes"),
+                "mutex `slot`",
+                None,
+            ),
             step(
                 2,
                 "stopper",
                 61,
-                "STUCK lock",
+                (StepKind::Stuck, "STUCK lock"),
                 "mutex `slot`",
                 Some("starter since src/slot.rs:43"),
             ),

@@ -5,8 +5,9 @@ use serde::Deserialize;
 
 use crate::discover::{EmptyBinary, ModelId};
 use crate::protocol::bound::BoundDone;
+use crate::protocol::failure::Diagnosis;
 use crate::protocol::shard::Shard;
-use crate::protocol::{Description, Failure, Twin, VerdictObject};
+use crate::protocol::{Description, FailureObject, NotesObject, Twin, VerdictObject};
 use crate::results::model_run::ModelRun;
 use crate::suite::ModelKind;
 
@@ -40,7 +41,7 @@ pub struct PartError {
 
 #[derive(Deserialize)]
 #[serde(tag = "reason", rename_all = "lowercase")]
-enum PartLine {
+enum ShardLine {
     Start(Start),
     Model(Box<RunLine>),
     Twin(Box<RunLine>),
@@ -102,8 +103,11 @@ struct RunLine {
     checked: u64,
     bounds: Vec<BoundDone>,
     elapsed_ms: u64,
-    failure: Option<Failure>,
-    notes: Vec<String>,
+    failure: Option<FailureObject>,
+    #[serde(flatten)]
+    notes: NotesObject,
+    #[serde(flatten)]
+    diagnosis: Diagnosis,
 }
 
 impl ShardResults {
@@ -128,7 +132,7 @@ impl ShardResults {
         {
             let parsed = serde_json::from_str(line)
                 .map_err(|error| bad(format!("line {number}: {error}")))?;
-            if let PartLine::Start(start) = &parsed {
+            if let ShardLine::Start(start) = &parsed {
                 check(start).map_err(&bad)?;
                 is_started = true;
             }
@@ -142,19 +146,20 @@ impl ShardResults {
         }
     }
 
-    fn add(&mut self, line: PartLine) {
+    fn add(&mut self, line: ShardLine) {
         match line {
-            PartLine::Start(start) => {
+            ShardLine::Start(start) => {
                 let [index, count] = start.shard;
                 self.shard = Shard { index, count };
-                (self.workspace, self.scale, self.budget_ms) =
-                    (start.workspace, start.scale, start.budget_ms);
+                self.workspace = start.workspace;
+                self.scale = start.scale;
+                self.budget_ms = start.budget_ms;
             }
-            PartLine::Model(line) | PartLine::Twin(line) => self.runs.push(line.run()),
-            PartLine::Elsewhere(Elsewhere { place, twin }) => {
+            ShardLine::Model(line) | ShardLine::Twin(line) => self.runs.push(line.run()),
+            ShardLine::Elsewhere(Elsewhere { place, twin }) => {
                 self.elsewhere.push((place.id(), twin))
             }
-            PartLine::Empty(Empty {
+            ShardLine::Empty(Empty {
                 package,
                 suite,
                 binary,
@@ -167,8 +172,11 @@ impl ShardResults {
                     cause,
                 });
             }
-            PartLine::End { notes } => (self.notes, self.is_whole) = (notes, true),
-            PartLine::Unknown => {}
+            ShardLine::End { notes } => {
+                self.notes = notes;
+                self.is_whole = true;
+            }
+            ShardLine::Unknown => {}
         }
     }
 }
@@ -208,6 +216,7 @@ impl Place {
 impl RunLine {
     fn run(self) -> ModelRun {
         let [index, count] = self.shard;
+        let notes = self.notes.notes(&self.verdict);
         ModelRun {
             id: self.place.id(),
             name: self.name,
@@ -225,11 +234,12 @@ impl RunLine {
             checked: self.checked,
             bounds: self.bounds,
             elapsed_ms: self.elapsed_ms,
-            failure: self.failure,
+            failure: self.failure.map(|FailureObject(failure)| failure),
             replay_file: None,
             replay_options: Vec::new(),
             is_off_pin: false,
-            notes: self.notes,
+            notes,
+            diagnosis: self.diagnosis,
         }
     }
 }

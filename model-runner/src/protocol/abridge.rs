@@ -6,9 +6,9 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::path::Path;
 
-use crate::protocol::{Failure, FailureStep, HolderAt};
+use crate::protocol::failure::Failure;
+use crate::protocol::step::{FailureStep, StepKind};
 
 /// The number of a failure's steps that are kept in memory and in JSON, once all steps are written
 /// to a file.
@@ -26,60 +26,7 @@ pub enum StepRow<'a> {
     LeftOut(u64),
 }
 
-impl FailureStep {
-    /// Returns `true` if the task is still waiting when the execution ends.
-    #[must_use]
-    pub fn is_stuck(&self) -> bool {
-        self.what.starts_with("STUCK")
-    }
-
-    /// Returns the step's object without the operation: `Mutex 1` for `lock Mutex 1`.
-    pub(crate) fn object_name(&self) -> &str {
-        self.object
-            .split_once(' ')
-            .map_or("", |(_, object_name)| object_name)
-    }
-
-    /// Returns the operation: `lock` for `lock Mutex 1`.
-    pub(crate) fn operation(&self) -> &str {
-        self.object
-            .split_once(' ')
-            .map_or(&self.object, |(operation, _)| operation)
-    }
-
-    /// Returns `true` if `holder` acquired its object in this step.
-    fn is_acquisition_by(&self, holder: &HolderAt) -> bool {
-        matches!(self.what.as_str(), "takes" | "got")
-            && self.task == holder.task
-            && self.operation() == holder.operation
-            && (self.file.as_deref(), self.line) == (Some(holder.file.as_str()), Some(holder.line))
-    }
-}
-
 impl Failure {
-    /// Makes paths in the workspace relative to its root, as the compiler already reports most of
-    /// them.
-    pub(crate) fn relative_to(&mut self, root: &Path) {
-        let root = format!("{}/", root.display());
-        let shorten = |file: &mut String| {
-            if let Some(below) = file.strip_prefix(&root) {
-                *file = below.to_owned();
-            }
-        };
-        for step in &mut self.steps {
-            step.file.iter_mut().for_each(shorten);
-            step.made
-                .iter_mut()
-                .for_each(|made| shorten(&mut made.file));
-            step.holders
-                .iter_mut()
-                .for_each(|holder| shorten(&mut holder.file));
-            if let Some(held_by) = &mut step.held_by {
-                *held_by = held_by.replace(&root, "");
-            }
-        }
-    }
-
     /// Returns the total number of steps, including omitted ones.
     #[must_use]
     pub fn n_steps(&self) -> u64 {
@@ -126,17 +73,21 @@ impl Failure {
         true
     }
 
-    fn chosen(&self, max: usize) -> Vec<bool> {
+    /// Returns one flag for each step: whether a table of about `max` steps shows it.
+    pub(crate) fn chosen(&self, max: usize) -> Vec<bool> {
         let mut needed = self.needed();
-        let departure = self.steps.iter().position(|step| step.what == "OVERTAKEN");
+        let departure = self
+            .steps
+            .iter()
+            .position(|step| step.kind == StepKind::Overtaken);
         needed.extend(departure.iter().flat_map(|at| self.around_departure(*at)));
-        let nearness = |idx: usize| Reverse(idx.abs_diff(departure.unwrap_or(usize::MAX)));
+        let focus = departure.unwrap_or(usize::MAX);
         let mut order: Vec<usize> = (0..self.steps.len()).collect();
         order.sort_by_key(|idx| {
             (
                 needed.contains(idx),
                 !self.steps[*idx].quiet,
-                nearness(*idx),
+                Reverse(idx.abs_diff(focus)),
             )
         });
         let mut chosen = vec![false; self.steps.len()];
@@ -164,16 +115,15 @@ impl Failure {
     /// Returns the indices of the last wait of each stuck task, with the steps just before it, and of the
     /// steps around the last notification.
     fn before_hang(&self) -> Vec<usize> {
-        let (steps, mut indices) = (&self.steps, Vec::new());
+        let steps = &self.steps;
+        let mut indices = Vec::new();
         for stuck in steps.iter().filter(|step| step.is_stuck()).take(N_AT_END) {
-            let own = (0..steps.len())
+            let of_task = (0..steps.len())
                 .rev()
                 .filter(|idx| steps[*idx].task == stuck.task);
-            indices.extend(own.take(N_AT_END / 2));
+            indices.extend(of_task.take(N_AT_END / 2));
         }
-        let notified = steps
-            .iter()
-            .rposition(|step| step.object.starts_with("notify"));
+        let notified = steps.iter().rposition(|step| step.kind == StepKind::Notify);
         if let Some(at) = notified.filter(|_| !indices.is_empty()) {
             indices.extend(at.saturating_sub(N_AT_END / 2)..steps.len().min(at + 2 * N_AT_END));
         }
@@ -183,31 +133,27 @@ impl Failure {
     /// Returns the indices of the steps that a report must show: the waits that never end, and the
     /// steps that acquired the awaited locks.
     fn needed(&self) -> BTreeSet<usize> {
-        let stuck = self
-            .steps
-            .iter()
-            .enumerate()
-            .filter(|(_, step)| step.is_stuck());
-        let mut needed: BTreeSet<usize> = stuck.map(|(idx, _)| idx).collect();
-        let mut wanted: Vec<(&str, &HolderAt)> = needed
-            .iter()
-            .flat_map(|idx| {
-                self.steps[*idx]
-                    .holders
-                    .iter()
-                    .map(|holder| (self.steps[*idx].object_name(), holder))
-            })
-            .collect();
-        wanted.sort_unstable();
-        wanted.dedup();
+        let mut needed = BTreeSet::new();
+        let mut wanted = BTreeSet::new();
+        for (idx, step) in self.steps.iter().enumerate() {
+            if step.is_stuck() {
+                needed.insert(idx);
+                wanted.extend(
+                    step.holders
+                        .iter()
+                        .map(|holder| (step.object_key(), holder)),
+                );
+            }
+        }
 
+        // A task may have taken the lock on that line before, so the search runs backwards.
         for (idx, step) in self.steps.iter().enumerate().rev() {
             if wanted.is_empty() {
                 break;
             }
             let n_wanted = wanted.len();
-            wanted.retain(|(object_name, holder)| {
-                *object_name != step.object_name() || !step.is_acquisition_by(holder)
+            wanted.retain(|(object, holder)| {
+                *object != step.object_key() || !step.is_acquisition_by(holder)
             });
             if wanted.len() < n_wanted {
                 needed.insert(idx);
@@ -220,15 +166,16 @@ impl Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::protocol::step::HolderAt;
 
-    fn step(number: u64, what: &str, object: &str) -> FailureStep {
+    fn step(number: u64, kind: StepKind, object_id: u64) -> FailureStep {
         FailureStep {
             step: number,
             task: format!("t{number}"),
             file: Some("a.rs".to_owned()),
             line: Some(u32::try_from(number).unwrap()),
-            what: what.to_owned(),
-            object: object.to_owned(),
+            kind,
+            object_id: Some(object_id),
             ..FailureStep::default()
         }
     }
@@ -238,17 +185,18 @@ mod tests {
     fn failure() -> Failure {
         let held = HolderAt {
             task: "t1".to_owned(),
-            operation: "lock".to_owned(),
+
             file: "a.rs".to_owned(),
             line: 1,
+            ..HolderAt::default()
         };
         let mut steps: Vec<FailureStep> = (1..=9)
-            .map(|number| step(number, "does", "send mpsc 1"))
+            .map(|number| step(number, StepKind::Operation, 2))
             .collect();
-        steps[0] = step(1, "takes", "lock Mutex 1");
+        steps[0] = step(1, StepKind::Acquire, 1);
         steps[4] = FailureStep {
             holders: vec![held],
-            ..step(5, "STUCK", "lock Mutex 1")
+            ..step(5, StepKind::Stuck, 1)
         };
         for step in &mut steps[..3] {
             step.quiet = true;
@@ -297,10 +245,12 @@ mod tests {
     #[test]
     fn a_failure_is_shortened_once_and_says_how_long_it_was() {
         let mut failure = Failure {
-            steps: (1..=5000).map(|n| step(n, "does", "send mpsc 1")).collect(),
+            steps: (1..=5000)
+                .map(|n| step(n, StepKind::Operation, 2))
+                .collect(),
             ..failure()
         };
-        failure.steps[0] = step(1, "STUCK", "recv mpsc 2");
+        failure.steps[0] = step(1, StepKind::Stuck, 3);
         failure.steps_total = 0;
         assert!(failure.shorten() && !failure.shorten());
         assert_eq!((failure.steps.len(), failure.n_steps()), (KEPT_MAX, 5000));

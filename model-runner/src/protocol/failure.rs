@@ -1,0 +1,130 @@
+//! A failing execution, as its process reports it.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use crate::protocol::bound::Counted;
+use crate::protocol::step::FailureStep;
+
+/// The first failure of a model.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(default)]
+pub struct Failure {
+    /// The way in which the execution failed.
+    pub kind: FailureKind,
+    /// The message of the first panic.
+    pub message: String,
+    /// Number of the execution, from 1.
+    pub execution: u64,
+    /// The number of preemptions in the failing schedule, if they are counted.
+    pub preemptions: Option<u32>,
+    /// The number of times that the failing schedule skips a task in the round-robin order, if
+    /// these delays are counted.
+    pub delays: Option<u32>,
+    /// The scheduler that produced the schedule.
+    pub scheduler: String,
+    /// The schedule, as the model's own library encodes it.
+    pub token: String,
+    /// The steps of the execution. For a long execution, only some of them.
+    pub steps: Vec<FailureStep>,
+    /// The total number of steps. If it is missing, `steps` is complete.
+    pub steps_total: u64,
+    /// The number of steps in the model's set-up and clean-up, where tasks run in one fixed order.
+    pub steps_quiet: u64,
+    /// The file that contains all steps, if `steps` is incomplete.
+    pub steps_file: Option<String>,
+    /// The lock classes (locks grouped by their declaration) involved in the failure.
+    pub classes: Vec<String>,
+    /// The lints related to the failure.
+    pub lints: Vec<RelatedLint>,
+    /// The account of a hang.
+    #[serde(flatten)]
+    pub diagnosis: Diagnosis,
+}
+
+/// The way in which an execution failed.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize, PartialEq, Eq)]
+#[serde(rename_all = "kebab-case")]
+pub enum FailureKind {
+    /// Tasks wait, and nothing can wake them.
+    Deadlock,
+    /// Tasks or timers keep running, but the test does not end.
+    Livelock,
+    /// The test waits for something outside the checker, such as a socket.
+    Hang,
+    /// A task panicked.
+    Panic,
+    /// The test returned an error.
+    Error,
+    /// The process exited with an error code.
+    Exit,
+    /// A signal killed the process.
+    Signal,
+    /// A writer has given only text. The readers of lines and shards replace this kind.
+    #[default]
+    Unstated,
+    /// Any other kind, such as one of a later version.
+    #[serde(other)]
+    Other,
+}
+
+/// The account of a test that did not end. It is empty for other runs.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(default)]
+pub struct Diagnosis {
+    /// Lines that say who could have ended each wait, and what became of them.
+    pub explanation: Vec<String>,
+    /// The end of the test's captured output.
+    pub output: String,
+}
+
+/// A lint that covers the kind of bug that a failure shows.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(default)]
+pub struct RelatedLint {
+    /// The lint's id.
+    pub id: String,
+    /// The reason why the lint applies, such as "a and b wait for each other".
+    pub because: String,
+    /// The lint's findings on the same locks, each as `file:line: message`.
+    pub findings: Vec<String>,
+}
+
+impl Failure {
+    /// Returns how far a search had to go to find this failure: its number of preemptions, delays
+    /// or schedules, as `counted` selects.
+    pub(crate) fn counted_in(&self, counted: Counted) -> Option<u64> {
+        match counted {
+            Counted::Preemptions => self.preemptions.map(u64::from),
+            Counted::Delays => self.delays.map(u64::from),
+            Counted::Schedules => Some(self.execution),
+        }
+    }
+
+    /// Makes paths in the workspace relative to its root, as the compiler already reports most of
+    /// them.
+    pub(crate) fn relative_to(&mut self, root: &Path) {
+        let root = format!("{}/", root.display());
+        for step in &mut self.steps {
+            let creation = step.made.iter_mut().map(|made| &mut made.file);
+            let acquisitions = step.holders.iter_mut().map(|holder| &mut holder.file);
+            for file in step.file.iter_mut().chain(creation).chain(acquisitions) {
+                if let Some(relative) = file.strip_prefix(&root) {
+                    *file = relative.to_owned();
+                }
+            }
+            if let Some(held_by) = &mut step.held_by {
+                *held_by = held_by.replace(&root, "");
+            }
+        }
+    }
+}
+
+impl Diagnosis {
+    /// Returns `true` if there is nothing to show.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.explanation.is_empty() && self.output.trim().is_empty()
+    }
+}

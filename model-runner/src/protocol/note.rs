@@ -1,0 +1,43 @@
+//! The notes that qualify a verdict.
+
+use serde::{Deserialize, Serialize};
+
+/// A sentence that qualifies a verdict.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Note {
+    /// The meaning of the note.
+    pub kind: NoteKind,
+    /// The text, which is only shown.
+    pub text: String,
+}
+
+/// The meaning of a [`Note`].
+#[derive(Clone, Debug, Deserialize, Serialize, PartialEq, Eq, PartialOrd, Ord)]
+#[serde(rename_all = "kebab-case")]
+pub enum NoteKind {
+    /// The test is marked `#[ignore]`.
+    Ignored,
+    /// The checker never had a choice between tasks.
+    NoChoice,
+    /// The test seems to fail only because it assumes the order of tasks on one thread.
+    AssumesOrder,
+    /// A note that decides nothing. Any writer may add a topic, by which a summary groups notes.
+    #[serde(untagged)]
+    Topic(String),
+}
+
+impl Note {
+    /// Creates a note that decides nothing.
+    pub fn about(topic: &str, text: impl Into<String>) -> Note {
+        Note {
+            kind: NoteKind::Topic(topic.to_owned()),
+            text: text.into(),
+        }
+    }
+}
+
+impl std::fmt::Display for Note {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.text)
+    }
+}
