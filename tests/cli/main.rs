@@ -26,6 +26,7 @@ mod hang;
 mod install;
 mod limits;
 mod lock_order;
+mod model_wording;
 mod orders;
 mod page;
 #[cfg(unix)]

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use crate::protocol::bound::Counted;
 use crate::protocol::step::FailureStep;
@@ -44,7 +44,7 @@ pub struct Failure {
 }
 
 /// The way in which an execution failed.
-#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "kebab-case")]
 pub enum FailureKind {
     /// Tasks wait, and nothing can wake them.
@@ -117,6 +117,24 @@ impl Failure {
             if let Some(held_by) = &mut step.held_by {
                 *held_by = held_by.replace(&root, "");
             }
+        }
+    }
+}
+
+impl FailureKind {
+    /// Returns the name used in JSON lines.
+    #[must_use]
+    pub fn id(self) -> &'static str {
+        match self {
+            FailureKind::Deadlock => "deadlock",
+            FailureKind::Livelock => "livelock",
+            FailureKind::Hang => "hang",
+            FailureKind::Panic => "panic",
+            FailureKind::Error => "error",
+            FailureKind::Exit => "exit",
+            FailureKind::Signal => "signal",
+            FailureKind::Unstated => "unstated",
+            FailureKind::Other => "other",
         }
     }
 }

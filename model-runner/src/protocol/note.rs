@@ -1,6 +1,6 @@
 //! The notes that qualify a verdict.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 /// A sentence that qualifies a verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -12,7 +12,7 @@ pub struct Note {
 }
 
 /// The meaning of a [`Note`].
-#[derive(Clone, Debug, Deserialize, Serialize, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
 #[serde(rename_all = "kebab-case")]
 pub enum NoteKind {
     /// The test is marked `#[ignore]`.
@@ -32,6 +32,19 @@ impl Note {
         Note {
             kind: NoteKind::Topic(topic.to_owned()),
             text: text.into(),
+        }
+    }
+}
+
+impl NoteKind {
+    /// Returns the name used in JSON lines.
+    #[must_use]
+    pub fn id(&self) -> &str {
+        match self {
+            NoteKind::Ignored => "ignored",
+            NoteKind::NoChoice => "no-choice",
+            NoteKind::AssumesOrder => "assumes-order",
+            NoteKind::Topic(topic) => topic,
         }
     }
 }

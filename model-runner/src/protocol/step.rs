@@ -4,7 +4,7 @@
 //! other fields, so a writer may reword them.
 
 use interlock_waits::internal::Mode;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer};
 
 /// The protocol's name for each mode.
 const MODES: [(Mode, &str); 7] = [
@@ -64,7 +64,7 @@ pub struct FailureStep {
 }
 
 /// The kind of a step.
-#[derive(Clone, Copy, Debug, Default, Deserialize, Serialize, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "kebab-case")]
 pub enum StepKind {
     /// The task gets a guard or permit at once.
@@ -112,7 +112,7 @@ pub enum StepKind {
 }
 
 /// The kind of a step's object.
-#[derive(Clone, Copy, Debug, Deserialize, Serialize, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
 #[serde(rename_all = "kebab-case")]
 pub enum ObjectKind {
     /// A mutex or reader-writer lock that blocks the thread.
@@ -196,6 +196,54 @@ impl FailureStep {
             && self.operation == holder.operation
             && self.file.as_ref() == Some(&holder.file)
             && self.line == Some(holder.line)
+    }
+}
+
+impl StepKind {
+    /// Returns the name used in JSON lines.
+    #[must_use]
+    pub fn id(self) -> &'static str {
+        match self {
+            StepKind::Acquire => "acquire",
+            StepKind::Wait => "wait",
+            StepKind::AcquireAfterWait => "acquire-after-wait",
+            StepKind::Resume => "resume",
+            StepKind::Cancel => "cancel",
+            StepKind::Timeout => "timeout",
+            StepKind::Release => "release",
+            StepKind::Notify => "notify",
+            StepKind::Spawn => "spawn",
+            StepKind::Operation => "operation",
+            StepKind::Panic => "panic",
+            StepKind::Clock => "clock",
+            StepKind::Run => "run",
+            StepKind::Preempt => "preempt",
+            StepKind::Overtaken => "overtaken",
+            StepKind::Repeat => "repeat",
+            StepKind::Stuck => "stuck",
+            StepKind::Unfinished => "unfinished",
+            StepKind::Unstated => "unstated",
+            StepKind::Other => "other",
+        }
+    }
+}
+
+impl ObjectKind {
+    /// Returns the name used in JSON lines.
+    #[must_use]
+    pub fn id(self) -> &'static str {
+        match self {
+            ObjectKind::Lock => "lock",
+            ObjectKind::Shard => "shard",
+            ObjectKind::Once => "once",
+            ObjectKind::AsyncLock => "async-lock",
+            ObjectKind::Semaphore => "semaphore",
+            ObjectKind::Condvar => "condvar",
+            ObjectKind::Channel => "channel",
+            ObjectKind::Notify => "notify",
+            ObjectKind::Task => "task",
+            ObjectKind::Other => "other",
+        }
     }
 }
 

@@ -402,7 +402,7 @@ mod tests {
         check(
             vec![join, stuck("b", 3, "lock Mutex 1", Some(("a", "lock", 4)))],
             &[],
-            &["wait-cycle: a and b wait for each other; "],
+            &["guard-held-over-blocking-wait: a and b wait for each other; "],
         );
     }
 

@@ -79,7 +79,8 @@ fn final_graph<'a>(stuck: &[&'a FailureStep]) -> Graph<'a> {
 }
 
 fn cycle_lint(mut tasks: Vec<&str>, edges: &[GraphEdge<'_>]) -> (&'static str, String) {
-    let mut lint = "lock-order-inversion";
+    let mut has_join = false;
+    let mut has_lock = false;
     for edge in edges {
         let waiter = edge.wait.waiter;
         if !tasks.contains(&waiter) || !tasks.contains(&edge.blocker) {
@@ -92,9 +93,19 @@ fn cycle_lint(mut tasks: Vec<&str>, edges: &[GraphEdge<'_>]) -> (&'static str, S
             return (lint, format!("{waiter} waits for what it holds"));
         }
         if edge.reason == BlockReason::Join {
-            lint = "wait-cycle";
+            has_join = true;
+        } else {
+            has_lock = true;
         }
     }
+
+    let lint = if !has_join {
+        "lock-order-inversion"
+    } else if has_lock {
+        "guard-held-over-blocking-wait"
+    } else {
+        "wait-cycle"
+    };
 
     tasks.sort_unstable();
     let last = tasks.pop().unwrap_or_default();

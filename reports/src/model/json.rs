@@ -33,8 +33,8 @@
 use crate::text::visible::json_text;
 
 use interlock_model_runner::internal::{
-    Diagnosis, Failure, FailureKind, FailureStep, HolderAt, ModelReport, ModelRun, NoteKind,
-    ObjectKind, RelatedLint, StepKind, Verdict, mode_name,
+    Diagnosis, Failure, FailureStep, HolderAt, ModelReport, ModelRun, ObjectKind, RelatedLint,
+    Verdict, mode_name,
 };
 use interlock_model_runner::{
     Bound, BoundDone, Description, ModelId, ModelKind, SearchPlan, SetAside, Twin,
@@ -116,7 +116,7 @@ struct RunLine<'a> {
     replay: Option<String>,
     notes: Vec<&'a str>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    note_kinds: Vec<&'a NoteKind>,
+    note_kinds: Vec<&'a str>,
     #[serde(flatten)]
     diagnosis: Option<DiagnosisObject<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -200,7 +200,7 @@ struct FailureObject<'a> {
     steps_file: Option<&'a str>,
     classes: &'a [String],
     lints: Vec<LintObject<'a>>,
-    kind: FailureKind,
+    kind: &'static str,
     #[serde(flatten)]
     diagnosis: Option<DiagnosisObject<'a>>,
 }
@@ -231,11 +231,11 @@ struct StepObject<'a> {
     holders: Vec<HolderObject<'a>>,
     quiet: bool,
     class: Option<&'a str>,
-    kind: StepKind,
+    kind: &'static str,
     operation: &'a str,
     object_name: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    object_kind: Option<ObjectKind>,
+    object_kind: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     object_id: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -388,7 +388,7 @@ fn run_line(run: &ModelRun) -> RunLine<'_> {
         failure: run.failure.as_ref().map(failure_object),
         replay: run.replay_token(),
         notes: run.notes.iter().map(|note| note.text.as_str()).collect(),
-        note_kinds: run.notes.iter().map(|note| &note.kind).collect(),
+        note_kinds: run.notes.iter().map(|note| note.kind.id()).collect(),
         diagnosis: diagnosis_object(&run.diagnosis),
         set_aside: run.set_aside().map(SetAside::word),
     }
@@ -484,7 +484,7 @@ fn failure_object(failure: &Failure) -> FailureObject<'_> {
         steps_file: failure.steps_file.as_deref(),
         classes: &failure.classes,
         lints: failure.lints.iter().map(lint_object).collect(),
-        kind: failure.kind,
+        kind: failure.kind.id(),
         diagnosis: diagnosis_object(&failure.diagnosis),
     }
 }
@@ -523,10 +523,10 @@ fn step_object(step: &FailureStep) -> StepObject<'_> {
         holders: step.holders.iter().map(holder_object).collect(),
         quiet: step.quiet,
         class: step.class.as_deref(),
-        kind: step.kind,
+        kind: step.kind.id(),
         operation: &step.operation,
         object_name: &step.object_name,
-        object_kind: step.object_kind,
+        object_kind: step.object_kind.map(ObjectKind::id),
         object_id: step.object_id,
         mode: step.mode.and_then(mode_name),
         awaits: step.awaits,
