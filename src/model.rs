@@ -94,9 +94,10 @@ pub(crate) struct Built {
 
 fn list(args: &ModelListArgs) -> anyhow::Result<Outcome> {
     let documents = Documents::of(&args.output)?;
-    let built = match args.builds_all {
-        true => find_models(&args.build, &mut discover)?,
-        false => read(&args.build)?,
+    let built = if args.builds_all {
+        find_models(&args.build, &mut discover)?
+    } else {
+        read(&args.build)?
     };
     let limits = ModelLimitArgs::default();
     let options = options(&built, &limits, None, Shard::WHOLE);

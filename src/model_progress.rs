@@ -51,7 +51,8 @@ impl ModelProgress {
             RunEvent::Started { name } | RunEvent::Progress { name, .. }
                 if let Some(n_tests) = self.n_sharing =>
             {
-                let (elapsed, budget) = (self.start.elapsed().as_secs(), self.budget.as_secs());
+                let elapsed = self.start.elapsed().as_secs();
+                let budget = self.budget.as_secs();
                 let words = format!(
                     "{} of {n_tests} tests done, {elapsed} of {budget} s; running {name}",
                     self.n_finished
@@ -80,7 +81,8 @@ impl ModelProgress {
             .map(|bound| format!("bound {bound}, "))
             .unwrap_or_default();
         let rate = executions * 1000 / elapsed_ms.max(1);
-        let (elapsed, budget) = (elapsed_ms / 1000, self.budget.as_secs());
+        let elapsed = elapsed_ms / 1000;
+        let budget = self.budget.as_secs();
         format!("{name}: {bound}{executions} executions, {rate}/s, {elapsed} of {budget} s")
     }
 
@@ -105,9 +107,10 @@ impl ModelProgress {
             (None, None) => run.verdict.to_string(),
         };
         self.clear();
-        let counted = match run.counts_executions() {
-            true => format!(", {} executions", run.executions),
-            false => String::new(),
+        let counted = if run.counts_executions() {
+            format!(", {} executions", run.executions)
+        } else {
+            String::new()
         };
         let ms = run.elapsed_ms;
         let failure = run.failure.as_ref().filter(|_| run.is_failure());

@@ -53,7 +53,8 @@ struct Attempt<'a> {
 
 /// Runs tests of one finding under the overlay, and records the proof if one hangs as it describes.
 pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
-    let (start, args) = (Instant::now(), &mut args.clone());
+    let start = Instant::now();
+    let args = &mut args.clone();
     args.workspace.select_members(&args.selection);
     if !args.workspace.build.cfgs().is_empty() {
         let problem = "`prove` runs its tests on this machine, so it takes no --target";
@@ -81,7 +82,7 @@ pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
     let members = args.selection.members(&sources.project)?;
     let is_selected = |finding: &Finding| {
         let package = workspace.owner_of(finding.primary.span.file).package;
-        !args.selection.narrows() || members.iter().any(|own| *own == package)
+        !args.selection.narrows() || members.iter().any(|member| *member == package)
     };
 
     let Some(prefix) = &args.fingerprint else {
@@ -98,7 +99,7 @@ pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
     ]
     .into_iter();
     let mut findings = views
-        .find(|all| all.iter().any(|own| has_prefix(own, prefix)))
+        .find(|all| all.iter().any(|finding| has_prefix(finding, prefix)))
         .unwrap_or_default();
     findings.retain(is_selected);
     let finding = chosen(&findings, prefix)?;
@@ -122,10 +123,9 @@ pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
         }
     }
     if args.no_run && report.file.is_some() {
-        report
-            .obstacles
-            .iter()
-            .for_each(|own| print_stderr(&format!("note: {own}")));
+        for obstacle in &report.obstacles {
+            print_stderr(&format!("note: {obstacle}"));
+        }
         return Ok(Outcome::Clean);
     }
 
@@ -174,8 +174,10 @@ fn has_prefix(finding: &Finding, prefix: &str) -> bool {
 
 /// Returns the only finding whose fingerprint starts with `prefix`.
 fn chosen<'a>(findings: &'a [Finding], prefix: &str) -> Result<&'a Finding, UsageError> {
-    let fits = |own: &&Finding| has_prefix(own, prefix);
-    let problem = match findings.iter().filter(fits).collect::<Vec<_>>()[..] {
+    let matching = findings
+        .iter()
+        .filter(|finding| has_prefix(finding, prefix));
+    let problem = match Vec::from_iter(matching)[..] {
         [only] => return Ok(only),
         [] => format!("no finding's fingerprint starts with `{prefix}`"),
         ref several => format!("{} fingerprints start with `{prefix}`", several.len()),
@@ -284,7 +286,7 @@ impl Attempt<'_> {
             if kept.is_empty() {
                 let parties = self.goal.plan().parties.iter();
                 let calls: String = parties
-                    .map(|own| format!("    // Call `{}`.\n", own.0))
+                    .map(|(function, _)| format!("    // Call `{function}`.\n"))
                     .collect();
                 text += &format!("\n#[test]\nfn trial() {{\n{calls}}}\n");
             }
@@ -301,11 +303,13 @@ impl Attempt<'_> {
         kept: &mut Vec<usize>,
         report: &mut ProofReport,
     ) -> anyhow::Result<usize> {
-        let (heading, mut n_run) = (self.heading(trials.file), 0);
+        let heading = self.heading(trials.file);
+        let mut n_run = 0;
         while n_run < kept.len() && report.proof.is_none() {
             let round = &kept[n_run..kept.len().min(2 * n_run + N_FIRST_TRIALS)];
             let names: Vec<String> = round.iter().map(|at| Trials::name(*at)).collect();
-            let (last, n_kept) = (n_run + names.len(), kept.len());
+            let last = n_run + names.len();
+            let n_kept = kept.len();
             let message = format!("running tests {} to {last} of {n_kept}", n_run + 1);
             progress(self.args.workspace.quiet, &message);
 
@@ -323,9 +327,10 @@ impl Attempt<'_> {
                     let mut lines = module.lines.iter();
                     kept.retain(|at| {
                         let lines = lines.next();
-                        let is_own = |line| lines.is_some_and(|lines| lines.contains(line));
-                        let error = errors.iter().find(|(line, _)| is_own(line));
-                        let miss = error.map(|own| format!("did not compile: {}", own.1));
+                        let error = errors
+                            .iter()
+                            .find(|(line, _)| lines.is_some_and(|lines| lines.contains(line)));
+                        let miss = error.map(|(_, error)| format!("did not compile: {error}"));
                         report
                             .misses
                             .extend(miss.map(|miss| (Trials::name(*at), miss)));
@@ -344,13 +349,10 @@ impl Attempt<'_> {
         }
 
         report.misses.sort();
-        let is_proof = |at: &&usize| {
-            report
-                .proof
-                .as_ref()
-                .is_some_and(|own| own.0 == Trials::name(**at))
-        };
-        let proving = kept.iter().find(is_proof);
+        let proving = report
+            .proof
+            .as_ref()
+            .and_then(|(name, _)| kept.iter().find(|at| Trials::name(**at) == *name));
         report.statements = proving
             .map(|at| trials.bodies[*at].clone())
             .unwrap_or_default();
@@ -358,13 +360,14 @@ impl Attempt<'_> {
     }
 
     fn heading(&self, file: FileId) -> String {
-        let (finding, path) = (self.finding, &self.workspace.file(file).path);
+        let finding = self.finding;
+        let path = &self.workspace.file(file).path;
         let flags = [
             self.args.selection.flags(),
             self.args.workspace.cargo.code_flags(),
         ]
         .concat();
-        let flags = String::from_iter(flags.iter().map(|own| format!(" {}", shell_word(own))));
+        let flags = String::from_iter(flags.iter().map(|flag| format!(" {}", shell_word(flag))));
         let mut heading = format!(
             "// A test of a finding of `{}`. It runs as a module at the end of the file below, with\n\
              // cargo interlock prove {}{flags} --with-test FILE\n{APPENDED_TO} {path}\n",

@@ -211,36 +211,40 @@ impl<'a> Bench<'a> {
 
         let output = command.output().context("failed to start the overlay")?;
         let results = ShardResults::read("", &String::from_utf8_lossy(&output.stdout));
-        let mut runs = results.map(|own| merge(&[own]).runs).unwrap_or_default();
+        let mut runs = results
+            .map(|shard| merge(&[shard]).runs)
+            .unwrap_or_default();
         runs.sort_by(|a, b| a.name.cmp(&b.name));
         let diagnostics = String::from_utf8_lossy(&output.stderr);
         let has_no_test = output.status.code() == Some(NO_MODEL);
-        Ok(match runs.is_empty() && !has_no_test {
-            true => Err(diagnostics.into_owned()),
-            false => Ok(runs),
+        Ok(if runs.is_empty() && !has_no_test {
+            Err(diagnostics.into_owned())
+        } else {
+            Ok(runs)
         })
     }
 
     /// Returns the manifest of the file's package, below the root. Cargo's resolver 1 applies
     /// features to the package of the given manifest, whichever is selected.
     fn manifest(&self) -> &Path {
-        let (project, owner) = (&self.sources.project, self.workspace.owner_of(self.file));
-        let package = project
-            .packages
-            .iter()
-            .find(|own| own.name == owner.package && own.membership == Membership::Member);
+        let project = &self.sources.project;
+        let owner = self.workspace.owner_of(self.file);
+        let package = project.packages.iter().find(|package| {
+            package.name == owner.package && package.membership == Membership::Member
+        });
         package
-            .and_then(|own| own.manifest.strip_prefix(&project.root).ok())
+            .and_then(|package| package.manifest.strip_prefix(&project.root).ok())
             .unwrap_or(Path::new("Cargo.toml"))
     }
 
     /// Returns the options that build the file's target with the features that were analysed.
     fn build_options(&self) -> Vec<String> {
-        let (owner, given) = (self.workspace.owner_of(self.file), &self.args.workspace);
+        let owner = self.workspace.owner_of(self.file);
+        let given = &self.args.workspace;
         let mut cargo = given.cargo.clone();
         cargo.features.clear();
         let members = self.sources.project.packages.iter();
-        for package in members.filter(|own| own.membership == Membership::Member) {
+        for package in members.filter(|package| package.membership == Membership::Member) {
             let on = package.features.intersection(&package.declared_features);
             if package.name == owner.package {
                 let is_of_dependency = |request: &String| {
@@ -250,7 +254,7 @@ impl<'a> Bench<'a> {
                     package
                         .dependencies
                         .iter()
-                        .any(|own| Some(own.extern_name.as_str()) == key.as_deref())
+                        .any(|dependency| Some(dependency.extern_name.as_str()) == key.as_deref())
                 };
                 cargo.features.extend(on.cloned());
                 cargo.features.extend(
@@ -262,10 +266,10 @@ impl<'a> Bench<'a> {
                 );
             } else if given.selects_features() {
                 // The overlay drops those of the members that the package does not depend on.
-                let added = on.filter(|own| !package.default_features.contains(*own));
+                let added = on.filter(|feature| !package.default_features.contains(*feature));
                 cargo
                     .features
-                    .extend(added.map(|own| format!("{}?/{own}", package.name)));
+                    .extend(added.map(|feature| format!("{}?/{feature}", package.name)));
             }
         }
         [vec![format!("--package={}", owner.package)], cargo.flags()].concat()

@@ -103,7 +103,8 @@ fn read_suite(
             .and_then(|folder| source_digest::digest(folder.as_std_path())),
     };
 
-    let (mut read, mut unsettled) = (Vec::new(), Vec::new());
+    let mut read = Vec::new();
+    let mut unsettled = Vec::new();
     for target in targets {
         match reader.read(target) {
             Ok(listed) => read.push(listed),

@@ -367,7 +367,8 @@ mod tests {
             binary: text(binary),
             path: text(path),
         };
-        let (name, kind) = (String::new(), ModelKind::Interlock);
+        let name = String::new();
+        let kind = ModelKind::Interlock;
         FoundModel {
             id,
             name,

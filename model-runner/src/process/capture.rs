@@ -73,7 +73,8 @@ impl Capture {
 
     /// Returns the start and the end of the output, with the number of omitted bytes between them.
     pub(crate) fn text(&self) -> String {
-        let (head, tail) = (String::from_utf8_lossy(&self.head), self.tail());
+        let head = String::from_utf8_lossy(&self.head);
+        let tail = self.tail();
         let kept = u64::try_from(self.head.len() + self.tail.len()).unwrap_or(u64::MAX);
         match self.n_bytes - kept {
             0 => format!("{head}{tail}"),

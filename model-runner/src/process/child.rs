@@ -8,7 +8,7 @@ use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::process::capture::{Capture, captured};
@@ -81,38 +81,27 @@ pub(crate) struct Ended {
 
 impl Ended {
     pub(crate) fn first_panic(&self) -> Option<String> {
-        let of = |capture: &Mutex<Capture>| {
-            capture
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .first_panic()
-        };
-        of(&self.stderr).or_else(|| of(&self.stdout))
+        let on_stderr = lock(&self.stderr).first_panic();
+        on_stderr.or_else(|| lock(&self.stdout).first_panic())
     }
 
     pub(crate) fn printed_bytes(&self) -> u64 {
-        let of = |capture: &Mutex<Capture>| {
-            capture
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .n_bytes()
-        };
-        of(&self.stdout) + of(&self.stderr)
+        let on_stdout = lock(&self.stdout).n_bytes();
+        on_stdout + lock(&self.stderr).n_bytes()
     }
 
     pub(crate) fn stdout_text(&self) -> String {
-        self.stdout
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .text()
+        lock(&self.stdout).text()
     }
 
     pub(crate) fn stderr_text(&self) -> String {
-        self.stderr
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .text()
+        lock(&self.stderr).text()
     }
+}
+
+/// Locks a capture. Its bytes are still worth showing if its reader has panicked.
+fn lock(capture: &Mutex<Capture>) -> MutexGuard<'_, Capture> {
+    capture.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Runs a process until it exits or is killed. Calls `on_line` with each protocol line as it
@@ -180,7 +169,8 @@ fn watch(
     on_line: &mut dyn FnMut(Line),
 ) -> Termination {
     let start = Instant::now();
-    let (mut alive_at, mut cpu_at_life) = (start, cpu_ms(child.id()));
+    let mut alive_at = start;
+    let mut cpu_at_life = cpu_ms(child.id());
     loop {
         match child.try_wait() {
             // A terminal interrupts the child too, which is no crash.

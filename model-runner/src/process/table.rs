@@ -33,14 +33,15 @@ fn total(id: u32, measure: fn(&Process) -> u64) -> Option<u64> {
         }
 
         let root = system.process(Pid::from_u32(id))?;
-        let (mut open, mut sum) = (vec![root], 0);
+        let mut open = vec![root];
+        let mut sum = 0;
         while let Some(parent) = open.pop() {
             sum += measure(parent);
             // On Windows an orphan keeps its parent's id, which a later process may get.
-            open.extend(system.processes().values().filter(|own| {
-                own.parent() == Some(parent.pid())
-                    && own.start_time() >= parent.start_time()
-                    && own.pid() != root.pid()
+            open.extend(system.processes().values().filter(|process| {
+                process.parent() == Some(parent.pid())
+                    && process.start_time() >= parent.start_time()
+                    && process.pid() != root.pid()
             }));
         }
         Some(sum)

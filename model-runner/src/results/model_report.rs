@@ -184,7 +184,8 @@ mod tests {
                 passed_over: None,
             })
         };
-        let (fine, open) = (up_to(2), up_to(1));
+        let fine = up_to(2);
+        let open = up_to(1);
         check(&[], 5);
         check(std::slice::from_ref(&fine), 0);
         check(&[fine.clone(), open.clone()], 4);

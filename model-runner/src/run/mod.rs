@@ -203,9 +203,10 @@ fn run_some(
         let key = model.id.to_string();
         if described.verdict != Verdict::NotRun {
             // The model is ignored, or could not even describe itself, so it is not run.
-            match options.shard.has(&key) {
-                true => not_run.push(described),
-                false => result.elsewhere.push((model.id.clone(), None)),
+            if options.shard.has(&key) {
+                not_run.push(described);
+            } else {
+                result.elsewhere.push((model.id.clone(), None));
             }
             continue;
         }
@@ -216,11 +217,12 @@ fn run_some(
         for twin in described.declared_twins().iter().filter(is_wanted) {
             // A run with a known bug only has to find that bug once, so it is never split among
             // shards.
-            match options.shard.has(&format!("{key}+{}", twin.bug)) {
-                true => jobs.push(job(model, &described, Some(twin), Shard::WHOLE)),
-                false => result
+            if options.shard.has(&format!("{key}+{}", twin.bug)) {
+                jobs.push(job(model, &described, Some(twin), Shard::WHOLE));
+            } else {
+                result
                     .elsewhere
-                    .push((model.id.clone(), Some(twin.bug.clone()))),
+                    .push((model.id.clone(), Some(twin.bug.clone())));
             }
         }
     }
@@ -263,9 +265,10 @@ pub fn replay(
 /// Returns the part of a model's search that `shard` executes. A search that cannot be split runs
 /// entirely in one shard, and the others get `None`.
 fn shard_of(described: &ModelRun, shard: Shard) -> Option<Shard> {
-    match described.search().splits() {
-        true => Some(shard),
-        false => shard.has(&described.id.to_string()).then_some(Shard::WHOLE),
+    if described.search().splits() {
+        Some(shard)
+    } else {
+        shard.has(&described.id.to_string()).then_some(Shard::WHOLE)
     }
 }
 
@@ -292,7 +295,8 @@ fn perform(
     options: &RunOptions,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Vec<ModelRun> {
-    let work = |at, say: &dyn Fn(RunEvent<'static>)| run_confirmed(at, &jobs[at], options, say);
+    let work =
+        |at, report: &dyn Fn(RunEvent<'static>)| run_confirmed(at, &jobs[at], options, report);
     in_parallel(jobs.len(), options, &work, on_event)
 }
 
@@ -314,19 +318,18 @@ fn in_parallel(
             let sender = sender.clone();
             scope.spawn(move || {
                 while let Some(at) = take() {
-                    let say = |word| {
-                        // This cannot fail: the receiver outlives all senders.
-                        let _ = sender.send((at, word));
-                    };
-                    let run = work(at, &|event| say(WorkerMessage::Event(event)));
-                    say(WorkerMessage::Done(Box::new(run)));
+                    // A send cannot fail: the receiver outlives all senders.
+                    let run = work(at, &|event| {
+                        let _ = sender.send((at, WorkerMessage::Event(event)));
+                    });
+                    let _ = sender.send((at, WorkerMessage::Done(Box::new(run))));
                 }
             });
         }
         drop(sender);
 
-        for (at, word) in receiver {
-            match word {
+        for (at, message) in receiver {
+            match message {
                 WorkerMessage::Event(event) => on_event(event),
                 WorkerMessage::Done(mut run) => {
                     on_event(RunEvent::Finished(&mut run));
@@ -343,22 +346,22 @@ fn run_confirmed(
     at: usize,
     job: &Job<'_>,
     options: &RunOptions,
-    say: &dyn Fn(RunEvent<'static>),
+    report: &dyn Fn(RunEvent<'static>),
 ) -> ModelRun {
     if is_interrupted() {
         return job.run.clone().cut_off(CutReason::Interrupted);
     }
-    say(RunEvent::Started {
+    report(RunEvent::Started {
         name: job.run.full_name(),
     });
-    confirm(at, job, run_one(at, job, options, say), options)
+    confirm(at, job, run_one(at, job, options, report), options)
 }
 
 fn run_one(
     at: usize,
     job: &Job<'_>,
     options: &RunOptions,
-    say: &dyn Fn(RunEvent<'static>),
+    report: &dyn Fn(RunEvent<'static>),
 ) -> ModelRun {
     let mut run = job.run.clone();
     let name = run.full_name();
@@ -368,7 +371,7 @@ fn run_one(
         .join(format!("{}-{at}.jsonl", std::process::id()));
     let _ = std::fs::remove_file(&file);
     let uses_protocol = run.kind != ModelKind::OwnTest;
-    let told = options
+    let trace_file = options
         .folder
         .join(format!("{}-{at}.told", std::process::id()));
 
@@ -386,19 +389,19 @@ fn run_one(
             .env(BUILD_VARIABLE, "1")
             .env(OUT_VARIABLE, &file)
             .env(REQUEST_VARIABLE, request.encoded());
-        command.env(TRACE_FILE_VARIABLE, &told);
+        command.env(TRACE_FILE_VARIABLE, &trace_file);
     }
 
-    let mut said = Transcript::default();
+    let mut transcript = Transcript::default();
     let mut add_line = |line: Line| {
-        said.add_line(&line);
+        transcript.add_line(&line);
         if let Line::Progress {
             bound,
             executions,
             elapsed_ms,
         } = line
         {
-            say(RunEvent::Progress {
+            report(RunEvent::Progress {
                 name: name.clone(),
                 bound,
                 executions,
@@ -406,7 +409,7 @@ fn run_one(
             });
         }
     };
-    let life = if uses_protocol {
+    let liveness = if uses_protocol {
         Liveness::Lines
     } else {
         Liveness::Processor
@@ -415,16 +418,16 @@ fn run_one(
         &mut command,
         uses_protocol.then_some(file.as_path()),
         limits(options, run.kind),
-        life,
+        liveness,
         &mut add_line,
     );
-    for file in [&file, &told] {
+    for file in [&file, &trace_file] {
         let _ = std::fs::remove_file(file);
     }
 
     // A process that only describes its model exits without a verdict.
-    let is_described = job.ask == RequestKind::Describe && said.description.is_some();
-    said.fill(&mut run, &ended, budget_ms);
+    let is_described = job.ask == RequestKind::Describe && transcript.description.is_some();
+    transcript.fill(&mut run, &ended, budget_ms);
     if let Some(failure) = &mut run.failure {
         failure.relative_to(&options.root);
     }

@@ -116,13 +116,13 @@ impl TestBinaries {
         }
 
         // Other members may be selected only for their features.
-        if let Some(Ok(package)) = target.package.as_ref().map(|own| workspace.package(own)) {
+        if let Some(Ok(package)) = target.package.as_ref().map(|name| workspace.package(name)) {
             built.retain(|(id, _)| *id == package.id);
         }
 
         let mut environments = environments(cargo());
         let binaries = built.into_iter().filter_map(|(id, executable)| {
-            let package = workspace.packages.iter().find(|own| own.id == id)?;
+            let package = workspace.packages.iter().find(|package| package.id == id)?;
             let folder = package.manifest_path.parent()?;
             let least = [
                 ("CARGO_MANIFEST_DIR", folder.to_string()),
@@ -238,7 +238,7 @@ fn environments(mut cargo_test: Command) -> BTreeMap<String, BTreeMap<String, St
         .env(RECORD_VARIABLE, "");
     let printed = cargo_test
         .output()
-        .map(|own| own.stdout)
+        .map(|output| output.stdout)
         .unwrap_or_default();
     let entries = printed.split(|byte| *byte == 0);
     let entries = entries.filter_map(|entry| str::from_utf8(entry).ok()?.split_once('='));

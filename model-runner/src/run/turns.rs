@@ -37,20 +37,37 @@ enum Round {
     Further,
 }
 
+/// The budget of a suite.
+struct SharedBudget<'a> {
+    options: &'a RunOptions,
+    start: Instant,
+    /// The time that each test may use without showing new orders.
+    spare_ms: u64,
+}
+
+/// One turn of one test.
+struct Turn {
+    round: Round,
+    /// The number of tests that have yet to start in this round, with this one.
+    n_waiting: usize,
+    /// Each test's part of the time that was left at the start of the round.
+    equal_share: Duration,
+}
+
 /// Runs the jobs within `options.budget`.
 pub(super) fn perform(
     jobs: Vec<Job<'_>>,
     options: &RunOptions,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Vec<ModelRun> {
-    let start = Instant::now();
-    let share_among = |time: Duration, n_tests: usize| {
-        time.mul_f64((options.jobs as f64 / n_tests.max(1) as f64).min(1.0))
+    let spare = share_among(options, options.budget.mul_f64(SPARE_PART), jobs.len());
+    let budget = SharedBudget {
+        options,
+        start: Instant::now(),
+        spare_ms: spare.as_millis() as u64,
     };
-    let spare_ms = share_among(options.budget.mul_f64(SPARE_PART), jobs.len()).as_millis() as u64;
-    let left = || options.budget.saturating_sub(start.elapsed());
-    let goes_on = |run: &ModelRun| progress_file(run, options).exists();
-    let (mut open, mut done) = (Vec::new(), Vec::new());
+    let mut open = Vec::new();
+    let mut done = Vec::new();
     for job in jobs {
         // A run that was killed may have left the file.
         let _ = std::fs::remove_file(progress_file(&job.run, options));
@@ -61,55 +78,33 @@ pub(super) fn perform(
         .into_iter()
         .chain(std::iter::repeat(Round::Further))
     {
-        if open.is_empty() || is_interrupted() || (left() < SLICE_MIN && round != Round::First) {
+        let is_spent = budget.left() < SLICE_MIN && round != Round::First;
+        if open.is_empty() || is_interrupted() || is_spent {
             break;
         }
         open.sort_by_key(|(last, _)| time_to_catch_up(last));
-        let equal_share = share_among(left(), open.len()).max(SLICE_MIN);
-        let take_turn = |at: usize, say: &dyn Fn(RunEvent<'static>)| {
-            let ((last, job), left) = (&open[at], left());
-            // Tests that will never catch up must leave time for the others' further turns.
-            let share = share_among(left, open.len() - at).min(options.budget / BASIC_TURNS_MIN);
-            let is_basic = last.executions < N_EXECUTIONS_MIN;
-            let slice = match round {
-                _ if left.is_zero() => return last.clone(),
-                Round::First => share / 2,
-                Round::CatchUp if !is_basic => return last.clone(),
-                Round::CatchUp
-                    if last.executions == 0 && last.elapsed_ms >= 2 * share.as_millis() as u64 =>
-                {
-                    return last.clone();
-                }
-                Round::CatchUp if last.executions == 0 => share,
-                Round::CatchUp => share.max((2 * time_to_catch_up(last)).min(left / 4)),
-                Round::Further => equal_share,
-            };
-            let turn = json!({
-                "file": progress_file(last, options).to_string_lossy(), "slice_ms": slice.as_millis() as u64,
-                "basic": is_basic, "spare_ms": spare_ms.saturating_sub(last.elapsed_ms),
-            });
-            let mut model = job.model.clone();
-            model
-                .environment
-                .insert(TURN_VARIABLE.to_owned(), turn.to_string());
-            let job = Job {
-                model: &model,
-                ..job.clone()
-            };
-            let options = RunOptions {
-                budget: left.min(slice + OVERTIME_SHARES * share.max(SLICE_MIN)),
-                ..options.clone()
-            };
-            after(last, run_confirmed(at, &job, &options, say))
-        };
-        let runs = in_parallel(open.len(), options, &take_turn, &mut |event| match event {
-            RunEvent::Finished(run) if goes_on(run) => {}
-            event => on_event(event),
-        });
+        let equal_share = share_among(options, budget.left(), open.len()).max(SLICE_MIN);
+        let runs = in_parallel(
+            open.len(),
+            options,
+            &|at, report| {
+                let turn = Turn {
+                    round,
+                    n_waiting: open.len() - at,
+                    equal_share,
+                };
+                budget.take_turn(at, &open[at], &turn, report)
+            },
+            &mut |event| match event {
+                RunEvent::Finished(run) if progress_file(run, options).exists() => {}
+                event => on_event(event),
+            },
+        );
         for ((_, job), run) in std::mem::take(&mut open).into_iter().zip(runs) {
-            match goes_on(&run) {
-                true => open.push((run, job)),
-                false => done.push(run),
+            if progress_file(&run, options).exists() {
+                open.push((run, job));
+            } else {
+                done.push(run);
             }
         }
     }
@@ -120,6 +115,73 @@ pub(super) fn perform(
         done.push(run);
     }
     done
+}
+
+impl SharedBudget<'_> {
+    fn left(&self) -> Duration {
+        self.options.budget.saturating_sub(self.start.elapsed())
+    }
+
+    /// Continues a test's search, and returns its result so far.
+    fn take_turn(
+        &self,
+        at: usize,
+        (last, job): &(ModelRun, Job<'_>),
+        turn: &Turn,
+        report: &dyn Fn(RunEvent<'static>),
+    ) -> ModelRun {
+        let left = self.left();
+        // Tests that will never catch up must leave time for the others' further turns.
+        let share = share_among(self.options, left, turn.n_waiting)
+            .min(self.options.budget / BASIC_TURNS_MIN);
+        let Some(slice) = turn.slice(last, share, left) else {
+            return last.clone();
+        };
+
+        let request = json!({
+            "file": progress_file(last, self.options).to_string_lossy(),
+            "slice_ms": slice.as_millis() as u64,
+            "basic": last.executions < N_EXECUTIONS_MIN,
+            "spare_ms": self.spare_ms.saturating_sub(last.elapsed_ms),
+        });
+        let mut model = job.model.clone();
+        model
+            .environment
+            .insert(TURN_VARIABLE.to_owned(), request.to_string());
+        let job = Job {
+            model: &model,
+            ..job.clone()
+        };
+        let options = RunOptions {
+            budget: left.min(slice + OVERTIME_SHARES * share.max(SLICE_MIN)),
+            ..self.options.clone()
+        };
+        after(last, run_confirmed(at, &job, &options, report))
+    }
+}
+
+impl Turn {
+    /// Returns the length of the turn, or `None` if the test sits this round out.
+    fn slice(&self, last: &ModelRun, share: Duration, left: Duration) -> Option<Duration> {
+        if left.is_zero() {
+            return None;
+        }
+        match self.round {
+            Round::First => Some(share / 2),
+            Round::CatchUp if last.executions >= N_EXECUTIONS_MIN => None,
+            // An execution that did not fit into two shares will not fit into one.
+            Round::CatchUp if last.executions == 0 => {
+                (last.elapsed_ms < 2 * share.as_millis() as u64).then_some(share)
+            }
+            Round::CatchUp => Some(share.max((2 * time_to_catch_up(last)).min(left / 4))),
+            Round::Further => Some(self.equal_share),
+        }
+    }
+}
+
+/// Returns each test's part of `time`, given that `options.jobs` tests run at once.
+fn share_among(options: &RunOptions, time: Duration, n_tests: usize) -> Duration {
+    time.mul_f64((options.jobs as f64 / n_tests.max(1) as f64).min(1.0))
 }
 
 /// Returns the file that a test's search leaves if it should go on.

@@ -14,10 +14,8 @@ pub fn model_junit(report: &ModelReport) -> String {
     let groups: Vec<&[ModelRun]> = report.runs.chunk_by(|a, b| a.id == b.id).collect();
     let broken = coverage_errors(report);
     let n_broken = broken.len();
-    let (failures, errors) = (
-        count(&report.runs, CaseOutcome::Failure),
-        count(&report.runs, CaseOutcome::Error) + n_broken,
-    );
+    let failures = count(&report.runs, CaseOutcome::Failure);
+    let errors = count(&report.runs, CaseOutcome::Error) + n_broken;
     let n_tests = report.runs.len() + n_broken;
     let time = time(&report.runs);
     let mut text = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
@@ -66,11 +64,9 @@ fn time(runs: &[ModelRun]) -> String {
 }
 
 fn push_suite(text: &mut String, runs: &[ModelRun]) {
-    let (failures, errors, skipped) = (
-        count(runs, CaseOutcome::Failure),
-        count(runs, CaseOutcome::Error),
-        count(runs, CaseOutcome::Skipped),
-    );
+    let failures = count(runs, CaseOutcome::Failure);
+    let errors = count(runs, CaseOutcome::Error);
+    let skipped = count(runs, CaseOutcome::Skipped);
     text.push_str(&format!(
         "  <testsuite name=\"{}\" tests=\"{}\" failures=\"{failures}\" errors=\"{errors}\" skipped=\"{skipped}\" time=\"{}\">\n",
         escaped(&runs[0].name),
@@ -85,12 +81,14 @@ fn push_suite(text: &mut String, runs: &[ModelRun]) {
 
 fn push_case(text: &mut String, run: &ModelRun) {
     let class = escaped(&format!("{}::{}", run.id.package, run.id.binary));
-    let (name, time) = (escaped(&run.full_name()), time(std::slice::from_ref(run)));
+    let name = escaped(&run.full_name());
+    let time = time(std::slice::from_ref(run));
     text.push_str(&format!(
         "    <testcase name=\"{name}\" classname=\"{class}\" time=\"{time}\">\n"
     ));
 
-    let (message, body) = (escaped(&shown(run)), escaped(&details(run)));
+    let message = escaped(&shown(run));
+    let body = escaped(&details(run));
     match case_outcome(run) {
         CaseOutcome::Success => {}
         CaseOutcome::Failure => {
@@ -187,7 +185,8 @@ fn push_coverage_errors(text: &mut String, broken: Vec<(String, String, String)>
         "  <testsuite name=\"coverage\" tests=\"{n}\" failures=\"0\" errors=\"{n}\" skipped=\"0\">\n"
     ));
     for (name, kind, what) in broken {
-        let (name, what) = (escaped(&name), escaped(&what));
+        let name = escaped(&name);
+        let what = escaped(&what);
         text.push_str(&format!(
             "    <testcase name=\"{name}\" classname=\"coverage\">\n"
         ));

@@ -50,7 +50,8 @@ fn has_details(run: &ModelRun) -> bool {
 /// first, so that the report cannot be mistaken for a success.
 fn push_gaps(text: &mut String, report: &ModelReport) {
     for empty in &report.empty {
-        let (binary, package) = (code(&empty.binary), code(&empty.package));
+        let binary = code(&empty.binary);
+        let package = code(&empty.package);
         text.push_str(&format!(
             "- **no model** in {binary} of {package}: {}\n",
             prose(&empty.cause)
@@ -77,7 +78,8 @@ fn push_row(text: &mut String, run: &ModelRun) {
         "-".to_owned()
     };
 
-    let (verdict, time) = (cell(&shown(run)), seconds(run.elapsed_ms));
+    let verdict = cell(&shown(run));
+    let time = seconds(run.elapsed_ms);
     let verdict = if run.needs_attention() {
         format!("**{verdict}**")
     } else {
