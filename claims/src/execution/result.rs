@@ -1,6 +1,7 @@
 //! The kind of a run, and the way in which it ended.
 
-use interlock_model_runner::{Bound, Verdict};
+use interlock_model_runner::Bound;
+use interlock_model_runner::internal::Verdict;
 
 /// The kind of code that ran.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
