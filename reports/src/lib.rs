@@ -64,7 +64,7 @@ pub mod internal {
     pub use crate::explain::hang::{hang_json, hang_text};
     pub use crate::explain::proof::{proof_json, proof_text, provable_text};
     pub use crate::explain::why::{why_second_pass_text, why_text_with};
-    pub use crate::findings::coverage_text::{counted, worth_of_silence};
+    pub use crate::findings::coverage_text::worth_of_silence;
     pub use crate::findings::github::{github, model_github};
     pub use crate::findings::gitlab::gitlab;
     pub use crate::findings::human::human;
@@ -82,6 +82,7 @@ pub mod internal {
     pub use crate::model::text::{model_steps_text, model_text};
     pub use crate::model::words::STEPS_SHOWN;
     pub use crate::page::html;
+    pub use crate::text::plural::counted;
     pub use crate::text::visible::{visible_line, without_commands};
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The layers of each crate, lowest first. A layer may name only itself and those before it.
-const LAYERS: [(&str, &str); 3] = [
+const LAYERS: [(&str, &str); 4] = [
     (
         "source-model",
         "base syntax project types body analysis verify edit compat",
@@ -17,6 +17,10 @@ const LAYERS: [(&str, &str); 3] = [
     (
         "model-runner",
         "protocol process suite stand_ins build discover results run collect compat",
+    ),
+    (
+        "reports",
+        "text model findings graph explain page audit compat sample",
     ),
 ];
 

@@ -53,8 +53,8 @@ use interlock_claims::{ControlMode, Environment, TargetInfo, TargetSource};
 
 use crate::audit::fix::headline;
 use crate::audit::report::AuditPage;
-use crate::findings::coverage_text::counted;
 use crate::text::markdown::{code, prose};
+use crate::text::plural::counted;
 use brief::{Section, brief};
 use link::Links;
 use words::n_words;

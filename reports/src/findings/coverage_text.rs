@@ -4,6 +4,8 @@ use interlock_lints::internal::{Finding, Report};
 use interlock_lints::{Config, Level, lints};
 use interlock_source::Coverage;
 
+use crate::text::plural::{counted, counted_as};
+
 /// The levels that are shown, most severe first.
 pub(crate) const LEVELS: [Level; 3] = [Level::Deny, Level::Warn, Level::Note];
 
@@ -169,16 +171,6 @@ fn unread(coverage: &Coverage) -> Option<String> {
         .map(|(n, one, many)| counted_as(*n, one, many))
         .collect();
     (!named.is_empty()).then(|| named.join(", "))
-}
-
-/// Formats a count with its noun: `1 file`, `2 files`.
-#[must_use]
-pub fn counted(n: usize, noun: &str) -> String {
-    counted_as(n, noun, &format!("{noun}s"))
-}
-
-pub(crate) fn counted_as(n: usize, one: &str, many: &str) -> String {
-    format!("{n} {}", if n == 1 { one } else { many })
 }
 
 #[cfg(test)]

@@ -7,11 +7,12 @@ use interlock_lints::{Certainty, FindingWitnesses, Level, Place};
 use interlock_source::{Cause, Coverage};
 
 use crate::Heading;
-use crate::findings::coverage_text::{counted, coverage_lines, verdict};
+use crate::findings::coverage_text::{coverage_lines, verdict};
 use crate::findings::explanation::{Numbered, Part, further, parts};
 use crate::findings::witness_table::witness_markdown;
 use crate::text::markdown::{cell, code, listing, prose};
 use crate::text::place::{Files, clipped, excerpt_lines, format_location, is_too_long};
+use crate::text::plural::counted;
 
 /// The maximum number of lines in the excerpt of one location.
 const N_LINES_MAX: usize = 8;

@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use interlock_lints::internal::{Finding, Report, sort_by_harm};
 use interlock_lints::{FindingWitnesses, Level, WitnessVerdict};
 
-use crate::findings::coverage_text::{LEVELS, counted, coverage_lines, verdict};
+use crate::findings::coverage_text::{LEVELS, coverage_lines, verdict};
 use crate::findings::explanation::{N_STEPS_FOLDED, N_STEPS_MAX, headline, short_id};
 use crate::findings::human::{HumanStyle, push_finding, push_wrapped};
 use crate::findings::witness_table::push_witness;
 use crate::model::text::table;
 use crate::text::place::{Files, format_location};
+use crate::text::plural::counted;
 
 /// The number of lines within which [`first_screen`] shows findings with their source.
 const N_LINES: usize = 200;

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_claims::Place;
 use interlock_claims::internal::{Review, ReviewItem, ReviewTopic, ReviewVerdict, Siblings};
 
-use crate::findings::coverage_text::counted;
 use crate::text::markdown::{code, prose};
+use crate::text::plural::counted;
 
 /// The limit of 300 words, less those that the GitHub action adds.
 const N_WORDS_MAX: usize = 280;

@@ -4,9 +4,9 @@
 use interlock_lockgraph::{Cycle, Edge, LockGraph, Node};
 use interlock_source::{LockFamily, Mode, Wait};
 
-use crate::findings::coverage_text::counted;
 use crate::graph::class_name::node_names;
 use crate::text::place::{Files, format_location};
+use crate::text::plural::counted;
 use crate::text::visible::visible_line;
 
 /// Renders the graph as DOT. `cycles` must belong to this graph; their nodes and edges are drawn in

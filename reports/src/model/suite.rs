@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_model_runner::internal::{ModelRun, NoteKind, Verdict};
 
-use crate::findings::coverage_text::counted;
 use crate::model::words::{causes, shown, shown_notes};
+use crate::text::plural::counted;
 use crate::text::visible::visible_line;
 
 /// The number of tests that a line names.

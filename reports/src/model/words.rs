@@ -7,7 +7,7 @@ use interlock_model_runner::internal::{
 };
 use interlock_model_runner::{Bound, ModelCommand, SearchPlan, SetAside, Twin};
 
-use crate::findings::coverage_text::{counted, counted_as};
+use crate::text::plural::{counted, counted_as};
 
 /// Describes the search that a model requests, such as the number of schedules or the preemption
 /// bound.

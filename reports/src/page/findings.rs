@@ -8,10 +8,10 @@ use interlock_lints::{Certainty, FindingWitness, FindingWitnesses};
 
 use super::code::{Excerpts, name, prose};
 use super::{N_ENTRIES_MAX, left_out, witness};
-use crate::findings::coverage_text::counted;
 use crate::findings::explanation::{Part, further, parts};
 use crate::graph::drawing::diagram::Diagram;
 use crate::graph::drawing::markup::escaped;
+use crate::text::plural::counted;
 
 /// The size of the markup, in bytes, after which no further finding is listed.
 const N_BYTES_MAX: usize = 4_000_000;

@@ -3,4 +3,5 @@
 pub(crate) mod excerpt;
 pub(crate) mod markdown;
 pub(crate) mod place;
+pub(crate) mod plural;
 pub(crate) mod visible;

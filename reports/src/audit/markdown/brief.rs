@@ -13,8 +13,8 @@ use super::words::{clipped, n_words, sentence, short_commit, with_short_paths};
 use super::{listing, one_line, steps};
 use crate::audit::fix::only_pins;
 use crate::audit::report::{claim_override, claim_reason, counterexample, unfollowed};
-use crate::findings::coverage_text::counted;
 use crate::text::markdown::code;
+use crate::text::plural::counted;
 
 /// The amounts of detail that are tried in turn, until the text is short enough.
 const ROOMS: [Room; 8] = [

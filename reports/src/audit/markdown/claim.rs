@@ -13,8 +13,8 @@ use super::one_line;
 use super::symbol::push_symbols;
 use crate::audit::fix::ground_names;
 use crate::audit::report::{claim_override, claim_reason};
-use crate::findings::coverage_text::counted;
 use crate::text::markdown::{cell, code, fenced};
+use crate::text::plural::counted;
 
 /// Renders all that is known about a claim, apart from the texts that `brief` has in full.
 pub(super) fn details(links: &Links, result: &ClaimResult, brief: &str) -> String {

@@ -10,8 +10,8 @@ use super::evidence::push_evidence;
 use super::execution::push_execution;
 use super::link::Links;
 use super::one_line;
-use crate::findings::coverage_text::counted;
 use crate::text::markdown::{code, fenced};
+use crate::text::plural::counted;
 
 /// The maximum number of check failures shown for each bug that was put back. One is enough to show
 /// that the checks detect the bug.

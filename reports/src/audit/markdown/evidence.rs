@@ -7,8 +7,8 @@ use interlock_lints::Certainty;
 
 use super::link::Links;
 use super::one_line;
-use crate::findings::coverage_text::counted;
 use crate::text::markdown::code;
+use crate::text::plural::counted;
 
 /// The maximum number of entries in a list of code locations or functions. The JSON
 /// report has them all.

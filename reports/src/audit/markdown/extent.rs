@@ -9,8 +9,8 @@ use interlock_claims::internal::{
 
 use super::one_line;
 use crate::audit::report::holds;
-use crate::findings::coverage_text::counted;
 use crate::text::markdown::code;
+use crate::text::plural::counted;
 
 pub(super) fn push_extent(text: &mut String, audit: &Audit) {
     let left_out = audit.preface.not_claimed.iter();

@@ -5,8 +5,9 @@ use interlock_claims::internal::Audit;
 use interlock_claims::{Confidence, ControlMode};
 
 use super::{Provenance, one_line};
-use crate::findings::coverage_text::{counted, coverage_lines};
+use crate::findings::coverage_text::coverage_lines;
 use crate::text::markdown::{code, fenced};
+use crate::text::plural::counted;
 
 const VERDICT_RULES: &str = "\
 | verdict | when |

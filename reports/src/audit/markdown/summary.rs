@@ -10,8 +10,8 @@ use super::one_line;
 use super::words::{clipped, with_short_paths};
 use crate::audit::fix::entries;
 use crate::audit::report::unfollowed;
-use crate::findings::coverage_text::counted;
 use crate::text::markdown::{cell, code};
+use crate::text::plural::counted;
 
 /// The maximum number of unfollowed calls that the opening lists.
 const N_CALLS_MAX: usize = 3;

@@ -7,8 +7,8 @@ use interlock_claims::{Method, Place, SymbolRecord};
 
 use super::evidence::N_LISTED_MAX;
 use super::link::Links;
-use crate::findings::coverage_text::counted;
 use crate::text::markdown::{code, listing};
+use crate::text::plural::counted;
 
 /// The maximum number of functions whose source is shown for one claim.
 const N_EXCERPTS_MAX: usize = 6;

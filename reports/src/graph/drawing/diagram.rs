@@ -30,9 +30,9 @@ use std::ops::Range;
 
 use interlock_lockgraph::{Cycle, Edge, LockGraph};
 
-use crate::findings::coverage_text::counted;
 use crate::graph::class_name::node_names;
 use crate::graph::dot::is_certain;
+use crate::text::plural::counted;
 
 /// The number of arrows up to which a drawing also shows the implied ones.
 const N_ARROWS_FEW: usize = 24;

@@ -8,8 +8,8 @@ use serde::Serialize;
 
 use super::steps::{EdgeObject, edge_object, push_edge, push_line};
 use crate::Heading;
-use crate::findings::coverage_text::counted;
 use crate::text::place::Files;
+use crate::text::plural::counted;
 use crate::text::visible::json_text;
 
 const SCHEMA: u32 = 1;

@@ -10,9 +10,9 @@ use super::steps::{
     push_step,
 };
 use crate::Heading;
-use crate::findings::coverage_text::counted;
 use crate::findings::json::{SpanObject, span_object};
 use crate::text::place::format_location;
+use crate::text::plural::counted;
 use crate::text::visible::json_text;
 
 const SCHEMA: u32 = 1;

@@ -4,9 +4,9 @@ use interlock_lockgraph::{Nesting, Witness};
 use interlock_source::{ChainStep, Held, Mode, Span};
 use serde::Serialize;
 
-use crate::findings::coverage_text::counted;
 use crate::findings::json::{SpanObject, span_object};
 use crate::text::place::{Files, format_location};
+use crate::text::plural::counted;
 use crate::text::visible::visible_line;
 
 #[derive(Serialize)]

@@ -62,30 +62,31 @@ use interlock_lockgraph::LockGraph;
 use sha2::{Digest, Sha256};
 
 use self::code::{Excerpts, prose};
-use crate::findings::coverage_text::{counted, coverage_facts, verdict};
+use crate::findings::coverage_text::{coverage_facts, verdict};
 use crate::graph::drawing::diagram::Diagram;
 use crate::graph::drawing::markup::escaped;
 use crate::graph::drawing::svg;
+use crate::text::plural::counted;
 use crate::{Files, Heading};
 
 /// The maximum number of entries in a list of suppressed findings, coverage notes or cycles.
 const N_ENTRIES_MAX: usize = 500;
 
 const STYLE: &str = concat!(
-    include_str!("page/page.css"),
-    include_str!("page/findings.css"),
-    include_str!("page/graph.css"),
+    include_str!("page.css"),
+    include_str!("findings.css"),
+    include_str!("graph.css"),
 );
 
 const SCRIPT: &str = concat!(
-    include_str!("page/tabs.js"),
-    include_str!("page/findings.js"),
-    include_str!("page/stepper.js"),
-    include_str!("page/viewport.js"),
-    include_str!("page/picture.js"),
-    include_str!("page/panel.js"),
-    include_str!("page/graph.js"),
-    include_str!("page/main.js"),
+    include_str!("tabs.js"),
+    include_str!("findings.js"),
+    include_str!("stepper.js"),
+    include_str!("viewport.js"),
+    include_str!("picture.js"),
+    include_str!("panel.js"),
+    include_str!("graph.js"),
+    include_str!("main.js"),
 );
 
 /// A part of the page, shown as a tab.
