@@ -253,7 +253,11 @@ fn a_release_build_explains_its_hang_elsewhere_and_its_record_survives_a_kill() 
         .args(["-QUIT", &child.id().to_string()])
         .status()
         .unwrap();
-    let listed = lines.find(|line| line.starts_with("    it holds"));
+    let listed = Vec::from_iter(
+        lines
+            .filter(|line| line.starts_with("    it holds"))
+            .take(2),
+    );
     child.kill().unwrap();
     child.wait().unwrap();
 
@@ -261,7 +265,8 @@ fn a_release_build_explains_its_hang_elsewhere_and_its_record_survives_a_kill() 
         deadlock.ends_with("`recorded_build::A`, which it has held since src/main.rs:7:30"),
         "{deadlock}"
     );
-    assert!(listed.unwrap().contains("`recorded_build::B`"));
+    assert!(listed[0].contains("`recorded_build::A`, taken at src/main.rs:7:30"));
+    assert!(listed[1].contains("`recorded_build::B`, taken at src/main.rs:7:20"));
     package
         .run(&["check", "--record", "interlock-record"])
         .assert_exit(1, "proven");
