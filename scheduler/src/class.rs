@@ -5,6 +5,7 @@
 
 use crate::known_functions::tokio_role;
 use crate::lock_methods::LockRole;
+use crate::trace_roles::TraceRole;
 
 /// The crates whose operations are single steps, unless they are under test.
 const TRUSTED: [&str; 5] = [
@@ -32,6 +33,7 @@ pub(crate) struct Class {
     pub(crate) owner: Owner,
     pub(crate) role: Role,
     pub(crate) lock: LockRole,
+    pub(crate) trace: TraceRole,
 }
 
 /// The kind of code that a function belongs to.
@@ -216,7 +218,12 @@ impl Name {
         } else {
             self.lock_role()
         };
-        Class { owner, role, lock }
+        Class {
+            owner,
+            role,
+            lock,
+            trace: self.trace_role(),
+        }
     }
 
     fn other_tokio_role(&self) -> Role {

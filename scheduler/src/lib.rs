@@ -56,6 +56,10 @@ mod symbols;
 #[expect(unsafe_code, reason = "this is the platform layer")]
 mod sys;
 #[forbid(unsafe_code)]
+mod trace;
+#[forbid(unsafe_code)]
+mod trace_roles;
+#[forbid(unsafe_code)]
 #[allow(
     dead_code,
     unreachable_pub,

@@ -2,6 +2,7 @@
 //! writes as it goes, so the result survives a crash. All zero bytes are a valid value of each type.
 
 use crate::known_functions::RollCall;
+use crate::trace::Trace;
 use crate::waits::internal::{self as waits, Mode, WaitGraph};
 
 /// The number of decisions that one execution can be given, and can report.
@@ -45,6 +46,7 @@ pub(crate) struct Shared {
     pub(crate) unknown_methods: CodeAddresses,
     /// The calls that waited in a doubtful cycle at the end of some execution.
     pub(crate) left_waits: CodeAddresses,
+    pub(crate) trace: Trace,
 }
 
 /// A small set of addresses in the test's code.
@@ -160,6 +162,8 @@ pub(crate) enum Recording {
     Off,
     Counts,
     Records,
+    /// The execution writes the [`Trace`] of a hang instead.
+    Traces,
 }
 
 /// The numbers of an execution's events.
@@ -489,10 +493,10 @@ pub(crate) struct Site {
 
 /// Applies an event that the hooks have seen. They miss the release of a leaked guard, and the one in
 /// `Condvar::wait`, so an exclusive acquisition also ends all earlier guards.
-pub(crate) fn apply_observed<S: Copy>(
-    graph: &mut WaitGraph<Actor, usize, S>,
+pub(crate) fn apply_observed<O: Copy + Ord, S: Copy>(
+    graph: &mut WaitGraph<Actor, O, S>,
     actor: Actor,
-    event: waits::Event<Actor, usize, S>,
+    event: waits::Event<Actor, O, S>,
 ) {
     if let waits::Event::Acquire(lock, Mode::Write | Mode::Reentrant, _) = event {
         graph.forget_holds(lock);

@@ -25,6 +25,8 @@ mod model_set_aside;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod overlay;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod overlay_hangs;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod overlay_machines;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod overlay_suites;

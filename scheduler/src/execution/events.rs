@@ -3,6 +3,7 @@
 use super::{Access, Execution};
 use crate::shared::{EVENTS_MAX, EventKind, LockEvent, Recording, Shared, THREADS_MAX};
 use crate::sys;
+use crate::trace::EntryKind;
 
 /// The number of events that are recorded at the end of an execution, and at the end of each thread
 /// and task, which may have been stuck for long.
@@ -15,10 +16,26 @@ impl Execution {
     /// Records an event of the calling thread if the plan asks for that, and returns its index.
     #[inline]
     pub(super) fn record(&mut self, me: usize, kind: EventKind, value: u64) -> Option<usize> {
-        if self.shared.plan.recording == Recording::Off {
-            return None;
+        match self.shared.plan.recording {
+            Recording::Off => None,
+            Recording::Counts | Recording::Records => self.count_and_store(me, kind, value),
+            Recording::Traces => {
+                self.trace_event(me, kind);
+                None
+            }
         }
-        self.count_and_store(me, kind, value)
+    }
+
+    #[cold]
+    fn trace_event(&mut self, me: usize, kind: EventKind) {
+        match kind {
+            EventKind::Operation => self.trace_step(me),
+            EventKind::Resumes | EventKind::TimesOut => self.trace_resumption(me),
+            EventKind::Panics => self.trace(me, EntryKind::Panic),
+            EventKind::Ends => self.trace(me, EntryKind::End),
+            EventKind::Lock(event) => self.trace_lock_event(me, event),
+            EventKind::Blocks | EventKind::Delay | EventKind::Suspends => {}
+        }
     }
 
     #[cold]

@@ -27,7 +27,7 @@ pub(super) struct Frame {
     /// `true` on a worker thread of tokio.
     pub(super) is_in_worker: bool,
     /// `true` if the function itself is code under test.
-    is_owned: bool,
+    pub(super) is_owned: bool,
     /// The return address in the innermost caller that is code under test.
     pub(super) user_call: usize,
     /// `true` if atomic accesses are to the test's objects, and not to a runtime's or a logger's.
@@ -191,6 +191,9 @@ impl Execution {
     fn enter(&mut self, me: usize, caller: usize, address: usize, stack: usize) -> Then {
         self.unwind(me, stack + 1);
         self.shared.outcome.n_calls += 1;
+        if self.is_traced {
+            self.trace_entry(me, caller, address, stack);
+        }
         let class = self.symbols.class(address);
         let is_coarse = self.shared.plan.granularity != Granularity::Inside;
         match self.threads[me].frames.last() {
@@ -377,6 +380,9 @@ impl Execution {
     #[inline]
     fn leave(&mut self, me: usize, stack: usize) -> Then {
         self.unwind(me, stack);
+        if self.is_traced {
+            self.trace_return(me, stack);
+        }
         match self.threads[me].frames.last() {
             Some(frame) if frame.stack == stack => self.pop_frame(me, stack),
             _ => Then::GoOn,
@@ -453,6 +459,9 @@ impl Execution {
         if let Some(poll) = self.threads[me].operation.names_task.take() {
             self.name_task(me, address, poll);
         }
+        if self.is_traced {
+            self.trace_access(me, address);
+        }
         self.locate_object(me, address, kind);
         self.touch(me, address, kind);
         self.follow_access(me, address, values);
@@ -477,6 +486,9 @@ impl Execution {
             if frame.role == Role::PollsTask {
                 break;
             }
+        }
+        if task == poll {
+            self.trace_start(me, address);
         }
     }
 

@@ -10,6 +10,7 @@ use super::{Execution, Values};
 use crate::class::{Class, Owner, Role};
 use crate::lock_methods::{LockRole, Method};
 use crate::shared::{Actor, Certainty, Seen, Site};
+use crate::trace::EntryKind;
 use crate::waits::internal::{Action, Event, Hold, LockKind, Mode, Target};
 
 /// The number of nested calls through which an acquisition can be aimed at.
@@ -175,12 +176,22 @@ impl Execution {
     /// Notes that a thread has started another. Of nested scopes, the outermost waits for it in any case.
     pub(crate) fn spawned(&mut self, me: usize, child: usize) {
         let frames = &self.threads[me].frames;
-        if let Some(scope) = frames.iter().find(|frame| frame.role == Role::Scopes)
-            && self.is_within(me, Role::SpawnsScoped)
-        {
+        let scope = frames
+            .iter()
+            .find(|frame| frame.role == Role::Scopes)
+            .filter(|_| self.is_within(me, Role::SpawnsScoped))
+            .map(|frame| frame.stack);
+        if let Some(scope) = scope {
             self.graph
-                .apply(Actor::Thread(child), Event::SpawnIn(scope.stack));
+                .apply(Actor::Thread(child), Event::SpawnIn(scope));
         }
+        self.trace(
+            me,
+            EntryKind::Spawn {
+                thread: child,
+                scope,
+            },
+        );
     }
 
     /// Handles the entry of a function for which [`LockContext::begun_by`] has a context.

@@ -13,6 +13,7 @@ mod objects;
 mod sampler;
 mod tasks;
 mod threads;
+mod tracer;
 mod waits;
 
 use std::collections::BTreeMap;
@@ -25,7 +26,7 @@ use threads::{Pause, Thread};
 pub(crate) use threads::{Wait, step_if_due, step_outside, yield_now};
 
 use crate::random::{Random, mix};
-use crate::shared::{Actor, EventKind, Seen, Shared, Site, Stop};
+use crate::shared::{Actor, EventKind, Recording, Seen, Shared, Site, Stop};
 use crate::symbols::Symbols;
 use crate::sys;
 pub(crate) use crate::sys::with;
@@ -53,6 +54,8 @@ pub(crate) struct Execution {
     n_polls: usize,
     /// `true` once a thread has entered the test function.
     has_test_begun: bool,
+    /// `true` in the replay that writes the trace of a hang.
+    is_traced: bool,
     graph: WaitGraph<Actor, usize, Site>,
     /// The holders of permits. Forgotten permits pile up, and would slow down each look at `graph`.
     permits: WaitGraph<Actor, usize, Site>,
@@ -99,6 +102,10 @@ impl Execution {
     /// Returns an execution with one thread.
     pub(crate) fn new(shared: &'static mut Shared, symbols: Symbols) -> Execution {
         let plan = shared.plan;
+        let is_traced = plan.recording == Recording::Traces;
+        if is_traced {
+            shared.trace.begin(symbols.start);
+        }
         let mut execution = Execution {
             shared,
             symbols,
@@ -110,6 +117,7 @@ impl Execution {
             tasks: BTreeMap::new(),
             n_polls: 0,
             has_test_begun: false,
+            is_traced,
             graph: WaitGraph::default(),
             permits: WaitGraph::default(),
             n_timers_in_cycle: 0,

@@ -4,6 +4,7 @@ use super::frames::{Frame, Operation};
 use super::locks::LockState;
 use super::objects::OUTSIDE;
 use super::tasks::Batch;
+use super::tracer::Tracer;
 use super::{Access, Execution, switch, with};
 use crate::random::mix;
 use crate::shared::{Choice, EventKind, Seen, Stop, THREADS_MAX};
@@ -40,6 +41,7 @@ pub(super) struct Thread {
     pub(super) n_decisions: [u32; Choice::COUNT],
     pub(super) batch: Batch,
     pub(super) locks: LockState,
+    pub(super) tracer: Tracer,
     pub(super) handle: sys::ThreadHandle,
     /// The value that the thread's start function returned.
     pub(super) result: usize,

@@ -36,6 +36,9 @@ impl Execution {
         self.record(me, EventKind::Blocks, address as u64);
         self.n_waits += 1;
         self.blocks_on(me, &wait, deadline_ns);
+        if self.is_traced {
+            self.trace_block(me, &wait);
+        }
         let thread = &mut self.threads[me];
         thread.has_timed_out = false;
         thread.state = State::Blocked {
@@ -93,6 +96,7 @@ impl Execution {
     /// Wakes at most `n` waiters of a futex, and returns their number. The kernel promises no order
     /// (`FUTEX_WAKE` in futex(2)), so the choice among waiters in the code under test is a decision.
     pub(crate) fn wake_futex(&mut self, me: usize, address: usize, n: usize) -> usize {
+        self.trace_wake(me, address);
         let mut waiters =
             self.waiters(|wait| matches!(wait, Wait::Futex(known) if *known == address));
         if n == 1 && waiters.len() > 1 && waiters.iter().all(|waiter| self.top(*waiter).has_user) {

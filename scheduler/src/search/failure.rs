@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 use super::notes::{Note, OrderChange};
 use super::runs::{Ending, Run, Runs};
 use super::steps::Rows;
-use super::symptom::Symptom;
+use super::symptom::{Symptom, end_of_output};
 use super::table::{self, Names, Table};
 use super::token::Schedule;
-use super::{departure, protocol};
+use super::{departure, hang, protocol};
 use crate::json::json;
 use crate::shared::{Choice, Seen};
 
@@ -205,6 +205,9 @@ fn write_recorded(runs: &mut Runs<'_>, run: &Run, nearest: Option<Schedule>) {
     {
         table.notes.push(Note::AssumesOrder);
     }
+    if run.ending.is_hang() && !run.has_cycle() {
+        table.explanation = hang::explain(runs, run, names);
+    }
     if let Some(problem) = runs.places.symbolizer.problem() {
         table.notes.push(Note::NoLines(problem));
     } else if rows.is_empty() {
@@ -242,12 +245,18 @@ fn changed_order(run: &Run) -> Option<OrderChange> {
 
 fn write(runs: &Runs<'_>, run: &Run, output: &str, table: Table) {
     let symptom = Symptom::of(run.ending, output, &runs.settings.test);
-    let line = json!({
+    let mut line = json!({
         "line": "failure", "kind": symptom.id(), "message": symptom.message(&table.stuck),
         "execution": runs.n_executions, "scheduler": "overlay",
         "preemptions": run.outcome.n_preemptions, "token": run.schedule.token(),
         "steps_total": table.steps.len(), "steps": table.steps, "classes": table.classes,
     });
+    if run.ending.is_hang() {
+        line["explanation"] = json!(table.explanation);
+        if let Some(output) = end_of_output(output, &runs.settings.test) {
+            line["output"] = json!(output);
+        }
+    }
     protocol::write(runs.settings, &line);
 
     let mut notes = table.notes;

@@ -2,7 +2,9 @@
 
 mod departure;
 mod failure;
+mod hang;
 mod hints;
+mod history;
 mod notes;
 mod places;
 mod protocol;

@@ -12,6 +12,7 @@ use crate::lock_methods::LockRole;
 use crate::settings::Settings;
 use crate::symbols::Functions;
 use crate::sys;
+use crate::trace_roles::{TraceRole, Use};
 use crate::waits::internal::{Action, LockKind, Mode};
 
 /// The modules of channels, tasks and timers.
@@ -48,6 +49,7 @@ struct Symbol {
     place: Option<Place>,
     role: Role,
     lock: LockRole,
+    trace: TraceRole,
     /// `true` if the function is in the test's module, or in a directory of tests.
     is_test_code: bool,
 }
@@ -112,6 +114,8 @@ pub(super) enum ObjectKind {
     AsyncLock,
     Semaphore,
     Condvar,
+    Channel,
+    Notify,
     Task,
 }
 
@@ -164,9 +168,11 @@ impl<'a> Places<'a> {
     /// Returns the path of the function that contains an address.
     pub(super) fn function(&mut self, address: usize) -> String {
         self.look_up(address);
-        self.known[&address]
+        let path = self.known[&address]
             .last()
-            .map_or_else(|| "?".to_owned(), |symbol| symbol.name.path.clone())
+            .map_or("?", |symbol| &symbol.name.path);
+        // The body of an `async fn` has the name of a closure.
+        path.split("::{").next().unwrap_or(path).to_owned()
     }
 
     /// Returns the file and line of a return address, if it is in the source that steps show.
@@ -244,6 +250,7 @@ impl Symbol {
             place,
             role: Role::None,
             lock: LockRole::None,
+            trace: TraceRole::None,
             is_test_code: false,
         }
     }
@@ -285,7 +292,11 @@ impl Symbol {
             LockRole::PermitWrapper => ObjectKind::Semaphore,
             LockRole::CondvarWait => ObjectKind::Condvar,
             _ if self.role == Role::JoinsTask => ObjectKind::Task,
-            _ => return None,
+            _ => match self.trace {
+                TraceRole::Uses(usage) if usage.is_of_channel() => ObjectKind::Channel,
+                TraceRole::Uses(Use::AwaitNotify) => ObjectKind::Notify,
+                _ => return None,
+            },
         })
     }
 }
@@ -359,6 +370,7 @@ fn resolve(
         owner: class.owner,
         role: class.role,
         lock: class.lock,
+        trace: class.trace,
         name,
         place,
     };

@@ -101,6 +101,11 @@ impl<'a> Runs<'a> {
         self.execute(schedule, Recording::Records)
     }
 
+    /// Runs a schedule, and has it write the trace of a hang.
+    pub(super) fn trace(&mut self, schedule: &Schedule) -> Option<Run> {
+        self.execute(schedule, Recording::Traces)
+    }
+
     pub(super) fn keeps_order(&self) -> bool {
         self.settings.keeps_runtime && !self.places.hints.reorders
     }

@@ -5,6 +5,8 @@ use crate::sys::Signal;
 
 /// The number of characters of a message.
 const MESSAGE_CHARS_MAX: usize = 2_000;
+/// The number of lines that are shown of the output of a test that hangs.
+const OUTPUT_LINES_MAX: usize = 20;
 /// The words that introduce the location of a panic.
 const PANIC: &str = " panicked at ";
 /// The beginnings of the lines that follow the message of a panic.
@@ -96,6 +98,28 @@ impl Symptom {
             message = format!("{message}\nafter the panic: {earlier}");
         }
         message.chars().take(MESSAGE_CHARS_MAX).collect()
+    }
+}
+
+/// Returns the last lines that a test has printed, without those of libtest.
+pub(super) fn end_of_output(output: &str, test: &str) -> Option<String> {
+    let output = output.trim_start().trim_start_matches("running 1 test\n");
+    let output = output
+        .strip_prefix(&format!("test {test} "))
+        .and_then(|rest| rest.split_once("... "))
+        .map_or(output, |(_, rest)| rest);
+    // A test may pass beside a deadlock.
+    let output = output
+        .rsplit_once("ok\n\ntest result: ")
+        .map_or(output, |(before, _)| before);
+
+    let lines = Vec::from_iter(output.trim().lines());
+    let n_earlier = lines.len().saturating_sub(OUTPUT_LINES_MAX);
+    let end = lines[n_earlier..].join("\n");
+    match n_earlier {
+        0 if end.is_empty() => None,
+        0 => Some(end),
+        _ => Some(format!("..\n{end}")),
     }
 }
 

@@ -24,6 +24,8 @@ pub(super) struct Table {
     /// The names of the locks that they wait for.
     pub(super) classes: BTreeSet<String>,
     pub(super) notes: Vec<Note>,
+    /// The account of a hang without a lock cycle.
+    pub(super) explanation: Vec<String>,
 }
 
 /// The names of actors and locks.
@@ -261,6 +263,8 @@ fn object_kind_id(kind: ObjectKind) -> &'static str {
         ObjectKind::AsyncLock => "async-lock",
         ObjectKind::Semaphore => "semaphore",
         ObjectKind::Condvar => "condvar",
+        ObjectKind::Channel => "channel",
+        ObjectKind::Notify => "notify",
         ObjectKind::Task => "task",
     }
 }

@@ -1,5 +1,6 @@
 //! The functions that the test binary calls in place of atomic instructions and of the C library.
 
+mod allocations;
 mod atomics;
 mod c_library;
 mod calls;

@@ -1,0 +1,296 @@
+//! The account of a hang without a lock cycle. `waits/src/explanation.rs` has its frame, and this file
+//! the names and the details that the trace adds.
+
+use std::cell::RefCell;
+use std::io;
+
+use super::history::{History, Life};
+use super::places::Places;
+use super::runs::{Run, Runs};
+use super::table::Names;
+use crate::shared::Actor;
+use crate::trace::{Awaited, ENTRIES_MAX, EntryKind, Object};
+use crate::trace_roles::{End, Use};
+use crate::waits::internal::{ActorStatus, Describe, Mode, Signal, Target, Wait};
+
+/// The number of callers that are shown for a line, and of facts of one sort for a wait.
+const SHOWN_MAX: usize = 3;
+
+/// The words for the sites of a [`History`]. Lines and names are looked up only when they are shown.
+struct Account<'a, 'p, 'n> {
+    history: &'a History<'a>,
+    start_of_code: usize,
+    places: RefCell<&'a mut Places<'p>>,
+    names: RefCell<Names<'n>>,
+}
+
+/// Replays a hang with a trace, and returns the lines of its account.
+pub(super) fn explain(runs: &mut Runs<'_>, run: &Run, names: Names<'_>) -> Vec<String> {
+    if runs
+        .trace(&run.schedule)
+        .is_none_or(|again| again.ending != run.ending)
+    {
+        return vec![
+            "the waits are not explained: the replay for that did not reach the hang".to_owned(),
+        ];
+    }
+    let trace = &runs.server.shared().trace;
+    let Some(entries) = trace.entries() else {
+        return vec![format!(
+            "the waits are not explained: the execution has {} events, and a trace holds {ENTRIES_MAX}",
+            trace.n_entries
+        )];
+    };
+    let history = History::of(entries);
+    let account = Account {
+        history: &history,
+        start_of_code: trace.start_of_code,
+        places: RefCell::new(&mut runs.places),
+        names: RefCell::new(names),
+    };
+
+    // The idle workers of a runtime or pool have no line in the workspace.
+    let mut others = Vec::from_iter(history.actors.keys().copied());
+    others.retain(|actor| {
+        let life = &history.actors[actor];
+        let spawn = life.spawn.filter(|_| matches!(actor, Actor::Task(_)));
+        [life.step, life.send, life.failed_call, life.panic, spawn]
+            .into_iter()
+            .flatten()
+            .any(|site| account.line(site).is_some())
+    });
+    others.sort_by_key(|actor| {
+        let life = &history.actors[actor];
+        let has_failed = life
+            .panic
+            .or(life.failed_call)
+            .or(life.passed_error)
+            .is_some();
+        (!has_failed, account.has_ended(*actor))
+    });
+    let main = Actor::Thread(run.outcome.test_thread);
+    history.graph.explain(&account, &[main], &others)
+}
+
+impl Account<'_, '_, '_> {
+    /// Returns the lines of a site's calls that are in the source that steps show, from the innermost.
+    fn lines(&self, site: usize) -> Vec<String> {
+        let mut places = self.places.borrow_mut();
+        let calls = self.history.entries[site]
+            .calls
+            .into_iter()
+            .take_while(|call| *call != 0);
+        let mut lines = Vec::from_iter(
+            calls.filter_map(|call| places.line(self.start_of_code + call as usize)),
+        );
+        lines.dedup();
+        lines.truncate(1 + SHOWN_MAX);
+        lines
+    }
+
+    /// Returns a site's line, followed by those of its callers.
+    fn line_and_callers(&self, site: usize) -> Option<String> {
+        Some(match self.lines(site).split_first()? {
+            (line, []) => line.clone(),
+            (line, callers) => format!("{line} (called from {})", callers.join(", ")),
+        })
+    }
+
+    fn name(&self, actor: Actor) -> String {
+        let mut names = self.names.borrow_mut();
+        names.add_actor(actor);
+        names.actors[&actor].clone()
+    }
+
+    fn has_ended(&self, actor: Actor) -> bool {
+        matches!(self.history.graph.status(actor), ActorStatus::Ended(_))
+    }
+
+    /// Says where the ends that could end a wait were cloned and dropped, since one keeps it open.
+    fn ends_of(&self, channel: Object, end: End) -> Vec<String> {
+        let noun = match end {
+            End::Sender => "sender",
+            End::Receiver => "receiver",
+        };
+        let mut facts = Vec::new();
+        for (usage, verb) in [(Use::Clone(end), "cloned"), (Use::Drop(end), "dropped")] {
+            let mut users = self.history.users(channel, usage);
+            for (actor, site) in users.by_ref().take(SHOWN_MAX) {
+                let at = self.line(site).map(|line| format!(" at {line}"));
+                facts.push(format!(
+                    "{} {verb} a {noun}{}",
+                    self.name(actor),
+                    at.unwrap_or_default()
+                ));
+            }
+            if let n_more @ 1.. = users.count() {
+                facts.push(format!("and {n_more} more {verb} one"));
+            }
+        }
+        facts
+    }
+
+    /// Names a future that has a place in the queue of an object, but that nobody awaits.
+    fn unpolled_waiter(&self, awaited: Object) -> Option<String> {
+        let History {
+            open_waits,
+            entries,
+            actors,
+            ..
+        } = self.history;
+        let ((actor, _), (_, site)) = open_waits.iter().find(|((actor, _), (object, site))| {
+            *object == awaited
+                && !self.has_ended(*actor)
+                && !actors[actor].waits.contains(site)
+                && !matches!(
+                    entries[*site].kind,
+                    EntryKind::Wait(Awaited::Signal(Use::Transfer(End::Receiver), _))
+                )
+        })?;
+        Some(format!(
+            "a future of {} queued for it at {} and is no longer polled; unless it was dropped, it is served first",
+            self.name(*actor),
+            self.line_and_callers(*site)?
+        ))
+    }
+
+    fn failed_call(&self, life: &Life) -> Option<String> {
+        let site = life.failed_call?;
+        let EntryKind::FailedCall(errno) = self.history.entries[site].kind else {
+            return None;
+        };
+        let error = io::Error::from_raw_os_error(errno);
+        Some(format!(
+            "a call failed at or just before {}: {error}",
+            self.line(site)?
+        ))
+    }
+
+    fn elapsed_timeout(&self, life: &Life) -> Option<String> {
+        let (timeout, wait) = life.timeout?;
+        Some(format!(
+            "earlier, the timeout at {} gave up on a future that waited at {}",
+            self.line(timeout)?,
+            self.line_and_callers(wait)?
+        ))
+    }
+
+    /// Tells of a last message after which no receiver has looked at its channel.
+    fn unread_message(&self, life: &Life) -> Option<String> {
+        let site = life.send?;
+        let EntryKind::Used { object, since, .. } = self.history.entries[site].kind else {
+            return None;
+        };
+        let receives = self.history.users(object, Use::Transfer(End::Receiver));
+        let reader = match receives.max_by_key(|(_, receive)| *receive) {
+            Some((_, receive)) if receive >= since as usize => return None,
+            Some((actor, receive)) => format!(
+                "{} last received before that, at {}",
+                self.name(actor),
+                self.line(receive)?
+            ),
+            None => "nobody was seen to receive from it".to_owned(),
+        };
+        Some(format!(
+            "its last message, sent at {} on {}, is unread: {reader}",
+            self.line(site)?,
+            self.object(object, site)
+        ))
+    }
+}
+
+impl Describe<Actor, Object, usize> for Account<'_, '_, '_> {
+    fn actor(&self, actor: Actor) -> String {
+        let name = self.name(actor);
+        match self
+            .history
+            .actors
+            .get(&actor)
+            .and_then(|life| self.line(life.spawn?))
+        {
+            Some(line) => format!("{name} (spawned at {line})"),
+            None => name,
+        }
+    }
+
+    fn line(&self, site: usize) -> Option<String> {
+        self.lines(site).into_iter().next()
+    }
+
+    fn object(&self, object: Object, site: usize) -> String {
+        let noun = match self.history.entries[site].kind {
+            EntryKind::Wait(Awaited::Lock(_, Mode::Permit))
+            | EntryKind::Acquire(_, Mode::Permit) => "semaphore",
+            EntryKind::Wait(Awaited::Lock(..)) | EntryKind::Acquire(..) => "lock",
+            EntryKind::Wait(Awaited::Signal(Use::AwaitNotify, _)) => "`Notify`",
+            EntryKind::Wait(Awaited::Signal(Use::AwaitCondvar, _)) => "condition variable",
+            _ => "channel",
+        };
+        if let Some(line) = object.made.and_then(|made| self.line(made as usize)) {
+            return format!("the {noun} made at {line}");
+        }
+        match self.names.borrow().locks.get(&object.address) {
+            Some(lock) => match lock.class {
+                Some(class) => format!("{noun} #{} (`{class}`)", lock.number),
+                None => format!("{noun} #{}", lock.number),
+            },
+            None => format!("a {noun}"),
+        }
+    }
+
+    fn outside(&self, site: usize) -> String {
+        match self.history.entries[site].kind {
+            EntryKind::Wait(Awaited::Timer) => "a timer".to_owned(),
+            EntryKind::Wait(Awaited::Descriptor) => "a socket or pipe".to_owned(),
+            EntryKind::Wait(Awaited::Function(address)) => {
+                format!("`{}`", self.places.borrow_mut().function(address))
+            }
+            _ => "a wake-up that the scheduler does not follow".to_owned(),
+        }
+    }
+
+    fn wait_details(&self, wait: &Wait<Actor, Object, usize>) -> Vec<String> {
+        let mut facts = Vec::new();
+        if let [_, callers @ ..] = &self.lines(wait.site)[..]
+            && !callers.is_empty()
+        {
+            facts.push(format!("called from {}", callers.join(", ")));
+        }
+        match wait.target {
+            Target::Signal(channel, Signal::Message) => {
+                facts.extend(self.ends_of(channel, End::Sender))
+            }
+            Target::Signal(channel, Signal::Capacity) => {
+                facts.extend(self.ends_of(channel, End::Receiver));
+                facts.extend(self.unpolled_waiter(channel));
+            }
+            Target::Lock(lock, _) if self.history.graph.holds_of(lock).is_empty() => {
+                facts.extend(self.unpolled_waiter(lock))
+            }
+            _ => {}
+        }
+        facts
+    }
+
+    fn actor_details(&self, actor: Actor) -> Vec<String> {
+        let Some(life) = self.history.actors.get(&actor) else {
+            return Vec::new();
+        };
+        let is_waiting = self.history.graph.status(actor) == ActorStatus::Waiting;
+        let mut facts = Vec::from_iter(self.failed_call(life));
+        for (site, words) in [
+            (life.receive, "it last received at"),
+            (life.passed_error, "a `?` passed on an error at"),
+            (life.panic, "it panicked at"),
+            (life.cancelled_wait, "it was cancelled while it waited at"),
+            (life.step.filter(|_| !is_waiting), "its last step was at"),
+        ] {
+            if let Some(line) = site.and_then(|site| self.line_and_callers(site)) {
+                facts.push(format!("{words} {line}"));
+            }
+        }
+        facts.extend(self.elapsed_timeout(life));
+        facts.extend(self.unread_message(life));
+        facts
+    }
+}
