@@ -487,7 +487,7 @@ pub(crate) struct Site {
     pub(crate) yields_in: Option<Mode>,
     /// The position of an async wait among all waits.
     pub(crate) order: u64,
-    /// The return address of a wait in the code under test.
+    /// The return address in the code under test.
     pub(crate) call: usize,
 }
 
@@ -498,7 +498,7 @@ pub(crate) fn apply_observed<O: Copy + Ord, S: Copy>(
     actor: Actor,
     event: waits::Event<Actor, O, S>,
 ) {
-    if let waits::Event::Acquire(lock, Mode::Write | Mode::Reentrant, _) = event {
+    if let waits::Event::Acquire(lock, Mode::Write, _) = event {
         graph.forget_holds(lock);
     }
     graph.apply(actor, event);

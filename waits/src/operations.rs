@@ -55,9 +55,12 @@ pub const OPERATIONS: &[Operation] = &[
 
     row("std", "Once", "call_once", Once, Initialise),
     row("std", "Once", "call_once_force", Once, Initialise),
+    row("std", "Once", "wait", Once, Initialise),
+    row("std", "Once", "wait_force", Once, Initialise),
 
     row("std", "OnceLock", "get_or_init", Once, Initialise),
     row("std", "OnceLock", "set", Once, Initialise),
+    row("std", "OnceLock", "wait", Once, Initialise),
 
     row("std", "LazyLock", "force", Once, Initialise),
     row("std", "LazyLock", "deref", Once, Initialise),

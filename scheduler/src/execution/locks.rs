@@ -11,7 +11,7 @@ use crate::class::{Class, Owner, Role};
 use crate::lock_methods::{LockRole, Method};
 use crate::shared::{Actor, Certainty, Seen, Site};
 use crate::trace::EntryKind;
-use crate::waits::internal::{Action, Event, Hold, LockKind, Mode, Target};
+use crate::waits::internal::{Action, Event, Hold, LockKind, Mode, Target, WaitGraph};
 
 /// The number of nested calls through which an acquisition can be aimed at.
 const AIMED_CALLS: usize = 8;
@@ -90,6 +90,16 @@ impl LockContext {
         let is_direct = parent.is_user && !matches!(parent.context, LockContext::Operation(_));
         Some(match class.lock {
             LockRole::Initialiser if is_nested => LockContext::None,
+            // Only the outermost guard of a reentrant mutex takes the raw mutex inside it.
+            LockRole::Operation(method) | LockRole::RawOperation(method)
+                if (is_nested || is_direct)
+                    && matches!(
+                        method.action,
+                        Action::Acquire(Mode::Reentrant) | Action::Try(Mode::Reentrant)
+                    ) =>
+            {
+                LockContext::Wrapper { is_async: false }
+            }
             LockRole::RawOperation(method) if is_nested => LockContext::Operation(method),
             _ if !is_nested && !is_direct => return None,
             LockRole::Operation(method) if method.action == Action::Initialise => LockContext::Once,
@@ -205,7 +215,8 @@ impl Execution {
                 if method.kind.is_async() {
                     self.threads[me].locks.call.may_yield = self.holds_yielding_guard(me);
                 }
-                if matches!(method.action, Action::Acquire(mode) if mode != Mode::Permit) {
+                if matches!(method.action, Action::Acquire(mode) if !matches!(mode, Mode::Permit | Mode::Reentrant))
+                {
                     self.begin_acquisition(me);
                 }
             }
@@ -437,41 +448,41 @@ impl Execution {
         if mode == Mode::Upgrade {
             return self.emit(me, actor, Event::Convert(lock, Mode::Write));
         }
-        if self
-            .graph
-            .holds_of(lock)
-            .iter()
-            .any(|hold| hold.holder == actor)
-        {
-            // Only the outermost guard of a reentrant mutex changes its state.
-            if mode == Mode::Reentrant {
-                return;
-            }
-            // An acquisition that yields after it got its permits is ready twice.
-            if method.kind.is_async() {
-                self.emit(me, actor, Event::Release(lock));
-            }
-        }
         let site = Site {
             yields_in: method.offers_yield.then_some(mode),
             ..self.guard_site(me, method.kind)
         };
+        if site.is_async
+            && let Some(earlier) = latest_hold(&self.graph, lock, actor)
+        {
+            if earlier.site.call == site.call {
+                // An acquisition that yields after it got its permits is ready twice.
+                self.emit(me, actor, Event::Release(lock));
+            } else if method.offers_yield {
+                // Replay tokens count the chances to yield under only the latest read of a lock.
+                let site = Site {
+                    yields_in: None,
+                    ..earlier.site
+                };
+                self.graph.apply(actor, Event::Release(lock));
+                self.graph
+                    .apply(actor, Event::Acquire(lock, earlier.mode, site));
+            }
+        }
         self.acquire(me, lock, mode, site);
     }
 
-    /// Notes that an actor has permits. Their number is unknown, so only its latest ones count.
+    /// Notes that an actor has permits. Those that one call takes in a row count as one.
     fn grant_permit(&mut self, me: usize, semaphore: usize) {
         let actor = self.actor(me);
+        let site = self.guard_site(me, LockKind::Owned);
         self.resume(actor);
-        if self
-            .permits
-            .holds_of(semaphore)
-            .iter()
-            .any(|hold| hold.holder == actor)
+        if latest_hold(&self.permits, semaphore, actor)
+            .is_some_and(|hold| hold.site.call == site.call)
         {
             self.emit_permit(me, Event::Release(semaphore));
         }
-        self.emit_permit(me, Event::Acquire(semaphore, Mode::Permit, Site::default()));
+        self.emit_permit(me, Event::Acquire(semaphore, Mode::Permit, site));
     }
 
     fn guard_site(&self, me: usize, kind: LockKind) -> Site {
@@ -479,6 +490,7 @@ impl Execution {
             certainty: certainty_of(kind),
             is_async: kind.is_async(),
             is_once: kind == LockKind::Once,
+            call: self.top(me).user_call,
             is_of_local_task: self.actor_for(me, kind) != self.actor(me),
             ..Site::default()
         }
@@ -546,12 +558,7 @@ impl Execution {
                 .any(|(lock, _)| *lock == futex) =>
             {
                 let actor = self.blocked_actor(me);
-                if self
-                    .graph
-                    .holds_of(futex)
-                    .iter()
-                    .any(|hold| hold.holder == actor)
-                {
+                if latest_hold(&self.graph, futex, actor).is_some() {
                     self.emit(me, actor, Event::Release(futex));
                 }
                 self.request(me, Target::Lock(futex, Mode::Write), Certainty::Certain);
@@ -578,6 +585,18 @@ impl LockState {
             call.has_effect = true;
         }
     }
+}
+
+fn latest_hold(
+    graph: &WaitGraph<Actor, usize, Site>,
+    lock: usize,
+    actor: Actor,
+) -> Option<Hold<Actor, Site>> {
+    graph
+        .holds_of(lock)
+        .iter()
+        .rfind(|hold| hold.holder == actor)
+        .copied()
 }
 
 /// Returns the certainty that a guard stays with the actor that acquired it.

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::places::{Call, Effect};
+use super::places::{Call, Effect, ObjectKind};
 use super::runs::{Ending, Run, Runs};
 use crate::shared::{Actor, Event, EventKind, LockEvent, apply_observed};
 use crate::waits::internal::{self as waits, Hold, Mode, Target, WaitGraph};
@@ -164,9 +164,11 @@ impl Rows {
             (EventKind::Blocks, Some(call)) => self.wait(actor, call).is_await = false,
             (_, Some(call)) if call.effect == Effect::Drives => {}
             (EventKind::Operation, Some(call)) => self.operation(actor, call, event.value),
-            // A woken thread may find the lock taken again, so only its acquisition is a step.
-            (EventKind::Resumes, Some(_))
-                if self.last_row(actor).is_some_and(Row::waits_for_lock) => {}
+            // A woken thread may find the lock taken again, so only its acquisition is a step. The
+            // waiter of a `Once` has none.
+            (EventKind::Resumes, Some(call))
+                if call.object_kind != Some(ObjectKind::Once)
+                    && self.last_row(actor).is_some_and(Row::waits_for_lock) => {}
             (EventKind::Resumes, Some(call)) => _ = self.push(actor, StepKind::Resume, call),
             (EventKind::TimesOut, Some(call)) => _ = self.push(actor, StepKind::Timeout, call),
             (
