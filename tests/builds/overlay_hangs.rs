@@ -39,6 +39,7 @@ fn the_error_and_the_output_of_a_dead_sender_are_shown() {
             "its only known sender is task 1",
             "@read: No such file or directory",
             "passed on an error at @read",
+            "let _kept = sender.clone();",
         ],
     );
     assert_eq!(line_of(name)["failure"]["output"], "the worker starts");

@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::io;
 
 use super::history::{History, Life};
-use super::places::Places;
+use super::places::{Place, Places};
 use super::runs::{Run, Runs};
 use super::table::Names;
 use crate::shared::Actor;
@@ -15,6 +15,9 @@ use crate::waits::internal::{ActorStatus, Describe, Mode, Signal, Target, Wait};
 
 /// The number of callers that are shown for a line, and of facts of one sort for a wait.
 const SHOWN_MAX: usize = 3;
+/// The number of cited lines whose source is quoted, and the length of a quotation.
+const QUOTED_LINES_MAX: usize = 30;
+const QUOTED_CHARS_MAX: usize = 140;
 
 /// The words for the sites of a [`History`]. Lines and names are looked up only when they are shown.
 struct Account<'a, 'p, 'n> {
@@ -22,6 +25,8 @@ struct Account<'a, 'p, 'n> {
     start_of_code: usize,
     places: RefCell<&'a mut Places<'p>>,
     names: RefCell<Names<'n>>,
+    /// The lines that the account has cited so far.
+    cited: RefCell<Vec<Place>>,
 }
 
 /// Replays a hang with a trace, and returns the lines of its account.
@@ -47,6 +52,7 @@ pub(super) fn explain(runs: &mut Runs<'_>, run: &Run, names: Names<'_>) -> Vec<S
         start_of_code: trace.start_of_code,
         places: RefCell::new(&mut runs.places),
         names: RefCell::new(names),
+        cited: RefCell::default(),
     };
 
     // The idle workers of a runtime or pool have no line in the workspace.
@@ -57,7 +63,7 @@ pub(super) fn explain(runs: &mut Runs<'_>, run: &Run, names: Names<'_>) -> Vec<S
         [life.step, life.send, life.failed_call, life.panic, spawn]
             .into_iter()
             .flatten()
-            .any(|site| account.line(site).is_some())
+            .any(|site| !account.stack(site).is_empty())
     });
     others.sort_by_key(|actor| {
         let life = &history.actors[actor];
@@ -69,23 +75,93 @@ pub(super) fn explain(runs: &mut Runs<'_>, run: &Run, names: Names<'_>) -> Vec<S
         (!has_failed, account.has_ended(*actor))
     });
     let main = Actor::Thread(run.outcome.test_thread);
-    history.graph.explain(&account, &[main], &others)
+    let mut lines = history.graph.explain(&account, &[main], &others);
+    lines.extend(account.quotations());
+    lines
 }
 
 impl Account<'_, '_, '_> {
     /// Returns the lines of a site's calls that are in the source that steps show, from the innermost.
-    fn lines(&self, site: usize) -> Vec<String> {
+    fn stack(&self, site: usize) -> Vec<Place> {
         let mut places = self.places.borrow_mut();
-        let calls = self.history.entries[site]
+        let mut stack = Vec::new();
+        for offset in self.history.entries[site]
             .calls
             .into_iter()
-            .take_while(|call| *call != 0);
-        let mut lines = Vec::from_iter(
-            calls.filter_map(|call| places.line(self.start_of_code + call as usize)),
-        );
-        lines.dedup();
-        lines.truncate(1 + SHOWN_MAX);
+            .take_while(|offset| *offset != 0)
+        {
+            let call = self.start_of_code + offset as usize;
+            stack.extend(places.place(call));
+            // The callers of the test function are made by its attribute.
+            if places.is_in_test_function(call) {
+                break;
+            }
+        }
+        stack.dedup();
+        stack.truncate(1 + SHOWN_MAX);
+        stack
+    }
+
+    fn cite(&self, place: &Place) -> String {
+        let mut cited = self.cited.borrow_mut();
+        if !cited.contains(place) {
+            cited.push(place.clone());
+        }
+        format!("{}:{}", place.0, place.1)
+    }
+
+    fn lines(&self, site: usize) -> Vec<String> {
+        self.stack(site)
+            .iter()
+            .map(|place| self.cite(place))
+            .collect()
+    }
+
+    /// Returns the source of the cited lines, since channels and tasks have no other names.
+    fn quotations(&self) -> Vec<String> {
+        let mut cited = self.cited.take();
+        let n_more = cited.len().saturating_sub(QUOTED_LINES_MAX);
+        cited.truncate(QUOTED_LINES_MAX);
+        cited.sort();
+
+        let mut lines = Vec::new();
+        for places in cited.chunk_by(|a, b| a.0 == b.0) {
+            let file = &places[0].0;
+            let Some(source) = self.places.borrow().source(file) else {
+                continue;
+            };
+            lines.push(format!("lines of {file}:"));
+            for (number, text) in (1..).zip(source.lines()) {
+                // The next line shows what a task runs, or what it does with a message.
+                let has_words = text.contains(char::is_alphanumeric);
+                if places
+                    .iter()
+                    .any(|(_, line)| *line == number || (has_words && line + 1 == number))
+                {
+                    lines.push(format!("{number:5} | {:.QUOTED_CHARS_MAX$}", text.trim()));
+                }
+            }
+        }
+        if n_more > 0 {
+            lines.push(format!("and {n_more} more lines"));
+        }
         lines
+    }
+
+    /// Returns the line that made an object, with its caller if that tells it from another.
+    fn origin(&self, made: usize) -> Option<String> {
+        let calls = self.history.entries[made].calls;
+        let has_sibling = self.history.entries.iter().any(|other| {
+            other.kind == EntryKind::Make
+                && other.calls[0] == calls[0]
+                && other.calls[1] != calls[1]
+        });
+        match &self.stack(made)[..] {
+            [line, caller, ..] if has_sibling => {
+                Some(format!("{} for {}", self.cite(line), self.cite(caller)))
+            }
+            stack => Some(self.cite(stack.first()?)),
+        }
     }
 
     /// Returns a site's line, followed by those of its callers.
@@ -202,19 +278,18 @@ impl Account<'_, '_, '_> {
 impl Describe<Actor, Object, usize> for Account<'_, '_, '_> {
     fn actor(&self, actor: Actor) -> String {
         let name = self.name(actor);
-        match self
-            .history
-            .actors
-            .get(&actor)
-            .and_then(|life| self.line(life.spawn?))
-        {
+        match self.spawn_line(actor) {
             Some(line) => format!("{name} (spawned at {line})"),
             None => name,
         }
     }
 
     fn line(&self, site: usize) -> Option<String> {
-        self.lines(site).into_iter().next()
+        Some(self.cite(self.stack(site).first()?))
+    }
+
+    fn spawn_line(&self, actor: Actor) -> Option<String> {
+        self.line(self.history.actors.get(&actor)?.spawn?)
     }
 
     fn object(&self, object: Object, site: usize) -> String {
@@ -226,7 +301,7 @@ impl Describe<Actor, Object, usize> for Account<'_, '_, '_> {
             EntryKind::Wait(Awaited::Signal(Use::AwaitCondvar, _)) => "condition variable",
             _ => "channel",
         };
-        if let Some(line) = object.made.and_then(|made| self.line(made as usize)) {
+        if let Some(line) = object.made.and_then(|made| self.origin(made as usize)) {
             return format!("the {noun} made at {line}");
         }
         match self.names.borrow().locks.get(&object.address) {

@@ -176,12 +176,26 @@ impl<'a> Places<'a> {
     }
 
     /// Returns the file and line of a return address, if it is in the source that steps show.
-    pub(super) fn line(&mut self, address: usize) -> Option<String> {
+    pub(super) fn place(&mut self, address: usize) -> Option<Place> {
         self.look_up(address);
-        let (file, line) = self.known[&address]
+        self.known[&address]
             .iter()
-            .find_map(|symbol| symbol.place.as_ref())?;
-        Some(format!("{file}:{line}"))
+            .find_map(|symbol| symbol.place.clone())
+    }
+
+    /// Returns `true` if a return address is in the test's own function, or in a closure of it.
+    pub(super) fn is_in_test_function(&mut self, address: usize) -> bool {
+        self.look_up(address);
+        self.known[&address]
+            .iter()
+            .any(|symbol| symbol.role == Role::Test)
+    }
+
+    /// Returns the text of a file, given the name under which steps show it.
+    pub(super) fn source(&self, file: &str) -> Option<String> {
+        self.settings.sources.iter().find_map(|(folder, prefix)| {
+            std::fs::read_to_string(folder.join(file.strip_prefix(prefix.as_ref()?)?)).ok()
+        })
     }
 
     /// Returns the call of a stack, or `None` if it has no frame in the source that steps show.

@@ -204,8 +204,9 @@ fn lock_notes(runs: &mut Runs<'_>) -> Vec<Note> {
     let shared = runs.server.shared();
     let places = &mut runs.places;
     let methods = listing(&shared.unknown_methods, |address| places.function(address));
-    let lines = listing(&shared.left_waits, |call| {
-        places.line(call).unwrap_or_else(|| places.function(call))
+    let lines = listing(&shared.left_waits, |call| match places.place(call) {
+        Some((file, line)) => format!("{file}:{line}"),
+        None => places.function(call),
     });
     let mut notes = Vec::from_iter(methods.map(Note::UnknownMethods));
     notes.extend(lines.map(Note::LeftCycle));
