@@ -6,6 +6,7 @@
 //! properties of computer systems" (1972).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use super::cycles::disjoint_cycles;
 use super::event::{Ending, Event, Mode, Signal, Target};
@@ -13,8 +14,10 @@ use super::event::{Ending, Event, Mode, Signal, Target};
 /// The holds and waits of a program at one moment. The parameters are those of [`Event`].
 #[derive(Clone, Debug)]
 pub struct WaitGraph<A, O, S> {
-    /// The guards of each held lock, oldest first. No list is empty.
-    holds: BTreeMap<O, Vec<Hold<A, S>>>,
+    /// The guards, by lock and then oldest first. A flat list needs no allocation for an acquisition.
+    holds: Vec<Hold<A, S>>,
+    /// The lock of each guard.
+    locks: Vec<O>,
     /// The waits of each waiting actor. No list is empty.
     waits: BTreeMap<A, Vec<Wait<A, O, S>>>,
     /// The scope of each scoped thread that has not ended.
@@ -95,7 +98,8 @@ pub enum ActorStatus {
 impl<A, O, S> Default for WaitGraph<A, O, S> {
     fn default() -> Self {
         WaitGraph {
-            holds: BTreeMap::new(),
+            holds: Vec::new(),
+            locks: Vec::new(),
             waits: BTreeMap::new(),
             scopes: BTreeMap::new(),
             givers: BTreeMap::new(),
@@ -130,7 +134,9 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
                     mode,
                     site,
                 };
-                self.holds.entry(lock).or_default().push(hold);
+                let idx = self.locks.partition_point(|other| *other <= lock);
+                self.locks.insert(idx, lock);
+                self.holds.insert(idx, hold);
             }
             Event::Convert(lock, mode) => self.convert(actor, lock, mode),
             Event::Release(lock) => self.release(actor, lock),
@@ -148,19 +154,21 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
 
     /// Forgets the guards of a lock, because it was seen to be free.
     pub fn forget_holds(&mut self, lock: O) {
-        self.holds.remove(&lock);
+        let range = self.range_of(lock);
+        if !range.is_empty() {
+            self.locks.drain(range.clone());
+            self.holds.drain(range);
+        }
     }
 
     /// Returns the guards of a lock, oldest first.
     pub fn holds_of(&self, lock: O) -> &[Hold<A, S>] {
-        self.holds.get(&lock).map_or(&[], Vec::as_slice)
+        &self.holds[self.range_of(lock)]
     }
 
     /// Returns all guards, each with its lock.
     pub fn holds(&self) -> impl Iterator<Item = (O, &Hold<A, S>)> {
-        self.holds
-            .iter()
-            .flat_map(|(lock, holds)| holds.iter().map(move |hold| (*lock, hold)))
+        self.locks.iter().copied().zip(&self.holds)
     }
 
     /// Returns the waits of an actor.
@@ -356,7 +364,8 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
     fn convert(&mut self, actor: A, lock: O, mode: Mode) {
         self.end_wait(actor, Target::Lock(lock, Mode::Upgrade));
         // A plain read cannot be converted, and a lock has at most one guard of another mode.
-        for hold in self.holds.get_mut(&lock).into_iter().flatten() {
+        let range = self.range_of(lock);
+        for hold in &mut self.holds[range] {
             if !matches!(hold.mode, Mode::Read | Mode::RecursiveRead) {
                 hold.holder = actor;
                 hold.mode = mode;
@@ -365,20 +374,23 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
     }
 
     fn release(&mut self, actor: A, lock: O) {
-        let Some(holds) = self.holds.get_mut(&lock) else {
-            return;
-        };
-        match holds.iter().rposition(|hold| hold.holder == actor) {
-            Some(idx) => _ = holds.remove(idx),
+        let range = self.range_of(lock);
+        let holds = &self.holds[range.clone()];
+        let idx = match holds.iter().rposition(|hold| hold.holder == actor) {
+            Some(idx) => range.start + idx,
             // Permits close no cycle, so a wrong guess only names another holder.
-            None if holds[0].mode == Mode::Permit => _ = holds.remove(0),
+            None if holds.first().is_some_and(|hold| hold.mode == Mode::Permit) => range.start,
             // The guard has moved, and any holder may have sent it. To forget them all can hide a
             // cycle, but to keep the wrong one could invent one.
-            None => holds.clear(),
-        }
-        if holds.is_empty() {
-            self.holds.remove(&lock);
-        }
+            None => return self.forget_holds(lock),
+        };
+        self.locks.remove(idx);
+        self.holds.remove(idx);
+    }
+
+    fn range_of(&self, lock: O) -> Range<usize> {
+        let start = self.locks.partition_point(|other| *other < lock);
+        start..start + self.locks[start..].partition_point(|other| *other == lock)
     }
 }
 

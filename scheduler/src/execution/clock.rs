@@ -130,7 +130,7 @@ impl Execution {
 
     /// Returns the time, and `true` if the reader polls the clock and should yield.
     pub(crate) fn read_clock(&mut self, me: usize) -> (u64, bool) {
-        let frame = self.top(me);
+        let frame = *self.top(me);
         let mut passes_ns = STEP_NS;
         if frame.has_user {
             self.clock.count_wait();

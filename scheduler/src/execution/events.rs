@@ -40,7 +40,7 @@ impl Execution {
 
     #[cold]
     fn count_and_store(&mut self, me: usize, kind: EventKind, value: u64) -> Option<usize> {
-        let frame = self.top(me);
+        let frame = *self.top(me);
         let has_place = !matches!(
             kind,
             EventKind::Ends | EventKind::Suspends | EventKind::Lock(LockEvent::Release(_))

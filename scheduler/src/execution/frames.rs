@@ -12,7 +12,7 @@ use crate::shared::{EventKind, Granularity, Seen, Stop};
 const ACCESSES_MAX: u32 = 2_000;
 
 /// A running function.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Frame {
     /// The stack pointer, by which frames that a panic unwound are recognised.
     pub(super) stack: usize,
@@ -43,8 +43,61 @@ pub(super) struct Frame {
 }
 
 impl Frame {
-    /// Returns `true` if a callee needs no frame, because it would inherit everything. Most do.
+    /// The parent of a thread's first frame.
+    const ROOT: Frame = Frame {
+        stack: 0,
+        site: 0,
+        is_user: false,
+        has_user: false,
+        is_in_test: false,
+        is_in_worker: false,
+        is_owned: false,
+        user_call: 0,
+        touches: false,
+        context: LockContext::None,
+        begins_context: false,
+        task: 0,
+        role: Role::None,
+        n_operations: 0,
+    };
+
+    /// Makes a copy of a frame into that of its callee. `offset` is the position of `caller` in the code.
     #[inline]
+    fn descend(&mut self, callee: &Class, caller: usize, offset: usize) {
+        let is_owned = callee.owner == Owner::User;
+        let begun = LockContext::begun_by(callee, self);
+        self.begins_context = begun.is_some();
+        match begun {
+            Some(context) => self.context = context,
+            None if is_owned && self.context.has_callbacks() => self.context = LockContext::None,
+            None => {}
+        }
+
+        // The first caller is in the C library, whose address differs between machines.
+        let offset = if self.stack == 0 { 0 } else { offset };
+        self.site = (self.site.rotate_left(5) ^ offset as u64).wrapping_mul(0x517c_c1b7_2722_0a95);
+        if self.is_owned {
+            self.user_call = caller;
+        }
+        if is_owned {
+            self.is_in_test = callee.role == Role::Test && (self.is_in_test || !self.has_user);
+            self.is_user = true;
+            self.has_user = true;
+            self.touches = true;
+        } else {
+            self.is_user &= callee.owner == Owner::Caller;
+            self.touches &= !matches!(
+                callee.role,
+                Role::Logs | Role::Manages | Role::Scopes | Role::SpawnsScoped | Role::PollsTask
+            );
+        }
+        self.is_in_worker |= callee.role == Role::RunsWorker;
+        self.is_owned = is_owned;
+        self.role = callee.role;
+    }
+
+    /// Returns `true` if a callee needs no frame, because it would inherit everything. Most do.
+    #[inline(always)]
     fn includes(&self, callee: &Class) -> bool {
         match (callee.owner, callee.role) {
             (Owner::Caller, Role::None) => !self.is_owned && self.role != Role::UsesOutside,
@@ -135,6 +188,14 @@ impl Then {
 /// Handles the entry of the function that contains `address`, which was called from `caller`.
 #[inline]
 pub(crate) fn enter(caller: usize, address: usize, stack: usize) {
+    // Most calls need no frame. Their path calls nothing, and so saves no registers.
+    if with(|execution, me| execution.skips_entry(me, address, stack)) == Some(false) {
+        enter_slow(caller, address, stack);
+    }
+}
+
+#[inline(never)]
+extern "C" fn enter_slow(caller: usize, address: usize, stack: usize) {
     Then::run(with(|execution, me| {
         execution.enter(me, caller, address, stack)
     }));
@@ -143,6 +204,14 @@ pub(crate) fn enter(caller: usize, address: usize, stack: usize) {
 /// Handles the return of the function whose stack pointer is `stack`.
 #[inline]
 pub(crate) fn leave(stack: usize) {
+    if with(|execution, me| execution.untraced_parent(me, stack).is_some()) == Some(false) {
+        leave_slow(stack);
+    }
+}
+
+// Like the hooks, it cannot unwind, so they can jump to it.
+#[inline(never)]
+extern "C" fn leave_slow(stack: usize) {
     Then::run(with(|execution, me| execution.leave(me, stack)));
 }
 
@@ -160,12 +229,9 @@ pub(crate) fn access<T>(address: usize, kind: Access, perform: impl FnOnce() -> 
 
 impl Execution {
     /// Returns the innermost frame of a thread.
-    pub(super) fn top(&self, thread: usize) -> Frame {
-        self.threads[thread]
-            .frames
-            .last()
-            .copied()
-            .unwrap_or_default()
+    #[inline]
+    pub(super) fn top(&self, thread: usize) -> &Frame {
+        self.threads[thread].frames.last().unwrap_or(&Frame::ROOT)
     }
 
     /// Returns `true` if the thread runs on behalf of the code under test.
@@ -187,10 +253,27 @@ impl Execution {
         }
     }
 
+    /// Returns the innermost frame if it is that of a caller of the function at `stack`, and no trace
+    /// is written.
+    #[inline(always)]
+    fn untraced_parent(&self, me: usize, stack: usize) -> Option<&Frame> {
+        let frame = self.threads.get(me)?.frames.last()?;
+        (frame.stack > stack && !self.is_traced).then_some(frame)
+    }
+
+    /// Counts a call. Returns `true` if there is nothing else to do for it.
+    #[inline(always)]
+    fn skips_entry(&mut self, me: usize, address: usize, stack: usize) -> bool {
+        self.shared.outcome.n_calls += 1;
+        self.shared.plan.granularity != Granularity::Inside
+            && self
+                .untraced_parent(me, stack)
+                .is_some_and(|parent| parent.includes(self.symbols.class(address)))
+    }
+
     #[inline]
     fn enter(&mut self, me: usize, caller: usize, address: usize, stack: usize) -> Then {
         self.unwind(me, stack + 1);
-        self.shared.outcome.n_calls += 1;
         if self.is_traced {
             self.trace_entry(me, caller, address, stack);
         }
@@ -202,76 +285,45 @@ impl Execution {
         }
     }
 
-    #[inline(never)]
+    #[inline]
     fn push_frame(&mut self, me: usize, caller: usize, address: usize, stack: usize) -> Then {
-        let class = *self.symbols.class(address);
-        let is_user = class.owner == Owner::User;
-        let parent = self.top(me);
+        let class = self.symbols.class(address);
+        let Class { owner, role, .. } = *class;
+        let thread = &mut self.threads[me];
+        thread
+            .frames
+            .push(*thread.frames.last().unwrap_or(&Frame::ROOT));
+        let frame = thread.frames.last_mut().expect("a frame was just pushed");
+        let is_called_by_user = frame.is_user;
+        // A worker also calls tokio's own dependencies, and has had a step before each poll.
+        let begins_user_code = owner == Owner::User && !frame.has_user && !frame.is_in_worker;
+        frame.descend(class, caller, caller.wrapping_sub(self.symbols.start));
+        frame.stack = stack;
+        frame.n_operations = thread.n_operations;
+        let begins_context = frame.begins_context;
+
         if me == 0 {
             self.saw(Seen::INSTRUMENTED);
         }
-        if class.role == Role::Test && !self.has_test_begun {
+        if role == Role::Test && !self.has_test_begun {
             self.has_test_begun = true;
             self.shared.outcome.test_thread = me;
         }
         if self.shared.roll_call.is_on {
-            self.shared.roll_call.answer(class);
+            self.shared.roll_call.answer(*self.symbols.class(address));
         }
-        // The first caller is in the C library, whose address differs between machines.
-        let offset = if parent.stack == 0 {
-            0
-        } else {
-            caller.wrapping_sub(self.symbols.start)
-        };
-        let begun = LockContext::begun_by(class, &parent);
-        let n_operations = self.threads[me].n_operations;
-        self.threads[me].frames.push(Frame {
-            n_operations,
-            stack,
-            site: (parent.site.rotate_left(5) ^ offset as u64).wrapping_mul(0x517c_c1b7_2722_0a95),
-            is_user: is_user || (class.owner == Owner::Caller && parent.is_user),
-            has_user: is_user || parent.has_user,
-            is_in_test: if is_user {
-                class.role == Role::Test && (parent.is_in_test || !parent.has_user)
-            } else {
-                parent.is_in_test
-            },
-            is_in_worker: parent.is_in_worker || class.role == Role::RunsWorker,
-            is_owned: is_user,
-            user_call: if parent.is_owned {
-                caller
-            } else {
-                parent.user_call
-            },
-            touches: is_user
-                || (parent.touches
-                    && !matches!(
-                        class.role,
-                        Role::Logs
-                            | Role::Manages
-                            | Role::Scopes
-                            | Role::SpawnsScoped
-                            | Role::PollsTask
-                    )),
-            context: begun.unwrap_or(parent.context.inherited_by(class.owner)),
-            begins_context: begun.is_some(),
-            task: parent.task,
-            role: class.role,
-        });
-
-        if begun.is_some() {
-            self.begin_lock_call(me, class.lock, address);
+        if begins_context {
+            self.begin_lock_call(me, self.symbols.class(address).lock, address);
         }
-        if class.owner == Owner::Library && parent.is_user {
+        if owner == Owner::Library && is_called_by_user {
             self.threads[me].operation = Operation {
-                is_due: class.role != Role::Logs,
-                commutes: class.role == Role::Commutes
+                is_due: role != Role::Logs,
+                commutes: role == Role::Commutes
                     && self.shared.plan.granularity == Granularity::Reduced,
                 ..Operation::default()
             };
         }
-        // A worker also calls tokio's own dependencies, and has had a step before each poll.
-        if is_user && !parent.has_user && !parent.is_in_worker {
+        if begins_user_code {
             if me != self.shared.outcome.test_thread {
                 self.saw(Seen::THREADS);
             }
@@ -279,14 +331,20 @@ impl Execution {
                 return Then::Switch;
             }
         }
-        match class.role {
-            Role::None => Then::GoOn,
-            _ => self.enter_special(me, class, parent),
+        match role {
+            Role::None | Role::Commutes | Role::Combines => Then::GoOn,
+            _ => self.enter_special(me, role),
         }
     }
 
-    fn enter_special(&mut self, me: usize, class: Class, parent: Frame) -> Then {
-        match class.role {
+    #[inline(never)]
+    fn enter_special(&mut self, me: usize, role: Role) -> Then {
+        let parent = *self.threads[me]
+            .frames
+            .iter()
+            .nth_back(1)
+            .unwrap_or(&Frame::ROOT);
+        match role {
             Role::Opaque if self.threads[me].operation.is_due => {
                 self.saw(Seen::SHARING);
                 return Then::Step;
@@ -307,7 +365,7 @@ impl Execution {
             Role::ReadsOutside | Role::UsesOutside
                 if parent.is_user && parent.role != Role::UsesOutside =>
             {
-                if class.role == Role::UsesOutside {
+                if role == Role::UsesOutside {
                     self.saw(Seen::OUTSIDE);
                     self.touch(me, OUTSIDE, Access::Write);
                 }
@@ -389,14 +447,14 @@ impl Execution {
         }
     }
 
-    #[inline(never)]
+    #[inline]
     fn pop_frame(&mut self, me: usize, stack: usize) -> Then {
-        let frame = self.top(me);
+        let frame = *self.top(me);
         if frame.role == Role::PollsTask {
             self.record(me, EventKind::Suspends, 0);
         }
         if frame.begins_context {
-            self.end_lock_call(me, &frame);
+            self.end_lock_call(me);
         }
         self.unwind(me, stack + 1);
         if frame.role == Role::Test
@@ -430,7 +488,7 @@ impl Execution {
 
     #[inline]
     fn before_access(&mut self, me: usize) -> Then {
-        let frame = self.top(me);
+        let frame = *self.top(me);
         let operation = &mut self.threads[me].operation;
         if frame.is_user {
             *operation = Operation::default();
@@ -502,7 +560,7 @@ impl Execution {
     }
 
     fn runs_test_function(&self, me: usize) -> bool {
-        let frame = self.top(me);
+        let frame = *self.top(me);
         me == self.shared.outcome.test_thread && frame.task == 0 && frame.is_in_test
     }
 

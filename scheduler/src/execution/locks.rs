@@ -7,7 +7,7 @@
 use super::frames::Frame;
 use super::threads::Wait;
 use super::{Execution, Values};
-use crate::class::{Class, Owner, Role};
+use crate::class::{Class, Role};
 use crate::lock_methods::{LockRole, Method};
 use crate::shared::{Actor, Certainty, Seen, Site};
 use crate::trace::EntryKind;
@@ -17,9 +17,10 @@ use crate::waits::internal::{Action, Event, Hold, LockKind, Mode, Target, WaitGr
 const AIMED_CALLS: usize = 8;
 
 /// The call of the code under test that a frame is part of.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+// Each call of the test copies it, which is quickest as one word.
+#[repr(u8, align(8))]
 pub(super) enum LockContext {
-    #[default]
     None,
     /// An operation on a lock. The locks of which that one is built are not followed.
     Operation(Method),
@@ -82,7 +83,7 @@ impl LockContext {
 
     /// Returns the context of the call that a function begins, if it begins one.
     #[inline]
-    pub(super) fn begun_by(class: Class, parent: &Frame) -> Option<LockContext> {
+    pub(super) fn begun_by(class: &Class, parent: &Frame) -> Option<LockContext> {
         if class.lock == LockRole::None {
             return (class.role == Role::JoinsTask && parent.is_user).then_some(LockContext::Join);
         }
@@ -115,16 +116,11 @@ impl LockContext {
         })
     }
 
-    /// Returns the context of a callee that begins no call. Code under test inside an operation is a
-    /// raw lock, as in `dashmap`. Inside a wrapper, it is a callback.
+    /// Returns `true` if code under test that runs here is a callback, and so no part of the call.
+    /// Inside an operation it is a raw lock instead, as in `dashmap`.
     #[inline]
-    pub(super) fn inherited_by(self, callee: Owner) -> LockContext {
-        match self {
-            LockContext::Once | LockContext::Wrapper { .. } if callee == Owner::User => {
-                LockContext::None
-            }
-            _ => self,
-        }
+    pub(super) fn has_callbacks(self) -> bool {
+        matches!(self, LockContext::Once | LockContext::Wrapper { .. })
     }
 
     /// Returns `true` if the call is sure to write to its object, so that its reads add nothing.
@@ -205,8 +201,9 @@ impl Execution {
     }
 
     /// Handles the entry of a function for which [`LockContext::begun_by`] has a context.
+    #[inline(never)]
     pub(super) fn begin_lock_call(&mut self, me: usize, role: LockRole, function: usize) {
-        let frame = self.top(me);
+        let frame = *self.top(me);
         let state = &mut self.threads[me].locks;
         let outer = std::mem::take(&mut state.call);
         state.wrapper = None;
@@ -256,7 +253,9 @@ impl Execution {
     }
 
     /// Handles the return of a function that began a call. Its frame is still the innermost.
-    pub(super) fn end_lock_call(&mut self, me: usize, frame: &Frame) {
+    #[inline(never)]
+    pub(super) fn end_lock_call(&mut self, me: usize) {
+        let frame = *self.top(me);
         match frame.context {
             LockContext::Operation(method) => self.end_operation(me, method),
             LockContext::Wrapper { .. } if frame.role == Role::Opaque => self.end_condvar_wait(me),
@@ -331,6 +330,10 @@ impl Execution {
     #[inline]
     pub(super) fn follow_access(&mut self, me: usize, address: usize, values: Values) {
         let context = self.top(me).context;
+        // Only a call's first access and its changes matter.
+        if !values.has_changed() && self.threads[me].locks.call.atomic.is_some() {
+            return;
+        }
         let state = &mut self.threads[me].locks;
         match context {
             LockContext::Operation(method) => {
@@ -350,6 +353,7 @@ impl Execution {
         }
     }
 
+    #[inline(never)]
     fn follow_operation(&mut self, me: usize, method: Method, address: usize, values: Values) {
         let call = &mut self.threads[me].locks.call;
         if let Action::Release(_) = method.action {

@@ -48,15 +48,20 @@ impl Hasher for AddressHasher {
 
 impl Execution {
     /// Notes that a thread touches the object at `address`.
+    #[inline]
     pub(super) fn touch(&mut self, me: usize, address: usize, kind: Access) {
         let frame = self.top(me);
         // A lock also reads the global count of panics, which connects nothing.
         let is_locking = frame.context.always_writes() || frame.role == Role::Commutes;
-        if !frame.touches || (is_locking && kind == Access::Read) {
-            return;
+        if frame.touches && !(is_locking && kind == Access::Read) {
+            self.add_touch(me, address, kind);
         }
+    }
+
+    #[inline(never)]
+    fn add_touch(&mut self, me: usize, address: usize, kind: Access) {
         let actor = self.actor(me);
-        let call = frame.user_call.wrapping_sub(self.symbols.start);
+        let call = self.top(me).user_call.wrapping_sub(self.symbols.start);
         let last = self.objects.entry(address).or_insert(Touch {
             actor,
             call,

@@ -40,7 +40,7 @@ impl Execution {
     /// poll futures by hand and expect them to be ready, so the future of `block_on` only yields while
     /// it holds a lock.
     pub(crate) fn spends_budget(&mut self, me: usize) -> bool {
-        let frame = self.top(me);
+        let frame = *self.top(me);
         let holds_lock = self.may_yield_under_lock(me);
         if !frame.has_user || self.threads[me].batch.settles || (frame.task == 0 && !holds_lock) {
             return false;

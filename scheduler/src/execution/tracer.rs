@@ -121,7 +121,7 @@ impl Execution {
         self.threads[me].tracer.unwind(stack);
         self.trace_errno(me, Some(caller));
         let class = *self.symbols.class(function);
-        let parent = self.top(me);
+        let parent = *self.top(me);
         let tracer = &mut self.threads[me].tracer;
         if class.owner == Owner::Library && parent.is_user {
             tracer.library_function = function;
