@@ -96,16 +96,38 @@ impl Frame {
         self.role = callee.role;
     }
 
+    fn includes_general_code(&self) -> bool {
+        !self.is_owned && self.role != Role::UsesOutside
+    }
+
     /// Returns `true` if a callee needs no frame, because it would inherit everything. Most do.
     #[inline(always)]
     fn includes(&self, callee: &Class) -> bool {
         match (callee.owner, callee.role) {
-            (Owner::Caller, Role::None) => !self.is_owned && self.role != Role::UsesOutside,
+            (Owner::Caller, Role::None) => self.includes_general_code(),
             (Owner::Library, Role::None | Role::Composite) => {
                 !self.is_user && !self.context.is_interested_in(callee.lock)
             }
             _ => false,
         }
+    }
+}
+
+/// A summary of the innermost frame of the thread that last changed its frames. It spares most hooks
+/// the chain of loads that leads to that frame. The default one applies to no call.
+#[derive(Default)]
+pub(super) struct FrameCache {
+    thread: usize,
+    stack: usize,
+    includes_general_code: bool,
+    includes_library: bool,
+}
+
+impl FrameCache {
+    /// Returns `true` if the frame is that of a caller of a thread's function at `stack`.
+    #[inline(always)]
+    fn is_above(&self, thread: usize, stack: usize) -> bool {
+        self.thread == thread && self.stack > stack
     }
 }
 
@@ -197,14 +219,16 @@ pub(crate) fn enter(caller: usize, address: usize, stack: usize) {
 #[inline(never)]
 extern "C" fn enter_slow(caller: usize, address: usize, stack: usize) {
     Then::run(with(|execution, me| {
-        execution.enter(me, caller, address, stack)
+        let then = execution.enter(me, caller, address, stack);
+        execution.cache_frame(me);
+        then
     }));
 }
 
 /// Handles the return of the function whose stack pointer is `stack`.
 #[inline]
 pub(crate) fn leave(stack: usize) {
-    if with(|execution, me| execution.untraced_parent(me, stack).is_some()) == Some(false) {
+    if with(|execution, me| execution.frame_cache.is_above(me, stack)) == Some(false) {
         leave_slow(stack);
     }
 }
@@ -212,7 +236,11 @@ pub(crate) fn leave(stack: usize) {
 // Like the hooks, it cannot unwind, so they can jump to it.
 #[inline(never)]
 extern "C" fn leave_slow(stack: usize) {
-    Then::run(with(|execution, me| execution.leave(me, stack)));
+    Then::run(with(|execution, me| {
+        let then = execution.leave(me, stack);
+        execution.cache_frame(me);
+        then
+    }));
 }
 
 /// Performs an atomic access, with the steps that are due around it. `perform` returns its result,
@@ -253,22 +281,33 @@ impl Execution {
         }
     }
 
-    /// Returns the innermost frame if it is that of a caller of the function at `stack`, and no trace
-    /// is written.
     #[inline(always)]
-    fn untraced_parent(&self, me: usize, stack: usize) -> Option<&Frame> {
-        let frame = self.threads.get(me)?.frames.last()?;
-        (frame.stack > stack && !self.is_traced).then_some(frame)
+    fn cache_frame(&mut self, me: usize) {
+        // A trace looks at every call.
+        if self.is_traced {
+            return;
+        }
+        let frame = self.top(me);
+        let is_coarse = self.shared.plan.granularity != Granularity::Inside;
+        self.frame_cache = FrameCache {
+            thread: me,
+            stack: frame.stack,
+            includes_general_code: is_coarse && frame.includes_general_code(),
+            includes_library: is_coarse && !frame.is_user && !frame.context.has_callbacks(),
+        };
     }
 
     /// Counts a call. Returns `true` if there is nothing else to do for it.
     #[inline(always)]
     fn skips_entry(&mut self, me: usize, address: usize, stack: usize) -> bool {
         self.shared.outcome.n_calls += 1;
-        self.shared.plan.granularity != Granularity::Inside
-            && self
-                .untraced_parent(me, stack)
-                .is_some_and(|parent| parent.includes(self.symbols.class(address)))
+        let callee = self.symbols.class(address);
+        let is_included = match (callee.owner, callee.role) {
+            (Owner::Caller, Role::None) => self.frame_cache.includes_general_code,
+            (Owner::Library, Role::None | Role::Composite) => self.frame_cache.includes_library,
+            _ => false,
+        };
+        is_included && self.frame_cache.is_above(me, stack)
     }
 
     #[inline]

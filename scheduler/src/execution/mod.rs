@@ -41,6 +41,7 @@ pub(crate) struct Execution {
     pub(crate) shared: &'static mut Shared,
     pub(crate) symbols: Symbols,
     threads: Vec<Thread>,
+    frame_cache: frames::FrameCache,
     /// The thread that the last decision picked.
     last: usize,
     /// The number of steps for which that thread has run while another could have.
@@ -110,6 +111,7 @@ impl Execution {
             shared,
             symbols,
             threads: Vec::new(),
+            frame_cache: frames::FrameCache::default(),
             last: 0,
             streak: 0,
             yielding: None,
