@@ -6,6 +6,7 @@ use super::Execution;
 use super::locks::LockContext;
 use super::threads::Wait;
 use crate::class::{Owner, Role};
+use crate::lock_methods::LockRole;
 use crate::shared::LockEvent;
 use crate::sys;
 use crate::trace::{Awaited, Calls, Entry, EntryKind, Object, Origin};
@@ -20,6 +21,8 @@ const PRECOMPILED_FRAMES_MAX: usize = 32;
 pub(super) struct Tracer {
     /// The outermost use of an object. A channel may be built of others, or of a `Notify`.
     call: Option<TracedCall>,
+    /// The operation on a lock inside that call, whose atomics are not those of a `Notify` itself.
+    inner_lock: Option<usize>,
     maker: Option<(usize, Origin)>,
     /// The outermost combinator within the executor's poll, with the number of its own poll.
     combinator: Option<(usize, u64)>,
@@ -46,6 +49,7 @@ impl Tracer {
     /// Forgets the calls at or below `stack`, which have returned or unwound.
     fn unwind(&mut self, stack: usize) {
         self.call.take_if(|call| call.stack <= stack);
+        self.inner_lock.take_if(|start| *start <= stack);
         self.maker.take_if(|(start, _)| *start <= stack);
         self.combinator.take_if(|(start, _)| *start <= stack);
     }
@@ -125,6 +129,11 @@ impl Execution {
         let tracer = &mut self.threads[me].tracer;
         if class.owner == Owner::Library && parent.is_user {
             tracer.library_function = function;
+        }
+        if matches!(class.lock, LockRole::Operation(_))
+            && tracer.call.is_some_and(|call| !call.usage.is_of_channel())
+        {
+            tracer.inner_lock.get_or_insert(stack);
         }
         match class.role {
             Role::PollsTask | Role::Manages => tracer.combinator = None,
@@ -223,10 +232,11 @@ impl Execution {
     /// Follows an atomic access, which may name the object of the running call.
     #[cold]
     pub(super) fn trace_access(&mut self, me: usize, address: usize) {
-        let Some(call) = &mut self.threads[me].tracer.call else {
+        let tracer = &mut self.threads[me].tracer;
+        let Some(call) = &mut tracer.call else {
             return;
         };
-        if call.object.is_some() || !call.names_object {
+        if call.object.is_some() || !call.names_object || tracer.inner_lock.is_some() {
             return;
         }
         let origin = self.shared.trace.origin_of(address);
