@@ -19,16 +19,16 @@ const FOREIGN_FOLDERS: [&str; 5] = ["target", ".git", "dist", "fixtures", "sourc
 const LEFTOVERS: [&str; 2] = [concat!("TO", "DO"), concat!("FIX", "ME")];
 
 /// A Rust file of the workspace.
-struct File {
-    path: String,
-    text: String,
+pub(crate) struct File {
+    pub(crate) path: String,
+    pub(crate) text: String,
 }
 
 fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
-fn own_files() -> Vec<File> {
+pub(crate) fn own_files() -> Vec<File> {
     let mut files = Vec::new();
     collect(&root(), &mut files);
     files.sort_by(|a, b| a.path.cmp(&b.path));
@@ -68,7 +68,7 @@ fn violations(rule: impl Fn(&str) -> Vec<String>) -> Vec<String> {
 }
 
 #[track_caller]
-fn assert_none(violations: &[String]) {
+pub(crate) fn assert_none(violations: &[String]) {
     assert!(
         violations.is_empty(),
         "{} violations:\n{}",

@@ -9,3 +9,4 @@ mod layers;
 mod locks;
 mod released_paths;
 mod static_mutations;
+mod wording;
