@@ -74,9 +74,7 @@ impl Models {
         let execution = execution(site, run, check);
         let failure = execution.failure.as_deref().unwrap_or_default();
         let status = match twins.iter().find(|twin| !twin.is_fine()) {
-            _ if run.is_failure() && symptom.is_none_or(|own| failure.contains(own)) => {
-                Status::Fail
-            }
+            _ if fails_with(run, failure, symptom) => Status::Fail,
             _ if run.is_failure() => {
                 Status::Unresolved(format!("it fails with another symptom: {failure}"))
             }
@@ -142,6 +140,15 @@ impl Models {
             }
         }
     }
+}
+
+/// Returns `true` if a run failed, and has the symptom that the manifest expects, if any.
+pub(super) fn fails_with(run: &ModelRun, message: &str, symptom: Option<&str>) -> bool {
+    let Some(symptom) = symptom else {
+        return run.is_failure();
+    };
+    let is_named = run.failure.iter().any(|failure| failure.is_called(symptom));
+    run.is_failure() && (is_named || message.contains(symptom))
 }
 
 fn build(site: &Site, package: Option<&str>) -> Result<Vec<FoundModel>, String> {

@@ -63,7 +63,7 @@ impl OverlaidTests {
         );
         let unresolved = || Status::Unresolved(format!("under the overlay: {summary}"));
         let (result, status) = match &run.verdict {
-            _ if run.is_failure() && symptom.is_none_or(|own| failure.contains(own)) => {
+            _ if model_runs::fails_with(run, failure, symptom) => {
                 (ExecutionResult::Failed, Status::Fail)
             }
             _ if run.is_failure() => {

@@ -92,6 +92,16 @@ pub struct RelatedLint {
 }
 
 impl Failure {
+    /// Returns `true` if a symptom that a twin or control expects is the name of the failure's kind.
+    /// Such a symptom holds however the message is worded.
+    #[must_use]
+    pub fn is_called(&self, symptom: &str) -> bool {
+        matches!(
+            (&self.kind, symptom),
+            (FailureKind::Deadlock, "deadlock") | (FailureKind::Livelock, "livelock")
+        )
+    }
+
     /// Returns how far a search had to go to find this failure: its number of preemptions, delays
     /// or schedules, as `counted` selects.
     pub(crate) fn counted_in(&self, counted: Counted) -> Option<u64> {

@@ -281,7 +281,8 @@ impl Judgement {
             .map(|failure| failure.message.as_str())
             .or(verdict.cause())
             .unwrap_or_default();
-        if !message.contains(&twin.symptom) {
+        let is_named = failure.is_some_and(|failure| failure.is_called(&twin.symptom));
+        if !is_named && !message.contains(&twin.symptom) {
             return Some(Judgement::OtherSymptom);
         }
 
@@ -362,6 +363,28 @@ mod tests {
             Judgement::of(&twin(), &bounded, verdict, failure).as_ref(),
             Some(expected)
         );
+    }
+
+    #[test]
+    fn a_deadlock_has_that_symptom_in_any_words() {
+        use crate::protocol::failure::FailureKind;
+
+        let twin = Twin {
+            symptom: "deadlock".to_owned(),
+            ..twin()
+        };
+        let search = SearchPlan::Bounded { preemptions: 3 };
+        for (kind, expected) in [
+            (FailureKind::Deadlock, Judgement::Caught),
+            (FailureKind::Panic, Judgement::OtherSymptom),
+        ] {
+            let failure = Failure {
+                kind,
+                ..failure("all tasks wait", Some(1))
+            };
+            let judgement = Judgement::of(&twin, &search, &Verdict::Failed, Some(&failure));
+            assert_eq!(judgement, Some(expected));
+        }
     }
 
     #[test]
