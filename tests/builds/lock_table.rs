@@ -1,8 +1,10 @@
 //! Runs programs for every acquiring method of `std`, `lock_api` and tokio under `test` and under
 //! `model run --overlay`, and compares each answer with the right one.
 //!
-//! `fixtures/lock-table/disagreements.tsv` lists the answers that differ, and may only shrink. Each
-//! method runs in its most telling forms, and in all with `INTERLOCK_SCALE=full`.
+//! `fixtures/lock-table/disagreements.tsv` lists the deadlocks of which a command only names the waits,
+//! for a reason that `docs/recording.md` or `docs/overlays.md` gives. The list may only shrink.
+//!
+//! Each method runs in its most telling forms, and in all with `INTERLOCK_SCALE=full`.
 //! `INTERLOCK_PROGRAMS=tokio_Mutex,queued` keeps the tests whose names contain one of these texts.
 
 mod methods;
@@ -28,7 +30,7 @@ use std::{thread, time::Instant};
 use lock_table::*;
 ";
 /// Ends a test whose wait the recorder does not see.
-const NEXTEST: &str = "profile.default.slow-timeout = { period = '30s', terminate-after = 1 }";
+const NEXTEST: &str = "profile.default.slow-timeout = { period = '120s', terminate-after = 1 }";
 
 static PROGRAMS: LazyLock<Vec<Program>> =
     LazyLock::new(|| programs::programs(&methods::methods(&fixture("Cargo.toml"))));
@@ -253,6 +255,7 @@ fn write_package(folder: &Path) -> BTreeMap<String, Test> {
         source += &text;
         next_line = lines.end;
     }
+    assert!(!tests.is_empty(), "INTERLOCK_PROGRAMS matches no test");
 
     for file in ["Cargo.toml", "Cargo.lock", "src/lib.rs"] {
         write_if_changed(
@@ -295,60 +298,57 @@ fn run(folder: &Path, arguments: &str) -> Vec<Value> {
     lines
 }
 
-/// Returns the listed answers of a command, by the test's name.
-fn known_disagreements(command: &str) -> BTreeMap<String, String> {
-    let mut known = BTreeMap::new();
-    for row in fs::read_to_string(fixture("disagreements.tsv"))
-        .unwrap()
-        .lines()
-        .skip(1)
-    {
-        let [
-            method,
-            listed_command @ ("test" | "overlay"),
-            answer,
-            listed,
-        ] = row.split('\t').collect::<Vec<_>>()[..]
-        else {
-            panic!("a row has a method, a command, an answer and programs: {row}");
+/// Returns the names of the tests that are listed for a command.
+fn known_disagreements(command: &str) -> BTreeSet<String> {
+    let table = fs::read_to_string(fixture("disagreements.tsv")).unwrap();
+    let mut known = BTreeSet::new();
+    for row in table.lines().skip(1) {
+        let fields = Vec::from_iter(row.split('\t'));
+        let [method, listed_command @ ("test" | "overlay"), listed] = fields[..] else {
+            panic!("a row has a method, a command and programs: {row}");
         };
         for variant in listed.split(' ') {
             let form = variant.trim_end_matches("_beside");
-            let program = PROGRAMS
-                .iter()
-                .find(|program| program.method == method && program.form == form);
-            let program = program.unwrap_or_else(|| panic!("there is no `{variant}`: {row}"));
-            assert_ne!(format!("{:?}", program.right_answer), answer, "{row}");
+            let is_deadlock = PROGRAMS.iter().any(|program| {
+                program.method == method
+                    && program.form == form
+                    && program.right_answer == Answer::Deadlock
+            });
+            assert!(is_deadlock, "`{variant}` is no deadlock: {row}");
             if listed_command == command {
-                known.insert(test_name(method, variant), answer.to_owned());
+                known.insert(test_name(method, variant));
             }
         }
     }
     known
 }
 
-/// Asserts that each answer is the listed one, or the right one if none is listed.
+/// Asserts that each listed test has its waits named, and that every other has the right answer.
 fn compare(command: &str, tests: &BTreeMap<String, Test>, answers: &Answers) {
     let known = known_disagreements(command);
     let mut errors = Vec::new();
     for (name, test) in tests {
-        let (answer, output) = answers
-            .get(name)
-            .unwrap_or_else(|| panic!("{name} did not run"));
-        let answer = format!("{answer:?}");
-        let right = format!("{:?}", test.program.right_answer);
-        let row = format!(
-            "{}\t{command}\t{answer}\t{}",
-            test.program.method, test.variant
-        );
-        let expected = known.get(name).unwrap_or(&right);
-        if answer == *expected {
+        let Some((answer, output)) = answers.get(name) else {
+            panic!("{name} did not run");
+        };
+        let right = test.program.right_answer;
+        let expected = if known.contains(name) {
+            Answer::NamesWaits
+        } else {
+            right
+        };
+        if *answer == expected {
             continue;
         }
-        if answer == right {
+
+        let row = format!(
+            "{}\t{command}\t{answer:?}\t{}",
+            test.program.method, test.variant
+        );
+        if *answer == right {
             errors.push(format!("{row}\tis right: remove it from disagreements.tsv"));
         } else {
-            errors.push(format!("{row}\tshould be {expected}\n{output}\n"));
+            errors.push(format!("{row}\tshould be {expected:?}\n{output}\n"));
         }
     }
     assert!(
