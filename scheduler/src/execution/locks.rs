@@ -554,6 +554,15 @@ impl Execution {
             (LockContext::Once, Some(once)) => {
                 self.request(me, Target::Lock(once, Mode::Write), Certainty::Certain);
             }
+            // `Once::wait` is precompiled, so only its futex tells which `Once` it waits for.
+            _ if self
+                .graph
+                .holds_of(futex)
+                .iter()
+                .any(|hold| hold.site.is_once) =>
+            {
+                self.request(me, Target::Lock(futex, Mode::Write), Certainty::Certain);
+            }
             // A condition variable of `std` was notified, and waits for its mutex.
             _ if thread
                 .locks
