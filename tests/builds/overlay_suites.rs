@@ -104,6 +104,21 @@ fn a_cycle_counts_with_any_delay_and_names_its_wrapped_locks() {
 }
 
 #[test]
+fn a_deadlock_names_its_lint_and_the_findings_of_check() {
+    for (name, lint) in [
+        ("tests::shelves_in_two_orders", "lock-order-inversion"),
+        ("a_mean_that_reads_twice", "recursive-read"),
+        ("a_sweep_in_place", "dashmap-mutation-in-iteration"),
+    ] {
+        let lints = &line_of(name)["failure"]["lints"];
+        assert_eq!(lints[0]["id"], lint, "{name}: {lints}");
+        assert!(lints[0]["findings"][0].is_string(), "{name}: {lints}");
+    }
+    let lints = &line_of("a_scope_that_ends_under_an_attempted_lock")["failure"]["lints"];
+    assert_eq!(lints[0]["id"], "guard-held-over-blocking-wait");
+}
+
+#[test]
 fn scopes_and_async_locks_form_cycles_too() {
     check_found(
         "a_scope_that_ends_under_an_attempted_lock",

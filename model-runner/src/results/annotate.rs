@@ -158,7 +158,7 @@ impl StaticFacts {
         }
 
         failure.lints.clear();
-        for (id, because) in deadlock_lints(&failure.steps) {
+        for (id, because) in deadlock_lints(failure) {
             let mut findings = Vec::new();
             for finding in self.findings.iter().filter(|finding| finding.lint == id) {
                 let shares_lock = finding

@@ -6,6 +6,7 @@ use interlock_waits::internal::{
     BlockReason, Edge, Event, Mode, Target, WaitGraph, disjoint_cycles,
 };
 
+use crate::protocol::failure::{Failure, FailureKind};
 use crate::protocol::step::{FailureStep, ObjectKey, ObjectKind, StepKind};
 
 /// The methods of a concurrent map and its iterators that hold a shard during an iteration.
@@ -16,8 +17,8 @@ type Graph<'a> = WaitGraph<&'a str, ObjectKey, &'a FailureStep>;
 type GraphEdge<'a> = Edge<&'a str, ObjectKey, &'a FailureStep>;
 
 /// Returns the id of each lint that covers the stuck steps, with the reason.
-pub(crate) fn deadlock_lints(steps: &[FailureStep]) -> BTreeMap<&'static str, String> {
-    let stuck = Vec::from_iter(steps.iter().filter(|step| step.is_stuck()));
+pub(crate) fn deadlock_lints(failure: &Failure) -> BTreeMap<&'static str, String> {
+    let stuck = Vec::from_iter(failure.steps.iter().filter(|step| step.is_stuck()));
     let graph = final_graph(&stuck);
     let edges = Vec::from_iter(graph.waits().flat_map(|wait| graph.edges(wait)));
 
@@ -41,13 +42,23 @@ pub(crate) fn deadlock_lints(steps: &[FailureStep]) -> BTreeMap<&'static str, St
         reason,
     } in edges
     {
-        if matches!(reason, BlockReason::Guard(..))
-            && wait.site.is_on_blocking_lock()
-            && blocker != wait.waiter
-            && stuck.iter().any(|step| step.task == blocker && step.awaits)
-        {
-            let reason = format!("{blocker} awaits and holds what {} waits for", wait.waiter);
-            lints.entry("guard-across-await").or_insert(reason);
+        if !matches!(reason, BlockReason::Guard(..)) || blocker == wait.waiter {
+            continue;
+        }
+        for step in stuck.iter().filter(|step| step.task == blocker) {
+            if step.awaits && wait.site.is_on_blocking_lock() {
+                let reason = format!("{blocker} awaits and holds what {} waits for", wait.waiter);
+                lints.entry("guard-across-await").or_insert(reason);
+            } else if failure.kind == FailureKind::Deadlock
+                && step.kind == StepKind::Stuck
+                && !step.is_on_lock()
+            {
+                // The steps do not say who would end a wait for a scope or channel, so no cycle shows.
+                let reason = format!("{blocker} waits and holds what {} waits for", wait.waiter);
+                lints
+                    .entry("guard-held-over-blocking-wait")
+                    .or_insert(reason);
+            }
         }
     }
     lints
