@@ -22,6 +22,9 @@ pub(super) const DEPTH_MAX: usize = 4;
 /// The most calls that a trace follows in all, nearest first.
 const N_FRAMES_MAX: usize = 400;
 
+/// The most functions of one name that an unresolved call is guessed to reach.
+const N_NAMESAKES_MAX: usize = 3;
+
 /// The events of one function.
 pub(crate) struct Trace<'t> {
     pub(crate) workspace: &'t Workspace,
@@ -68,10 +71,14 @@ impl<'t> Trace<'t> {
         Trace::with_renames(trees, Some(function), Renames::new())
     }
 
-    /// Like [`Trace::of`], but an unresolved call also leads to the workspace's only function of its name.
+    /// Like [`Trace::of`], but an unresolved call also leads to the workspace's functions of its name.
     pub(crate) fn with_guesses(trees: &'t Trees<'t>, function: &Function) -> Trace<'t> {
         Trace::build(trees, Some(function), Renames::new(), |event| {
-            resolved_callee(event).or_else(|| guessed_callee(trees.workspace(), event))
+            [
+                resolved_callee(event),
+                guessed_callees(trees.workspace(), event),
+            ]
+            .concat()
         })
     }
 
@@ -87,7 +94,7 @@ impl<'t> Trace<'t> {
         trees: &'t Trees<'t>,
         function: Option<&Function>,
         renames: Renames,
-        callee_of: impl Fn(&EventData<'t>) -> Option<BodyId>,
+        callees_of: impl Fn(&EventData<'t>) -> Vec<BodyId>,
     ) -> Trace<'t> {
         let root = function.and_then(|function| trees.of(*function.bodies.first()?));
         let mut trace = Trace {
@@ -102,7 +109,7 @@ impl<'t> Trace<'t> {
             let first = trace.events.len();
             trace.add_events(frame, trace.frames[frame].root);
             for idx in first..trace.events.len() {
-                if let Some(target) = callee_of(&trace.events[idx]) {
+                for target in callees_of(&trace.events[idx]) {
                     trace.events[idx].callee = trace.add_callee(trees, idx, target);
                 }
             }
@@ -411,24 +418,28 @@ impl<'a, 't> Event<'a, 't> {
     }
 }
 
-/// Returns the only function that an event can call.
-fn resolved_callee(event: &EventData<'_>) -> Option<BodyId> {
+/// Returns the function that an event calls, if only one is possible.
+fn resolved_callee(event: &EventData<'_>) -> Vec<BodyId> {
     match event.node.targets()[..] {
-        [target] if event.operation.role == Role::Call => Some(target),
-        _ => None,
+        [target] if event.operation.role == Role::Call => vec![target],
+        _ => Vec::new(),
     }
 }
 
-fn guessed_callee(workspace: &Workspace, event: &EventData<'_>) -> Option<BodyId> {
-    let PointKind::Call(call) = &event.node.point()?.kind else {
-        return None;
-    };
+fn guessed_callees(workspace: &Workspace, event: &EventData<'_>) -> Vec<BodyId> {
+    let is_unresolved = event.node.point().is_some_and(
+        |point| matches!(&point.kind, PointKind::Call(call) if call.dispatch == Dispatch::Unknown),
+    );
     // A name such as `send` is far more often a library's.
-    if call.dispatch != Dispatch::Unknown || event.operation.role.synchronises() {
-        return None;
+    if !is_unresolved || event.operation.role.synchronises() {
+        return Vec::new();
     }
-    match workspace.find_functions(event.operation.name)[..] {
-        [function] => function.bodies.first().copied(),
-        _ => None,
+    let namesakes = workspace.find_functions(event.operation.name);
+    if namesakes.len() > N_NAMESAKES_MAX {
+        return Vec::new();
     }
+    namesakes
+        .iter()
+        .filter_map(|function| function.bodies.first().copied())
+        .collect()
 }
