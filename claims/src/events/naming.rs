@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use interlock_source::internal::{NodeFacts, argument, derivation, is_view};
+use interlock_source::internal::{NodeFacts, derivation, is_view};
 use interlock_source::{Acquisition, LockClass, Node, NodeKind};
 
 use super::roles::is_workspace_call;
@@ -141,7 +141,13 @@ impl<'t> Naming<'_, 't> {
 
     fn passed_for(self, parameter: Node<'t>) -> Option<(Self, Node<'t>)> {
         let (call, calls) = self.calls.split_last()?;
-        Some((Naming { calls, ..self }, argument(parameter, *call)?))
+        // The trace has chosen the callee, so this holds for a guessed call too.
+        let binding = parameter.binding()?;
+        let function = binding
+            .parent()
+            .filter(|owner| owner.kind() == NodeKind::Function)?;
+        let position = function.children().position(|child| child == binding)?;
+        Some((Naming { calls, ..self }, call.child(position)?))
     }
 
     pub(super) fn renamed(self, name: String) -> String {

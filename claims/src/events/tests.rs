@@ -462,6 +462,10 @@ fn an_unresolved_call_that_may_have_the_event_is_a_doubt() {
         for (body, expected) in [
             ("self.ring();", "pass"),
             ("unknown!().ring();", "unresolved"),
+            (
+                "unknown!().toll(&self.filled); @ fn toll(&self, bell: &Condvar) { bell.notify_all() }",
+                "unresolved",
+            ),
             ("unknown!().plain(n);", "fail"),
         ] {
             let status = statuses(&version(body), &manifest.claims[0].methods).remove(0);
