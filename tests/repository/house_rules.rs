@@ -366,9 +366,14 @@ fn nothing_is_left_for_later() {
 
 #[test]
 fn only_reports_serialize() {
-    // Private formats are serialised by their owners: the analysis cache, and the engine's storage
-    // and responses.
-    let owners = ["reports/", "source-model/src/", "engine/src/"];
+    // Private formats are serialised by their owners: the analysis cache, the engine's storage and
+    // responses, and the compiler wrapper's report to the command.
+    let owners = [
+        "reports/",
+        "source-model/src/",
+        "engine/src/",
+        "model-runner/src/build/wrapper/patch_report.rs",
+    ];
     let is_owned = |violation: &String| owners.iter().any(|owner| violation.starts_with(owner));
     let elsewhere = violations(serializing)
         .into_iter()
