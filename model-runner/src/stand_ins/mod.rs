@@ -5,7 +5,7 @@
 //! the user's packages, with manifests that replace `std`, tokio, `parking_lot`, dashmap and rand
 //! by other crates under the same names.
 //!
-//! Where the scheduler does not run, `model-runner/src/overlay` generates a workspace that builds
+//! Where the scheduler does not run, `model-runner/src/stand_ins` generates a workspace that builds
 //! the user's sources against shuttle's stand-ins, with the embedded `sync` and `loom-models`. A
 //! replay reads its steps from the stack (`explore/watch`) and from shuttle's trace
 //! (`explore/trace`).

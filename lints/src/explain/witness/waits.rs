@@ -179,7 +179,7 @@ fn add_wait(
         // A scope, a pool's job and the holder of a permit also release their waiter by ending.
         Some((_, Awaited::End)) | None => (Op::Join(provider, Wait::Thread), None),
     };
-    builder.push(waiter, op, Caption::new(&step.place, &step.message()));
+    builder.push(waiter, op, Caption::new(&step.place, step.message()));
     provide
 }
 
