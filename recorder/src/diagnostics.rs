@@ -1,7 +1,7 @@
 //! The errors that an actor has met, which only the report of a hang reads.
 
 use std::fmt::Debug;
-use std::io::{self, ErrorKind};
+use std::io::{self, Cursor, ErrorKind, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 
@@ -56,11 +56,35 @@ pub(crate) fn last_os_error() -> Option<i32> {
 
 /// Returns the start of an error's text, on one line.
 pub(crate) fn error_text(error: &dyn Debug) -> Option<String> {
+    // A full buffer is an error, which ends the formatting of a huge or cyclic value.
+    let mut buffer = Cursor::new([0; 2 * N_ERROR_CHARS_MAX]);
     // The program has not asked for this text, so a panic in its `Debug` must not reach it.
-    let text = catch_unwind(AssertUnwindSafe(|| format!("{error:?}"))).ok()?;
+    let _ = catch_unwind(AssertUnwindSafe(|| write!(buffer, "{error:?}"))).ok()?;
+    let text = String::from_utf8_lossy(&buffer.get_ref()[..buffer.position() as usize]);
     let mut text = Vec::from_iter(text.split_whitespace()).join(" ");
     if let Some((end, _)) = text.char_indices().nth(N_ERROR_CHARS_MAX) {
         text.replace_range(end.., "..");
     }
     Some(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fmt;
+
+    struct Endless;
+
+    impl fmt::Debug for Endless {
+        fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.debug_tuple("Endless").field(self).finish()
+        }
+    }
+
+    #[test]
+    fn the_text_of_a_cyclic_error_ends() {
+        assert_eq!(
+            super::error_text(&Endless),
+            Some("Endless(".repeat(50) + "..")
+        );
+    }
 }
