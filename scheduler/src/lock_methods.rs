@@ -40,6 +40,8 @@ pub(crate) struct Method {
     pub(crate) action: Action,
     /// `true` for the methods of [`YIELDING_BLOCKING`] and [`YIELDING_ASYNC`].
     pub(crate) offers_yield: bool,
+    /// `true` if programs hand the guard to other threads or tasks: an async one, or one with an `Arc`.
+    pub(crate) has_movable_guard: bool,
 }
 
 impl Method {
@@ -48,6 +50,7 @@ impl Method {
         kind: LockKind::Raw,
         action: Action::Release(Mode::Write),
         offers_yield: false,
+        has_movable_guard: false,
     };
 
     fn of(row: &Operation) -> Method {
@@ -59,6 +62,7 @@ impl Method {
         Method {
             kind: row.kind,
             action: row.action,
+            has_movable_guard: row.kind.is_async() || row.method.contains("_arc"),
             offers_yield: is_listed && matches!(row.owner, "Mutex" | "RwLock"),
         }
     }

@@ -481,6 +481,10 @@ pub(crate) struct Site {
     pub(crate) certainty: Certainty,
     pub(crate) is_async: bool,
     pub(crate) is_once: bool,
+    /// `true` if the guard may be sent or given to a new thread or task.
+    pub(crate) is_movable: bool,
+    /// `true` if the guard is movable, and its holder has spawned since.
+    pub(crate) may_be_with_child: bool,
     /// `true` if the guard counts as a thread's, but belongs to one of its tasks.
     pub(crate) is_of_local_task: bool,
     /// The mode in which the guard lets the future of `block_on` yield.
@@ -500,6 +504,18 @@ pub(crate) fn apply_observed<O: Copy + Ord, S: Copy>(
 ) {
     if let waits::Event::Acquire(lock, Mode::Write, _) = event {
         graph.forget_holds(lock);
+    }
+    // The hooks do not say which of an actor's guards is dropped. To keep an upgradable one in place
+    // of a plain read could invent a cycle.
+    if let waits::Event::Release(lock) = event {
+        let holds = graph.holds_of(lock);
+        if holds.len() > 1
+            && holds
+                .iter()
+                .any(|hold| hold.holder == actor && hold.mode == Mode::Upgradable)
+        {
+            graph.apply(actor, waits::Event::Convert(lock, Mode::Read));
+        }
     }
     graph.apply(actor, event);
 }

@@ -1,4 +1,5 @@
-//! Tests the overlay's account of a hang without a lock cycle, and its notes on unknown lock methods.
+//! Tests the overlay's account of a hang without a lock cycle, its doubts about cycles, and its notes
+//! on unknown lock methods.
 
 use super::overlay::{check_note, check_passes, line_of};
 
@@ -105,4 +106,14 @@ fn a_deadlock_names_its_lint() {
         let failure = &line_of(name)["failure"];
         assert!(failure["lints"].to_string().contains(lint), "{failure}");
     }
+}
+
+#[test]
+fn a_guard_that_has_moved_or_ended_closes_no_cycle() {
+    check_passes(&[
+        "a_guard_that_is_sent",
+        "a_guard_that_goes_to_a_child",
+        "an_upgradable_read_that_ends_first",
+        "an_initialiser_that_panics",
+    ]);
 }

@@ -171,6 +171,14 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
         self.locks.iter().copied().zip(&self.holds)
     }
 
+    /// Returns the sites of an actor's guards.
+    pub fn guard_sites_mut(&mut self, actor: A) -> impl Iterator<Item = &mut S> {
+        self.holds
+            .iter_mut()
+            .filter(move |hold| hold.holder == actor)
+            .map(|hold| &mut hold.site)
+    }
+
     /// Returns the waits of an actor.
     pub fn waits_of(&self, actor: A) -> &[Wait<A, O, S>] {
         self.waits.get(&actor).map_or(&[], Vec::as_slice)

@@ -138,6 +138,12 @@ impl Execution {
             {
                 Certainty::Possible
             }
+            // An actor that locks again after a spawn may be waiting for its child to finish.
+            BlockReason::Guard(_, guard)
+                if guard.may_be_with_child && edge.blocker == edge.wait.waiter =>
+            {
+                Certainty::Possible
+            }
             BlockReason::Guard(_, guard) => wait.certainty.min(guard.certainty),
             // Tokio's queue is first in, first out, so this reader has its permit and is about to be
             // polled: <https://docs.rs/tokio/1/tokio/sync/struct.RwLock.html>.

@@ -7,6 +7,7 @@ use super::threads::{Pause, Wait, step, yield_now};
 use super::{Execution, N_PROCESSORS, block, switch, with};
 use crate::class::{Class, Owner, Role};
 use crate::shared::{EventKind, Granularity, Seen, Stop};
+use crate::trace_roles::{End, TraceRole, Use};
 
 /// The number of atomic accesses after which an operation is taken to be spinning.
 const ACCESSES_MAX: u32 = 2_000;
@@ -94,6 +95,11 @@ impl Frame {
         self.is_in_worker |= callee.role == Role::RunsWorker;
         self.is_owned = is_owned;
         self.role = callee.role;
+    }
+
+    /// Returns `true` for the closure through which a `Once` runs its initialiser.
+    pub(super) fn is_initialiser(&self) -> bool {
+        self.begins_context && self.context == LockContext::None
     }
 
     fn includes_general_code(&self) -> bool {
@@ -327,7 +333,9 @@ impl Execution {
     #[inline]
     fn push_frame(&mut self, me: usize, caller: usize, address: usize, stack: usize) -> Then {
         let class = self.symbols.class(address);
-        let Class { owner, role, .. } = *class;
+        let Class {
+            owner, role, trace, ..
+        } = *class;
         let thread = &mut self.threads[me];
         thread
             .frames
@@ -353,6 +361,12 @@ impl Execution {
         }
         if begins_context {
             self.begin_lock_call(me, self.symbols.class(address).lock, address);
+        }
+        if is_called_by_user && trace == TraceRole::Uses(Use::Transfer(End::Sender)) {
+            self.note_send(me);
+        }
+        if role == Role::CreatesTask {
+            self.note_spawn(me);
         }
         if owner == Owner::Library && is_called_by_user {
             self.threads[me].operation = Operation {

@@ -181,6 +181,7 @@ impl Execution {
 
     /// Notes that a thread has started another. Of nested scopes, the outermost waits for it in any case.
     pub(crate) fn spawned(&mut self, me: usize, child: usize) {
+        self.note_spawn(me);
         let frames = &self.threads[me].frames;
         let scope = frames
             .iter()
@@ -198,6 +199,45 @@ impl Execution {
                 scope,
             },
         );
+    }
+
+    /// Notes that a message may carry the sender's guards to anyone.
+    #[inline(never)]
+    pub(super) fn note_send(&mut self, me: usize) {
+        self.doubt_movable_guards(me, |guard| guard.certainty = Certainty::Possible);
+    }
+
+    /// Notes that a new thread or task may have its spawner's guards.
+    #[inline(never)]
+    pub(super) fn note_spawn(&mut self, me: usize) {
+        self.doubt_movable_guards(me, |guard| guard.may_be_with_child = true);
+    }
+
+    fn doubt_movable_guards(&mut self, me: usize, doubt: fn(&mut Site)) {
+        for actor in [self.actor(me), self.blocked_actor(me)] {
+            self.graph
+                .guard_sites_mut(actor)
+                .filter(|guard| guard.is_movable)
+                .for_each(doubt);
+        }
+    }
+
+    /// Releases the `Once`s whose initialisers have panicked, and so have not returned through a hook.
+    fn release_unwound_initialisers(&mut self, me: usize) {
+        while let Some(&(stack, once)) = self.threads[me].locks.initialisers.last() {
+            let thread = &mut self.threads[me];
+            if thread
+                .frames
+                .iter()
+                .any(|frame| frame.stack == stack && frame.is_initialiser())
+            {
+                break;
+            }
+            thread.locks.initialisers.pop();
+            if latest_hold(&self.graph, once, self.blocked_actor(me)).is_some() {
+                self.release_blocking(me, once);
+            }
+        }
     }
 
     /// Handles the entry of a function for which [`LockContext::begun_by`] has a context.
@@ -454,6 +494,7 @@ impl Execution {
         }
         let site = Site {
             yields_in: method.offers_yield.then_some(mode),
+            is_movable: method.has_movable_guard,
             ..self.guard_site(me, method.kind)
         };
         if site.is_async
@@ -525,6 +566,7 @@ impl Execution {
 
     /// Notes that a thread blocks. A wait with a deadline closes no cycle.
     pub(super) fn blocks_on(&mut self, me: usize, wait: &Wait, deadline_ns: Option<u64>) {
+        self.release_unwound_initialisers(me);
         let state = &mut self.threads[me].locks;
         state.call.deadline_ns = deadline_ns.or(state.call.deadline_ns);
         match wait {
