@@ -371,7 +371,8 @@ fn report(route: &Route<'_>, body: &Body, span: Span, name: &str, harm: &str) ->
         primary,
         format!("`{name}` {harm}"),
     )
-    .with_subject(name).through(&route.chain)
+    .with_subject(name)
+    .through(&route.chain)
     .because(blocking, format!("`{name}` blocks here"))
     .with_help("await an async counterpart, or move the call into `spawn_blocking`")
 }

@@ -63,26 +63,57 @@ declare_lint! {
 
 /// A call that may run code which it does not name.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum ForeignCall { Callback, Wake, DropOfTasks, DropOfUpgraded }
+enum ForeignCall {
+    Callback,
+    Wake,
+    DropOfTasks,
+    DropOfUpgraded,
+}
 
-impl ForeignCall { fn description(self) -> &'static str { match self { ForeignCall::Callback => "a callback runs",
-ForeignCall::Wake => "a task is woken",
-ForeignCall::DropOfTasks => "queued tasks are dropped",
-ForeignCall::DropOfUpgraded => "an upgraded `Weak` is dropped",
- } } }
+impl ForeignCall {
+    fn description(self) -> &'static str {
+        match self {
+            ForeignCall::Callback => "a callback runs",
+            ForeignCall::Wake => "a task is woken",
+            ForeignCall::DropOfTasks => "queued tasks are dropped",
+            ForeignCall::DropOfUpgraded => "an upgraded `Weak` is dropped",
+        }
+    }
+}
 
 /// The code that needs the lock during a [`ForeignCall`].
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Contender { WokenTask, Closure, Waker, Drop, Listener, Setter, Workers }
+enum Contender {
+    WokenTask,
+    Closure,
+    Waker,
+    Drop,
+    Listener,
+    Setter,
+    Workers,
+}
 
-impl Contender { fn description(self) -> &'static str { match self { Contender::WokenTask => "the woken task only tries the lock here, fails, and is not woken again",
-Contender::Closure => "a registered closure takes the lock here, and waits for its own caller",
-Contender::Waker => "the waker takes the lock here, and waits for its own caller",
-Contender::Drop => "if that was the last reference, `Drop` waits for the lock here for ever",
-Contender::Listener => "a listener takes the lock here, and waits for its own caller",
-Contender::Setter => "a callback that calls this setter waits for its own caller",
-Contender::Workers => "the other workers wait for the queue here, so one job runs at a time",
- } } }
+impl Contender {
+    fn description(self) -> &'static str {
+        match self {
+            Contender::WokenTask => {
+                "the woken task only tries the lock here, fails, and is not woken again"
+            }
+            Contender::Closure => {
+                "a registered closure takes the lock here, and waits for its own caller"
+            }
+            Contender::Waker => "the waker takes the lock here, and waits for its own caller",
+            Contender::Drop => {
+                "if that was the last reference, `Drop` waits for the lock here for ever"
+            }
+            Contender::Listener => "a listener takes the lock here, and waits for its own caller",
+            Contender::Setter => "a callback that calls this setter waits for its own caller",
+            Contender::Workers => {
+                "the other workers wait for the queue here, so one job runs at a time"
+            }
+        }
+    }
+}
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
@@ -109,14 +140,18 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 let wanted = &effect.acquisition;
                 let is_new =
                     taker.id != holder.id && !reentries.contains(&(guard.span, wanted.span));
-                let contender = is_new.then(|| harm(&trees, (call, what, held), taker, effect))??;
+                let contender =
+                    is_new.then(|| harm(&trees, (call, what, held), taker, effect))??;
                 Some((place(wanted.span, &effect.item), contender))
             });
             let Some((opponent, contender)) = opponent.or_else(|| job_queue(call, held)) else {
                 continue;
             };
             // A file usually repeats the design of its setters.
-            if !seen.insert((call.span().file, (contender != Contender::Setter).then_some(call.id()))) {
+            if !seen.insert((
+                call.span().file,
+                (contender != Contender::Setter).then_some(call.id()),
+            )) {
                 continue;
             }
 
@@ -124,7 +159,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 .child(0)
                 .filter(|_| what == ForeignCall::Callback)
                 .and_then(Object::containing);
-            let what = what.description(); let finding = Finding::new(
+            let what = what.description();
+            let finding = Finding::new(
                 &LINT,
                 Certainty::Derived,
                 place_of(call),
@@ -219,19 +255,18 @@ fn harm<'t>(
     };
 
     match name {
-        _ if wakes && effect.acquisition.wait == Wait::Never => name
-            .starts_with("poll")
-            .then_some(Contender::WokenTask),
+        _ if wakes && effect.acquisition.wait == Wait::Never => {
+            name.starts_with("poll").then_some(Contender::WokenTask)
+        }
         _ if !blocks(&held.acquisition, &effect.acquisition) => None,
-        _ if taker.kind == BodyKind::Closure => (call.kind() == NodeKind::ValueCall
-            && is_stored(code()?))
-        .then_some(Contender::Closure),
+        _ if taker.kind == BodyKind::Closure => {
+            (call.kind() == NodeKind::ValueCall && is_stored(code()?)).then_some(Contender::Closure)
+        }
         // A dropped future may wake another task.
         "wake" | "wake_by_ref" => (code()?.child(0)?.ty().name() == "Arc"
             && (wakes || drops_owner()))
         .then_some(Contender::Waker),
-        "drop" => (upgrades(call) && drops_owner())
-            .then_some(Contender::Drop),
+        "drop" => (upgrades(call) && drops_owner()).then_some(Contender::Drop),
         _ if what != ForeignCall::Callback => None,
         _ if call.targets().contains(&taker.id) => derivation(value)
             .any(|source| is_guard(source, held))
@@ -257,10 +292,7 @@ fn job_queue(call: Node<'_>, held: &Held) -> Option<(Place, Contender)> {
     );
     let receive = sources.find(|source| source.name().starts_with("recv"))?;
     sources.find(|source| is_guard(*source, held))?;
-    Some((
-        place_of(receive),
-        Contender::Workers,
-    ))
+    Some((place_of(receive), Contender::Workers))
 }
 
 fn is_same_slot(trees: &Trees<'_>, stored: Node<'_>, called: Node<'_>) -> bool {

@@ -87,8 +87,8 @@ struct Cancellation<'t> {
 struct Loss<'t> {
     start: Reached<'t>,
     message: String,
-/// The call or object whose progress is lost.
-subject: String,
+    /// The call or object whose progress is lost.
+    subject: String,
     /// The await at which the future is dropped, unless it is `start` itself.
     pause: Option<Node<'t>>,
     help: &'static str,
@@ -231,7 +231,8 @@ fn lost_progress<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> O
         };
         Some(Loss {
             start,
-            message, subject: name.to_owned(),
+            message,
+            subject: name.to_owned(),
             pause,
             help: "keep the future across turns, or race only a step that is cancel safe",
         })
@@ -355,7 +356,8 @@ fn lost_undo<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> Optio
         })?;
         Some(Loss {
             start: start.clone(),
-            message: format!("the change to `{}` is never undone", object.name()), subject: object.name().to_owned(),
+            message: format!("the change to `{}` is never undone", object.name()),
+            subject: object.name().to_owned(),
             pause: Some(pause),
             help: "undo the change in the `Drop` of a guard",
         })
@@ -366,7 +368,8 @@ fn finding(cancellation: &Cancellation<'_>, loss: &Loss<'_>) -> Finding {
     let assumption = Certainty::Assumed("the future is dropped half-way".to_owned());
     let message = format!("{} when its future is dropped", loss.message);
     let mut finding = Finding::new(&LINT, assumption, place_of(loss.start.node), message)
-        .with_subject(&loss.subject).reaching(&loss.start, &loss.message);
+        .with_subject(&loss.subject)
+        .reaching(&loss.start, &loss.message);
     if let Some(pause) = loss.pause {
         finding = finding.because(place_of(pause), "the future is suspended here");
     }

@@ -2,8 +2,8 @@
 
 use interlock_source::OrderStep;
 
-use crate::findings::step::StepKind;
 use crate::findings::finding::{Finding, place};
+use crate::findings::step::StepKind;
 use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -70,7 +70,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 at(&breach.at),
                 &breach.at.message,
             );
-            finding.fingerprint.clone_from(&order.id); finding.subject = quoted_name(&breach.at);
+            finding.fingerprint.clone_from(&order.id);
+            finding.subject = quoted_name(&breach.at);
             for step in &breach.steps {
                 finding = finding.with_step(kind_of(step), at(step), &step.message);
             }
@@ -80,7 +81,13 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 }
 
 /// Returns the event or callee that a step names. An `OrderStep` has it only in its text.
-fn quoted_name(step: &OrderStep) -> Option<String> { step.message.split('`').nth(1).map(str::to_owned) }
+fn quoted_name(step: &OrderStep) -> Option<String> {
+    step.message.split('`').nth(1).map(str::to_owned)
+}
 
 fn kind_of(step: &OrderStep) -> StepKind {
-match quoted_name(step) { Some(callee) if step.message.starts_with("calls `") => StepKind::Call(callee), _ => StepKind::Plain } }
+    match quoted_name(step) {
+        Some(callee) if step.message.starts_with("calls `") => StepKind::Call(callee),
+        _ => StepKind::Plain,
+    }
+}

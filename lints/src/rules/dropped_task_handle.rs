@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_source::internal::{NodeFacts, creations, derivation};
 use interlock_source::{Node, NodeKind, Operation, Primitive, Span, Trees, Workspace};
 
-use crate::findings::step::StepKind;
 use super::task_outlives_owner::{self, Enders, enders, outliving};
 use crate::findings::allow_comments::is_allowed;
 use crate::findings::finding::{Finding, place_of};
+use crate::findings::step::StepKind;
 use crate::queries::calls::{calls_of, function_of, owner_and_name, run_by};
 use crate::queries::handle_uses::HandleUse;
 use crate::queries::looping_tasks::{LoopingTask, exits};
@@ -282,7 +282,8 @@ fn blocks_exit<'t>(
         .any(|(kind, at)| *kind == HandleUse::Other && (at.precedes(exit) || exit.contains(*at)));
     (!is_joined).then(|| {
         let message = "this blocking task keeps the process alive after `main` has returned";
-        report(task.spawn, message, "run the loop in a thread of its own").with_subject("main")
+        report(task.spawn, message, "run the loop in a thread of its own")
+            .with_subject("main")
             .because(place_of(exit), "the program may fail here")
             .because(
                 place_of(looping.main_loop),
@@ -405,9 +406,13 @@ fn owned<'t>(
     }
 
     let mut finding = report(task.spawn, &found.message, &found.help.text()?);
-// A baseline's entry for a dropped handle has no subject. The released `Finding` shows that by
-// quoting no name.
-if is_dropped { finding.message.retain(|char| char != '`'); } else { finding.subject = found.subject; }
+    // A baseline's entry for a dropped handle has no subject. The released `Finding` shows that by
+    // quoting no name.
+    if is_dropped {
+        finding.message.retain(|char| char != '`');
+    } else {
+        finding.subject = found.subject;
+    }
     finding.steps.extend(found.steps);
     finding.certainty = found.certainty;
     Some(finding)
@@ -491,11 +496,14 @@ fn unguarded<'t>(
         return None;
     }
 
-    let name = owner.rsplit("::").next()?; let message = format!("dropping `{name}` only detaches this task");
-    let finding = report(task.spawn, &message, "stop the task in `Drop`").with_subject(name).because(
-        place_of(field),
-        "the handle is kept here, by a type without `Drop`",
-    );
+    let name = owner.rsplit("::").next()?;
+    let message = format!("dropping `{name}` only detaches this task");
+    let finding = report(task.spawn, &message, "stop the task in `Drop`")
+        .with_subject(name)
+        .because(
+            place_of(field),
+            "the handle is kept here, by a type without `Drop`",
+        );
     Some(
         finding
             .because(

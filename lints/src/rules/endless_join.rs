@@ -155,7 +155,8 @@ fn open_channel<'t>(
         "this waits until a channel closes, but its sender `{name}` is still alive: the wait never ends"
     );
     let at = |node: Node<'t>| place_of(node.child(0).filter(|_| node.is_loop()).unwrap_or(node));
-    let finding = Finding::new(&LINT, Certainty::Derived, at(waiter), message).with_subject(name)
+    let finding = Finding::new(&LINT, Certainty::Derived, at(waiter), message)
+        .with_subject(name)
         .because(place_of(holder), "this sender is still alive")
         .because(
             at(drain),

@@ -4,8 +4,8 @@
 use interlock_source::internal::{NodeFacts, creations};
 use interlock_source::{LockFamily, Mode, Node, NodeKind, Primitive, Trees, Wait};
 
-use crate::findings::step::StepKind;
 use crate::findings::finding::{Finding, place_of};
+use crate::findings::step::StepKind;
 use crate::queries::polled::{
     Reached, awaits, bound_to, branch_polling, is_timeout, leaves, other_branches,
     polling_functions, reach, timeout_handler,
@@ -57,8 +57,6 @@ declare_lint! {
         subject: Subject::Calls,
     }
 }
-
-
 
 /// Adapters that do not poll their stream while they await the future of their closure.
 const CONSUMERS: [&str; 7] = [
@@ -118,7 +116,13 @@ fn blocked_finding(blocked: &Blocked<'_>) -> Finding {
             &blocked.holder,
             format!("one holds `{lock}` or is queued for it"),
         )
-        .through_calls_to(&blocked.block).with_step(StepKind::BlockedTask, place_of(blocked.block.node), "another blocks the task here, for ever").with_subject(lock)
+        .through_calls_to(&blocked.block)
+        .with_step(
+            StepKind::BlockedTask,
+            place_of(blocked.block.node),
+            "another blocks the task here, for ever",
+        )
+        .with_subject(lock)
         .with_help("await the lock, or spawn each future as a task of its own")
 }
 
@@ -355,7 +359,8 @@ fn finding<'t>(trees: &'t Trees<'_>, pause: &Pause<'t>) -> Option<Finding> {
     let assumption = format!("`{object}` is exhausted when the polling stops");
     let message = format!("the task waits for `{object}` behind a future that it no longer polls");
     let primary = place_of(wait.outermost());
-    let finding = Finding::new(&LINT, Certainty::Assumed(assumption), primary, message).with_subject(&object)
+    let finding = Finding::new(&LINT, Certainty::Assumed(assumption), primary, message)
+        .with_subject(&object)
         .reaching(
             holder,
             format!("a future holds `{object}` or is queued for it"),

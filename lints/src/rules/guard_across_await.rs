@@ -8,9 +8,9 @@ use interlock_source::{
     Workspace,
 };
 
-use crate::findings::step::StepKind;
 use crate::findings::context::exclusive_on_either_side;
 use crate::findings::finding::{Finding, place};
+use crate::findings::step::StepKind;
 use crate::queries::opponents::{Opponent, Opponents};
 use crate::{Certainty, Level, LintContext, Place, Subject, declare_lint};
 
@@ -107,8 +107,6 @@ declare_lint! {
     }
 }
 
-
-
 /// Libraries whose guards are not `Send`.
 const STAYS_ON_THREAD: [&str; 2] = ["std::", "parking_lot::"];
 
@@ -154,8 +152,14 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 _ => "no waiter is seen to block a thread that the holder needs",
             };
             let (kind, step_message) = match harm {
-                Harm::Delay => (StepKind::DelayedWaiter, "waits meanwhile, on a thread that the holder does not need"),
-                _ => (StepKind::Plain, "waits meanwhile, and blocks the thread that the holder may need to go on"),
+                Harm::Delay => (
+                    StepKind::DelayedWaiter,
+                    "waits meanwhile, on a thread that the holder does not need",
+                ),
+                _ => (
+                    StepKind::Plain,
+                    "waits meanwhile, and blocks the thread that the holder may need to go on",
+                ),
             };
             findings.extend(
                 finding(body, held, &parked)

@@ -112,7 +112,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         if let Some((cause, later, need)) = found.filter(|(_, later, _)| seen.insert(later.id())) {
             let (step, shutdown) = (later.name(), closer.name());
             let message = format!("`{step}` cannot do its work after `{shutdown}`");
-            let finding = Finding::new(&LINT, Certainty::Derived, place_of(later), message).with_subject(step)
+            let finding = Finding::new(&LINT, Certainty::Derived, place_of(later), message)
+                .with_subject(step)
                 .because(place_of(cause), "the shutdown takes effect here")
                 .because(place_of(need), "this then finds the object shut down")
                 .by_name(users_name(closer), SHUTS_DOWN)

@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 use interlock_lockgraph::Witness;
 use interlock_source::{LockClass, Name, Span};
 
-use crate::findings::step::{Step, StepKind};
 use crate::findings::allow_comments::{holder_spans, is_allowed};
 use crate::findings::finding::{Finding, from_guard, keeper_clause, place};
 use crate::findings::identity::identity;
+use crate::findings::step::{Step, StepKind};
 use crate::queries::deadlock_cycles::{DeadlockCycle, Excluded, Link, cycles};
 use crate::{Level, LintContext, Subject, declare_lint};
 
@@ -329,17 +329,28 @@ fn with_thread_steps(found: Finding, link: &Link, next: &Link) -> Finding {
     } = &link.witness;
     let (held_at, calls) = from_guard(held, item, &acquired.chain);
     let class = held.acquisition.lock.class.to_string();
-let hold = format!("holds `{class}`{} ..", keeper_clause(held, held_at.span));
-let mut found = found.with_step(StepKind::Hold(class), held_at, hold).through_guard_calls(held).through(calls);
+    let hold = format!("holds `{class}`{} ..", keeper_clause(held, held_at.span));
+    let mut found = found
+        .with_step(StepKind::Hold(class), held_at, hold)
+        .through_guard_calls(held)
+        .through(calls);
 
-let wanted = acquired.acquisition.lock.class.to_string();
-let mut wait = format!("waits here for `{wanted}`");
-if let Some(writer) = &next.writer {
-let queue = format!("`{}` waits here for the readers of `{wanted}`, and later readers queue behind it", writer.operation);
-found = found.with_step(StepKind::QueuedWriter(wanted.clone()), writer.place.clone(), queue);
-wait += ", behind that writer"; }
-let at = place(acquired.acquisition.span, &acquired.item);
-found.with_step(StepKind::WaitWhileHolding(Some(wanted)), at, wait)
+    let wanted = acquired.acquisition.lock.class.to_string();
+    let mut wait = format!("waits here for `{wanted}`");
+    if let Some(writer) = &next.writer {
+        let queue = format!(
+            "`{}` waits here for the readers of `{wanted}`, and later readers queue behind it",
+            writer.operation
+        );
+        found = found.with_step(
+            StepKind::QueuedWriter(wanted.clone()),
+            writer.place.clone(),
+            queue,
+        );
+        wait += ", behind that writer";
+    }
+    let at = place(acquired.acquisition.span, &acquired.item);
+    found.with_step(StepKind::WaitWhileHolding(Some(wanted)), at, wait)
 }
 
 /// Appends steps for the other locations that also cause one of the cycles, without duplicates.
@@ -350,7 +361,8 @@ fn further(mut found: Finding, cycles: &[DeadlockCycle]) -> Finding {
     let mut n_further = 0;
 
     for witness in links.flat_map(|link| std::iter::once(&link.witness).chain(&link.others)) {
-        let mut steps = further_steps(witness); steps.retain(|step| !known.contains(&step.place.span));
+        let mut steps = further_steps(witness);
+        steps.retain(|step| !known.contains(&step.place.span));
         if steps.is_empty() {
             continue;
         }
@@ -359,11 +371,13 @@ fn further(mut found: Finding, cycles: &[DeadlockCycle]) -> Finding {
             continue;
         }
         n_further += 1;
-        known.extend(steps.iter().map(|step| step.place.span)); found.steps.extend(steps);
+        known.extend(steps.iter().map(|step| step.place.span));
+        found.steps.extend(steps);
     }
 
     match found.steps.last_mut() {
-        Some(last) if n_more > 0 => last.description
+        Some(last) if n_more > 0 => last
+            .description
             .push_str(&format!("; {n_more} more places close a ring")),
         _ => {}
     }
@@ -387,20 +401,27 @@ fn further_steps(witness: &Witness) -> Vec<Step> {
         .chain
         .first()
         .map_or(held.acquisition.span, |step| step.span);
-    let mut steps = vec![Step::new(StepKind::FurtherHold(from.to_string()), place(got, item), format!("also holds `{from}` .."))];
+    let mut steps = vec![Step::new(
+        StepKind::FurtherHold(from.to_string()),
+        place(got, item),
+        format!("also holds `{from}` .."),
+    )];
     if !held.chain.is_empty() {
-        steps.push(Step::new(StepKind::Further,
+        steps.push(Step::new(
+            StepKind::Further,
             place(held.acquisition.span, item),
             format!("also acquires `{from}` here"),
         ));
     }
     if let Some(call) = acquired.chain.first() {
-        steps.push(Step::new(StepKind::Further,
+        steps.push(Step::new(
+            StepKind::Further,
             place(call.span, item),
             format!("also calls `{}`, which waits for `{to}`", call.callee),
         ));
     }
-    steps.push(Step::new(StepKind::Further,
+    steps.push(Step::new(
+        StepKind::Further,
         place(acquired.acquisition.span, &acquired.item),
         format!("also waits here for `{to}`"),
     ));

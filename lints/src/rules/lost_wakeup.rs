@@ -3,8 +3,8 @@
 use interlock_source::internal::{NodeFacts, Object, creation, is_unwrap};
 use interlock_source::{Body, BodyKind, Node, NodeKind, Operation, PointKind, Primitive, Trees};
 
-use crate::findings::step::StepKind;
 use crate::findings::finding::{Finding, place_of};
+use crate::findings::step::StepKind;
 use crate::queries::calls::callers;
 use crate::queries::conditions::{
     Access, accesses, changes_before, conditions, run_on_several_threads, tested_by,
@@ -69,8 +69,6 @@ declare_lint! {
         subject: Subject::Calls,
     }
 }
-
-
 
 /// The step of a notification that is not stored.
 const ONLY_LISTENERS: &str = "this wakes only those that already listen";
@@ -146,7 +144,11 @@ fn unstarted_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -
     let message = "a task that does not listen yet misses the notification";
     let finding = finding_at(notifier, message)
         .by_name(stop, "tells a task to stop")
-        .with_step(StepKind::ListenerSpawn, place_of(spawn), "the task is spawned here")
+        .with_step(
+            StepKind::ListenerSpawn,
+            place_of(spawn),
+            "the task is spawned here",
+        )
         .with_step(StepKind::Notification, place_of(notifier), ONLY_LISTENERS)
         .because(place_of(listen), "the task only listens from here on");
     Some(finding.with_help("use a `watch` channel or a token, which keeps its state"))
@@ -227,7 +229,8 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
     let is_traced = changes
         .iter()
         .any(|change| check.namesake(trees, change).is_none());
-    let finding = finding_at(listen, message).with_subject(check.name)
+    let finding = finding_at(listen, message)
+        .with_subject(check.name)
         .by_name((!is_traced).then_some(check.name), IS_ONE_OBJECT)
         .reaching(&check.at, format!("`{}` is checked here", check.name))
         .with_step(StepKind::Notification, place_of(notifier), ONLY_LISTENERS)
@@ -295,12 +298,14 @@ fn unguarded_wait(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
         || callers(trees, wait).any(|call| call.enclosing().any(Node::is_loop));
     let (message, kind, outcome) = if !is_tested {
         (
-            "the wait tests no condition under its mutex", StepKind::Notification,
+            "the wait tests no condition under its mutex",
+            StepKind::Notification,
             ONLY_LISTENERS,
         )
     } else if !is_repeated && operation.ty == "std::sync::Condvar" {
         (
-            "the condition is not tested again after the wait", StepKind::Plain,
+            "the condition is not tested again after the wait",
+            StepKind::Plain,
             "the wait may end without this, or after another thread has used up the change",
         )
     } else {
@@ -392,7 +397,8 @@ fn unlocked_change(trees: &Trees<'_>, notify: Node<'_>, wait: Node<'_>) -> Optio
     let is_locked = changes.iter().any(is_other_lock)
         || callers(trees, notify).any(|call| !call.held().is_empty());
     let message = format!("`{}` changes without the mutex of its waiter", change.name);
-    let finding = finding_at(notify, message).with_subject(change.name)
+    let finding = finding_at(notify, message)
+        .with_subject(change.name)
         .by_name(check.namesake(trees, change), IS_ONE_OBJECT)
         .reaching(&check.at, format!("the waiter tests `{}`", check.name))
         .reaching(&change.at, format!("it changes here, without `{mutex}`"))

@@ -143,6 +143,7 @@ fn waits_for_job<'t>(waits: &Waits<'t>, reached: Reached<'t>, jobs: &[&Body]) ->
     let mut finding = Finding::new(&LINT, certainty, place_of(wait.node), message)
         .through(&waits.chain(reached))
         .because(place_of(wait.node), "waits here, and keeps its thread")
-        .because(place_of(other), "this needs a free thread of the pool"); finding.subject = wait.subject(waits.trees);
+        .because(place_of(other), "this needs a free thread of the pool");
+    finding.subject = wait.subject(waits.trees);
     Some(finding.with_help("do the inner work on the same thread, or on a thread outside the pool"))
 }

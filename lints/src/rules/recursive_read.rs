@@ -2,9 +2,9 @@
 
 use interlock_source::{Acquisition, Body, LockClass, LockFamily, Mode, Wait, Workspace};
 
-use crate::findings::step::{Step, StepKind};
 use crate::findings::context::{Reentry, exclusive_on_either_side};
 use crate::findings::finding::{Finding, place};
+use crate::findings::step::{Step, StepKind};
 use crate::queries::opponents::{Opponent, Opponents};
 use crate::{Level, LintContext, Place, Subject, declare_lint};
 
@@ -183,7 +183,11 @@ pub(crate) fn finding(
 
 /// Returns the finding for a writer that is known to use the same lock.
 pub(crate) fn behind(reentry: &Reentry<'_>, writer: Place) -> Finding {
-    with_second_read(first_read(reentry).raised_because(Step::new(StepKind::Plain, writer, format!("a write {WRITER_WAITS}"))))
+    with_second_read(first_read(reentry).raised_because(Step::new(
+        StepKind::Plain,
+        writer,
+        format!("a write {WRITER_WAITS}"),
+    )))
 }
 
 fn first_read(reentry: &Reentry<'_>) -> Finding {

@@ -267,7 +267,8 @@ fn search<'t>(
 fn finding(cell: &impl Display, first: Place, chain: &[ChainStep], second: Node<'_>) -> Finding {
     let message = format!("`{cell}` is needed while it is being initialised");
     let certainty = Certainty::Assumed("the initialiser takes this path".to_owned());
-    Finding::new(&LINT, certainty, first.clone(), message).with_subject(cell.to_string())
+    Finding::new(&LINT, certainty, first.clone(), message)
+        .with_subject(cell.to_string())
         .because(first, "the initialiser starts here")
         .through(chain)
         .because(place_of(second), "needed again here: it waits for itself")

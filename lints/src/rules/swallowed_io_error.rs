@@ -54,15 +54,27 @@ declare_lint! {
 
 /// The reason why a swallowed error does harm.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Loss { Success, Timeout, OtherOutcome, MarkedStored, LastChance, BackgroundLoop }
+enum Loss {
+    Success,
+    Timeout,
+    OtherOutcome,
+    MarkedStored,
+    LastChance,
+    BackgroundLoop,
+}
 
-impl Loss { fn description(self) -> &'static str { match self { Loss::Success => "this reports success regardless",
-Loss::Timeout => "this wait's timeout has the same outcome",
-Loss::OtherOutcome => "this outcome hides the cause",
-Loss::MarkedStored => "this treats the data as stored regardless",
-Loss::LastChance => "this is the last chance to store the data",
-Loss::BackgroundLoop => "this background loop can fail in every round unnoticed",
- } } }
+impl Loss {
+    fn description(self) -> &'static str {
+        match self {
+            Loss::Success => "this reports success regardless",
+            Loss::Timeout => "this wait's timeout has the same outcome",
+            Loss::OtherOutcome => "this outcome hides the cause",
+            Loss::MarkedStored => "this treats the data as stored regardless",
+            Loss::LastChance => "this is the last chance to store the data",
+            Loss::BackgroundLoop => "this background loop can fail in every round unnoticed",
+        }
+    }
+}
 
 /// The end of an error.
 enum Fate<'t> {
@@ -192,7 +204,8 @@ fn follow<'t>(
     let is_storing = call == write || has_verb(name, STORING_VERBS) || writes_stream;
     let end = end.filter(|_| is_storing);
     findings.extend(end.map(|(end, loss)| {
-        Finding::new(&LINT, Certainty::Derived, place_of(call), message).with_subject(name)
+        Finding::new(&LINT, Certainty::Derived, place_of(call), message)
+            .with_subject(name)
             .because(place_of(write), format!("`{}` can fail here", write.name()))
             .because(place_of(end), loss.description())
             .by_name(users_name(call), "is meant to store data")
@@ -246,10 +259,7 @@ fn silent_loss<'t>(
     let repeated = call
         .enclosing()
         .find(|outer| matches!(outer.kind(), NodeKind::Loop | NodeKind::While))?;
-    Some((
-        repeated,
-        Loss::BackgroundLoop,
-    ))
+    Some((repeated, Loss::BackgroundLoop))
 }
 
 /// Returns `true` if a node resets a dirty flag, or empties what `call` was given to store.

@@ -210,7 +210,8 @@ fn kept_alive(
         task,
         message,
         "give the task a `Weak`, and upgrade it in each turn",
-    ).with_subject(short(owner));
+    )
+    .with_subject(short(owner));
     let finding = finding.because(place_of(reference), "the task holds this strong reference");
     Some(finding.because(place_of(ender), how))
 }
@@ -306,7 +307,8 @@ fn detached(trees: &Trees<'_>, enders: &Enders, task: &LoopingTask<'_>) -> Optio
         task,
         message,
         "stop the task in `Drop`, or keep it in a `JoinSet`",
-    ).with_subject(short(owner));
+    )
+    .with_subject(short(owner));
     let step = format!("this loop goes on when the handle in `{field}` is dropped");
     Some(finding.because(place_of(task.main_loop), step))
 }
@@ -392,7 +394,8 @@ fn per_object(trees: &Trees<'_>, task: &LoopingTask<'_>) -> Option<Finding> {
         task,
         message,
         "abort the task in `Drop`, or let it hold a `Weak` and end with it",
-    ).with_subject(short(owner));
+    )
+    .with_subject(short(owner));
     let finding = finding.because(place_of(task.main_loop), "this loop has no exit");
     Some(finding.because(
         place_of(end),

@@ -64,7 +64,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             true => Certainty::Assumed("the call returns, in a test that is to panic".to_owned()),
             false => Certainty::Derived,
         };
-        let finding = Finding::new(&LINT, certainty, place(*made, &body.item), message).with_subject(callee.as_str());
+        let finding = Finding::new(&LINT, certainty, place(*made, &body.item), message)
+            .with_subject(callee.as_str());
         findings.push(
             finding.with_help("await it, spawn it, or remove the call: as written it does nothing"),
         );

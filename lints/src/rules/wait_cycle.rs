@@ -68,7 +68,8 @@ fn finding<'t>(waits: &Waits<'t>, cycle: &[Edge<'t>]) -> Option<Finding> {
     };
     let certainty = Certainty::Assumed("all of these waits happen at the same time".to_owned());
 
-    let mut finding = Finding::new(&LINT, certainty, place_of(last.node), message); finding.subject = last.subject(waits.trees);
+    let mut finding = Finding::new(&LINT, certainty, place_of(last.node), message);
+    finding.subject = last.subject(waits.trees);
     for edge in cycle {
         let wait = &waits.all[edge.to.wait];
         finding = finding

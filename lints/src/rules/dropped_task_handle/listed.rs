@@ -70,7 +70,8 @@ fn is_dropped(body: &Body, at: Span) -> bool {
 fn kept(owner: &str, primary: Place) -> Finding {
     let message = format!("this task never ends, and dropping `{owner}` only detaches it");
     Finding::new(&LINT, Certainty::Derived, primary, message)
-        .with_subject(owner).with_help(format!(
+        .with_subject(owner)
+        .with_help(format!(
             "abort the task where `{owner}` is dropped, or join it before"
         ))
         .at_most(Level::Warn)

@@ -9,9 +9,9 @@ use interlock_source::{
     PointKind, Root, Span, Wait,
 };
 
-use crate::findings::step::StepKind;
 use crate::findings::context::exclusive_on_either_side;
 use crate::findings::finding::{Finding, place};
+use crate::findings::step::StepKind;
 use crate::rules::lock_order_inversion::LINT;
 use crate::{Certainty, Level, LintContext};
 
@@ -229,8 +229,18 @@ fn finding(body: &Body, held: &Held, wanted: &Acquisition) -> Finding {
     let wait = format!(
         "waits here for `{second}`: who names them the other way round holds that, and waits for `{first}`"
     );
-Finding::new(&LINT, Certainty::Assumed(ASSUMED.to_owned()), primary.clone(), message)
-.with_step(StepKind::Hold(first), place(held.acquisition.span, &body.item), hold)
-.with_step(StepKind::WaitWhileHolding(Some(second)), primary, wait).about([class])
-        .with_help("lock the two objects in one order, whoever calls: by an id, or by their addresses")
+    Finding::new(
+        &LINT,
+        Certainty::Assumed(ASSUMED.to_owned()),
+        primary.clone(),
+        message,
+    )
+    .with_step(
+        StepKind::Hold(first),
+        place(held.acquisition.span, &body.item),
+        hold,
+    )
+    .with_step(StepKind::WaitWhileHolding(Some(second)), primary, wait)
+    .about([class])
+    .with_help("lock the two objects in one order, whoever calls: by an id, or by their addresses")
 }
