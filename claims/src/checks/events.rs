@@ -50,11 +50,7 @@ pub(crate) fn check(
                     _ => return Some(why),
                 }
             } else if !trace.keeps(rule) {
-                match unresolved_call(trace, function, &rule.name(), |guessed| guessed.keeps(rule))
-                {
-                    Some(doubt) => search.doubts.push(doubt),
-                    None => broken.push(broken_rule(trace, function, rule)),
-                }
+                broken.push(broken_rule(trace, function, rule));
             }
         }
         search.counterexamples.extend(broken);
@@ -87,15 +83,7 @@ pub(crate) fn check_order(
         }
 
         let found = breach(trace, order)?;
-        let missing = &order.require[found.missing];
-        if let Some(doubt) = unresolved_call(trace, function, missing, |guessed| {
-            breach(guessed, order).is_none()
-        }) {
-            search.doubts.push(doubt);
-            return None;
-        }
-
-        let missing = missing.quoted();
+        let missing = order.require[found.missing].quoted();
         let end = order
             .before
             .as_ref()
@@ -186,28 +174,6 @@ fn absence(
         .doubts
         .push(doubt(trace, function, &event.to_string(), why.clone()));
     event.object.as_ref()?.contains("::").then_some(why)
-}
-
-/// Returns a doubt if a broken rule `holds` once the function's unresolved calls are guessed. A
-/// guess neither refutes a claim nor verifies it.
-fn unresolved_call(
-    trace: &Trace<'_>,
-    function: &Function,
-    event: &EventName,
-    holds: impl Fn(&Trace<'_>) -> bool,
-) -> Option<Doubt> {
-    let trees = trace.workspace.trees();
-    let guessed = Trace::with_guesses(&trees, function);
-    // A cut may have hidden the very event that breaks the rule.
-    if guessed.is_cut || !holds(&guessed) {
-        return None;
-    }
-    let why = format!(
-        "`{}` may have {} behind a call that is not resolved",
-        last_two_segments(&function.path),
-        event.quoted()
-    );
-    Some(doubt(trace, function, &event.to_string(), why))
 }
 
 fn doubt(trace: &Trace<'_>, function: &Function, event: &str, why: String) -> Doubt {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use interlock_source::internal::{NodeFacts, derivation, is_view};
+use interlock_source::internal::{NodeFacts, argument, derivation, is_view};
 use interlock_source::{Acquisition, LockClass, Node, NodeKind};
 
 use super::roles::is_workspace_call;
@@ -46,9 +46,6 @@ impl<'t> Naming<'_, 't> {
                 NodeKind::Variable => {
                     if let Some((caller, passed)) = self.passed_for(part) {
                         return caller.declared_object(passed);
-                    }
-                    if let Some(field) = assigned_field(part) {
-                        return Some(self.renamed(field_name(field)));
                     }
                     if let Some(number @ 2..) = number_among_parameters(part) {
                         return Some(format!("{}#{number}", type_name(value)));
@@ -141,13 +138,7 @@ impl<'t> Naming<'_, 't> {
 
     fn passed_for(self, parameter: Node<'t>) -> Option<(Self, Node<'t>)> {
         let (call, calls) = self.calls.split_last()?;
-        // The trace has chosen the callee, so this holds for a guessed call too.
-        let binding = parameter.binding()?;
-        let function = binding
-            .parent()
-            .filter(|owner| owner.kind() == NodeKind::Function)?;
-        let position = function.children().position(|child| child == binding)?;
-        Some((Naming { calls, ..self }, call.child(position)?))
+        Some((Naming { calls, ..self }, argument(parameter, *call)?))
     }
 
     pub(super) fn renamed(self, name: String) -> String {
@@ -215,26 +206,6 @@ fn makes_new_value(call: Node<'_>) -> bool {
             ) && !call.segments().iter().any(|segment| **segment == *"Pin")
         }
     }
-}
-
-/// Returns the field into which a new value is later moved from its variable.
-fn assigned_field(variable: Node<'_>) -> Option<Node<'_>> {
-    let made = fixed_value(variable)?;
-    if made.kind() != NodeKind::Call || !makes_new_value(made) {
-        return None;
-    }
-    variable.binding()?.uses().find_map(|used| {
-        let value = used
-            .parent()
-            .filter(|call| call.kind() == NodeKind::Call && call.name() == "Some")
-            .unwrap_or(used);
-        let assignment = value
-            .parent()
-            .filter(|user| user.kind() == NodeKind::Assign)?;
-        assignment
-            .last_child()
-            .filter(|place| place.kind() == NodeKind::Field && place.name().parse::<u32>().is_err())
-    })
 }
 
 /// Returns the 1-based position of a parameter among those that have the same kind of primitive.

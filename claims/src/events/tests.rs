@@ -450,40 +450,14 @@ fn a_manifest_names_events() {
 }
 
 #[test]
-fn an_unresolved_call_that_may_have_the_event_is_a_doubt() {
-    for check in [
-        "kind = 'events'\nrequire = [{ event = 'notify_all on Mill::filled' }]",
-        "kind = 'order'\nrequire = ['notify_all on Mill::filled']",
-    ] {
-        let text = format!(
-            "[target]\npath = '.'\n[[claim]]\nid = 'c'\ntitle = 't'\n[[claim.check]]\nwithin = 'work'\n{check}"
-        );
-        let manifest = Manifest::parse("audit.toml", &text).unwrap();
-        for (body, expected) in [
-            ("self.ring();", "pass"),
-            ("unknown!().ring();", "unresolved"),
-            (
-                "unknown!().toll(&self.filled); @ fn toll(&self, bell: &Condvar) { bell.notify_all() }",
-                "unresolved",
-            ),
-            ("unknown!().plain(n);", "fail"),
-        ] {
-            let status = statuses(&version(body), &manifest.claims[0].methods).remove(0);
-            assert_eq!(status.word(), expected, "{check}: {body}");
-        }
-    }
-}
-
-#[test]
-fn a_new_value_is_named_after_the_field_that_it_moves_into() {
-    let open = "let mut file = std::fs::File::from(descriptor());";
+fn a_namesake_or_a_successor_does_not_stand_for_the_event() {
     check_fix(
-        [
-            &format!("{open} self.file = file;"),
-            &format!("{open} file.sync_all(); self.file = file;"),
-        ],
-        "now has sync_all on Mill::file",
+        ["", "self.ring();"],
+        "now has Mill::ring (notify_all on Mill::filled)",
         &[],
-        &[&format!("{open} file.sync_all();")],
+        &[
+            "unknown!().ring();",
+            "let fresh = Condvar::new(); fresh.notify_all(); self.filled = fresh;",
+        ],
     );
 }

@@ -4,9 +4,7 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
 use interlock_source::internal::{NodeFacts, derivation, may_go_on};
-use interlock_source::{
-    BodyId, Dispatch, Function, Name, Node, NodeId, NodeKind, PointKind, Trees, Workspace,
-};
+use interlock_source::{Function, Name, Node, NodeId, NodeKind, Trees, Workspace};
 
 use super::EventName;
 use super::conditions::{Condition, EarlyExit, constant, is_jump};
@@ -21,9 +19,6 @@ pub(super) const DEPTH_MAX: usize = 4;
 
 /// The most calls that a trace follows in all, nearest first.
 const N_FRAMES_MAX: usize = 400;
-
-/// The most functions of one name that an unresolved call is guessed to reach.
-const N_NAMESAKES_MAX: usize = 3;
 
 /// The events of one function.
 pub(crate) struct Trace<'t> {
@@ -71,30 +66,10 @@ impl<'t> Trace<'t> {
         Trace::with_renames(trees, Some(function), Renames::new())
     }
 
-    /// Like [`Trace::of`], but an unresolved call also leads to the workspace's functions of its name.
-    pub(crate) fn with_guesses(trees: &'t Trees<'t>, function: &Function) -> Trace<'t> {
-        Trace::build(trees, Some(function), Renames::new(), |event| {
-            [
-                resolved_callee(event),
-                guessed_callees(trees.workspace(), event),
-            ]
-            .concat()
-        })
-    }
-
     pub(super) fn with_renames(
         trees: &'t Trees<'t>,
         function: Option<&Function>,
         renames: Renames,
-    ) -> Trace<'t> {
-        Trace::build(trees, function, renames, resolved_callee)
-    }
-
-    fn build(
-        trees: &'t Trees<'t>,
-        function: Option<&Function>,
-        renames: Renames,
-        callees_of: impl Fn(&EventData<'t>) -> Vec<BodyId>,
     ) -> Trace<'t> {
         let root = function.and_then(|function| trees.of(*function.bodies.first()?));
         let mut trace = Trace {
@@ -109,9 +84,7 @@ impl<'t> Trace<'t> {
             let first = trace.events.len();
             trace.add_events(frame, trace.frames[frame].root);
             for idx in first..trace.events.len() {
-                for target in callees_of(&trace.events[idx]) {
-                    trace.events[idx].callee = trace.add_callee(trees, idx, target);
-                }
+                trace.events[idx].callee = trace.add_callee(trees, idx);
             }
             frame += 1;
         }
@@ -189,9 +162,12 @@ impl<'t> Trace<'t> {
         }
     }
 
-    /// Adds a frame for the function that an event calls, and returns its index.
-    fn add_callee(&mut self, trees: &'t Trees<'t>, idx: usize, target: BodyId) -> Option<usize> {
-        let event = &self.events[idx];
+    /// Adds a frame for the only function that an event can call, and returns its index.
+    fn add_callee(&mut self, trees: &'t Trees<'t>, idx: usize) -> Option<usize> {
+        let event = Some(&self.events[idx]).filter(|event| event.operation.role == Role::Call)?;
+        let [target] = event.node.targets()[..] else {
+            return None;
+        };
         let calls = [&self.frames[event.frame].calls[..], &[event.node]].concat();
         let is_recursive = calls
             .iter()
@@ -416,30 +392,4 @@ impl<'a, 't> Event<'a, 't> {
             .find(|(first, second)| first != second)
             .is_some_and(|(first, second)| first.precedes(second))
     }
-}
-
-/// Returns the function that an event calls, if only one is possible.
-fn resolved_callee(event: &EventData<'_>) -> Vec<BodyId> {
-    match event.node.targets()[..] {
-        [target] if event.operation.role == Role::Call => vec![target],
-        _ => Vec::new(),
-    }
-}
-
-fn guessed_callees(workspace: &Workspace, event: &EventData<'_>) -> Vec<BodyId> {
-    let is_unresolved = event.node.point().is_some_and(
-        |point| matches!(&point.kind, PointKind::Call(call) if call.dispatch == Dispatch::Unknown),
-    );
-    // A name such as `send` is far more often a library's.
-    if !is_unresolved || event.operation.role.synchronises() {
-        return Vec::new();
-    }
-    let namesakes = workspace.find_functions(event.operation.name);
-    if namesakes.len() > N_NAMESAKES_MAX {
-        return Vec::new();
-    }
-    namesakes
-        .iter()
-        .filter_map(|function| function.bodies.first().copied())
-        .collect()
 }
