@@ -462,6 +462,7 @@ fn single_wakeup(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
         notify,
         format!("only one of the waiters for `{flag}` is woken"),
     )
+    .with_subject(flag)
     .because(
         place_of(*waits.first()?),
         "several threads or tasks wait here",
