@@ -90,6 +90,12 @@ pub enum StepRow<'a> {
 }
 
 impl Failure {
+    /// Returns the total number of steps, including omitted ones.
+    #[must_use]
+    pub fn n_steps(&self) -> u64 {
+        self.to_internal().n_steps()
+    }
+
     /// Returns the rows of a table of about `max` steps, in order. Waits that never end are always
     /// included, even beyond `max`, as are the steps that acquired the awaited locks. The latest
     /// steps, or those nearest to an overtaken one, fill the remaining room.
