@@ -121,6 +121,10 @@ impl Name {
     }
 
     fn lock_library(&self) -> Option<&'static str> {
+        // Taken for the public `Semaphore`, this one would hide an unknown method that calls it.
+        if self.path.starts_with("tokio::sync::batch_semaphore::") {
+            return None;
+        }
         let module = MODULES
             .iter()
             .find(|module| self.path.starts_with(**module))?;

@@ -103,6 +103,23 @@ fn a_tokio_that_does_not_compile_with_its_patches_lets_tests_fail_but_not_pass()
 }
 
 #[test]
+fn the_locks_of_a_tokio_without_a_runtime_are_followed() {
+    let source = "#[test]
+fn locks_twice() {
+    static LOCK: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+    std::thread::spawn(|| (LOCK.try_lock(), LOCK.blocking_lock()));
+    std::thread::sleep(std::time::Duration::from_secs(1));
+}";
+    let scratch = package("machine-sync-only", source, "");
+    let tokio = "\n[dependencies.tokio]\nversion = '1'\nfeatures = ['sync']\n";
+    let lock_file = std::fs::read(root().join("fixtures/twins/Cargo.lock")).unwrap();
+    scratch
+        .write("Cargo.toml", scratch.read("Cargo.toml") + tokio)
+        .write("Cargo.lock", lock_file);
+    overlay(&scratch, &[]).assert_exit(1, "deadlock");
+}
+
+#[test]
 fn a_signal_to_the_own_process_arrives_in_every_execution() {
     let source = r#"static DONE: std::sync::OnceLock<()> = std::sync::OnceLock::new();
 unsafe extern "C" {

@@ -77,9 +77,8 @@ pub(super) fn instrument(folder: &Path, mut rustc: Invocation) -> io::Result<Com
     // A lint that a newer compiler has added should not keep the tests from running.
     rustc.cap_lints();
 
-    // The patches of tokio turn on a feature that builds on `rt`.
     let patches = if rustc.crate_name() == "tokio" && !rustc.has("feature=\"rt\"") {
-        Vec::new()
+        Vec::from_iter(patches::tokio::schedule::WITHOUT_RUNTIME)
     } else {
         patches::of(Profile::Schedule, rustc.crate_name())
     };

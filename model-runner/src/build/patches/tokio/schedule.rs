@@ -20,9 +20,21 @@ pub(crate) const PATCHES: &[Patch] = &[
     Patch::new("runtime-batch", Schedule, runtime_batch).since(OLDEST),
     Patch::new("local-batch", Schedule, local_batch).since(OLDEST),
     Patch::new("budget", Schedule, budget).since(OLDEST),
-    Patch::new("acquisitions", Schedule, acquisitions).since(OLDEST),
-    Patch::new("releases", Schedule, releases).since(OLDEST),
+    ACQUISITIONS,
+    RELEASES,
 ];
+
+/// The patches of a tokio without the feature `rt`, on which the others build.
+pub(crate) const WITHOUT_RUNTIME: &[Patch] = &[
+    Patch::new("hooks", Schedule, hooks)
+        .since(OLDEST)
+        .prerequisite(),
+    ACQUISITIONS,
+    RELEASES,
+];
+
+const ACQUISITIONS: Patch = Patch::new("acquisitions", Schedule, acquisitions).since(OLDEST);
+const RELEASES: Patch = Patch::new("releases", Schedule, releases).since(OLDEST);
 
 // The canary has a race for each of these two.
 pub(crate) const PARALLEL: Patch = Patch::new("parallel", Schedule, parallel)
@@ -58,9 +70,13 @@ fn __interlock_pop<T>(queue: &mut std::collections::VecDeque<T>) -> Option<T> {
     }
 }"#;
 
+fn hooks(copy: &mut LibraryCopy) -> EditResult {
+    copy.append("lib.rs", HOOKS)
+}
+
 /// Declares the hooks, and lets a current-thread runtime get workers.
 fn parallel(copy: &mut LibraryCopy) -> EditResult {
-    copy.append("lib.rs", HOOKS)?;
+    hooks(copy)?;
     copy.add_feature("rt-multi-thread");
     copy.require(BUILDER, "start_paused: bool")?;
     copy.replace(
