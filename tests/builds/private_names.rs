@@ -196,7 +196,8 @@ fn a_renamed_symbol_of_std_or_libtest_hides_no_race() {
         assert!(scratch.0.join("renamed").exists(), "no symbol has `{name}`");
         assert_found_or_refused(name, &run);
         if name == "std::sync" {
-            run.assert_exit(1, "no function is recognised as `std::sync::Mutex::lock`");
+            run.assert_exit(1, "no function is recognised as `std::sync::")
+                .assert_exit(1, "`std::sync::Mutex::lock`");
         }
     }
 }
