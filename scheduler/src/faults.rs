@@ -72,6 +72,8 @@ impl FaultKinds {
 #[repr(u8)]
 pub(crate) enum Operation {
     Write,
+    /// A write that fills the disk: it writes a part, and the next one fails.
+    ShortWrite,
     Sync,
     Rename,
     Truncate,
@@ -93,7 +95,7 @@ impl Operation {
     /// Returns the operation's kind, and its id in the protocol.
     pub(crate) fn kind_and_id(self) -> (FaultKind, &'static str) {
         match self {
-            Operation::Write => (FaultKind::Io, "write"),
+            Operation::Write | Operation::ShortWrite => (FaultKind::Io, "write"),
             Operation::Sync => (FaultKind::Io, "sync"),
             Operation::Rename => (FaultKind::Io, "rename"),
             Operation::Truncate => (FaultKind::Io, "truncate"),
@@ -280,6 +282,8 @@ pub(crate) enum FactKind {
     /// The value is the index of the strike.
     Struck,
     Panicked,
+    /// A panic while the tasks run on after the test.
+    PanickedInDrain,
     /// In a trace, it follows a panic. The stack has the running functions that the code under test
     /// has called directly, of which one may catch the panic.
     Unwinds,
@@ -304,6 +308,12 @@ pub(crate) enum FactKind {
     Retried,
     /// In a trace, a write to a connection of the test.
     Sent,
+}
+
+impl FactKind {
+    pub(crate) fn is_panic(self) -> bool {
+        matches!(self, FactKind::Panicked | FactKind::PanickedInDrain)
+    }
 }
 
 /// The points, strikes and facts of one execution.

@@ -11,9 +11,11 @@ const SOURCE: &str = include_str!("../../fixtures/cancels/src/lib.rs");
 
 /// Each bug, with its harm, the operation of its fault, and the cancelled await.
 #[rustfmt::skip]
-const BUGS: [(&str, &str, &str, &str); 7] = [
+const BUGS: [(&str, &str, &str, &str); 9] = [
     ("callers", "stranded", "call", "sleep(SHORT).await"),
     ("callers_beside_a_timer", "stranded", "call", "sleep(SHORT).await"),
+    ("callers_in_a_set", "stranded", "call", "sleep(SHORT).await"),
+    ("unwanted_reply", "died", "call", "answer.await"),
     ("served_waiter", "stranded", "call", "turn.await"),
     ("ready_await", "hang", "timeout", "request.await"),
     ("inner_timeout", "hang", "timeout", "sleep(SHORT).await"),
@@ -116,6 +118,11 @@ fn a_test_that_skips_its_own_cleanup_gets_a_note() {
     // A replay would pass, and so show nothing.
     let note = &result("test_is_not_cancel_safe")["fault_search"]["notes"][0];
     assert_eq!(note["replay"], Value::Null);
+}
+
+#[test]
+fn a_task_may_panic_at_what_the_ended_test_has_dropped() {
+    check_survives("task_misses_the_test", &[]);
 }
 
 #[test]

@@ -10,7 +10,13 @@ use super::model_command::{lines, scratch};
 /// The JSON line of each test. The run is in a copy, since it saves the failures' schedules.
 static RESULTS: LazyLock<Vec<Value>> = LazyLock::new(|| {
     let copy = Scratch::new("faults-capacity");
-    for file in ["Cargo.toml", "Cargo.lock", "src/lib.rs", "src/tests.rs"] {
+    for file in [
+        "Cargo.toml",
+        "Cargo.lock",
+        "interlock.toml",
+        "src/lib.rs",
+        "src/tests.rs",
+    ] {
         copy.write(
             file,
             std::fs::read(root().join("fixtures/capacity").join(file)).unwrap(),
@@ -117,6 +123,11 @@ fn a_capacity_that_may_always_suffice_is_a_note() {
     assert_eq!(check_pass("capacity_computed_from_the_load"), 1);
     assert_eq!(check_pass("fixed_series_of_sends"), 1);
     assert_eq!(check_pass("test_never_reads"), 1);
+}
+
+#[test]
+fn an_assertion_that_needs_a_shrink_and_an_error_is_no_failure() {
+    check_pass("tolerates_errors_but_needs_the_room");
 }
 
 #[test]

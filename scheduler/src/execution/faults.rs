@@ -103,12 +103,12 @@ impl Execution {
     }
 
     pub(super) fn log_panic(&mut self, me: usize) {
-        // A task that runs on after its test may miss whatever the test has dropped.
-        if self.shared.plan.faults.kinds.is_empty()
-            || self.shared.faults.cancel.drain != Drain::NotBegun
-        {
-            return;
-        }
+        let kind = match self.shared.faults.cancel.drain {
+            _ if self.shared.plan.faults.kinds.is_empty() => return,
+            Drain::NotBegun => FactKind::Panicked,
+            Drain::Running => FactKind::PanickedInDrain,
+            Drain::Complete | Drain::Cut => return,
+        };
         self.shared.faults.has_panic = true;
 
         // A panic begins in precompiled code, so only the real stack has its line.
@@ -127,7 +127,7 @@ impl Execution {
                 calls.push(pair[1]);
             }
         }
-        self.add_fact_at(self.actor(me), FactKind::Panicked, 0, &calls);
+        self.add_fact_at(self.actor(me), kind, 0, &calls);
         if self.is_traced {
             self.add_fact_at(self.actor(me), FactKind::Unwinds, 0, &callees);
         }
@@ -150,7 +150,7 @@ impl Execution {
         };
         let made = u64::from(origin.entry);
         let facts = self.shared.faults.facts.iter().rev();
-        let mut recent = facts.take_while(|fact| fact.kind != FactKind::Panicked);
+        let mut recent = facts.take_while(|fact| !fact.kind.is_panic());
         if !recent.any(|fact| fact.kind == FactKind::JoinedTask && fact.value == made) {
             self.add_fact(me, FactKind::JoinedTask, made);
         }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::spawners::Caller;
 use super::threads::Pause;
 use super::{Execution, switch, with};
 use crate::class::{Class, Owner, Role};
@@ -18,6 +19,8 @@ use crate::trace_roles::TraceRole;
 pub(crate) struct IoErrors {
     /// The files and directories that this execution has created.
     pub(crate) created: BTreeSet<FileId>,
+    /// The file of a short write, until its next write has failed.
+    pub(crate) full: Option<FileId>,
     pub(super) injected: Option<Injected>,
 }
 
@@ -48,6 +51,34 @@ impl Execution {
             ..Point::new(operation, caller.stack)
         };
         let (errno, _) = errors[usize::from(self.fault_point(me, &point)?)];
+        self.note_failed_call(&caller, operation, errno);
+        Some(errno)
+    }
+
+    /// Visits the point of a write that could end early. Returns `true` if it must.
+    pub(crate) fn cuts_write_short(&mut self, me: usize) -> bool {
+        let point = Point::new(Operation::ShortWrite, self.caller(me).stack);
+        self.fault_point(me, &point).is_some()
+    }
+
+    /// Follows a write to the file of a short one. Returns the number of the error if the call must fail.
+    pub(crate) fn write_to_full_file(&mut self, me: usize) -> Option<i32> {
+        self.io_errors.full = None;
+        let caller = self.caller(me);
+        let mut sources = caller
+            .stack
+            .iter()
+            .map(|call| self.symbols.class(*call).source);
+        let is_by_test = sources.find(|source| *source != Source::Other) == Some(Source::Test);
+        if is_by_test || self.shared.faults.is_paused {
+            return None;
+        }
+        let (errno, _) = sys::errors_of(Operation::ShortWrite)[0];
+        self.note_failed_call(&caller, Operation::ShortWrite, errno);
+        Some(errno)
+    }
+
+    fn note_failed_call(&mut self, caller: &Caller, operation: Operation, errno: i32) {
         self.io_errors.injected = Some(Injected {
             operation,
             errno,
@@ -57,7 +88,6 @@ impl Execution {
         self.add_fact_once(caller.actor, FactKind::CallFailed, &caller.stack);
         // Patched code has no hook in the error's destructor.
         self.restore_hooks();
-        Some(errno)
     }
 
     /// Notes a write to a connection of the test.

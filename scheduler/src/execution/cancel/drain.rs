@@ -47,6 +47,18 @@ impl Execution {
         true
     }
 
+    /// Returns `true` if the drain should see a task that the test's function aborts while it unwinds, as
+    /// the drop of a `JoinSet` does.
+    pub(crate) fn may_outlive_test(&mut self, me: usize, header: usize) -> bool {
+        let is_test = me == self.shared.outcome.test_thread && self.top(me).task == 0;
+        let log = self.cancel_log();
+        is_test
+            && (log.phase, log.drain) == (Phase::Cancelled, Drain::NotBegun)
+            && log
+                .task_at(header)
+                .is_some_and(|task| task.is_spawned_by_test)
+    }
+
     /// Returns `true` if test code is the caller, outside any runtime, where `block_on` is allowed. The
     /// real stack is read, because a panic leaves stale frames.
     fn is_called_by_test(&self) -> bool {

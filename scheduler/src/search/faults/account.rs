@@ -61,9 +61,8 @@ impl Account {
         // A replay shows only a failure, so its token makes the test's own failure count.
         let mut schedule = run.schedule.clone();
         schedule.plan.faults.is_tolerated = true;
-        let would_fail = run.ending != Ending::Passed
-            && !run.only_shrinks()
-            && !cancel::excuses_again(run, note);
+        let would_fail =
+            run.ending != Ending::Passed && !run.has_shrunk() && !cancel::excuses_again(run, note);
         let token = would_fail.then(|| schedule.token());
         let (file, line) = note.place.clone().unzip();
         self.notes.push(json!({

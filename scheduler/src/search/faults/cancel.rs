@@ -25,6 +25,7 @@ struct Aftermath {
     tasks: Vec<Task>,
     main: Position,
     has_panic: bool,
+    has_background_panic: bool,
 }
 
 impl Rules for Cancel {
@@ -138,6 +139,10 @@ fn compare(
         _ if earlier.has_ended() && earlier.ending == Ending::Passed && !earlier.has_panic => {
             return Some(verdict);
         }
+        // The test fails in any case if it unwraps the handle of the cancelled task.
+        Verdict::Harms(_) if earlier.has_ended() && !earlier.has_background_panic => {
+            return Some(verdict);
+        }
         Verdict::Harms(victim) => vec![FaultNote {
             id: "background-panic",
             place: victim.place,
@@ -212,6 +217,8 @@ fn doubtful_hang(symptom: &str, place: Option<Place>) -> FaultNote {
 impl Aftermath {
     fn of_last(runs: &mut Runs<'_>, run: &Run) -> Aftermath {
         let log = &runs.server.shared().faults;
+        let main = Actor::Thread(run.outcome.test_thread);
+        let mut panics = log.facts.iter().filter(|fact| fact.kind.is_panic());
         Aftermath {
             ending: run.ending,
             phase: log.cancel.phase,
@@ -219,6 +226,7 @@ impl Aftermath {
             tasks: log.cancel.tasks.to_vec(),
             main: log.cancel.main,
             has_panic: log.facts.iter().any(|fact| fact.kind == FactKind::Panicked),
+            has_background_panic: panics.any(|panic| panic.actor != main),
         }
     }
 

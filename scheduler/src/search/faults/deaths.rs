@@ -6,6 +6,8 @@ use crate::faults::{Fact, FactKind, FaultKind, Operation};
 use crate::search::places::Origin;
 use crate::search::runs::{Ending, Run};
 use crate::shared::Actor;
+use crate::trace::EntryKind;
+use crate::trace_roles::{End, Use};
 
 /// Returns `false` if the test's own failure shows that it has noticed something. After a cancel it
 /// fails anyway, for want of the result.
@@ -23,19 +25,25 @@ pub(super) fn find(evidence: &mut Evidence<'_, '_>, notes: &mut Vec<FaultNote>) 
         return None;
     }
     let facts = evidence.aftermath();
+    let mut is_test_over = false;
     for (fact_idx, panic) in facts.iter().enumerate() {
-        if panic.kind != FactKind::Panicked {
+        if !panic.kind.is_panic() {
             continue;
         }
         let origin = evidence.origin(&panic.stack);
         if panics_without_fault(evidence, origin.as_ref()) {
             continue;
         }
-        // Later panics may only follow from the unwinding of the test.
         if evidence.is_part_of_test(panic.actor)
             || origin.as_ref().is_some_and(|origin| origin.is_test_code)
         {
-            return None;
+            is_test_over = true;
+            continue;
+        }
+        // After the test, a task may panic only because it misses something that the test has dropped.
+        is_test_over |= panic.kind == FactKind::PanickedInDrain;
+        if is_test_over && !has_answered_cancelled_caller(evidence, panic) {
+            continue;
         }
         let later = &facts[fact_idx + 1..];
         if is_caught(evidence, later) {
@@ -73,11 +81,35 @@ pub(super) fn find(evidence: &mut Evidence<'_, '_>, notes: &mut Vec<FaultNote>) 
 /// one, and the handler of a connection may end with it.
 fn may_be_expected(run: &Run) -> bool {
     run.schedule.plan.faults.is_tolerated
-        || run.only_shrinks()
+        || run.has_shrunk()
         || run
             .strikes
             .iter()
             .any(|strike| strike.point.operation == Operation::Reset)
+}
+
+/// Returns `true` if a panic directly follows a send whose receiver was dropped with the cancelled future.
+fn has_answered_cancelled_caller(evidence: &Evidence<'_, '_>, panic: &Fact) -> bool {
+    let mut strikes = evidence.strikes.iter();
+    let cancel = strikes.find(|strike| strike.fault.kind == FaultKind::Cancel);
+    let (Some(history), Some(cancel)) = (evidence.history, cancel) else {
+        return false;
+    };
+    let last_use = history.entries[..panic.site]
+        .iter()
+        .filter(|entry| Actor::of(entry.thread, entry.task) == panic.actor)
+        .rfind(|entry| matches!(entry.kind, EntryKind::Used { .. } | EntryKind::Wait(_)));
+    let Some(EntryKind::Used {
+        usage: Use::Transfer(End::Sender),
+        object,
+        ..
+    }) = last_use.map(|entry| entry.kind)
+    else {
+        return false;
+    };
+    // If the test's function has given up, its end may have dropped the receiver.
+    let mut droppers = history.users(object, Use::Drop(End::Receiver));
+    cancel.actor != evidence.main() && droppers.any(|(actor, _)| actor == cancel.actor)
 }
 
 fn panics_without_fault(evidence: &mut Evidence<'_, '_>, origin: Option<&Origin>) -> bool {

@@ -68,6 +68,11 @@ impl<'a> Evidence<'a, '_> {
         self.origin(&self.stack_of_site(site))
     }
 
+    pub(super) fn is_site_in_test_code(&mut self, site: usize) -> bool {
+        self.origin_of_site(site)
+            .is_some_and(|origin| origin.is_test_code)
+    }
+
     /// Returns the entry of the trace that spawned an actor.
     pub(super) fn spawn_site(&self, actor: Actor) -> Option<usize> {
         self.history?.actors.get(&actor)?.spawn

@@ -12,7 +12,9 @@ use crate::faults::{FactKind, FaultKind};
 use crate::search::history::History;
 use crate::search::places::Place;
 use crate::shared::Actor;
-use crate::waits::internal::{ActorStatus, Mode, Target};
+use crate::trace::Object;
+use crate::trace_roles::{End, Use};
+use crate::waits::internal::{ActorStatus, Mode, Signal, Target};
 
 /// The party that a hang is due to.
 pub(super) enum Blame {
@@ -54,7 +56,60 @@ pub(super) fn blame(evidence: &mut Evidence<'_, '_>, mut handed: BTreeSet<Actor>
         }
         pending.extend(blockers);
     }
+
+    // A test may also wait for its parts through a channel or a flag, which shows no blocker.
+    for actor in history.actors.keys().filter(|actor| !seen.contains(actor)) {
+        if has_ended(history, *actor) || !evidence.is_part_of_test(*actor) {
+            continue;
+        }
+        for site in last_sites(history, *actor) {
+            if !is_in_failed_function(evidence, site) {
+                continue;
+            }
+            if owes_result(evidence, history, &seen, *actor) {
+                return Blame::Code;
+            }
+            blame = unclear(evidence.origin_of_site(site).map(|origin| origin.place));
+        }
+    }
     blame
+}
+
+/// Returns the channels on which an actor waits for a message in test code.
+pub(super) fn channels_awaited_by_test(
+    evidence: &mut Evidence<'_, '_>,
+    history: &History<'_>,
+    actor: Actor,
+) -> Vec<Object> {
+    let mut channels = Vec::new();
+    for wait in history.graph.waits_of(actor) {
+        if let Target::Signal(channel, Signal::Message) = wait.target
+            && evidence.is_site_in_test_code(wait.site)
+        {
+            channels.push(channel);
+        }
+    }
+    channels
+}
+
+/// Returns `true` if one of the `waiters` collects the results of the loop that has spawned `actor`.
+fn owes_result(
+    evidence: &mut Evidence<'_, '_>,
+    history: &History<'_>,
+    waiters: &BTreeSet<Actor>,
+    actor: Actor,
+) -> bool {
+    for waiter in waiters {
+        for channel in channels_awaited_by_test(evidence, history, *waiter) {
+            let mut senders = history.users(channel, Use::Transfer(End::Sender));
+            if senders.any(|(sender, site)| {
+                are_siblings(history, sender, actor) && evidence.is_site_in_test_code(site)
+            }) {
+                return true;
+            }
+        }
+    }
+    false
 }
 
 fn unclear(place: Option<Place>) -> Blame {
@@ -125,25 +180,27 @@ fn is_owed_an_answer(
     }
 
     // A consumer needs its producer, but two callers of one function do not need each other.
-    let entry = entry_function(evidence, &evidence.stack_of_site(site));
-    for strike in evidence
-        .strikes
-        .iter()
-        .filter(|strike| !strike.fault.kind.is_lasting())
-    {
-        if entry.is_some() && entry == entry_function(evidence, &strike.point.stack) {
-            return true;
-        }
-    }
     // Nor do the threads or tasks that one loop has spawned.
-    let Some(spawn) = evidence.spawn_site(actor) else {
-        return false;
-    };
-    handed
-        .iter()
-        .filter(|other| **other != actor)
-        .filter_map(|other| evidence.spawn_site(*other))
-        .any(|other| history.entries[other].calls == history.entries[spawn].calls)
+    is_in_failed_function(evidence, site)
+        || handed
+            .iter()
+            .any(|other| *other != actor && are_siblings(history, *other, actor))
+}
+
+/// Returns `true` if test code has reached a site through the function in which a fault has struck.
+fn is_in_failed_function(evidence: &mut Evidence<'_, '_>, site: usize) -> bool {
+    let entry = entry_function(evidence, &evidence.stack_of_site(site));
+    let strikes = evidence.strikes.iter();
+    entry.is_some()
+        && strikes
+            .filter(|strike| !strike.fault.kind.is_lasting())
+            .any(|strike| entry == entry_function(evidence, &strike.point.stack))
+}
+
+/// Returns `true` if the same calls have spawned both actors.
+fn are_siblings(history: &History<'_>, first: Actor, second: Actor) -> bool {
+    let spawn = |actor| Some(history.entries[history.actors.get(&actor)?.spawn?].calls);
+    spawn(first).is_some() && spawn(first) == spawn(second)
 }
 
 /// Returns the function of the code under test that test code has called.

@@ -2,13 +2,14 @@
 //! `execution/io_errors.rs` follows.
 
 use super::evidence::Evidence;
-use super::{FaultNote, Harm, Rules, Victim};
+use super::{FaultNote, Harm, Rules, Victim, hangs};
 use crate::faults::{Fact, FactKind, FaultKind, Operation, Point, Strike};
 use crate::search::places::{Place, Places};
 use crate::search::runs::Ending;
 use crate::search::symptom::PANIC;
 use crate::shared::Actor;
 use crate::sys;
+use crate::trace_roles::{End, Use};
 use crate::waits::internal::{Mode, Target};
 
 const DROPS: [FactKind; 4] = [
@@ -27,6 +28,9 @@ impl Rules for Io {
         match operation {
             Operation::Reset => "a connection is reset".to_owned(),
             Operation::Accept => format!("an `accept` fails with {error}"),
+            Operation::ShortWrite => {
+                format!("a write is cut short, and the next fails with {error}")
+            }
             Operation::Truncate => format!("a change of a file's length fails with {error}"),
             _ => format!("a {} fails with {error}", operation.kind_and_id().1),
         }
@@ -44,7 +48,11 @@ impl Rules for Io {
 
     fn handed_to(&self, evidence: &mut Evidence<'_, '_>) -> Vec<Actor> {
         let facts = evidence.aftermath().iter();
-        facts.filter_map(|fact| recipient(evidence, fact)).collect()
+        let mut handed = Vec::from_iter(facts.filter_map(|fact| recipient(evidence, fact)));
+        if has_received_text(evidence) {
+            handed.push(evidence.main());
+        }
+        handed
     }
 
     /// A reset loses the messages that are under way, and a test may wait for one for ever. Nor need a
@@ -132,11 +140,9 @@ fn recipient(evidence: &mut Evidence<'_, '_>, fact: &Fact) -> Option<Actor> {
                 origin.map_or(fact.actor == evidence.main(), |origin| origin.is_test_code);
             return is_test.then_some(fact.actor);
         }
-        FactKind::Panicked if is_quoted_by_panic(evidence) => {
-            return evidence
-                .origin(&fact.stack)?
-                .is_test_code
-                .then_some(fact.actor);
+        FactKind::Panicked => {
+            let origin = evidence.origin(&fact.stack)?;
+            return (origin.is_test_code && is_quoted_by_test(evidence)).then_some(fact.actor);
         }
         FactKind::ErrorReturnedDetached => fact.actor,
         FactKind::ErrorNeverJoined if evidence.origin(&fact.stack)?.is_test_code => {
@@ -147,19 +153,48 @@ fn recipient(evidence: &mut Evidence<'_, '_>, fact: &Fact) -> Option<Actor> {
     (actor != evidence.main() && evidence.is_part_of_test(actor)).then_some(actor)
 }
 
-/// Returns `true` if the first line of a panic's message has the system's text for the error.
-fn is_quoted_by_panic(evidence: &Evidence<'_, '_>) -> bool {
-    let Some(strike) = strike(evidence) else {
+/// Returns `true` if the test still waits on a channel through which it was sent the error as text.
+fn has_received_text(evidence: &mut Evidence<'_, '_>) -> bool {
+    let (Some(history), Some(text)) = (evidence.history, first(evidence, FactKind::ErrorFormatted))
+    else {
         return false;
     };
-    let (errno, _) = error_of(strike);
+    // After a text that went to a log, the next message may be about something else.
+    if is_logged(evidence) {
+        return false;
+    }
+    let channels = hangs::channels_awaited_by_test(evidence, history, evidence.main());
+    channels
+        .into_iter()
+        .flat_map(|channel| history.users(channel, Use::Transfer(End::Sender)))
+        .any(|(sender, site)| sender == text.actor && site >= text.site)
+}
+
+/// Returns `true` if a panic outside the code under test has the error's text in its first line.
+fn is_quoted_by_test(evidence: &mut Evidence<'_, '_>) -> bool {
+    let Some(description) = description(evidence) else {
+        return false;
+    };
+    // The compiler may spell a file's path in another way than the line tables.
+    let panics = evidence.facts.iter().filter(|fact| fact.kind.is_panic());
+    let tested_lines: Vec<String> = panics
+        .filter_map(|panic| evidence.origin(&panic.stack))
+        .filter(|origin| !origin.is_test_code)
+        .map(|origin| format!(".rs:{}:", origin.place.1))
+        .collect();
+    evidence.output.split(PANIC).skip(1).any(|panic| {
+        let mut lines = panic.lines();
+        let position = lines.next().unwrap_or_default();
+        !tested_lines.iter().any(|line| position.contains(line))
+            && lines.next().is_some_and(|text| text.contains(&description))
+    })
+}
+
+/// Returns the system's text for the error, without the number that `Debug` leaves out.
+fn description(evidence: &Evidence<'_, '_>) -> Option<String> {
+    let (errno, _) = error_of(strike(evidence)?);
     let shown = std::io::Error::from_raw_os_error(errno).to_string();
-    // `Debug` leaves out the number in parentheses.
-    let description = shown.split('(').next().unwrap_or(&shown).trim_end();
-    let panics = evidence.output.split(PANIC).skip(1);
-    panics
-        .filter_map(|panic| panic.lines().nth(1))
-        .any(|line| line.contains(description))
+    Some(shown.split('(').next()?.trim_end().to_owned())
 }
 
 /// Returns the note on the error of a file, which the test was not handed.
@@ -172,11 +207,14 @@ fn lost_error(evidence: &mut Evidence<'_, '_>) -> Option<FaultNote> {
         // The error's text may have reached the test inside another error, or be a panic's message.
         _ if is_reported && !passes_unaware(evidence) => return None,
         _ if is_reported && evidence.is_in_destructor(&drop?.stack) => return None,
-        _ if is_reported => "the error is only logged, and the test passes",
-        Some(FactKind::ErrorDropped) => "the error is dropped",
+        _ if is_logged(evidence) => "the error is only logged, and the test passes",
+        _ if is_reported => "the error is only turned into text, and the test passes",
+        Some(FactKind::ErrorDropped) if passes_unaware(evidence) => "the error is dropped",
+        Some(FactKind::ErrorDropped) => "the error is dropped, or replaced by another",
         Some(_) => "the error is the result of a thread or task that nobody joins",
-        None if passes_unaware(evidence) => "nobody reads the error before the test ends",
-        None => return None,
+        None if !passes_unaware(evidence) => return None,
+        None if first(evidence, FactKind::CallFailed).is_none() => "the rest is never written",
+        None => "nobody reads the error before the test ends",
     };
     let origin = drop.and_then(|drop| evidence.origin(&drop.stack));
     let place = match origin {
@@ -199,11 +237,16 @@ fn passes_unaware(evidence: &Evidence<'_, '_>) -> bool {
 
 /// Returns `true` if the error was turned into text, or would have been with a logger.
 fn is_reported(evidence: &Evidence<'_, '_>) -> bool {
+    first(evidence, FactKind::ErrorFormatted).is_some() || is_logged(evidence)
+}
+
+/// Returns `true` if the error is in the test's output, or would be with a logger.
+fn is_logged(evidence: &Evidence<'_, '_>) -> bool {
     let facts = evidence.aftermath();
     let mut holders = facts
         .iter()
         .filter(|fact| matches!(fact.kind, FactKind::CallFailed | FactKind::ErrorDropped));
-    first(evidence, FactKind::ErrorFormatted).is_some()
+    description(evidence).is_some_and(|text| evidence.output.contains(&text))
         || holders.any(|holder| {
             facts
                 .iter()
@@ -277,8 +320,11 @@ fn error_of(strike: &Strike) -> (i32, &'static str) {
 }
 
 fn place_of_failed_call(evidence: &mut Evidence<'_, '_>) -> Option<Place> {
-    let call = first(evidence, FactKind::CallFailed)?;
-    Some(evidence.origin(&call.stack)?.place)
+    let stack = match first(evidence, FactKind::CallFailed) {
+        Some(call) => &call.stack,
+        None => &strike(evidence)?.point.stack,
+    };
+    Some(evidence.origin(stack)?.place)
 }
 
 fn first<'a>(evidence: &Evidence<'a, '_>, kind: FactKind) -> Option<&'a Fact> {

@@ -41,10 +41,10 @@ impl Run {
         }
     }
 
-    pub(super) fn only_shrinks(&self) -> bool {
+    pub(super) fn has_shrunk(&self) -> bool {
         self.strikes
             .iter()
-            .all(|strike| strike.fault.kind == FaultKind::Capacity)
+            .any(|strike| strike.fault.kind == FaultKind::Capacity)
     }
 
     /// Returns `true` if the test has passed, and nothing is noted.
@@ -159,7 +159,7 @@ fn needs_trace(run: &Run, facts: &[Fact]) -> bool {
     let main = Actor::Thread(run.outcome.test_thread);
     let has_other_panic = facts
         .iter()
-        .any(|fact| fact.kind == FactKind::Panicked && fact.actor != main);
+        .any(|fact| fact.kind.is_panic() && fact.actor != main);
     run.ending.is_hang()
         || (has_other_panic && deaths::may_go_unnoticed(run))
         || rules_of(&run.strikes).any(|rules| rules.needs_trace(facts))
@@ -181,15 +181,16 @@ fn weigh(evidence: &mut Evidence<'_, '_>, test: &str) -> Verdict {
     }
 
     // Code may rely on the sizes that it has chosen, so a smaller one is no reason to blame a panic.
-    let only_shrinks = run.only_shrinks();
-    let is_tolerated = run.schedule.plan.faults.is_tolerated && !only_shrinks;
+    // The search also tries each other fault without it.
+    let has_shrunk = run.has_shrunk();
+    let is_tolerated = run.schedule.plan.faults.is_tolerated && !has_shrunk;
     let handed = BTreeSet::from_iter(kinds.iter().flat_map(|rules| rules.handed_to(evidence)));
     let mut notes = Vec::from_iter(kinds.iter().flat_map(|rules| rules.notes(evidence)));
     match run.ending {
         Ending::Passed => {}
         Ending::Failed(_) if is_tolerated => return Verdict::Fails(Harm::Assertion),
         // An abort is a deliberate answer to an error, or a second panic while the test unwinds.
-        Ending::Killed(signal) if is_tolerated || !(only_shrinks || signal == Signal::ABORT) => {
+        Ending::Killed(signal) if is_tolerated || !(has_shrunk || signal == Signal::ABORT) => {
             return Verdict::Fails(Harm::Crash);
         }
         Ending::Failed(_) | Ending::Killed(_) => {

@@ -12,6 +12,13 @@ extern "C" fn __interlock_tokio_spawns(header: usize) {
 }
 
 #[unsafe(no_mangle)]
+extern "C" fn __interlock_tokio_may_outlive_test(header: usize) -> bool {
+    if_injecting(Cancel, |execution, me| {
+        execution.may_outlive_test(me, header)
+    })
+}
+
+#[unsafe(no_mangle)]
 extern "C" fn __interlock_tokio_aborts(header: usize) {
     if_injecting(Cancel, |execution, me| execution.note_abort(me, header));
 }

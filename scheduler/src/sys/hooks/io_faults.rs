@@ -13,9 +13,14 @@ macro_rules! failing {
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($($parameter: $type),*) -> $result {
             static ORIGINAL: Original = Original::new($symbol);
-            if let Err(errno) = inject(c::$number, kernel::pad([$($parameter as usize),*])) {
-                errno.set_last();
-                return -1;
+            // SAFETY: the caller vouches for the arguments.
+            match unsafe { inject(c::$number, kernel::pad([$($parameter as usize),*])) } {
+                Some(Ok(n_bytes)) => return n_bytes as $result,
+                Some(Err(errno)) => {
+                    errno.set_last();
+                    return -1;
+                }
+                None => {}
             }
             // SAFETY: the original has this signature, and the caller vouches for the arguments.
             unsafe { ORIGINAL.get::<unsafe extern "C" fn($($type),*) -> $result>()($($parameter),*) }
@@ -36,7 +41,8 @@ failing! {
 #[unsafe(no_mangle)]
 unsafe extern "C" fn posix_fallocate(file: c_int, offset: i64, length: i64) -> c_int {
     static ORIGINAL: Original = Original::new(c"posix_fallocate");
-    if let Err(errno) = inject(c::SYS_fallocate, kernel::pad([file as usize])) {
+    // SAFETY: the call takes no address.
+    if let Some(Err(errno)) = unsafe { inject(c::SYS_fallocate, kernel::pad([file as usize])) } {
         return errno.0;
     }
     // SAFETY: the original has this signature.

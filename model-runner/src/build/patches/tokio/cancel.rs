@@ -18,6 +18,7 @@ const TIMEOUT: &str = "time/timeout.rs";
 /// The text that is appended to `lib.rs`. The public hooks are called by the expansion of `select!`.
 const HOOKS: &str = r#"extern "C" {
     fn __interlock_tokio_spawns(header: usize);
+    fn __interlock_tokio_may_outlive_test(header: usize) -> bool;
     fn __interlock_tokio_aborts(header: usize);
     fn __interlock_tokio_skips_task(header: usize) -> bool;
     fn __interlock_tokio_polled_task(header: usize, is_pending: bool) -> bool;
@@ -52,6 +53,7 @@ fn cancel(copy: &mut LibraryCopy) -> EditResult {
 }
 
 /// Reports each spawn and abort, and lets the scheduler skip a task's poll or abort the task after it.
+/// After a cancel, a test that unwinds does not abort its tasks, since that would hide the stuck ones.
 fn tasks(copy: &mut LibraryCopy) -> EditResult {
     copy.replace(
         "runtime/task/mod.rs",
@@ -63,7 +65,12 @@ fn tasks(copy: &mut LibraryCopy) -> EditResult {
             copy.replace(
                 HARNESS,
                 &format!("fn remote_abort({receiver}) {{"),
-                &format!("$0 unsafe {{ crate::__interlock_tokio_aborts(std::mem::transmute({header})) }};"),
+                &format!(
+                    "$0 let address: usize = unsafe {{ std::mem::transmute({header}) }}; \
+                     if unsafe {{ crate::__interlock_tokio_may_outlive_test(address) }} \
+                         && std::thread::panicking() {{ return; }} \
+                     unsafe {{ crate::__interlock_tokio_aborts(address) }};"
+                ),
             )
         }),
     )?;
