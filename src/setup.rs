@@ -16,6 +16,9 @@ use crate::{baseline, levels};
 
 const BINARY: &str = "cargo-interlock";
 
+/// The lint that is off by default, and that a new configuration offers to turn on.
+const OFFERED_LINT: &str = "unawaited-task-handle";
+
 /// Writes an initial `interlock.toml`. It changes no lint level now, but lints added in later
 /// releases will only be notes.
 pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
@@ -33,7 +36,12 @@ pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
          # The lowest level that fails a run: note, warn or deny.\nfail-on = \"deny\"\n\n\
          # allow, note, warn or deny; for one member, [package.NAME.lints].\n[lints]\n"
     );
-    text.extend(lints().map(|lint| format!("# {} = \"{}\"\n", lint.id, lint.level)));
+    let others = lints().filter(|lint| lint.id != OFFERED_LINT);
+    text.extend(others.map(|lint| format!("# {} = \"{}\"\n", lint.id, lint.level)));
+    text += &format!(
+        "\n# A rule to opt in to: every task is awaited, or detached with `drop(handle)`.\n\
+         # {OFFERED_LINT} = \"deny\"\n"
+    );
     let file = crate::config::file_in(&sources.project.root);
     write_file(&file, &text)?;
     print_stderr(&format!("wrote {}", file.display()));

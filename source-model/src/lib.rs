@@ -85,8 +85,11 @@ pub mod internal {
     pub use crate::analysis::second_pass::SecondPass;
     pub use crate::analysis::suspended_conditions::query_without;
     pub use crate::analysis::threads::{activity, is_near_root};
-    pub use crate::analysis::typed::facts::{NodeFacts, Type, has_field};
+    pub use crate::analysis::typed::facts::{NodeFacts, Type, has_field, is_public_field};
     pub use crate::analysis::typed::node_around;
+    pub use crate::analysis::value_flow::handles::{
+        HandleEffect, calls_own_function, handle_effect,
+    };
     pub use crate::analysis::value_flow::library::{is_store, is_unwrap, is_view, polls_arguments};
     pub use crate::analysis::value_flow::origins::{creation, creations};
     pub use crate::analysis::value_flow::uses::{dependent_uses, stores};

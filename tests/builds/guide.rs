@@ -150,6 +150,11 @@ fn an_old_project_adopts_the_tool() {
 }
 
 #[test]
+fn every_task_is_awaited() {
+    Reader::follow("docs/guide/task-handles.md");
+}
+
+#[test]
 fn a_flaky_test_is_explained() {
     Reader::follow("docs/guide/flaky-test.md");
 }

@@ -109,6 +109,21 @@ fn init_pins_the_lints_of_this_release() {
 }
 
 #[test]
+fn init_offers_the_rule_for_task_handles() {
+    let scratch = Scratch::new("init-handles");
+    scratch.package("pub fn f() { std::thread::spawn(|| ()); }");
+    scratch.run(&["init"]).assert_exit(0, "interlock.toml");
+    scratch.run(&[]).assert_exit(0, "nothing found");
+
+    let offered = std::fs::read_to_string(scratch.0.join("interlock.toml")).unwrap();
+    let accepted = offered.replace("# unawaited-task-handle", "unawaited-task-handle");
+    scratch
+        .write("interlock.toml", &accepted)
+        .run(&[])
+        .assert_exit(1, "deny[unawaited-task-handle]");
+}
+
+#[test]
 fn every_kind_of_comment_suppresses_or_is_told() {
     let scratch = Scratch::new("comments");
     for form in [

@@ -16,7 +16,7 @@ pub fn subject(id: &str) -> Subject {
 }
 
 /// The lints added by each release, keyed by major and minor version. A released row never changes.
-const RELEASES: [((u32, u32), &[&str]); 2] = [
+const RELEASES: [((u32, u32), &[&str]); 3] = [
     (
         (0, 1),
         &[
@@ -63,6 +63,7 @@ const RELEASES: [((u32, u32), &[&str]); 2] = [
             "wait-cycle",
         ],
     ),
+    ((0, 3), &["unawaited-task-handle"]),
 ];
 
 /// Returns the last release that added lints, as `lints-as-of` names it.

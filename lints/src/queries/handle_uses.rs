@@ -1,9 +1,10 @@
 //! Follows a task's handle through variables and results, to the places that drop, race or keep it.
 
-use interlock_source::internal::{CallBudget, NodeFacts, is_store, is_unwrap};
+use interlock_source::internal::{CallBudget, HandleEffect, NodeFacts};
 use interlock_source::{Node, NodeKind, Trees};
 
 use crate::queries::calls::calls_of;
+use crate::queries::handle_moves::{Move, move_of};
 
 /// The kind of a last use of a handle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,62 +46,45 @@ fn step<'t>(trees: &'t Trees<'_>, budget: &CallBudget<'_>, value: Node<'t>) -> S
         true => ends(otherwise),
         false => Step::Moves(next),
     };
-    let Some(user) = value.parent() else {
-        return ends(HandleUse::Other);
-    };
-    let is_first = user.child(0) == Some(value);
-    let stores = |target: Option<Node<'t>>| Step::Ends(HandleUse::Stored, target.unwrap_or(user));
+    let is_statement = |node: Node<'t>| node.parent().map(Node::kind) == Some(NodeKind::Statement);
+    let user = value.parent().unwrap_or(value);
 
-    match (user.kind(), user.name()) {
-        (NodeKind::Statement, _) | (NodeKind::Call, "drop") => ends(HandleUse::Dropped),
-        (NodeKind::Let | NodeKind::Matches, _) => {
+    match move_of(value) {
+        Move::Discarded | Move::Library(HandleEffect::Detaches, _) => ends(HandleUse::Dropped),
+        Move::Matched(patterns) if user.kind() != NodeKind::Match => {
             // A macro that is not understood may use the variable.
             let is_unread = |node: Node<'t>| node.kind() == NodeKind::Other && value.precedes(node);
-            let pattern = user.child(1).filter(|pattern| pattern.name() != "Err");
-            let parts = pattern.into_iter().flat_map(Node::descendants);
+            let patterns = patterns.into_iter().filter(|own| own.name() != "Err");
+            let parts = patterns.flat_map(Node::descendants);
             match value.scope().descendants().any(is_unread) {
                 true => ends(HandleUse::Other),
                 false => moves(parts.flat_map(Node::uses).collect(), HandleUse::Dropped),
             }
         }
-        (NodeKind::Function | NodeKind::Return, _)
-            if value.body().id.part == 0 && budget.spend() =>
-        {
+        Move::Returned(function) if function.kind() == NodeKind::Function && budget.spend() => {
             moves(calls_of(trees, value.body().id), HandleUse::Other)
         }
-        (NodeKind::SelectArm, _) if is_first => ends(HandleUse::Raced),
-        (NodeKind::Call, "select" | "timeout" | "timeout_at") => ends(HandleUse::Raced),
-        (NodeKind::Macro, "pin" | "pin_mut")
-            if user
-                .parent()
-                .is_some_and(|up| up.kind() == NodeKind::Statement) =>
+        Move::Library(HandleEffect::Races, _) => ends(HandleUse::Raced),
+        Move::Unknown if user.kind() == NodeKind::Call && user.name() == "select" => {
+            ends(HandleUse::Raced)
+        }
+        // As a statement, `pin!` leaves the handle in its variable.
+        Move::Library(HandleEffect::Passes, call)
+            if call.kind() == NodeKind::Macro && is_statement(call) =>
         {
             Step::Moves(Vec::new())
         }
-        (NodeKind::FieldValue, _) => stores(None),
-        (NodeKind::Assign, _) if is_first => stores(user.child(1)),
-        (NodeKind::MethodCall, name)
-            if !is_first && is_store(name) && user.targets().is_empty() =>
-        {
-            stores(user.receiver())
+        Move::Built(_) if user.kind() == NodeKind::FieldValue => {
+            Step::Ends(HandleUse::Stored, user)
         }
-        _ if yields_handle(user, value) => Step::Moves(vec![user]),
+        Move::Assigned(target) => Step::Ends(HandleUse::Stored, target),
+        Move::Library(HandleEffect::Stores, call) => {
+            Step::Ends(HandleUse::Stored, call.receiver().unwrap_or(call))
+        }
+        Move::Yielded(next) | Move::Library(HandleEffect::Passes, next) => Step::Moves(vec![next]),
+        Move::Library(HandleEffect::Collects, list) if list.kind() == NodeKind::Macro => {
+            Step::Moves(vec![list])
+        }
         _ => ends(HandleUse::Other),
-    }
-}
-
-/// Returns `true` if `user` passes the handle in `value` on, and does nothing else with it.
-fn yields_handle(user: Node<'_>, value: Node<'_>) -> bool {
-    match user.kind() {
-        NodeKind::Block | NodeKind::Arm | NodeKind::Try => true,
-        NodeKind::If | NodeKind::Match => user.child(0) != Some(value),
-        NodeKind::Await => value.primitive().is_none() && user.content().is_some(),
-        NodeKind::MethodCall => is_unwrap(user.name()) || user.name() == "fuse",
-        NodeKind::Macro => user.name() == "vec",
-        NodeKind::Call => {
-            matches!(user.name(), "Ok" | "Some")
-                || user.name() == "new" && user.targets().is_empty() && user.content().is_some()
-        }
-        _ => false,
     }
 }

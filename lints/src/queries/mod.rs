@@ -6,6 +6,7 @@ pub(crate) mod calls;
 pub(crate) mod conditions;
 pub(crate) mod deadlock_cycles;
 pub(crate) mod gates;
+pub(crate) mod handle_moves;
 pub(crate) mod handle_uses;
 pub(crate) mod holders;
 pub(crate) mod io_calls;

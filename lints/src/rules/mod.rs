@@ -51,6 +51,7 @@ rules! {
     task_outlives_owner,
     temporary_guard_extended,
     unawaited_future,
+    unawaited_task_handle,
     undeclared_lock_order,
     unflushed_writer,
     unstoppable_retry,

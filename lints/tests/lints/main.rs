@@ -55,6 +55,7 @@ mod stale_map_slot;
 mod swallowed_io_error;
 mod task_outlives_owner;
 mod tasks;
+mod unawaited_task_handle;
 mod unflushed_writer;
 mod unshared_objects;
 mod unstoppable_retry;

@@ -116,7 +116,7 @@ pub(crate) fn captured(
     let capture = Arc::new(Mutex::new(Capture::keeping(kept_bytes)));
     let filled = Arc::clone(&capture);
     // interlock: allow(dropped-task-handle): a grandchild may hold the stream open for longer than anyone wants to wait
-    std::thread::spawn(move || {
+    drop(std::thread::spawn(move || {
         let mut chunk = vec![0; 64 * 1024];
         while let Ok(n @ 1..) = stream.read(&mut chunk) {
             filled
@@ -124,7 +124,7 @@ pub(crate) fn captured(
                 .unwrap_or_else(PoisonError::into_inner)
                 .push(&chunk[..n]);
         }
-    });
+    }));
     capture
 }
 

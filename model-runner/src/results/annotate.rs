@@ -241,7 +241,7 @@ fn analyse(options: &AnnotatorOptions, package: &str, suite: &str) -> Result<Sta
 
     let (sender, receiver) = mpsc::channel();
     // interlock: allow(dropped-task-handle): an analysis that takes too long is waited for by nobody
-    std::thread::spawn(move || {
+    drop(std::thread::spawn(move || {
         let analysed = Sources::load(&load)
             .map_err(|error| error.to_string())
             .map(|sources| {
@@ -252,7 +252,7 @@ fn analyse(options: &AnnotatorOptions, package: &str, suite: &str) -> Result<Sta
             });
         // The receiver may have timed out.
         let _ = sender.send(analysed);
-    });
+    }));
 
     match receiver.recv_timeout(ANALYSIS_MAX) {
         Ok(analysed) => analysed,

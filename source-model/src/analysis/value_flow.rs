@@ -5,6 +5,7 @@
 //! common, so there a lock is known by its class, and a channel end, handle or flag by its
 //! [`origins`].
 
+pub(crate) mod handles;
 pub(crate) mod library;
 pub(crate) mod operations;
 pub(crate) mod origins;

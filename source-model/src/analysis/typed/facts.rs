@@ -9,7 +9,7 @@ use crate::body::flow::inference::{Purpose, infer_function};
 use crate::body::flow::polling::is_format_macro_name;
 use crate::body::typed::Detail;
 use crate::syntax::exits::is_diverging_macro;
-use crate::syntax::ir::{BinaryOp, Literal, Name};
+use crate::syntax::ir::{BinaryOp, Literal, Name, Visibility};
 use crate::syntax::lower::literals::hash;
 use crate::types::Ty;
 use crate::types::index::Index;
@@ -62,6 +62,8 @@ pub trait NodeFacts<'t>: Copy {
     fn is_diverging_macro(self) -> bool;
     /// Returns `true` for a `select!` that polls its branches in the written order.
     fn is_biased(self) -> bool;
+    /// Returns `true` for code that is not modelled, if it has this identifier.
+    fn may_use(self, name: &str) -> bool;
 }
 
 impl<'w> Type<'w> {
@@ -81,6 +83,12 @@ impl<'w> Type<'w> {
         self.path()
             .and_then(|path| path.rsplit("::").next())
             .unwrap_or_default()
+    }
+
+    /// Returns `true` if the type, or one written inside it, could not be inferred.
+    #[must_use]
+    pub fn has_unknown(&self) -> bool {
+        self.clone().walk().any(|part| part.ty.is_unknown())
     }
 
     /// Returns `true` for a struct or enum that the workspace declares.
@@ -284,6 +292,10 @@ impl<'t> NodeFacts<'t> for Node<'t> {
         self.kind() == NodeKind::Macro && is_diverging_macro(self.name())
     }
 
+    fn may_use(self, name: &str) -> bool {
+        self.kind() == NodeKind::Other && self.unread_tokens().any(|token| token == name)
+    }
+
     fn is_biased(self) -> bool {
         matches!(
             self.expr().detail(),
@@ -301,6 +313,16 @@ pub fn has_field(workspace: &Workspace, owner: &str, field: &str) -> bool {
     let pattern = SymbolPattern::new(owner);
     let mut types = workspace.definitions().types.iter();
     types.any(|data| pattern.matches(&data.path) && data.fields().any(|own| *own.name == *field))
+}
+
+/// Returns `true` if the type with the path `owner` has this field, and declares it `pub`.
+#[must_use]
+pub fn is_public_field(workspace: &Workspace, owner: &str, field: &str) -> bool {
+    let types = workspace.definitions().types.iter();
+    types
+        .filter(|data| data.path == *owner)
+        .flat_map(|data| data.fields())
+        .any(|own| *own.name == *field && own.visibility == Visibility::Public)
 }
 
 /// Returns the references, dereferences and casts around a node, innermost first.

@@ -1,0 +1,176 @@
+//! `unawaited-task-handle`: on some path, a task's handle is lost without a wait for the task.
+
+mod fields;
+mod holders;
+mod overwrites;
+mod ownership;
+mod paths;
+mod patterns;
+
+use std::collections::BTreeMap;
+
+use interlock_source::{Node, NodeKind, PointKind};
+
+use self::ownership::{Cause, Loss, Ownership};
+use crate::findings::finding::{Finding, place_of};
+use crate::findings::step::StepKind;
+use crate::queries::handle_moves::has_type;
+use crate::queries::task_sets::set_spawns;
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
+
+declare_lint! {
+    /// ## What it finds
+    /// Every handle of a task or thread that is lost without a wait, whether or not that does harm.
+    /// On every path, a handle must be awaited or joined, returned, or stored in a field that some
+    /// code joins. To detach a task on purpose, write `drop(handle)`. The lint reports:
+    ///
+    /// - a handle that is discarded, or kept in a variable, collection or field that nothing joins;
+    /// - a `?`, `return` or `break` that skips the join;
+    /// - a handle that a `select!` or timeout drops when it gives up;
+    /// - an `Option` or map entry that is overwritten or cleared while it may hold a handle;
+    /// - an `abort` without a wait, except in `Drop`, which cannot await.
+    ///
+    /// A handle that is given to unknown code, such as a channel, gets a note.
+    ///
+    /// ## Why it matters
+    /// Dropping a handle does not stop its task, and hides the task's error or panic. An abort only
+    /// asks: the old task may still run when its replacement starts.
+    ///
+    /// ## Fires
+    /// ```rust,fires
+    /// async fn save() {}
+    /// pub async fn count(text: &str) -> Result<u8, std::num::ParseIntError> {
+    ///     let saving = tokio::spawn(save());
+    ///                //^^^ this task is not awaited on every path
+    ///     let count = text.parse()?;
+    ///                           //^ this leaves without the wait
+    ///     saving.await.unwrap();
+    ///     Ok(count)
+    /// }
+    /// ```
+    ///
+    /// ## Silent
+    /// ```rust,silent
+    /// async fn save() {}
+    /// pub async fn count(text: &str) -> Result<u8, std::num::ParseIntError> {
+    ///     let saving = tokio::spawn(save());
+    ///     let count = text.parse();
+    ///     saving.await.unwrap();
+    ///     drop(tokio::spawn(save()));
+    ///     count
+    /// }
+    /// ```
+    ///
+    /// ## Limits
+    /// Tests, examples and benchmarks are not checked. A panic, a `?` that passes on a task's panic,
+    /// and the cancellation of the waiting future are not paths.
+    ///
+    /// A field counts as joined if any function joins it, even if its owner can be dropped without a
+    /// call of that function. A `JoinSet` aborts its tasks when it is dropped, so it must be read
+    /// somewhere, but not on every path. Scoped threads and the tasks of a `TaskTracker` need no
+    /// handle.
+    pub(crate) static LINT = {
+        id: "unawaited-task-handle",
+        level: Level::Allow,
+        summary: "a task's handle is neither awaited, nor kept by an owner that joins it, nor dropped on purpose",
+        subject: Subject::Tasks,
+    }
+}
+
+const JOIN_OR_DROP: &str = "await or join the handle; to detach the task on purpose, `drop` it";
+
+pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
+    let trees = context.workspace.trees();
+    let into_sets = set_spawns(context, &trees);
+    let mut ownership = Ownership::new(&trees, into_sets.clone());
+    let spawns = context
+        .production_points()
+        .filter(|(_, point)| matches!(point.kind, PointKind::Spawn(_)))
+        .filter_map(|(body, point)| trees.at(body.id, point))
+        .filter(|spawn| has_type(*spawn, "JoinHandle"))
+        .chain(into_sets);
+
+    // One line may lose the handles of several tasks, and one handle in several ways.
+    let mut by_place: BTreeMap<_, (Loss<'_>, Vec<Node<'_>>)> = BTreeMap::new();
+    for spawn in spawns {
+        for loss in ownership.losses(spawn) {
+            let place = loss.place.unwrap_or(spawn);
+            let (first, spawns) = by_place.entry(place.id()).or_insert((loss, Vec::new()));
+            if first.cause == Cause::Unfollowed {
+                (*first, *spawns) = (loss, Vec::new());
+            }
+            if first.cause == loss.cause && !spawns.contains(&spawn) {
+                spawns.push(spawn);
+            }
+        }
+    }
+    let places = by_place.into_values();
+    findings.extend(places.map(|(loss, spawns)| report(loss, &spawns)));
+}
+
+fn report(loss: Loss<'_>, spawns: &[Node<'_>]) -> Finding {
+    let (message, step, help) = wording(loss);
+    let primary = loss.place.unwrap_or(spawns[0]);
+    let mut finding = Finding::new(&LINT, Certainty::Derived, place_of(primary), message)
+        .because(place_of(spawns[0]), "the task starts here")
+        .with_help(help);
+    if loss.at != primary {
+        finding = finding.because(place_of(loss.at), step);
+    }
+    for spawn in &spawns[1..] {
+        finding = finding.with_step(StepKind::Further, place_of(*spawn), "also this task");
+    }
+    match loss.cause {
+        Cause::Unfollowed => finding.capped(Level::Note, "that code may join the task"),
+        _ => finding,
+    }
+}
+
+/// Returns the message, the step at which the handle is lost, and the help.
+fn wording(loss: Loss<'_>) -> (&'static str, &'static str, &'static str) {
+    match loss.cause {
+        Cause::Discarded => (
+            "the handle of this task is discarded",
+            "the handle is dropped here",
+            JOIN_OR_DROP,
+        ),
+        Cause::UnjoinedVariable => (
+            "the handle of this task is kept, but never awaited",
+            "nothing joins this variable",
+            JOIN_OR_DROP,
+        ),
+        Cause::UnjoinedField => (
+            "the handle of this task is stored, but never awaited",
+            "nothing in the workspace joins what is stored here",
+            "join the task when its owner stops, or abort it in `Drop`",
+        ),
+        Cause::Skipped => (
+            "this task is not awaited on every path",
+            match loss.at.kind() {
+                NodeKind::Binding => "this variable can go out of scope without the wait",
+                _ => "this leaves without the wait",
+            },
+            "wait for the task on that path too, or `drop` its handle there",
+        ),
+        Cause::Raced => (
+            "this drops a task's handle when it gives up the wait",
+            "the wait may be given up here",
+            "wait for `&mut handle`; if that loses, abort the task and await it",
+        ),
+        Cause::Aborted => (
+            "this task is aborted, but not awaited",
+            "the task may still run after this",
+            "await the handle after the abort; if the task may overlap with what follows, `drop` it",
+        ),
+        Cause::Overwritten => (
+            "this drops the handle of a task that may still run",
+            "the earlier handle is dropped here",
+            "take the earlier handle out first, and await or `drop` it",
+        ),
+        Cause::Unfollowed => (
+            "the handle of this task goes to code that is not followed",
+            "the handle is last seen here",
+            "check that the task is joined there",
+        ),
+    }
+}

@@ -1,0 +1,156 @@
+//! Decides whether a field may hold a handle when it is overwritten or cleared.
+
+use interlock_source::internal::{CallBudget, NodeFacts, derivation};
+use interlock_source::{BodyId, Node, NodeKind};
+
+use super::holders::place_behind;
+use super::ownership::{Cause, Fate, Ownership, is_in_drop};
+use crate::queries::calls::{function_of, run_by};
+use crate::queries::handle_moves::has_type;
+use crate::queries::recurrence::Recurrence;
+
+/// A use of a field, with its result.
+type Use<'t> = (Node<'t>, Fate<'t>);
+
+impl<'t> Ownership<'t> {
+    /// Returns the losses of the handles that the uses of a field overwrite or clear.
+    pub(super) fn lost_by_overwrites(&self, uses: &[Use<'t>]) -> Fate<'t> {
+        let mut all = Fate::default();
+        for (used, fate) in uses.iter().filter(|(used, _)| !has_type(*used, "JoinSet")) {
+            for overwrite in &fate.overwrites {
+                let mut aborts = uses.iter().filter(|(_, fate)| !fate.is_released);
+                let abort =
+                    aborts.find_map(|(_, fate)| fate.abort.filter(|own| own.precedes(*overwrite)));
+                let is_joined = |abort: Node<'t>| {
+                    let mut joins = uses.iter().filter(|(_, fate)| fate.is_released);
+                    joins.any(|(join, _)| abort.precedes(*join))
+                };
+                let budget = CallBudget::new(self.trees.workspace(), "callers", used.span());
+                let loss = match abort {
+                    Some(abort) if !is_joined(abort) => Fate::lost(Cause::Aborted, abort),
+                    None if may_repeat_key(*overwrite)
+                        && self.may_be_occupied(uses, (*used, *overwrite), &budget)
+                        && Recurrence::of(self.trees, *overwrite) != Recurrence::Once =>
+                    {
+                        Fate::lost(Cause::Overwritten, *overwrite)
+                    }
+                    _ => continue,
+                };
+                all.losses.extend(loss.losses);
+            }
+        }
+        all
+    }
+
+    /// Returns `true` if nothing empties or tests the field of `object` before `at`, in its own
+    /// function and in some chain of callers.
+    fn may_be_occupied(
+        &self,
+        uses: &[Use<'t>],
+        (object, at): (Node<'t>, Node<'t>),
+        budget: &CallBudget<'_>,
+    ) -> bool {
+        let root = root_of(object);
+        if self.is_prepared(uses, object, at) || is_guarded_by_state(root, at) {
+            return false;
+        }
+        let Some(binding) = root.binding() else {
+            return root.kind() == NodeKind::Path;
+        };
+        // A local object may be new.
+        let function = binding
+            .parent()
+            .filter(|own| own.kind() == NodeKind::Function);
+        let Some(position) = function.and_then(|own| own.children().position(|own| own == binding))
+        else {
+            return false;
+        };
+
+        let id = function_of(at.body().id);
+        let calls = self.calls_of(id);
+        if calls.is_empty() {
+            return at.is_in_public_function() || is_in_drop(at);
+        }
+        budget.enter(id).is_some_and(|budget| {
+            calls.into_iter().any(|call| {
+                let argument = call.child(position);
+                argument.is_some_and(|own| self.may_be_occupied(uses, (own, call), &budget))
+            })
+        })
+    }
+
+    /// Returns `true` if the code before `at` looks at the field, itself or in a callee.
+    fn is_prepared(&self, uses: &[Use<'t>], object: Node<'t>, at: Node<'t>) -> bool {
+        let looks = uses.iter().filter(|(used, fate)| {
+            *used != object && (fate.is_released || fate.overwrites.is_empty())
+        });
+        let looks = Vec::from_iter(looks.map(|(used, _)| *used));
+        let does_look = |callee: BodyId| {
+            let bodies = run_by(self.trees.workspace(), callee);
+            let mut functions = looks.iter().map(|used| function_of(used.body().id));
+            functions.any(|function| bodies.contains(&function))
+        };
+        // A guard of the field is one use, whose own uses may test the field first.
+        let target = at
+            .receiver()
+            .or(at.child(1))
+            .filter(|_| !at.contains(object));
+        let guard = target.into_iter().flat_map(Node::descendants);
+        let guard = Vec::from_iter(guard.filter_map(Node::binding));
+
+        let function = at.ancestors().last().unwrap_or(at);
+        let mut earlier = function.descendants().filter(|node| node.precedes(at));
+        earlier.any(|node| {
+            looks.contains(&node)
+                || !at.contains(node)
+                    && (node.binding().is_some_and(|own| guard.contains(&own))
+                        || node.targets().into_iter().any(does_look))
+        })
+    }
+}
+
+/// Returns the variable or static at which the path to a field starts.
+fn root_of(value: Node<'_>) -> Node<'_> {
+    let place = place_behind(value);
+    match place.child(0).filter(|_| place.kind() == NodeKind::Field) {
+        Some(base) => root_of(base),
+        None => place,
+    }
+}
+
+/// Returns `true` if a test of the object's state, such as a flag, decides whether `at` runs.
+fn is_guarded_by_state(root: Node<'_>, at: Node<'_>) -> bool {
+    let is_of_object =
+        |node: Node<'_>| node.binding().is_some() && root_of(node).binding() == root.binding();
+    let leaves = |node: Node<'_>| node.kind() == NodeKind::Return || node.is_diverging_macro();
+    let function = at.ancestors().last().unwrap_or(at);
+    function.descendants().any(|branch| {
+        let is_test = matches!(
+            branch.kind(),
+            NodeKind::If | NodeKind::Match | NodeKind::Let
+        );
+        let test = branch.child(0).filter(|_| is_test);
+        test.is_some_and(|test| {
+            test.precedes(at)
+                && test.descendants().any(is_of_object)
+                && (branch.contains(at)
+                    || branch
+                        .args()
+                        .skip(1)
+                        .flat_map(Node::own_descendants)
+                        .any(leaves))
+        })
+    })
+}
+
+/// Returns `false` for an insertion whose key may be new each time, because no caller chooses it.
+fn may_repeat_key(overwrite: Node<'_>) -> bool {
+    let arguments = Vec::from_iter(overwrite.args());
+    let (NodeKind::MethodCall, [key, _]) = (overwrite.kind(), &arguments[..]) else {
+        return true;
+    };
+    derivation(*key).any(|source| {
+        let declaration = source.binding().and_then(Node::parent);
+        source.name() != "self" && declaration.map(Node::kind) == Some(NodeKind::Function)
+    })
+}

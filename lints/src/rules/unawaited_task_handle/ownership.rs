@@ -1,0 +1,573 @@
+//! Follows a handle from owner to owner, and collects the places where it is lost.
+//!
+//! A use of a value either *releases* its holder, because it joins the handles or moves them on, or
+//! leaves them where they are. A temporary, variable or field that no use releases loses them.
+
+use std::collections::BTreeMap;
+
+use interlock_source::internal::{
+    CallGraph, Follow, HandleEffect, NodeFacts, is_unwrap, may_go_on,
+};
+use interlock_source::{BodyId, Node, NodeId, NodeKind, Trees};
+
+use super::fields::{Field, FieldUses};
+use super::holders::{Holder, holder_of};
+use super::paths::{Start, lost_on_a_path, lost_with_the_rest};
+use super::patterns::{Position, receivers};
+use crate::queries::calls::{N_NEAR_CALLS, function_of, owner_and_name};
+use crate::queries::handle_moves::{Move, has_handle, has_type, move_of};
+
+/// The most moves in a row through which a handle is followed.
+const MAX_MOVES: usize = 128;
+
+/// The way in which a handle is lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Cause {
+    Raced,
+    Aborted,
+    Overwritten,
+    Discarded,
+    UnjoinedVariable,
+    UnjoinedField,
+    /// Some path does not reach the join.
+    Skipped,
+    /// The handle goes to unknown code, which may or may not join it.
+    Unfollowed,
+}
+
+/// The loss of a handle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Loss<'t> {
+    pub(super) cause: Cause,
+    pub(super) at: Node<'t>,
+    /// The node to report. `None` stands for the call from which the losing code got the handle.
+    pub(super) place: Option<Node<'t>>,
+}
+
+/// An expression whose value is a handle, or contains some.
+#[derive(Clone, Debug)]
+pub(super) struct Handle<'t> {
+    pub(super) value: Node<'t>,
+    /// `false` if the value only refers to handles that stay with another holder.
+    pub(super) is_owned: bool,
+    /// The positions of the handle in nested tuples, outermost last. Empty if they are unknown.
+    pub(super) positions: Vec<Position>,
+}
+
+/// The result of using a value.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Fate<'t> {
+    /// `true` if the value's holder need not care for the handles any more.
+    pub(super) is_released: bool,
+    /// A call that aborts the tasks.
+    pub(super) abort: Option<Node<'t>>,
+    /// A wait that borrows the handle, and may be given up.
+    race: Option<Node<'t>>,
+    /// The assignments and calls that drop handles which the holder has.
+    pub(super) overwrites: Vec<Node<'t>>,
+    pub(super) losses: Vec<Loss<'t>>,
+}
+
+/// The search through one workspace, with the results that it has so far.
+pub(super) struct Ownership<'t> {
+    pub(super) trees: &'t Trees<'t>,
+    pub(super) field_uses: FieldUses<'t>,
+    pub(super) field_fates: BTreeMap<Field, Fate<'t>>,
+    fates: BTreeMap<(NodeId, bool, Vec<Position>), Fate<'t>>,
+    /// The calls that spawn a task into a `JoinSet`.
+    sets: Vec<Node<'t>>,
+    n_moves: usize,
+}
+
+impl<'t> Handle<'t> {
+    pub(super) fn borrowed(value: Node<'t>) -> Handle<'t> {
+        Handle {
+            value,
+            is_owned: false,
+            positions: Vec::new(),
+        }
+    }
+
+    fn owned(value: Node<'t>) -> Handle<'t> {
+        Handle {
+            is_owned: true,
+            ..Handle::borrowed(value)
+        }
+    }
+
+    fn moved_to(&self, value: Node<'t>) -> Handle<'t> {
+        Handle {
+            value,
+            ..self.clone()
+        }
+    }
+
+    /// Returns the handle as a part of `value`, at an unknown position.
+    fn somewhere_in(&self, value: Node<'t>) -> Handle<'t> {
+        Handle {
+            is_owned: self.is_owned,
+            ..Handle::borrowed(value)
+        }
+    }
+}
+
+impl<'t> Fate<'t> {
+    pub(super) fn released() -> Fate<'t> {
+        Fate {
+            is_released: true,
+            ..Fate::default()
+        }
+    }
+
+    pub(super) fn lost(cause: Cause, at: Node<'t>) -> Fate<'t> {
+        let names_itself = matches!(cause, Cause::Raced | Cause::Aborted | Cause::Overwritten);
+        let place = Some(at).filter(|_| names_itself);
+        Fate {
+            losses: vec![Loss { cause, at, place }],
+            ..Fate::released()
+        }
+    }
+
+    /// Returns the fate of a value that has both uses.
+    pub(super) fn and(mut self, other: Fate<'t>) -> Fate<'t> {
+        self.is_released |= other.is_released;
+        self.abort = self.abort.or(other.abort);
+        self.race = self.race.or(other.race);
+        self.overwrites.extend(other.overwrites);
+        self.overwrites.sort_by_key(|node| node.id());
+        self.overwrites.dedup();
+        self.losses.extend(other.losses);
+        self.losses
+            .sort_by_key(|loss| (loss.cause, loss.at.id(), loss.place.map(Node::id)));
+        self.losses.dedup();
+        self
+    }
+
+    /// Returns the fate of a holder with these uses. If one is seen to join the handles, it does
+    /// not matter that another lends them to unknown code.
+    pub(super) fn of_uses(uses: &[(Node<'t>, Fate<'t>)]) -> Fate<'t> {
+        let fates = uses.iter().map(|(_, fate)| fate);
+        let mut all = fates.clone().cloned().fold(Fate::default(), Fate::and);
+        if fates
+            .clone()
+            .any(|own| own.is_released && own.losses.is_empty())
+        {
+            let is_doubt =
+                |loss: &Loss<'t>| loss.cause == Cause::Unfollowed && loss.place.is_none();
+            all.losses.retain(|loss| !is_doubt(loss));
+        }
+        all
+    }
+
+    /// Returns the fate of the handles when their holder ends. Unless they were released, they are
+    /// lost at `holder`, or at the abort or race that should have been followed by a wait.
+    pub(super) fn ended(self, cause: Cause, holder: Node<'t>) -> Fate<'t> {
+        let end = match (self.abort, self.race) {
+            _ if self.is_released => Fate::released(),
+            (Some(abort), _) => Fate::lost(Cause::Aborted, abort),
+            (None, Some(race)) => Fate::lost(Cause::Raced, race),
+            (None, None) => Fate::lost(cause, holder),
+        };
+        end.and(Fate {
+            losses: self.losses,
+            ..Fate::default()
+        })
+    }
+
+    /// Returns `true` if the use is a wait that may be given up.
+    pub(super) fn is_raced(&self) -> bool {
+        self.race.is_some()
+    }
+
+    /// Returns `true` if the use is a branch of a `select!`, whose handler runs after the join.
+    pub(super) fn is_joined_in_branch(&self) -> bool {
+        self.race.is_some_and(is_select)
+    }
+
+    pub(super) fn reported_at(mut self, source: Node<'t>) -> Fate<'t> {
+        for loss in &mut self.losses {
+            loss.place = loss.place.or(Some(source));
+        }
+        self
+    }
+}
+
+impl<'t> Ownership<'t> {
+    pub(super) fn new(trees: &'t Trees<'t>, sets: Vec<Node<'t>>) -> Ownership<'t> {
+        Ownership {
+            trees,
+            sets,
+            field_uses: FieldUses::new(trees),
+            field_fates: BTreeMap::new(),
+            fates: BTreeMap::new(),
+            n_moves: 0,
+        }
+    }
+
+    /// Returns the losses of the handle that a library's spawn returns, or adds to a `JoinSet`.
+    pub(super) fn losses(&mut self, spawn: Node<'t>) -> Vec<Loss<'t>> {
+        let handle = Handle::owned(spawn);
+        let fate = match spawn.receiver() {
+            Some(set) if !has_type(spawn, "JoinHandle") => self.stored(&handle, set, spawn),
+            _ => self.received(&handle),
+        };
+        fate.reported_at(spawn).losses
+    }
+
+    /// Returns the fate of a value at its use.
+    pub(super) fn follow(&mut self, handle: &Handle<'t>) -> Fate<'t> {
+        let value = handle.value;
+        let handle = Handle {
+            is_owned: handle.is_owned && !value.is_borrowed(),
+            ..handle.clone()
+        };
+        let key = (value.id(), handle.is_owned, handle.positions.clone());
+        if let Some(known) = self.fates.get(&key) {
+            return known.clone();
+        }
+        let (workspace, spent) = (self.trees.workspace(), (self.n_moves, MAX_MOVES));
+        if !may_go_on(workspace, spent, "owners of handles", value.span()) {
+            return Fate::lost(Cause::Unfollowed, value);
+        }
+
+        // A handle that comes back here has no new fate.
+        self.fates.insert(key.clone(), Fate::released());
+        self.n_moves += 1;
+        let fate = self.step(&handle);
+        self.n_moves -= 1;
+        self.fates.insert(key, fate.clone());
+        fate
+    }
+
+    /// Returns the fate of the result of a call, which nothing else holds.
+    fn received(&mut self, handle: &Handle<'t>) -> Fate<'t> {
+        let fate = self.follow(handle).ended(Cause::Discarded, handle.value);
+        fate.reported_at(handle.value)
+    }
+
+    fn step(&mut self, handle: &Handle<'t>) -> Fate<'t> {
+        let value = handle.value;
+        match move_of(value) {
+            Move::Discarded => Fate::default(),
+            Move::Yielded(next) => self.follow(&handle.moved_to(next)),
+            Move::Grouped(tuple) => {
+                let mut grouped = handle.moved_to(tuple);
+                grouped.positions.push(Position::of(value, tuple));
+                self.follow(&grouped)
+            }
+            Move::Projected(part) => self.projected(handle, part),
+            Move::Matched(patterns) => self.matched(handle, &patterns),
+            Move::Iterated(pattern) => self.iterated(&handle.somewhere_in(value), pattern),
+            Move::Returned(body) => self.returned(handle, body),
+            Move::Assigned(target) => self.stored(handle, target, value.parent().unwrap_or(target)),
+            Move::Overwritten(assignment) => overwritten_by(assignment),
+            Move::Built(object) => match Field::built(object, value) {
+                Some(field) if self.is_wrapper(&field) => self.follow(&handle.somewhere_in(object)),
+                Some(field) => self.in_field(handle, field, value),
+                None => Fate::lost(Cause::Unfollowed, object),
+            },
+            Move::Given(call) => self.given(handle, call),
+            Move::Library(effect, call) => self.in_library(handle, effect, call),
+            Move::Unknown => Fate::lost(Cause::Unfollowed, value.parent().unwrap_or(value)),
+        }
+    }
+
+    fn in_library(
+        &mut self,
+        handle: &Handle<'t>,
+        effect: HandleEffect,
+        call: Node<'t>,
+    ) -> Fate<'t> {
+        let value = handle.value;
+        let is_itself = value.primitive().is_some() || value.kind() == NodeKind::Field;
+        match effect {
+            HandleEffect::Joins => Fate::released(),
+            // To drop a guard or a reference says nothing about the handles behind it.
+            HandleEffect::Detaches if handle.is_owned || is_itself => Fate::released(),
+            HandleEffect::Races if handle.is_owned => Fate::lost(Cause::Raced, call),
+            HandleEffect::Races if value.kind() == NodeKind::Variable && is_itself => Fate {
+                race: Some(call),
+                ..Fate::default()
+            },
+            HandleEffect::Races => Fate::released(),
+            HandleEffect::Aborts if self.only_drop_runs(call, N_NEAR_CALLS) => Fate::released(),
+            HandleEffect::Aborts => Fate {
+                abort: Some(call),
+                ..Fate::default()
+            },
+            HandleEffect::Detaches | HandleEffect::Inspects | HandleEffect::TestsEmpty { .. } => {
+                Fate::default()
+            }
+            HandleEffect::Lends => self.follow(&Handle::borrowed(call)),
+            HandleEffect::Takes => self.received(&Handle::owned(call)),
+            HandleEffect::Passes => self.follow(&handle.moved_to(call)),
+            HandleEffect::Collects => self.follow(&handle.somewhere_in(call)),
+            HandleEffect::Applies => self.applied(handle, call),
+            HandleEffect::Stores => self.stored(handle, call.receiver().unwrap_or(call), call),
+            HandleEffect::Clears => overwritten_by(call),
+            HandleEffect::Replaces if !has_handle(call) => Fate::default(),
+            HandleEffect::Replaces => match self.follow(&Handle::owned(call)) {
+                old if old.is_released || old.abort.is_some() => Fate {
+                    // Only the replaced handle was cared for, and the new one stays.
+                    is_released: false,
+                    ..old.ended(Cause::Discarded, call).reported_at(call)
+                },
+                _ => overwritten_by(call),
+            },
+        }
+    }
+
+    fn projected(&mut self, handle: &Handle<'t>, part: Node<'t>) -> Fate<'t> {
+        let mut positions = handle.positions.clone();
+        let is_handle = match (positions.pop(), part.name().parse::<usize>()) {
+            (Some(position), Ok(idx)) => position.idx == idx,
+            _ => has_handle(part) || part.ty().has_unknown(),
+        };
+        match is_handle {
+            true => self.follow(&Handle {
+                positions,
+                ..Handle::borrowed(part)
+            }),
+            false => Fate::default(),
+        }
+    }
+
+    fn matched(&mut self, handle: &Handle<'t>, patterns: &[Node<'t>]) -> Fate<'t> {
+        let mut fate = Fate::default();
+        for pattern in patterns {
+            let Some(bindings) = receivers(*pattern, &handle.positions) else {
+                return Fate::lost(Cause::Unfollowed, handle.value);
+            };
+            for (binding, positions) in bindings {
+                let bound = Handle {
+                    positions,
+                    ..handle.moved_to(binding)
+                };
+                fate = fate.and(self.in_variable(&bound, Start::Bound));
+            }
+        }
+        fate
+    }
+
+    fn iterated(&mut self, handle: &Handle<'t>, pattern: Node<'t>) -> Fate<'t> {
+        let fate = self.matched(handle, &[pattern]);
+        let repeat = pattern.parent().filter(|_| fate.is_released);
+        // The elements that are left are dropped with the iterator.
+        match repeat
+            .filter(|_| handle.is_owned)
+            .and_then(lost_with_the_rest)
+        {
+            Some(exit) => fate.and(Fate::lost(Cause::Skipped, exit)),
+            None => fate,
+        }
+    }
+
+    /// Returns the fate of handles that an adapter such as `map` passes to its closure.
+    fn applied(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Fate<'t> {
+        let closure = call.last_child();
+        let closure = closure.filter(|own| own.kind() == NodeKind::Closure);
+        let parameter = closure.and_then(|closure| closure.child(0));
+        // The closure of a future or stream gets the task's result instead.
+        let gets_handle = |parameter: &Node<'t>| {
+            matches!(handle.value.ty().name(), "Option" | "Result")
+                || parameter.descendants().flat_map(Node::uses).any(has_handle)
+        };
+        match parameter.filter(gets_handle) {
+            Some(parameter) => self.matched(&handle.somewhere_in(handle.value), &[parameter]),
+            None => Fate::lost(Cause::Unfollowed, call),
+        }
+    }
+
+    fn returned(&mut self, handle: &Handle<'t>, body: Node<'t>) -> Fate<'t> {
+        let Some(id) = body.starts().filter(|_| body.kind() == NodeKind::Function) else {
+            let awaited = body.parent().filter(|user| user.kind() == NodeKind::Await);
+            return match (awaited, move_of(body)) {
+                (Some(result), _) => self.follow(&handle.moved_to(result)),
+                (None, Move::Library(HandleEffect::Collects | HandleEffect::Stores, _)) => {
+                    self.follow(&handle.moved_to(body))
+                }
+                _ => Fate::lost(Cause::Unfollowed, handle.value),
+            };
+        };
+
+        let calls = self.calls_of(id);
+        if calls.is_empty() {
+            return Fate::released();
+        }
+        calls.into_iter().fold(Fate::default(), |fate, call| {
+            // The future of an `async fn` may be spawned or raced before it yields the handle.
+            let result = match call.parent().filter(|user| user.kind() == NodeKind::Await) {
+                Some(result) if call.primitive().is_none() => result,
+                _ if call.is_future() => return fate.and(Fate::lost(Cause::Unfollowed, call)),
+                _ => call,
+            };
+            let own = self.follow(&handle.moved_to(result));
+            fate.and(match handle.is_owned {
+                true => own.ended(Cause::Discarded, call).reported_at(call),
+                false => own,
+            })
+        })
+    }
+
+    /// Returns the calls outside tests and examples that may run a function.
+    pub(super) fn calls_of(&self, function: BodyId) -> Vec<Node<'t>> {
+        let workspace = self.trees.workspace();
+        let sites = CallGraph::of(workspace).sites(function, Follow::Possible);
+        sites
+            .filter(|site| !workspace.is_non_production(site.caller))
+            .filter_map(|site| self.trees.at(site.caller.id, site.point))
+            .filter(|call| call.name() == owner_and_name(workspace.body(function)).1)
+            .collect()
+    }
+
+    /// Returns `true` if a node is in a `Drop`, or in a function that only these call.
+    fn only_drop_runs(&self, node: Node<'t>, n_calls: usize) -> bool {
+        is_in_drop(node)
+            || n_calls.checked_sub(1).is_some_and(|n_calls| {
+                let calls = self.calls_of(function_of(node.body().id));
+                !calls.is_empty() && calls.iter().all(|call| self.only_drop_runs(*call, n_calls))
+            })
+    }
+
+    fn given(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Fate<'t> {
+        let position = call.children().position(|own| own == handle.value);
+        let functions = call.targets().into_iter().filter(|own| own.part == 0);
+        let mut fate = Fate::default();
+        for function in functions {
+            let parameter = self.trees.of(function).zip(position);
+            let parameter = parameter.and_then(|(root, position)| root.child(position));
+            let Some(parameter) = parameter.filter(|own| own.kind() == NodeKind::Binding) else {
+                return Fate::lost(Cause::Unfollowed, call);
+            };
+            let passed = Handle {
+                // A receiver may be borrowed without a `&`.
+                is_owned: handle.is_owned && call.receiver() != Some(handle.value),
+                ..handle.moved_to(parameter)
+            };
+            fate = fate.and(self.in_variable(&passed, Start::Bound));
+        }
+        fate
+    }
+
+    /// Returns the fate of a handle that `store` puts into `target`.
+    fn stored(&mut self, handle: &Handle<'t>, target: Node<'t>, store: Node<'t>) -> Fate<'t> {
+        match holder_of(target) {
+            Holder::Field(field) => self.in_field(handle, field, target),
+            Holder::Variable(binding) => {
+                let start = match target.binding() == Some(binding) {
+                    true => Start::Stored(store),
+                    false => Start::Shared,
+                };
+                self.in_variable(&handle.somewhere_in(binding), start)
+            }
+            Holder::Parameter(binding) => self.in_callers(handle, binding, store),
+            Holder::Unknown => Fate::lost(Cause::Unfollowed, store),
+        }
+    }
+
+    /// Returns the fate of a handle that is stored in a parameter, which may be the caller's.
+    fn in_callers(
+        &mut self,
+        handle: &Handle<'t>,
+        parameter: Node<'t>,
+        store: Node<'t>,
+    ) -> Fate<'t> {
+        let own = self.in_variable(&Handle::borrowed(parameter), Start::Shared);
+        let function = parameter.scope();
+        let position = function.children().position(|own| own == parameter);
+        let calls = self.calls_of(parameter.body().id);
+        let key = (store.id(), handle.is_owned, vec![Position::NONE]);
+        if own.is_released || calls.is_empty() {
+            return Fate::released().and(own);
+        }
+        if let Some(known) = self.fates.get(&key) {
+            return known.clone();
+        }
+
+        self.fates.insert(key.clone(), Fate::released());
+        let fate = calls.into_iter().fold(Fate::default(), |fate, call| {
+            match position.and_then(|position| call.child(position)) {
+                Some(argument) => {
+                    let own = self.stored(handle, argument, once_successful(call));
+                    fate.and(own.reported_at(call))
+                }
+                None => fate.and(Fate::lost(Cause::Unfollowed, call)),
+            }
+        });
+        self.fates.insert(key, fate.clone());
+        fate
+    }
+
+    fn in_field(&mut self, handle: &Handle<'t>, field: Field, store: Node<'t>) -> Fate<'t> {
+        let fate = Fate {
+            overwrites: Vec::new(),
+            ..self.fate_of_field(&field, store)
+        };
+        match handle.is_owned {
+            true => fate.ended(Cause::UnjoinedField, store),
+            false => fate,
+        }
+    }
+
+    /// Returns the fate of the handles in a variable, whose binding is the value of `handle`.
+    pub(super) fn in_variable(&mut self, handle: &Handle<'t>, start: Start<'t>) -> Fate<'t> {
+        let binding = handle.value;
+        let mut code = binding.scope().descendants();
+        if let Some(unread) = code.find(|node| node.may_use(binding.name())) {
+            return Fate::lost(Cause::Unfollowed, unread);
+        }
+
+        let uses = Vec::from_iter(binding.uses());
+        let fates = Vec::from_iter(uses.iter().map(|used| {
+            // The compiler allows no use after a move, so an earlier use only borrows.
+            let is_last = !uses.iter().any(|later| used.precedes(*later));
+            let fate = self.follow(&Handle {
+                is_owned: handle.is_owned && is_last,
+                ..handle.moved_to(*used)
+            });
+            (*used, fate)
+        }));
+        let mut all = Fate::of_uses(&fates);
+        if !handle.is_owned {
+            return all;
+        }
+
+        let is_spawn =
+            |used: &Node<'t>| used.parent().is_some_and(|call| self.sets.contains(&call));
+        let is_set = uses
+            .iter()
+            .any(|used| has_type(*used, "JoinSet") || is_spawn(used));
+        let is_lost = all.losses.iter().any(|loss| loss.cause == Cause::Raced);
+        let has_wait = all.is_released || all.race.is_some_and(is_select);
+        if has_wait && !is_set && !is_lost {
+            all = Fate::released().and(all);
+            all = all.and(lost_on_a_path(binding, start, &fates));
+        }
+        all.ended(Cause::UnjoinedVariable, binding)
+    }
+}
+
+/// Returns the `?` on the result of a call, or else the call. A callee that fails is taken to have
+/// stored nothing.
+fn once_successful(call: Node<'_>) -> Node<'_> {
+    let passes = |user: &Node<'_>| match user.kind() {
+        NodeKind::MethodCall => is_unwrap(user.name()),
+        kind => matches!(kind, NodeKind::Await | NodeKind::Try),
+    };
+    call.ancestors().take_while(passes).last().unwrap_or(call)
+}
+
+fn is_select(race: Node<'_>) -> bool {
+    race.kind() == NodeKind::Select
+}
+
+pub(super) fn is_in_drop(node: Node<'_>) -> bool {
+    owner_and_name(node.body()).1 == "drop"
+}
+
+fn overwritten_by(node: Node<'_>) -> Fate<'_> {
+    Fate {
+        overwrites: vec![node],
+        ..Fate::default()
+    }
+}
