@@ -80,6 +80,7 @@ pub mod internal {
         Feasibility, MAX_BRANCHING_CALLS, PathCondition, best_path, feasibility, node_at,
         path_conditions, runs_another_impl,
     };
+    pub use crate::analysis::library_calls::{LibraryCall, call_does};
     pub use crate::analysis::line_coverage::{type_text, unknown_call_cause};
     pub use crate::analysis::objects::{Sameness, sameness, written_class};
     pub use crate::analysis::second_pass::SecondPass;
@@ -100,6 +101,7 @@ pub mod internal {
         TestFunction, WrittenItem, test_functions, test_modules, with_tests_of,
         without_other_tests, written_items,
     };
+    pub use crate::project::behaviours::Behaviour;
     pub use crate::project::cargo_config::{
         configuration_files, configured_environment, configured_program, configured_runner,
     };

@@ -1,6 +1,6 @@
 //! Finds the initialiser of a cache's entry that asks for the same entry.
 
-use interlock_source::internal::{NodeFacts, Object, argument};
+use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts, Object, argument};
 use interlock_source::{Node, NodeKind, Trees};
 
 use crate::queries::polled::{Reached, bound_to, reach};
@@ -64,8 +64,7 @@ fn entry<'t>(load: Node<'t>, calls: &[Node<'t>]) -> Option<(Object<'t>, Node<'t>
 
 /// Returns the integer, or the node of the outermost function, of which a key is an unchanged copy.
 fn key_source<'t>(key: Node<'t>, calls: &[Node<'t>]) -> Option<Node<'t>> {
-    let copies =
-        |call: Node<'_>| matches!(call.name(), "as_str" | "clone" | "to_owned" | "to_string");
+    let copies = |call: Node<'_>| call.does(Behaviour::Copies) || call.does(Behaviour::ViewsText);
     let Some(binding) = key.binding() else {
         return match key.receiver().filter(|_| copies(key)) {
             Some(copied) => key_source(copied, calls),

@@ -1,5 +1,6 @@
 //! Lists the tasks and threads that loop, each with the operations that stop and join it.
 
+use interlock_source::internal::Behaviour;
 use interlock_source::{
     BodyId, LockClass, Node, NodeKind, Operation, Origin, PointKind, Primitive, Spawn, Trees,
 };
@@ -8,7 +9,7 @@ use crate::LintContext;
 use crate::queries::calls::{calls_of, operations_of, run_by, with_callees};
 use crate::queries::spawned_tasks::SpawnedTask;
 use crate::queries::stop_signals::{is_join, is_read, is_request};
-use crate::queries::words::{RACE_WORDS, has_word};
+use crate::queries::words::{RACE_WORDS, has_word, is_result_of};
 
 /// A task or thread that loops.
 pub(crate) struct LoopingTask<'t> {
@@ -176,7 +177,7 @@ impl<'t> LoopingTask<'t> {
 /// Returns `true` for an outermost loop that is not bounded by a collection.
 pub(crate) fn is_main_loop(node: &Node<'_>) -> bool {
     let is_stream = |values: Node<'_>| {
-        values.name() == "incoming" || values.primitive() == Some(Primitive::Receiver)
+        is_result_of(values, Behaviour::Accepts) || values.primitive() == Some(Primitive::Receiver)
     };
     node.is_loop()
         && (node.kind() != NodeKind::For || node.child(0).is_some_and(is_stream))
@@ -196,6 +197,7 @@ pub(crate) fn exits(repeat: Node<'_>) -> impl Iterator<Item = Node<'_>> {
         .filter(move |node| match node.kind() {
             NodeKind::Break => node.jump_target().is_some_and(|to| to.contains(repeat)),
             NodeKind::Return | NodeKind::Try => true,
-            _ => matches!(node.name(), "bail" | "ensure"),
+            NodeKind::Macro | NodeKind::Other => matches!(node.name(), "bail" | "ensure"),
+            _ => false,
         })
 }

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use interlock_source::internal::{CallBudget, CallGraph, Follow, NodeFacts};
+use interlock_source::internal::{
+    Behaviour, CallBudget, CallGraph, Follow, LibraryCall, NodeFacts,
+};
 use interlock_source::{LockClass, Node, NodeKind, Primitive, Trees};
 
 use crate::queries::calls::{N_NEAR_CALLS, function_of, owner_and_name, with_callers};
@@ -38,7 +40,10 @@ impl<'t> Recurrence<'t> {
                     found
                 };
             }
-            if call.ancestors().any(|outer| outer.name() == "service_fn") {
+            if call
+                .ancestors()
+                .any(|outer| outer.does(Behaviour::MakesService))
+            {
                 return Recurrence::OnDemand;
             }
             if owner_and_name(call.body()).1 == "main"
@@ -92,13 +97,9 @@ pub(crate) fn event_loop(node: Node<'_>) -> Option<Node<'_>> {
     })
 }
 
-/// Returns `true` for a call that waits for the next peer, by the names that libraries share.
+/// Returns `true` for a call that waits for the next peer.
 pub(crate) fn is_accept(call: Node<'_>) -> bool {
-    call.receiver().is_some()
-        && matches!(
-            call.name(),
-            "accept" | "accept_bi" | "accept_uni" | "incoming" | "recv_from"
-        )
+    call.receiver().is_some() && call.does_or_wraps(Behaviour::Accepts)
 }
 
 /// Returns `true` for a loop that ends after a number of turns.
@@ -116,7 +117,7 @@ fn is_counted(repeat: Node<'_>) -> bool {
     let mut compared = ends.filter_map(|end| end.child(0)).flat_map(Node::children);
     repeat
         .child(0)
-        .is_some_and(|values| values.name() == "take")
+        .is_some_and(|values| values.does(Behaviour::Limits))
         || compared.any(|value| value.binding().is_some_and(|own| counters.contains(&own)))
 }
 
@@ -131,12 +132,7 @@ fn is_initialiser(trees: &Trees<'_>, node: Node<'_>) -> bool {
 
 /// Returns `true` if a cell or an atomic flag lets only the first caller run `call`.
 fn is_guarded(trees: &Trees<'_>, call: Node<'_>) -> bool {
-    let initialises = |outer: Node<'_>| {
-        matches!(
-            outer.name(),
-            "call_once" | "get_or_init" | "get_or_try_init"
-        )
-    };
+    let initialises = |outer: Node<'_>| outer.does(Behaviour::RunsOnce);
     let mut choices = call
         .scope()
         .own_descendants()
@@ -162,5 +158,5 @@ fn is_guarded(trees: &Trees<'_>, call: Node<'_>) -> bool {
 }
 
 fn is_claim(call: Node<'_>) -> bool {
-    matches!(call.name(), "compare_exchange" | "swap")
+    call.does(Behaviour::Exchanges)
 }

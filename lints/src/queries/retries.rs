@@ -1,7 +1,7 @@
 //! Follows the result of an expired `timeout` out of its function, to a caller's loop that tries
 //! again on the same object.
 
-use interlock_source::internal::{CallBudget, Object};
+use interlock_source::internal::{Behaviour, CallBudget, LibraryCall, Object};
 use interlock_source::{Node, NodeKind, Trees};
 
 use crate::queries::calls::callers;
@@ -48,8 +48,9 @@ fn follow<'t>(
                 (is_parameter || turn.contains(call) && !turn.contains(root)).then_some(turn)
             });
         }
-        (_, "ok", Some("Err")) => shape = vec!["None"],
-        (NodeKind::Await | NodeKind::Block | NodeKind::If, ..) | (_, "flatten" | "map_err", _) => {}
+        (_, _, Some("Err")) if user.does(Behaviour::DropsError) => shape = vec!["None"],
+        (NodeKind::Await | NodeKind::Block | NodeKind::If, ..) => {}
+        _ if user.does(Behaviour::Flattens) || user.does(Behaviour::ConvertsError) => {}
         (NodeKind::Call, "Ok", _) => shape.insert(0, "Ok"),
         (NodeKind::Arm, ..) => return follow(trees, user.parent()?, shape, budget),
         (NodeKind::Match, ..) => {

@@ -1,10 +1,18 @@
 //! Finds a future that blocks its task for an async lock, while another future of that task holds
 //! the lock or is queued for it.
 
-use interlock_source::internal::polls_arguments;
+use interlock_source::internal::{Behaviour, LibraryCall, call_does};
 use interlock_source::{LockFamily, Mode, Node, NodeKind, PointKind, Trees, Wait};
 
+use crate::queries::calls::{calls_of, function_of};
 use crate::queries::polled::{Reached, polling_functions, reach};
+
+/// The behaviours of the calls that poll several futures.
+const POLLS: [Behaviour; 3] = [
+    Behaviour::Buffers,
+    Behaviour::PollsArguments,
+    Behaviour::PollsGroup,
+];
 
 /// Two futures of one task that need the same lock.
 pub(crate) struct Blocked<'t> {
@@ -21,7 +29,7 @@ pub(crate) fn blocked_siblings<'t>(trees: &'t Trees<'_>) -> Vec<Blocked<'t>> {
     if !blocks_for_a_lock(trees) {
         return Vec::new();
     }
-    let functions = polling_functions(trees, |name| polls_arguments(name) || polls_group(name));
+    let functions = polling_functions(trees, |name| POLLS.iter().any(|polls| polls.has_name(name)));
     let nodes = functions.into_iter().flat_map(Node::descendants);
     nodes.filter_map(|node| blocked(trees, node)).collect()
 }
@@ -33,17 +41,26 @@ fn blocks_for_a_lock(trees: &Trees<'_>) -> bool {
     let mut bodies = bodies.filter(|body| !workspace.is_non_production(body));
     bodies.any(|body| {
         let points = body.points.iter().filter(|point| match &point.kind {
-            PointKind::Call(call) => matches!(call.name.as_str(), "block_on" | "block_in_place"),
+            PointKind::Call(call) => call_does(workspace, call, Behaviour::Blocks),
             _ => false,
         });
+        let wrappers = || {
+            calls_of(trees, function_of(body.id))
+                .into_iter()
+                .filter(|call| is_block(*call))
+        };
         let mut nodes = points.filter_map(|point| trees.at(body.id, point));
-        nodes.any(|node| !locks(trees, node).is_empty())
+        nodes.any(|node| {
+            wrappers()
+                .chain([node])
+                .any(|block| !locks(trees, block).is_empty())
+        })
     })
 }
 
 /// Returns `true` for a call that keeps its task from polling until its argument has finished.
 fn is_block(node: Node<'_>) -> bool {
-    matches!(node.name(), "block_on" | "block_in_place")
+    node.does_or_wraps(Behaviour::Blocks)
 }
 
 /// Returns the acquisitions of async locks that `code` runs.
@@ -69,11 +86,11 @@ fn members(poll: Node<'_>) -> Vec<Node<'_>> {
             .map(value)
             .collect(),
         NodeKind::Call | NodeKind::Macro
-            if polls_arguments(poll.name()) && !polls_group(poll.name()) =>
+            if poll.does(Behaviour::PollsArguments) && !polls_group(poll) =>
         {
             poll.children().map(value).collect()
         }
-        _ if polls_group(poll.name()) => poll
+        _ if polls_group(poll) => poll
             .children()
             .flat_map(|futures| [value(futures); 2])
             .collect(),
@@ -118,19 +135,7 @@ fn conflicts(first: Node<'_>, second: Node<'_>) -> bool {
     })
 }
 
-/// Returns `true` for an adapter that runs several futures of a stream at once.
-pub(crate) fn is_buffer(name: &str) -> bool {
-    matches!(
-        name.trim_start_matches("try_"),
-        "buffer_unordered" | "buffered"
-    )
-}
-
 /// Returns `true` for a call that polls any number of futures on one task.
-fn polls_group(name: &str) -> bool {
-    is_buffer(name)
-        || matches!(
-            name.trim_start_matches("try_"),
-            "for_each_concurrent" | "join_all" | "select_all" | "select_ok"
-        )
+fn polls_group(call: Node<'_>) -> bool {
+    call.does(Behaviour::Buffers) || call.does(Behaviour::PollsGroup)
 }

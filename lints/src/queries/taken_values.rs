@@ -1,7 +1,7 @@
 //! Follows a value that a future has taken from a channel or queue, to an await at which dropping
 //! the future would lose it.
 
-use interlock_source::internal::{NodeFacts, dependent_uses, is_store, polls_arguments};
+use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts, dependent_uses};
 use interlock_source::{Node, NodeKind};
 
 use crate::queries::polled::{Reached, awaits, bound_to};
@@ -12,7 +12,7 @@ pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Opt
         let body = take.scope();
         if body.contains(future) && body != future {
             // The argument of a call is evaluated before the future is first polled.
-            let sends = future.name() == "send" && future != take;
+            let sends = future != take && future.does_or_wraps(Behaviour::Sends);
             return sends.then_some(future);
         }
 
@@ -33,7 +33,8 @@ pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Opt
             let turn = pause.enclosing().find(|outer| outer.is_loop());
             turn.is_some_and(|turn| {
                 let is_outer = |used: &Node<'t>| {
-                    used.parent().is_some_and(|user| is_store(user.name()))
+                    used.parent()
+                        .is_some_and(|user| user.does_or_wraps(Behaviour::Stores))
                         && used
                             .binding()
                             .is_some_and(|variable| !turn.contains(variable))
@@ -56,7 +57,10 @@ pub(crate) fn pause_with_value<'t>(start: &Reached<'t>, future: Node<'t>) -> Opt
                         .child(0)
                 });
             let mut tested = tests
-                .filter(|test| matches!(test.name(), "is_empty" | "is_none"))
+                .filter(|test| {
+                    test.does_or_wraps(Behaviour::TestsEmpty)
+                        || test.does_or_wraps(Behaviour::TestsNone)
+                })
                 .filter_map(Node::receiver);
             tested.any(|value| carriers.contains(&value))
         };
@@ -85,7 +89,9 @@ fn is_saved(value: Node<'_>, body: Node<'_>) -> bool {
     value.enclosing().any(|node| {
         let target = match node.kind() {
             NodeKind::Assign => node.child(1),
-            _ => node.receiver().filter(|_| is_store(node.name())),
+            _ => node
+                .receiver()
+                .filter(|_| node.does_or_wraps(Behaviour::Stores)),
         };
         let code = body.last_child().unwrap_or(body);
         target.is_some_and(|target| {
@@ -102,8 +108,8 @@ fn first_poll(call: Node<'_>) -> Node<'_> {
         matches!(
             outer.kind(),
             NodeKind::Call | NodeKind::Macro | NodeKind::MethodCall
-        ) && !polls_arguments(outer.name())
-            && outer.name() != "now_or_never"
+        ) && !outer.does_or_wraps(Behaviour::PollsArguments)
+            && !outer.does(Behaviour::PollsOnce)
     });
     let variable = bound_to(adapters.last().unwrap_or(call)).filter(|_| call.is_future());
     let mut uses = variable.into_iter().flat_map(Node::uses);

@@ -1,8 +1,9 @@
 //! Finds the failures that end a service: a task that should last as long as its process.
 
-use interlock_source::internal::{CallGraph, NodeFacts, aborts_on_panic, is_unwrap};
+use interlock_source::internal::{Behaviour, CallGraph, LibraryCall, NodeFacts, aborts_on_panic};
 use interlock_source::{Dispatch, Node, NodeKind, Primitive, TaskOutput, Trees, UnnoticedProblem};
 
+use crate::queries::io_calls::{IoTarget, known_io_target};
 use crate::queries::looping_tasks::exits;
 use crate::queries::recurrence::{Recurrence, is_accept};
 use crate::queries::spawned_tasks::{SpawnedTask, ends_process, panics_on_close};
@@ -96,9 +97,7 @@ pub(crate) fn returned_error<'t>(trees: &'t Trees<'_>, task: &SpawnedTask<'t>) -
         test.child(1).is_some_and(|pattern| pattern.name() == "Ok")
             && test.kind() == NodeKind::Matches
     });
-    if let Some(accept) =
-        test.and_then(|test| test.descendants().find(|call| call.name() == "accept"))
-    {
+    if let Some(accept) = test.and_then(|test| test.descendants().find(|call| is_accept(*call))) {
         let mut later = repeat
             .scope()
             .own_descendants()
@@ -130,11 +129,12 @@ pub(crate) fn ignores_result(join: Node<'_>) -> bool {
         .ancestors()
         .filter(|user| user.kind() != NodeKind::Await)
         .peekable();
-    let unwrap = users.next_if(|user| user.kind() == NodeKind::Try || is_unwrap(user.name()));
+    let unwrap =
+        users.next_if(|user| user.kind() == NodeKind::Try || user.does(Behaviour::Unwraps));
     users.next().is_some_and(|user| match user.kind() {
         NodeKind::Statement => true,
         NodeKind::Let | NodeKind::Matches => is_pattern(user, unwrap.is_none().then_some("Err")),
-        _ => user.name() == "is_some",
+        _ => user.does(Behaviour::TestsSome),
     })
 }
 
@@ -169,13 +169,13 @@ fn is_upkeep(task: &SpawnedTask<'_>) -> bool {
             && exits(repeat).all(|exit| exit.kind() == NodeKind::Try || is_failure(exit))
             && repeat
                 .own_descendants()
-                .any(|call| call.name() == "tick" && call.targets().is_empty())
+                .any(|call| call.does(Behaviour::Ticks))
     })
 }
 
 /// Returns `true` for the method of a library's server that binds a port and serves it.
 fn runs_server(call: Node<'_>) -> bool {
-    matches!(call.name(), "serve" | "serve_with_shutdown")
+    call.does(Behaviour::Serves)
         && call.receiver().is_some()
         && call
             .call()
@@ -188,7 +188,10 @@ fn is_failure(exit: Node<'_>) -> bool {
         matches!(
             part.primitive(),
             Some(Primitive::Sender | Primitive::Receiver)
-        ) || part.receiver().is_some() && matches!(part.name(), "recv" | "write_all")
+        ) || part.receiver().is_some()
+            && (part.does(Behaviour::Receives)
+                || part.does(Behaviour::WritesAll) && known_io_target(part) != Some(IoTarget::File)
+                || !part.targets().is_empty() && part.does_or_wraps(Behaviour::UsesChannel))
     };
     match exit.kind() {
         NodeKind::Try => !exit.own_descendants().any(is_channel),
@@ -199,17 +202,15 @@ fn is_failure(exit: Node<'_>) -> bool {
 
 /// Returns the node that receives the result of a call, with any error still in it.
 fn consumer(call: Node<'_>) -> Option<Node<'_>> {
-    call.ancestors().find(|user| {
-        let converts = matches!(user.name(), "context" | "map_err" | "with_context");
-        user.kind() != NodeKind::Await && !converts
-    })
+    call.ancestors()
+        .find(|user| user.kind() != NodeKind::Await && !user.does(Behaviour::ConvertsError))
 }
 
 /// Returns the call whose result a node unwraps.
 fn fallible_call(unwrap: Node<'_>) -> Option<Node<'_>> {
     let result = unwrap
         .receiver()
-        .filter(|_| matches!(unwrap.name(), "expect" | "unwrap"))?;
+        .filter(|_| unwrap.does(Behaviour::PanicsOnError))?;
     match result.kind() {
         NodeKind::Await => result.child(0),
         _ => Some(result),
@@ -221,5 +222,5 @@ fn depends_on_input(call: Node<'_>) -> bool {
     call.is_io_result()
         || call.parent().is_some_and(Node::is_io_result)
         || is_accept(call)
-        || call.name() == "parse" && is_text
+        || call.does(Behaviour::Parses) && is_text
 }

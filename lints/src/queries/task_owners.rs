@@ -1,6 +1,6 @@
 //! Finds the ways in which a task loses the owner that would end it, or keeps that owner alive.
 
-use interlock_source::internal::{NodeFacts, Object, creation, derivation, is_store};
+use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts, Object, creation, derivation};
 use interlock_source::{
     LockClass, Node, NodeKind, Operation, Origin, Point, PointKind, Primitive, Trees,
 };
@@ -87,7 +87,10 @@ pub(crate) fn has_hidden_end<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>) -
     let fields = task.fields(trees).into_iter();
     let accesses = fields.flat_map(|(owner, field)| field_uses(trees, task.spawn, owner, field));
     let mut code = accesses.flat_map(|access| access.scope().descendants());
-    code.any(|node| matches!(node.name(), "abort" | "join") && trees.operations_at(node).is_empty())
+    code.any(|node| {
+        (node.does(Behaviour::Aborts) || node.does(Behaviour::Joins))
+            && trees.operations_at(node).is_empty()
+    })
 }
 
 /// Returns a loop after `spawn` in which the spawner serves a stream until that ends.
@@ -178,7 +181,7 @@ pub(crate) fn held_publisher<'t>(
         .filter_map(Node::parent);
     let joins = task.joins().map(|join| trees.node(join.node));
     let end = joins
-        .chain(users.filter(|user| user.name() == "drop"))
+        .chain(users.filter(|user| user.does(Behaviour::Drops)))
         .next()?;
     (!is_emptied(trees, &field)).then_some((held, end))
 }
@@ -219,7 +222,7 @@ pub(crate) fn abandonment<'t>(
         &Vec::from_iter(task.stops().map(|stop| stop.body)),
     );
     let is_settled = |node: Node<'t>| {
-        let is_kept = node.kind() == NodeKind::Assign || is_store(node.name());
+        let is_kept = node.kind() == NodeKind::Assign || node.does_or_wraps(Behaviour::Stores);
         is_kept
             || stops.contains(&node)
             || node

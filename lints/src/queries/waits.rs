@@ -13,7 +13,7 @@
 //! | job of a thread pool | a thread is free | jobs that wait for the pool or a lock |
 //! | initialiser of a cell | it returns | a use of the same cell |
 
-use interlock_source::internal::creations;
+use interlock_source::internal::{Behaviour, LibraryCall, creations};
 use interlock_source::{
     Acquisition, Body, ChainStep, Effect, Node, NodeKind, Operation, Origin, Point, PointKind,
     Primitive, Spawn, Trees, Workspace,
@@ -378,7 +378,8 @@ pub(crate) fn drain_loop<'t>(trees: &'t Trees<'_>, receive: &Operation) -> Optio
     }
     let mut users = node.enclosing().skip_while(|user| {
         user.kind() == NodeKind::Await
-            || matches!(user.name(), "block_on" | "enumerate" | "filter" | "map")
+            || user.does(Behaviour::Adapts)
+            || user.does_or_wraps(Behaviour::Blocks)
     });
     let user = if node.is_loop() { node } else { users.next()? };
     // A pattern such as `Ok(Some(job))` also fails for some messages.
@@ -396,16 +397,15 @@ pub(crate) fn drain_loop<'t>(trees: &'t Trees<'_>, receive: &Operation) -> Optio
             .filter(|turn| turn.kind() == kind)
     };
 
-    let (drain, on_close) = match (user.kind(), user.name()) {
-        (_, "collect" | "count" | "fold" | "for_each" | "sum") => return Some(user),
-        (NodeKind::For, _) => (user, None),
-        (NodeKind::Matches, _) | (_, "is_ok" | "is_some")
-            if takes_all && user.parent()?.is_loop() =>
-        {
-            (turn(NodeKind::While)?, None)
-        }
-        (NodeKind::Let, _) if takes_all => (turn(NodeKind::Loop)?, Some(user.child(2)?)),
-        (NodeKind::Match, _) => {
+    let is_test = user.kind() == NodeKind::Matches
+        || user.does(Behaviour::TestsOk)
+        || user.does(Behaviour::TestsSome);
+    let (drain, on_close) = match user.kind() {
+        _ if user.does(Behaviour::Exhausts) => return Some(user),
+        NodeKind::For => (user, None),
+        _ if is_test && takes_all && user.parent()?.is_loop() => (turn(NodeKind::While)?, None),
+        NodeKind::Let if takes_all => (turn(NodeKind::Loop)?, Some(user.child(2)?)),
+        NodeKind::Match => {
             let closed = user
                 .children()
                 .skip(1)
@@ -489,8 +489,9 @@ fn is_bounded(trees: &Trees<'_>, sender: &Operation) -> bool {
 
 /// Returns `true` if nothing but the operation's own event lets the code go on.
 fn is_unlimited(node: Node<'_>) -> bool {
-    let is_polled =
-        |parent: Node<'_>| parent.kind() == NodeKind::Await || parent.name() == "block_on";
+    let is_polled = |parent: Node<'_>| {
+        parent.kind() == NodeKind::Await || parent.does_or_wraps(Behaviour::Blocks)
+    };
     match node.kind() {
         NodeKind::SelectArm => false,
         NodeKind::Call | NodeKind::Macro => node.name().contains("join") || is_polled(node),

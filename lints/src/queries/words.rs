@@ -1,6 +1,7 @@
 //! The words by which rules guess the purpose of a user's name, where no type shows it.
 
-use interlock_source::Node;
+use interlock_source::internal::{Behaviour, LibraryCall};
+use interlock_source::{Node, NodeKind};
 
 use crate::Certainty;
 use crate::findings::finding::Finding;
@@ -225,6 +226,15 @@ pub(crate) fn is_signal_name(name: &str) -> bool {
         .find(|word| !CARRIERS.contains(word))
         .unwrap_or_default();
     has_word(name, STOP_WORDS) || has_word(noun, &["signal", "signals"]) || name.contains("ctrl_c")
+}
+
+/// Returns `true` for a call with this behaviour, and for a variable or field that is named after
+/// such a call.
+pub(crate) fn is_result_of(value: Node<'_>, behaviour: Behaviour) -> bool {
+    match value.kind() {
+        NodeKind::Field | NodeKind::Variable => behaviour.has_name(value.name()),
+        _ => value.does_or_wraps(behaviour),
+    }
 }
 
 /// Returns the name of a called function, if the workspace has chosen it.

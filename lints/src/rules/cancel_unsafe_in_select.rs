@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use interlock_source::internal::{NodeFacts, Object, creation};
+use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts, Object, creation};
 use interlock_source::{Node, NodeKind, Primitive, Trees};
 
 use crate::findings::finding::{Finding, place_of};
@@ -13,7 +13,7 @@ use crate::queries::polled::{
 };
 use crate::queries::retries::is_retried;
 use crate::queries::taken_values::pause_with_value;
-use crate::queries::words::is_signal_name;
+use crate::queries::words::{is_result_of, is_signal_name};
 use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -65,14 +65,6 @@ declare_lint! {
         subject: Subject::Calls,
     }
 }
-
-/// I/O methods that keep their progress in their future.
-const TRANSFERS: [&str; 4] = ["read_exact", "read_line", "read_to_string", "write_all"];
-
-/// The numbers that `read_u16`, `write_f64_le` and the like transfer in more than one byte.
-const WIDE_NUMBERS: [&str; 10] = [
-    "u16", "u32", "u64", "u128", "i16", "i32", "i64", "i128", "f32", "f64",
-];
 
 /// A place that may drop a future before it is finished.
 struct Cancellation<'t> {
@@ -242,9 +234,10 @@ fn lost_progress<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> O
 /// Returns the definition of the variable that a branch sends, if nothing else uses the value. A
 /// send that is raced against a timer is given up on purpose.
 fn sent_value<'t>(cancellation: &Cancellation<'t>) -> Option<Node<'t>> {
-    let send = Some(cancellation.future).filter(|future| future.name() == "send")?;
+    let send = Some(cancellation.future).filter(|future| future.does_or_wraps(Behaviour::Sends))?;
     let value = send.child(1)?;
-    let is_timed = is_timeout(cancellation.cause) || cancellation.cause.child(0)?.name() == "sleep";
+    let is_timed = is_timeout(cancellation.cause)
+        || is_result_of(cancellation.cause.child(0)?, Behaviour::Sleeps);
     let is_only_use = value.binding()?.uses().count() == 1;
     value.definition().filter(|_| is_only_use && !is_timed)
 }
@@ -259,22 +252,22 @@ fn fills_own_buffer(node: Node<'_>) -> bool {
             )
         })
     };
-    let buffer = match node.name() {
-        "read_until" => node.last_child(),
-        "read_buf" if node.enclosing().any(Node::is_loop) => node.last_child(),
-        "read" => node
-            .child(1)
+    let is_repeated = || node.enclosing().any(Node::is_loop);
+    let buffer = if node.does(Behaviour::Reads) {
+        node.child(1)
             .filter(|buffer| buffer.kind() == NodeKind::Index)
-            .and_then(|slice| slice.child(0)),
-        _ => None,
+            .and_then(|slice| slice.child(0))
+    } else if node.does(Behaviour::ReadsUntil) || node.does(Behaviour::ReadsMore) && is_repeated() {
+        node.last_child()
+    } else {
+        None
     };
     buffer.is_some_and(local) && is_polled(node)
 }
 
 /// Returns `true` for an async I/O call that is not cancel safe.
 fn transfers(node: Node<'_>) -> bool {
-    let is_number = matches!(node.name().trim_end_matches("_le").split_once('_'), Some(("read" | "write", number)) if WIDE_NUMBERS.contains(&number));
-    (is_number || TRANSFERS.contains(&node.name())) && is_polled(node) && node.targets().is_empty()
+    node.does(Behaviour::TransfersInSteps) && is_polled(node)
 }
 
 /// Returns `true` if the result of `call` is polled as a future.
@@ -287,14 +280,10 @@ fn is_polled(call: Node<'_>) -> bool {
 
 /// Returns `true` for a call that removes a value from a channel, stream or queue.
 fn takes(node: Node<'_>) -> bool {
-    let is_taking = match node.name() {
-        "recv" | "recv_async" | "try_recv" | "pop" | "pop_front" | "pop_back" | "pop_first"
-        | "drain" => true,
-        "take" => node.args().next().is_none(),
-        "next" | "try_next" | "next_line" | "accept" | "read_u8" => is_polled(node),
-        _ => false,
-    };
-    is_taking && node.receiver().is_some() && node.targets().is_empty()
+    node.receiver().is_some()
+        && (node.does(Behaviour::TakesElement)
+            || node.does(Behaviour::TakesContent) && node.args().next().is_none()
+            || node.does(Behaviour::TakesWhenPolled) && is_polled(node))
 }
 
 /// Returns the name of the change that `node` makes to a permit, counter, flag or collection, and

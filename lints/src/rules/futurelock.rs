@@ -1,7 +1,7 @@
 //! `futurelock`: a task waits for a resource that one of its own futures has, and does not poll
 //! that future meanwhile.
 
-use interlock_source::internal::{NodeFacts, creations};
+use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts, creations};
 use interlock_source::{LockFamily, Mode, Node, NodeKind, Primitive, Trees, Wait};
 
 use crate::findings::finding::{Finding, place_of};
@@ -10,7 +10,7 @@ use crate::queries::polled::{
     Reached, awaits, bound_to, branch_polling, is_timeout, leaves, other_branches,
     polling_functions, reach, timeout_handler,
 };
-use crate::queries::siblings::{Blocked, blocked_siblings, is_buffer};
+use crate::queries::siblings::{Blocked, blocked_siblings};
 use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -58,17 +58,6 @@ declare_lint! {
     }
 }
 
-/// Adapters that do not poll their stream while they await the future of their closure.
-const CONSUMERS: [&str; 7] = [
-    "and_then",
-    "filter_map",
-    "fold",
-    "for_each",
-    "then",
-    "try_fold",
-    "try_for_each",
-];
-
 /// Other calls that make a function worth searching.
 const POLLS: [&str; 8] = [
     "for_each",
@@ -94,7 +83,9 @@ struct Pause<'t> {
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
 
-    let functions = polling_functions(&trees, |name| is_buffer(name) || POLLS.contains(&name));
+    let functions = polling_functions(&trees, |name| {
+        Behaviour::Buffers.has_name(name) || POLLS.contains(&name)
+    });
 
     for node in functions.into_iter().flat_map(Node::descendants) {
         let pause = paused_stream(&trees, node).or_else(|| paused_future(node));
@@ -129,9 +120,9 @@ fn blocked_finding(blocked: &Blocked<'_>) -> Finding {
 /// Returns the pause of the future that the variable `poll` lends to a `select!` or `timeout`.
 fn paused_future(poll: Node<'_>) -> Option<Pause<'_>> {
     let binding = poll.binding()?;
-    let lent = poll.parent().filter(|user| user.name() == "as_mut");
+    let lent = poll.parent().filter(|user| user.does(Behaviour::Views));
     let poller = lent.unwrap_or(poll).parent()?;
-    let is_polled_once = matches!(poller.name(), "poll" | "now_or_never" | "poll_immediate");
+    let is_polled_once = poller.does(Behaviour::PollsOnce);
     let mut meanwhile: Vec<Node<'_>> = match poller.kind() {
         NodeKind::SelectArm => other_branches(poller)
             .filter_map(Node::last_child)
@@ -173,10 +164,10 @@ fn paused_future(poll: Node<'_>) -> Option<Pause<'_>> {
 
 /// Returns the call or async block that a variable holds.
 fn creation(value: Node<'_>) -> Option<Node<'_>> {
-    match (value.kind(), value.name()) {
-        (NodeKind::Variable, _) => creation(value.definition()?),
-        (_, "pin" | "boxed" | "fuse") => creation(value.child(0)?),
-        (NodeKind::Call | NodeKind::MethodCall | NodeKind::Async, _) => Some(value),
+    match value.kind() {
+        NodeKind::Variable => creation(value.definition()?),
+        _ if value.does(Behaviour::WrapsFuture) => creation(value.child(0)?),
+        NodeKind::Call | NodeKind::MethodCall | NodeKind::Async => Some(value),
         _ => None,
     }
 }
@@ -184,19 +175,19 @@ fn creation(value: Node<'_>) -> Option<Node<'_>> {
 /// Returns the pause of the concurrent stream whose items the call `poll` consumes.
 fn paused_stream<'t>(trees: &'t Trees<'_>, poll: Node<'t>) -> Option<Pause<'t>> {
     let stream = poll.receiver()?;
-    let meanwhile = match (poll.name(), poll.parent()?.kind()) {
-        ("next" | "try_next" | "select_next_some", NodeKind::SelectArm) => {
+    let meanwhile = match poll.parent()?.kind() {
+        NodeKind::SelectArm if poll.does(Behaviour::PollsNext) => {
             let arms = poll.ancestors().nth(1)?.children();
             arms.filter_map(Node::last_child).collect()
         }
-        ("next" | "try_next", NodeKind::Await) => {
+        NodeKind::Await if poll.does(Behaviour::PollsNext) => {
             vec![
                 poll.enclosing()
                     .find(|outer| outer.is_loop())?
                     .last_child()?,
             ]
         }
-        (name, _) if CONSUMERS.contains(&name) => vec![poll.last_child()?],
+        _ if poll.does(Behaviour::AwaitsClosure) => vec![poll.last_child()?],
         _ => return None,
     };
 
@@ -213,12 +204,11 @@ fn members<'t>(trees: &'t Trees<'_>, stream: Node<'t>) -> Option<Vec<Node<'t>>> 
     match stream.kind() {
         NodeKind::Variable => {
             let value = stream.definition()?;
-            let is_made = matches!(value.name(), "new" | "default" | "collect" | "from_iter");
-            if !is_made {
+            if !value.does(Behaviour::Creates) {
                 return members(trees, value);
             }
             let calls = stream.binding()?.uses().filter_map(Node::parent);
-            let pushes = calls.filter(|call| matches!(call.name(), "push" | "push_back"));
+            let pushes = calls.filter(|call| call.does(Behaviour::Stores));
             let pushed = pushes.filter_map(|call| creation(call.last_child()?));
             let futures = Vec::from_iter(pushed.chain([value]));
             let is_set = futures
@@ -230,7 +220,7 @@ fn members<'t>(trees: &'t Trees<'_>, stream: Node<'t>) -> Option<Vec<Node<'t>>> 
                     .any(|ty| matches!(ty.name(), "FuturesOrdered" | "FuturesUnordered"));
             is_set.then_some(futures).or_else(|| members(trees, value))
         }
-        NodeKind::MethodCall if is_buffer(stream.name()) => {
+        NodeKind::MethodCall if stream.does(Behaviour::Buffers) => {
             let is_single = stream.last_child()?.name() == "1";
             let futures = creation(stream.receiver()?).filter(|_| !is_single)?;
             Some(vec![futures])
@@ -243,7 +233,7 @@ fn members<'t>(trees: &'t Trees<'_>, stream: Node<'t>) -> Option<Vec<Node<'t>>> 
                     .last_child()?
                     .own_descendants();
                 result
-                    .any(|node| is_buffer(node.name()))
+                    .any(|node| node.does(Behaviour::Buffers))
                     .then(|| vec![stream])
             }
             _ => members(trees, stream.child(0)?),
@@ -301,7 +291,7 @@ fn is_stuck(pause: &Pause<'_>, wait: &Reached<'_>) -> bool {
 
     // Any use of the future's variable may poll or drop it.
     let is_polling =
-        |node: &Node<'_>| node.kind() == NodeKind::Await || node.name().ends_with("join");
+        |node: &Node<'_>| node.kind() == NodeKind::Await || node.does_or_wraps(Behaviour::Joins);
     let statement = at.ancestors().find(is_polling);
     let mut uses = pause.poll.binding().into_iter().flat_map(Node::uses);
     let is_resumed = uses.any(|used| {

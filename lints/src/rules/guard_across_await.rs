@@ -1,7 +1,7 @@
 //! `guard-across-await`: a blocking guard is live at a suspension point.
 
 use interlock_source::internal::{
-    CallBudget, Feasibility, allows_lint, feasibility, runs_another_impl,
+    Behaviour, CallBudget, Feasibility, allows_lint, call_does, feasibility, runs_another_impl,
 };
 use interlock_source::{
     Acquisition, Body, BodyId, BodyKind, ChainStep, Dispatch, Held, Point, PointKind, Trees,
@@ -259,7 +259,7 @@ fn waiting(
         let start = workspace.started_in(other.id);
         start.is_some_and(|start| started.contains(&start))
             || workspace.are_joined(body.id, other.id)
-            || (sends && receives(other))
+            || (sends && receives(workspace, other))
     };
 
     // These guards are not `Send`, so the task cannot move between threads.
@@ -317,10 +317,10 @@ fn is_async(body: &Body) -> bool {
     matches!(body.kind, BodyKind::AsyncFunction | BodyKind::AsyncBlock)
 }
 
-fn receives(body: &Body) -> bool {
+fn receives(workspace: &Workspace, body: &Body) -> bool {
     body.points
         .iter()
-        .any(|point| matches!(&point.kind, PointKind::Call(call) if call.name == "recv"))
+        .any(|point| matches!(&point.kind, PointKind::Call(call) if call_does(workspace, call, Behaviour::Receives)))
 }
 
 fn suspends(body: &Body) -> bool {

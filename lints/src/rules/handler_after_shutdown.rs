@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use interlock_source::internal::{CallBudget, NodeFacts, Object, creations};
+use interlock_source::internal::{
+    Behaviour, CallBudget, LibraryCall, NodeFacts, Object, creations,
+};
 use interlock_source::{
     Body, Node, NodeId, NodeKind, Operation, Point, PointKind, Primitive, Trees,
 };
@@ -204,20 +206,25 @@ fn states_after<'t>(
     let own = || Object::of(node.receiver()?, &stack.calls);
     let primitive = node.receiver().and_then(Node::primitive);
     let is_half = node.args().any(|arg| arg.name() == "Read");
-    let states = match (node.kind(), node.name()) {
-        (NodeKind::Assign, _) => vec![flag(node.child(1), node.child(0))],
-        (_, "store" | "swap" | "set") => vec![flag(node.receiver(), node.child(1))],
-        (_, "take") => vec![own().map(|object| State::Flag(object, false))],
-        (_, "send") if is_last_message(trees, node) => vec![Some(State::Deaf(node.id()))],
-        (NodeKind::Await, _) | (_, "abort" | "join") => vec![Some(State::Ended(node.id()))],
-        (_, "cancel") => vec![
+    let ends = node.does(Behaviour::Aborts) || node.does(Behaviour::Joins);
+    let states = match node.kind() {
+        NodeKind::Assign => vec![flag(node.child(1), node.child(0))],
+        _ if node.does(Behaviour::Overwrites) => vec![flag(node.receiver(), node.child(1))],
+        _ if node.does(Behaviour::TakesContent) => {
+            vec![own().map(|object| State::Flag(object, false))]
+        }
+        _ if node.does(Behaviour::Sends) && is_last_message(trees, node) => {
+            vec![Some(State::Deaf(node.id()))]
+        }
+        kind if kind == NodeKind::Await || ends => vec![Some(State::Ended(node.id()))],
+        _ if node.does(Behaviour::Cancels) => vec![
             Some(State::Ended(node.id())),
             own().map(|object| State::Flag(object, true)),
         ],
-        (_, "close") if primitive == Some(Primitive::Receiver) => {
+        _ if node.does(Behaviour::Closes) && primitive == Some(Primitive::Receiver) => {
             vec![Some(State::Deaf(node.id()))]
         }
-        (_, "close" | "close_channel" | "shutdown") if !is_half => vec![own().map(State::Closed)],
+        _ if node.does(Behaviour::Closes) && !is_half => vec![own().map(State::Closed)],
         _ => Vec::new(),
     };
     let states = states.into_iter().flatten();
@@ -244,7 +251,7 @@ fn need_of<'t>(
     let send = || operation(call.id()).filter(|operation| operation.name.contains("send"));
     let is_useless = match state {
         State::Closed(object) => {
-            has_verb(call.name(), &["acquire", "send", "write"])
+            call.does(Behaviour::NeedsOpen)
                 && Object::of(call.receiver()?, &stack.calls).as_ref() == Some(object)
         }
         State::Deaf(close) => operation(*close)?.shares_object_with(send()?),
@@ -262,7 +269,7 @@ fn refusal<'t>(function: Node<'t>, stack: &CallStack<'t>) -> Option<(State<'t>, 
             .children()
             .filter_map(|arm| arm.child(0))
             .any(|pattern| pattern.name() == "None"),
-        kind => kind == NodeKind::If || node.name().starts_with("ok_or"),
+        kind => kind == NodeKind::If || node.does(Behaviour::RequiresValue),
     };
     let nodes = function.own_descendants();
     let test = nodes.take_while(|node| !is_opener(*node)).find(is_test)?;
@@ -290,11 +297,15 @@ fn refusal<'t>(function: Node<'t>, stack: &CallStack<'t>) -> Option<(State<'t>, 
 
 /// Returns the flag that a condition reads, and the value for which the condition holds.
 fn tested_flag(condition: Node<'_>) -> Option<(Node<'_>, bool)> {
-    match (condition.kind(), condition.name()) {
-        (_, "!" | "is_none") => tested_flag(condition.child(0)?).map(|(flag, on)| (flag, !on)),
-        (NodeKind::Matches, _) => Some((condition.child(0)?, condition.child(1)?.name() == "Some")),
-        (_, "get" | "is_cancelled" | "is_some" | "load") => tested_flag(condition.child(0)?),
-        (NodeKind::Variable, _)
+    match condition.kind() {
+        _ if condition.name() == "!" || condition.does(Behaviour::TestsNone) => {
+            tested_flag(condition.child(0)?).map(|(flag, on)| (flag, !on))
+        }
+        NodeKind::Matches => Some((condition.child(0)?, condition.child(1)?.name() == "Some")),
+        _ if condition.does(Behaviour::ReadsFlag) || condition.does(Behaviour::TestsSome) => {
+            tested_flag(condition.child(0)?)
+        }
+        NodeKind::Variable
             if let Some(value) = condition
                 .definition()
                 .filter(|value| value.receiver().is_some()) =>

@@ -1,6 +1,6 @@
 //! `let-underscore-guard`: a guard is acquired only for `_` to drop it.
 
-use interlock_source::internal::{NodeFacts, node_around};
+use interlock_source::internal::{Behaviour, NodeFacts, call_does, node_around};
 use interlock_source::{
     Acquisition, Body, BodyKind, Effect, Held, LockFamily, Mode, Node, Point, PointKind, Workspace,
 };
@@ -208,7 +208,7 @@ fn all_permits_discarded(context: &LintContext<'_>, permit: &Held) -> bool {
                 n_discarded += usize::from(guard.acquisition.lock.class == *class)
             }
             PointKind::Call(call)
-                if call.name == "add_permits"
+                if call_does(context.workspace, call, Behaviour::AddsPermits)
                     && point.span.file == permit.acquisition.span.file =>
             {
                 return false;

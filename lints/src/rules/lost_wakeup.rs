@@ -1,6 +1,6 @@
 //! `lost-wakeup`: a notification can arrive when its waiter does not listen, and is not repeated.
 
-use interlock_source::internal::{NodeFacts, Object, creation, is_unwrap};
+use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts, Object, creation};
 use interlock_source::{Body, BodyKind, Node, NodeKind, Operation, PointKind, Primitive, Trees};
 
 use crate::findings::finding::{Finding, place_of};
@@ -13,7 +13,7 @@ use crate::queries::late_tasks::late_spawn;
 use crate::queries::polled::{
     awaits, bound_to, branch_polling, is_timeout, leaves, other_branches, reach,
 };
-use crate::queries::words::IS_ONE_OBJECT;
+use crate::queries::words::{IS_ONE_OBJECT, is_result_of};
 use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -157,10 +157,9 @@ fn unstarted_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -
 /// Returns `true` if a timer ends the wait at `poll`.
 fn is_timed(poll: Node<'_>) -> bool {
     let is_timer = |arm: Node<'_>| {
-        matches!(
-            arm.child(0).map(Node::name),
-            Some("sleep" | "sleep_until" | "tick" | "timeout")
-        )
+        let mut timers = [Behaviour::Sleeps, Behaviour::Ticks, Behaviour::TimesOut].into_iter();
+        arm.child(0)
+            .is_some_and(|future| timers.any(|timer| is_result_of(future, timer)))
     };
     poll.enclosing().any(is_timeout)
         || branch_polling(poll).is_some_and(|arm| other_branches(arm).any(is_timer))
@@ -174,7 +173,9 @@ fn listens_like(code: Node<'_>, listen: Node<'_>) -> bool {
 
 /// Returns the last use of the variable that holds `future`.
 fn poll_of(future: Node<'_>) -> Option<Node<'_>> {
-    let pinned = future.parent().filter(|user| user.name() == "pin");
+    let pinned = future
+        .parent()
+        .filter(|user| user.does(Behaviour::WrapsFuture));
     bound_to(pinned.unwrap_or(future))?.uses().last()
 }
 
@@ -184,7 +185,9 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
     let turn = listen.enclosing().find(|outer| outer.is_loop());
 
     // A future that replaces a finished one is made before the check of the next turn.
-    let is_renewed = listen.parent().is_some_and(|user| user.name() == "set");
+    let is_renewed = listen
+        .parent()
+        .is_some_and(|user| user.does(Behaviour::Overwrites));
     let is_retried =
         || turn.is_some() || callers(trees, listen).any(|call| call.enclosing().any(Node::is_loop));
     if is_renewed || is_timed(poll) && is_retried() {
@@ -240,14 +243,14 @@ fn late_listener(trees: &Trees<'_>, listen: Node<'_>, notifier: Node<'_>) -> Opt
 
 /// Returns `true` if `lock` is an acquisition whose guard is still in a variable at `later`.
 fn is_held_at(lock: Node<'_>, later: Node<'_>) -> bool {
-    let unwraps = |user: &Node<'_>| user.kind() == NodeKind::Await || is_unwrap(user.name());
+    let unwraps = |user: &Node<'_>| user.kind() == NodeKind::Await || user.does(Behaviour::Unwraps);
     let mut values = [lock]
         .into_iter()
         .chain(lock.enclosing().take_while(unwraps));
     let guard = lock.acquisition().and(values.find_map(bound_to));
     guard.is_some_and(|guard| {
         let mut users = guard.uses().filter_map(Node::parent);
-        let is_dropped = users.any(|user| user.name() == "drop" && user.precedes(later));
+        let is_dropped = users.any(|user| user.does(Behaviour::Drops) && user.precedes(later));
         let scope = guard.ancestors().nth(1);
         !is_dropped && guard.precedes(later) && scope.is_some_and(|block| block.contains(later))
     })
@@ -412,9 +415,9 @@ fn unlocked_change(trees: &Trees<'_>, notify: Node<'_>, wait: Node<'_>) -> Optio
 
 /// Returns the name of the flag that `node` sets to `value`.
 fn flag_set(node: Node<'_>, value: &str) -> Option<&'static str> {
-    let (target, own) = match (node.kind(), node.name()) {
-        (NodeKind::Assign, _) => (node.child(1)?, node.child(0)?),
-        (_, "store" | "swap") => (node.child(0)?, node.child(1)?),
+    let (target, own) = match node.kind() {
+        NodeKind::Assign => (node.child(1)?, node.child(0)?),
+        _ if node.does(Behaviour::Overwrites) => (node.child(0)?, node.child(1)?),
         _ => return None,
     };
     Some(
@@ -483,7 +486,7 @@ fn unheard_send(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
     let send = trees.node(operation.node);
     let result = send
         .parent()
-        .filter(|user| user.name() == "ok")
+        .filter(|user| user.does(Behaviour::DropsError))
         .unwrap_or(send);
     let user = result.parent()?;
     let is_ignored = user.kind() == NodeKind::Statement || user.child(1).is_some_and(is_unused);
@@ -525,8 +528,9 @@ fn is_unused(pattern: Node<'_>) -> bool {
 fn drops_receiver(made: Node<'_>) -> bool {
     let user = made.parent().unwrap_or(made);
     let receiver = user.child(1).and_then(|pair| pair.child(1));
-    let subscribes =
-        |node: Node<'_>| node.name() == "subscribe" && node.body().id == made.body().id;
+    let subscribes = |node: Node<'_>| {
+        node.body().id == made.body().id && node.does_or_wraps(Behaviour::Subscribes)
+    };
     match (made.name(), user.kind(), receiver) {
         _ if made.scope().descendants().any(subscribes) => false,
         ("new", ..) | (_, NodeKind::Field, _) => true,
@@ -534,7 +538,8 @@ fn drops_receiver(made: Node<'_>) -> bool {
         (_, NodeKind::Let, Some(receiver)) if receiver.kind() == NodeKind::Binding => {
             let mut uses = receiver.uses().filter_map(Node::parent);
             let is_brief = awaits(made.scope()).all(|pause| !made.precedes(pause));
-            uses.next().map_or(is_brief, |user| user.name() == "drop")
+            uses.next()
+                .map_or(is_brief, |user| user.does(Behaviour::Drops))
         }
         (_, NodeKind::Let, Some(receiver)) => is_unused(receiver),
         _ => false,

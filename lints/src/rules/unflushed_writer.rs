@@ -1,12 +1,11 @@
 //! `unflushed-writer`: a buffered writer or async file is dropped without a flush.
 
-use interlock_source::internal::{CallBudget, derivation, is_unwrap};
+use interlock_source::internal::{Behaviour, CallBudget, LibraryCall, derivation};
 use interlock_source::{Body, Node, NodeKind, Point, Trees};
 
 use super::swallowed_io_error::success_after;
 use crate::findings::finding::{Finding, place_of};
 use crate::queries::io_calls::{IoTarget, known_io_target, library_call};
-use crate::queries::words::has_verb;
 use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
@@ -16,7 +15,8 @@ declare_lint! {
     ///
     /// ## Why it matters
     /// `std`'s writer ignores the error of its last write, and tokio's loses its buffer. A tokio
-    /// `File` writes in the background, so the next reader may find it incomplete.
+    /// `File` writes in the background, so the next reader may find it incomplete. Its `sync_all`
+    /// waits for that write, but does not report its error.
     ///
     /// ## Fires
     /// ```rust,fires
@@ -80,7 +80,7 @@ fn unflushed(trees: &Trees<'_>, body: &Body, point: &Point) -> Option<Finding> {
 
     let made = trees.at(body.id, point)?;
     let is_wrapper = |outer: &Node<'_>| {
-        matches!(outer.kind(), NodeKind::Await | NodeKind::Try) || is_unwrap(outer.name())
+        matches!(outer.kind(), NodeKind::Await | NodeKind::Try) || outer.does(Behaviour::Unwraps)
     };
     let value = made
         .ancestors()
@@ -139,10 +139,15 @@ fn writes_of<'t>(
         return of_variable(param, &budget.enter(target)?);
     }
 
-    match (user.kind(), user.name()) {
-        (NodeKind::Let, _) => of_variable(user.child(1)?, budget),
-        (_, "drop") => Some(Vec::new()),
-        (_, "writeln" | "to_writer" | "to_writer_pretty" | "serialize_into") => Some(vec![user]),
-        (_, name) => has_verb(name, &["write"]).then(|| vec![user]),
+    match user.kind() {
+        NodeKind::Let => of_variable(user.child(1)?, budget),
+        _ if user.does(Behaviour::Drops) || leaves_write_error(user) => Some(Vec::new()),
+        _ => user.does(Behaviour::Writes).then(|| vec![user]),
     }
+}
+
+/// Returns `true` for a call such as `sync_all`, on a file or on the file behind a buffer.
+fn leaves_write_error(call: Node<'_>) -> bool {
+    call.does(Behaviour::LeavesWriteError)
+        || call.does(Behaviour::LendsInner) && call.parent().is_some_and(leaves_write_error)
 }

@@ -49,3 +49,29 @@ pub fn open(out: Stdout) { let out = BufWriter::new(out); tokio::spawn(write_all
         ("other::done()", "out.flush()"),
     );
 }
+
+#[test]
+fn a_sync_is_no_flush() {
+    for call in ["sync_all()", "sync_data()", "set_len(1)"] {
+        let text = format!(
+            "async fn save(path: &str) -> std::io::Result<()> {{
+    let mut file = tokio::fs::File::create(path).await?; //~ warn fail unnoticed
+    file.write_all(&[]).await?;
+    file.{call}.await?;
+    Ok(())
+}}"
+        );
+        let flushed = format!("file.flush().await?; file.{call}");
+        crate::marked::check_with_twin(
+            "unflushed-writer",
+            &text,
+            (&format!("file.{call}"), &flushed),
+        );
+    }
+    check(
+        r"
+fn a(f: File) -> io::Result<()> { let mut w = BufWriter::new(f); w.write_all(&[])?; w.get_ref().sync_all()?; Ok(()) } //~ warn
+fn b(f: File) -> io::Result<()> { let mut w = BufWriter::new(f); w.write_all(&[])?; w.flush()?; w.get_ref().sync_all()?; Ok(()) }
+",
+    );
+}

@@ -18,6 +18,7 @@ pub(crate) mod guards;
 pub(crate) mod held_at;
 pub(crate) mod lazy_statics;
 pub(crate) mod levels;
+pub(crate) mod library_calls;
 pub(crate) mod line_coverage;
 pub(crate) mod objects;
 pub(crate) mod positions;

@@ -14,6 +14,7 @@ use std::sync::{Arc, OnceLock};
 
 use rayon::prelude::*;
 
+use crate::analysis::library_calls::OwnFunctions;
 use crate::analysis::workspace::Workspace;
 use crate::base::cfg::CfgSet;
 use crate::base::locks::BodyId;
@@ -51,6 +52,7 @@ pub(crate) struct Tree<'w> {
 pub(crate) struct TreeSources {
     /// The functions, sorted by id.
     functions: Vec<FunctionSource>,
+    pub(crate) own_functions: OwnFunctions,
     expansions: Arc<Expansions>,
     /// The configuration of each crate.
     cfgs: Vec<CfgSet>,
@@ -108,6 +110,7 @@ impl TreeSources {
         functions.shrink_to_fit();
         TreeSources {
             functions,
+            own_functions: OwnFunctions::of(index),
             expansions: Arc::clone(&index.expansions),
             cfgs: index.crates.iter().map(|krate| krate.cfg.clone()).collect(),
             ..TreeSources::default()

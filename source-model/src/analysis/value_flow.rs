@@ -13,9 +13,10 @@ pub(crate) mod uses;
 
 use std::fmt;
 
-use self::library::{is_copy, is_lock, is_view};
+use crate::analysis::library_calls::LibraryCall;
 use crate::analysis::typed::{Node, NodeKind, Trees};
 use crate::base::locks::LockRef;
+use crate::project::behaviours::Behaviour;
 use crate::types::primitives::Primitive;
 
 /// The most variables between a value and its [`inputs`]. Beyond that, most values of a function
@@ -212,14 +213,15 @@ fn source(value: Node<'_>) -> Option<(Node<'_>, Step)> {
         NodeKind::Block => return Some((value.last_child()?, Step::Derived)),
         NodeKind::Call | NodeKind::MethodCall => match value.name() {
             "with_capacity" => return Some((value.last_child()?, Step::Derived)),
-            "to_owned" | "to_string" => Step::Equal,
+            "to_owned" | "to_string" if value.does(Behaviour::Copies) => Step::Equal,
             "get" if owner(value) == Some(Primitive::Once) => Step::Same,
-            name if is_view(name) || is_copy(name) => Step::Same,
-            name if is_lock(name)
-                && (value.targets().is_empty() || value.acquisition().is_some()) =>
+            _ if value.does(Behaviour::Unwraps)
+                || value.does(Behaviour::Views)
+                || value.does(Behaviour::Copies) =>
             {
-                Step::Guard
+                Step::Same
             }
+            _ if value.does(Behaviour::Locks) => Step::Guard,
             _ => Step::Derived,
         },
         NodeKind::Await | NodeKind::Try => Step::Same,

@@ -1,6 +1,7 @@
 //! A workspace as Cargo sees it: packages with their targets, dependencies and features. Nothing is
 //! built or run.
 
+pub(crate) mod behaviours;
 pub(crate) mod build_script;
 pub(crate) mod cargo_config;
 pub(crate) mod conditions;

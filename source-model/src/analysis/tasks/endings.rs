@@ -1,7 +1,9 @@
 //! Analyses how a task's code can end: which loops can be exited, and which errors are returned
 //! without being logged.
 
+use crate::analysis::library_calls::LibraryCall;
 use crate::analysis::typed::{Node, NodeKind};
+use crate::project::behaviours::Behaviour;
 use crate::syntax::exits::{CHANNEL, ERROR_CONVERSIONS, FAILS};
 
 /// Macros that log or print.
@@ -169,7 +171,7 @@ fn block_logs(block: Node<'_>) -> bool {
 fn is_of_channel(result: Node<'_>) -> bool {
     calls(result)
         .find(|call| !call.is_method(&ERROR_CONVERSIONS))
-        .is_some_and(|call| call.is_method(&CHANNEL))
+        .is_some_and(|call| call.does_or_wraps(Behaviour::UsesChannel))
 }
 
 /// Returns the method calls of a chain, last first.

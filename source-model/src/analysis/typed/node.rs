@@ -5,6 +5,7 @@ use std::fmt;
 use super::join::Joined;
 use super::{NodeKind, Tree};
 use crate::analysis::cuts::may_go_on;
+use crate::analysis::workspace::Workspace;
 use crate::base::locks::{Acquisition, BodyId, LockClass};
 use crate::base::span::Span;
 use crate::body::facts::{Body, Call, Held, Point, PointKind};
@@ -57,6 +58,10 @@ impl<'t> Node<'t> {
 
     pub(crate) fn expr(self) -> ExprRef<'t> {
         self.tree.data.body.at(self.index)
+    }
+
+    pub(crate) fn workspace(self) -> &'t Workspace {
+        self.tree.workspace
     }
 
     fn joined(self) -> Joined {

@@ -4,8 +4,10 @@ use std::collections::{BTreeSet, VecDeque};
 
 use super::library::{is_copy, is_store};
 use crate::analysis::cuts::CallBudget;
+use crate::analysis::library_calls::LibraryCall;
 use crate::analysis::typed::facts::NodeFacts;
 use crate::analysis::typed::{Node, NodeKind, Trees};
+use crate::project::behaviours::Behaviour;
 
 /// Returns the struct fields, assignment targets, collections and channels into which a value is
 /// put, alone or inside another value, here or in a callee.
@@ -64,14 +66,13 @@ pub fn dependent_uses(value: Node<'_>) -> Vec<Node<'_>> {
     for node in code.descendants() {
         let (variable, given) = match node.kind() {
             NodeKind::Binding => (Some(node), node.definition()),
-            NodeKind::MethodCall if is_store(node.name()) => {
-                (node.receiver().and_then(Node::binding), node.last_child())
-            }
+            NodeKind::MethodCall => (node.receiver().and_then(Node::binding), node.args().last()),
             _ => continue,
         };
         if let (Some(variable), Some(given)) = (variable, given)
             && code.contains(variable)
             && found.iter().any(|used| given.contains(*used))
+            && (node.kind() == NodeKind::Binding || node.does_or_wraps(Behaviour::Stores))
             && seen.insert(variable.id())
         {
             found.extend(variable.uses());

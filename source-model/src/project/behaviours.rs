@@ -1,0 +1,166 @@
+//! The things that library functions do, and the table `models/behaviours.txt` that lists the
+//! functions for each.
+
+use std::sync::LazyLock;
+
+/// Declares [`Behaviour`], and the names of its variants as `ROWS`.
+macro_rules! behaviours {
+    ($($(#[$doc:meta])* $name:ident,)*) => {
+        /// A thing that a function, method or macro of a library does.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Behaviour {
+            $($(#[$doc])* $name,)*
+        }
+
+        const ROWS: &[&str] = &[$(stringify!($name)),*];
+    };
+}
+
+behaviours! {
+    /// Takes the value out of an `Option` or `Result`, or changes only the error.
+    Unwraps,
+    /// Returns the value of an `Option` or `Result`, and panics without one.
+    PanicsOnError,
+    /// Changes the error of a `Result`, and keeps it an error.
+    ConvertsError,
+    /// Turns an error into `None`.
+    DropsError,
+    /// Turns `None` into an error.
+    RequiresValue,
+    /// Removes one level of nesting, and keeps an outer `None` or error.
+    Flattens,
+    /// Returns `true` for `Some`.
+    TestsSome,
+    /// Returns `true` for `Ok`.
+    TestsOk,
+    /// Returns `true` for `None`.
+    TestsNone,
+    /// Returns `true` for a collection without elements.
+    TestsEmpty,
+    /// Returns a reference to its receiver or to the receiver's target.
+    Views,
+    /// Returns the text of a string.
+    ViewsText,
+    /// Returns the same handle or key as its receiver.
+    Copies,
+    /// Drops its argument.
+    Drops,
+    /// Fails on text of the wrong form.
+    Parses,
+    /// Returns a new collection or object.
+    Creates,
+    /// Stores its last argument in its receiver.
+    Stores,
+    /// Gives a cell, atomic or pinned place a new value.
+    Overwrites,
+    /// Without arguments, moves the content out of its receiver.
+    TakesContent,
+    /// Removes a value from a queue or channel.
+    TakesElement,
+    /// Returns the state of a cell, atomic or token.
+    ReadsFlag,
+    /// Changes an atomic, and tells the caller whether it was the first to do so.
+    Exchanges,
+    /// Runs its closure for the first caller only.
+    RunsOnce,
+    /// Returns a guard or permit of its receiver.
+    Locks,
+    /// Adds permits to a semaphore.
+    AddsPermits,
+    /// Returns an iterator that reads its receiver to the end.
+    Adapts,
+    /// With an argument, ends an iterator after that many items.
+    Limits,
+    /// Reads an iterator to its end.
+    Exhausts,
+    /// Returns a future of a stream's next item.
+    PollsNext,
+    /// Does not poll its stream while it awaits the future of its closure.
+    AwaitsClosure,
+    /// Runs several futures of a stream at once.
+    Buffers,
+    /// Returns a future that only polls the given one.
+    WrapsFuture,
+    /// Polls a future once, and returns at once.
+    PollsOnce,
+    /// Polls the futures that are passed to it.
+    PollsArguments,
+    /// Polls any number of futures on one task.
+    PollsGroup,
+    /// Waits for a thread, or for all futures that are passed to it.
+    Joins,
+    /// Keeps its task from polling until its argument has finished.
+    Blocks,
+    /// Ends a task at its next await.
+    Aborts,
+    /// Cancels a token.
+    Cancels,
+    /// Waits for a time.
+    Sleeps,
+    /// Waits for the next period of an interval.
+    Ticks,
+    /// Drops a future that takes too long.
+    TimesOut,
+    /// Takes a value, and may wait for room before it passes the value on.
+    Sends,
+    /// Waits for a message, and fails once the senders are gone.
+    Receives,
+    /// Fails only if the other end of its channel is gone or not ready.
+    UsesChannel,
+    /// Returns a further receiver.
+    Subscribes,
+    /// Closes a channel, semaphore or socket.
+    Closes,
+    /// Fails on a closed channel, semaphore or socket.
+    NeedsOpen,
+    /// Reads some bytes into a slice.
+    Reads,
+    /// Appends some bytes to a buffer.
+    ReadsMore,
+    /// Appends bytes to a buffer in several steps, up to a delimiter.
+    ReadsUntil,
+    /// Returns a future that removes one item from a stream or socket.
+    TakesWhenPolled,
+    /// Keeps the progress of a read or write in its future.
+    TransfersInSteps,
+    /// Writes to a writer, and does not flush it.
+    Writes,
+    /// Writes all bytes, and fails on a pipe or socket whose reader is gone.
+    WritesAll,
+    /// Returns a reference to the writer behind a buffer, and does not flush it.
+    LendsInner,
+    /// Acts on a file, and does not report the error of an earlier write.
+    LeavesWriteError,
+    /// Waits for the next peer, or returns the iterator of the peers.
+    Accepts,
+    /// Binds a port and serves it.
+    Serves,
+    /// Returns a service that runs its closure for each request.
+    MakesService,
+}
+
+/// The names of the functions with each behaviour, in the order of `ROWS`.
+static NAMES: LazyLock<Vec<Vec<&str>>> = LazyLock::new(|| {
+    let lines = include_str!("../../models/behaviours.txt").lines();
+    let rows = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let (titles, names): (Vec<&str>, Vec<Vec<&str>>) = rows
+        .map(|row| row.split_once(": ").expect("a row starts with its title"))
+        .map(|(title, names)| (title, names.split(' ').collect()))
+        .unzip();
+    assert_eq!(titles, ROWS, "the table has one row for each behaviour");
+    names
+});
+
+impl Behaviour {
+    /// Returns `true` if a library function of this name has the behaviour. A rule may choose its
+    /// candidates by it, but asks the call itself, which may run a function of the workspace.
+    #[must_use]
+    pub fn has_name(self, name: &str) -> bool {
+        NAMES[self as usize]
+            .iter()
+            .any(|listed| match listed.strip_suffix('*') {
+                Some(start) => name.starts_with(start),
+                None => *listed == name,
+            })
+    }
+}
