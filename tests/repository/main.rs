@@ -8,6 +8,7 @@ mod house_rules;
 mod layers;
 mod links;
 mod locks;
+mod method_names;
 mod released_paths;
 mod static_mutations;
 mod wording;

@@ -41,6 +41,7 @@ mod nested_callbacks;
 mod objects;
 mod opponents;
 mod own_locks;
+mod own_methods;
 mod passed_to_libraries;
 mod paths;
 mod pool_starvation;

@@ -1,4 +1,5 @@
-//! Checks that edits which keep a program's meaning keep its `derived` findings.
+//! Checks that edits which keep a program's meaning keep its `derived` findings. New names for
+//! its methods also keep the `assumed` findings of the lints that are on by default.
 //!
 //! `INTERLOCK_RESPELL` lists further workspaces to check, separated like `PATH`.
 
@@ -7,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use interlock_lints::{Certainty, run_by_place};
+use interlock_lints::{Certainty, Level, run_by_place};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{
     Edition, FileId, LineCol, LoadOptions, Node, NodeKind, Sources, Span, TextRange, Workspace,
@@ -28,6 +29,13 @@ const EDITS: [(&str, Edit); 3] = [
 /// Words that would mislead a rule which searches the text.
 const BAIT: &str =
     "WouldBlock .set_nonblocking(true .timeout( TcpStream File> <Child> current_thread return move";
+
+/// Names of libraries' methods, which would mislead a rule that goes by the name of a call.
+const LIBRARY_NAMES: &str = "accept as_ref context flush get insert join load lock next parse pop \
+    push read recv send set store swap sync_all take tick unwrap wait write write_all";
+
+/// Parts of the names from which a rule may guess a method's purpose, and says so.
+const TELLING_WORDS: &str = "abort cancel close flush save shut signal start stop";
 
 /// Splits a text into words and single other characters.
 fn pieces(text: &str) -> Vec<&str> {
@@ -161,17 +169,107 @@ fn with_aliases(workspace: &Workspace, file: FileId) -> String {
     })
 }
 
+/// Returns the methods of the workspace whose name occurs only in their one declaration and in
+/// calls that resolve to it. Each has a `self`, and implements no trait.
+fn renamable_methods(workspace: &Workspace) -> Vec<&'static str> {
+    let trees = workspace.trees();
+    let functions = workspace.functions().iter();
+    let roots = Vec::from_iter(functions.filter_map(|function| trees.of(function.bodies[0])));
+    let name_of = |root: &Node<'_>| root.body().item.as_str().rsplit("::").next().unwrap();
+
+    let mut n_unexplained: BTreeMap<&str, isize> = BTreeMap::new();
+    let mut of_traits = BTreeSet::new();
+    for file in workspace.files() {
+        let mut is_in_trait = false;
+        // The marks of a test name methods in their messages.
+        let lines = file.text().lines();
+        for line in lines.filter_map(|line| line.split("//^").next()?.split("//~").next()) {
+            let words = pieces(line);
+            is_in_trait &= !line.trim_start().starts_with("impl");
+            is_in_trait |=
+                words.contains(&"trait") || words.contains(&"impl") && words.contains(&"for");
+            of_traits.extend(
+                line.split("fn ")
+                    .skip(1)
+                    .filter(|_| is_in_trait)
+                    .filter_map(|rest| pieces(rest).first().copied()),
+            );
+            words
+                .into_iter()
+                .for_each(|word| *n_unexplained.entry(word).or_default() += 1);
+        }
+    }
+    for call in roots.iter().flat_map(|root| root.descendants()) {
+        let is_resolved = call.receiver().is_some() && call.targets().len() == 1;
+        *n_unexplained.entry(call.name()).or_default() -= isize::from(is_resolved);
+    }
+
+    let methods = roots
+        .iter()
+        .filter(|root| root.child(0).is_some_and(|first| first.name() == "self"));
+    let names = methods.map(name_of).filter(|name| {
+        n_unexplained.get(name) == Some(&1)
+            && !of_traits.contains(name)
+            && !TELLING_WORDS.split(' ').any(|word| name.contains(word))
+    });
+    names.collect()
+}
+
+/// Returns the findings that change when the methods get the names of libraries' methods. In each
+/// round a method gets the next name, unless a function of the workspace has it.
+fn changes_of_methods(workspace: &Workspace) -> Vec<String> {
+    let methods = renamable_methods(workspace);
+    let is_free = |name: &&str| {
+        let declared = format!("::{name}");
+        !workspace
+            .functions()
+            .iter()
+            .any(|function| function.path.ends_with(&declared))
+    };
+    let names = &Vec::from_iter(LIBRARY_NAMES.split_whitespace().filter(is_free));
+    let rounds = methods.chunks(names.len().max(1)).flat_map(|methods| {
+        (0..names.len()).map(move |round| {
+            let new = names.iter().cycle().skip(round).copied();
+            BTreeMap::from_iter(methods.iter().copied().zip(new))
+        })
+    });
+    let rounds = Vec::from_iter(rounds.map(|new| (format!("{new:?}"), new)));
+    if rounds.is_empty() {
+        return Vec::new();
+    }
+
+    let edits = Vec::from_iter(rounds.iter().map(|(title, new)| {
+        let edit = move |workspace: &Workspace, file: FileId| {
+            replaced(workspace.file(file).text(), |_, piece, _| {
+                new.get(piece).map(|name| (*name).to_owned())
+            })
+        };
+        (title.as_str(), edit)
+    }));
+    changes_in(workspace, &edits, |workspace| {
+        listed(workspace, |lint, certainty| {
+            lint != Level::Allow || *certainty == Certainty::Derived
+        })
+    })
+}
+
 pub(crate) fn derived(workspace: &Workspace) -> BTreeSet<String> {
+    listed(workspace, |_, certainty| *certainty == Certainty::Derived)
+}
+
+/// Returns the level, lint and line of each finding whose lint's default level and whose certainty
+/// are wanted.
+fn listed(workspace: &Workspace, is_wanted: fn(Level, &Certainty) -> bool) -> BTreeSet<String> {
     let findings = run_by_place(
         workspace,
         &LockGraph::build(workspace),
         &with_pedantic_lints(),
     )
     .findings;
-    let derived = findings
+    let wanted = findings
         .iter()
-        .filter(|finding| finding.certainty == Certainty::Derived);
-    derived
+        .filter(|finding| is_wanted(finding.lint.level, &finding.certainty));
+    wanted
         .map(|finding| {
             let Span { file, range } = finding.primary.span;
             format!(
@@ -187,7 +285,16 @@ pub(crate) fn derived(workspace: &Workspace) -> BTreeSet<String> {
 
 /// Returns the `derived` findings that an edit of all files removes or adds.
 fn changes(workspace: &Workspace, edits: &[(&str, Edit)]) -> Vec<String> {
-    let (before, mut changes) = (derived(workspace), Vec::new());
+    changes_in(workspace, edits, derived)
+}
+
+/// Returns the `findings` that an edit of all files removes or adds.
+fn changes_in(
+    workspace: &Workspace,
+    edits: &[(&str, impl Fn(&Workspace, FileId) -> String)],
+    findings: impl Fn(&Workspace) -> BTreeSet<String>,
+) -> Vec<String> {
+    let (before, mut changes) = (findings(workspace), Vec::new());
     for (name, edit) in edits {
         let texts = (0..)
             .map(FileId)
@@ -208,7 +315,7 @@ fn changes(workspace: &Workspace, edits: &[(&str, Edit)]) -> Vec<String> {
             .iter()
             .filter(|gap| !workspace.coverage().unparsed.contains(gap));
         changes.extend(broken.map(|gap| format!("{name} break {gap:?}")));
-        let after = derived(&edited);
+        let after = findings(&edited);
         changes.extend(
             before
                 .difference(&after)
@@ -230,7 +337,12 @@ pub(crate) fn analysed(text: &str) -> Workspace {
 }
 
 pub(crate) fn changes_of_text(text: &str) -> Vec<String> {
-    changes(&analysed(text), &EDITS)
+    let workspace = analysed(text);
+    [changes(&workspace, &EDITS), changes_of_methods(&workspace)].concat()
+}
+
+pub(crate) fn changes_of_method_names(text: &str) -> Vec<String> {
+    changes_of_methods(&analysed(text))
 }
 
 #[test]
@@ -249,7 +361,8 @@ fn no_workspace_depends_on_its_spelling() {
         })
         .unwrap();
         report.extend(
-            changes(&workspace, &EDITS)
+            [changes(&workspace, &EDITS), changes_of_methods(&workspace)]
+                .concat()
                 .iter()
                 .map(|change| format!("{}: {change}", workspace.name())),
         );
@@ -278,6 +391,17 @@ fn each_edit_changes_the_text_and_a_change_of_meaning_is_caught() {
         changes(&workspace, &[("fixes", fix)]),
         ["fixes remove deny[reentrant-lock] src/lib.rs:2"]
     );
+}
+
+#[test]
+fn a_method_is_renamed_only_if_all_its_uses_are_known() {
+    let workspace = analysed(
+        "pub struct Log;
+        impl Log { fn dump(&self) {} fn size(&self) {} fn make() {} }
+        impl Iterator for Log { type Item = u8; fn next(&mut self) -> Option<u8> { None } }
+        pub fn run(log: Log) { log.dump(); log.size(); other::log().size(); }",
+    );
+    assert_eq!(renamable_methods(&workspace), ["dump"]);
 }
 
 #[test]
