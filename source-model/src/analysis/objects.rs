@@ -33,6 +33,7 @@ mod holdings;
 mod instances;
 mod names;
 mod sources;
+mod type_arguments;
 
 use crate::analysis::cuts::Cuts;
 use crate::analysis::objects::aliases::PathAliases;
@@ -42,6 +43,7 @@ use crate::analysis::objects::sources::Constructions;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::{LockClass, LockRef};
 use crate::base::memo::Memo;
+use crate::base::names::Name;
 use crate::base::span::Span;
 use crate::base::symbols::SymbolPattern;
 use crate::body::built::BuiltBody;
@@ -49,6 +51,9 @@ use crate::body::flow::graph::{Op, RawBody, RawCall, Resource, Runnable};
 use crate::types::index::Index;
 
 pub use instances::{Sameness, sameness};
+pub use type_arguments::differ_in_type;
+
+use rustc_hash::FxHashSet;
 use std::sync::Arc;
 
 /// The workspace-wide information on which fields and variables refer to the same object.
@@ -57,6 +62,7 @@ pub(crate) struct Objects {
     names: Names,
     ways: PathAliases,
     holdings: Holdings,
+    generic_types: FxHashSet<Name>,
     /// The field that each acquisition names, if its lock has another class.
     written: Memo<Span, Option<LockClass>>,
 }
@@ -78,6 +84,7 @@ impl Objects {
             names: Names::of(&made, index),
             ways: PathAliases::of(&made),
             holdings: Holdings::of(&made),
+            generic_types: type_arguments::generic_types(index),
             written: Memo::default(),
         };
         for function in made.cut_at.take() {

@@ -12,6 +12,7 @@ mod clones;
 mod construction;
 mod declared;
 mod dominators;
+mod one_run;
 mod parts;
 mod phases;
 pub(crate) mod processes;
@@ -31,6 +32,7 @@ use crate::project::conditions::Condition;
 use crate::syntax::ir::Name;
 use construction::ConstructionIndex;
 pub(crate) use declared::Declared;
+pub use one_run::share_one_run;
 use roots::{Roots, ThreadRoot};
 
 /// The results of the thread analysis of a workspace.

@@ -2,6 +2,7 @@
 //! deadlock. One must block the other, and both must be able to run at the same time.
 
 use interlock_lockgraph::Witness;
+use interlock_source::internal::{differ_in_type, share_one_run};
 use interlock_source::{
     Acquisition, Aliasing, Assumption, Held, LockClass, LockFamily, LockRef, Mode, Name, Overlap,
     Projection, Root, Workspace,
@@ -111,7 +112,8 @@ impl Search<'_> {
         if self.workspace.is_thread_local(&held.lock.class) {
             return Fit::Never;
         }
-        if already_holds(wants, held.mode) {
+        let locks = [(wants.body, &wanted.lock), (holds.body, &held.lock)];
+        if already_holds(wants, held.mode) || differ_in_type(&self.trees, locks) {
             return Fit::Never;
         }
         let fit = meeting(wants, &wanted.lock, holds, &held.lock);
@@ -151,6 +153,19 @@ impl Search<'_> {
         if follows_by_flag(&self.trees, first, second)
             || follows_by_flag(&self.trees, second, first)
         {
+            return Fit::Never;
+        }
+        let locks = [
+            &first.held.acquisition.lock,
+            &first.acquired.acquisition.lock,
+        ];
+        let others = [
+            &second.acquired.acquisition.lock,
+            &second.held.acquisition.lock,
+        ];
+        if locks.iter().any(|lock| {
+            others.contains(lock) && share_one_run(&self.trees, [first.body, second.body], lock)
+        }) {
             return Fit::Never;
         }
         let receivers = (self.receiver(first), self.receiver(second));

@@ -14,16 +14,7 @@ impl Workspace {
     /// if the object may be shared from the start.
     pub(super) fn read_uses(&self, body: BodyId, name: Name) -> Option<Uses> {
         let tree = self.tree(body)?;
-        let scope = tree.code(body)?.parent()?;
-        let named = scope
-            .own_descendants()
-            .filter(|node| node.kind() == NodeKind::Binding && name.as_written() == node.name());
-        // A declaration such as `let x = x.clone()` refers to the same object.
-        let [binding] = Vec::from_iter(
-            named.filter(|binding| is_declared(*binding) && !is_alias(*binding)),
-        )[..] else {
-            return None;
-        };
+        let binding = only_declaration(tree.code(body)?.parent()?, name)?;
 
         let Some(index) = tree.root().children().position(|param| param == binding) else {
             return self.local_uses(
@@ -43,6 +34,14 @@ impl Workspace {
             _ => self.is_borrowed(body, position(index)),
         };
         Some(Uses::of(self, binding, is_reference))
+    }
+
+    /// Returns `true` if each run of `scope` makes the object in its variable `name`.
+    pub(crate) fn makes_object(&self, scope: Node<'_>, name: Name) -> bool {
+        let budget = CallBudget::new(self, "constructors", scope.span());
+        only_declaration(scope, name)
+            .and_then(Node::definition)
+            .is_some_and(|value| self.is_new(value, &budget))
     }
 
     fn local_uses(&self, binding: Node<'_>, budget: &CallBudget<'_>) -> Option<Uses> {
@@ -102,6 +101,16 @@ impl Workspace {
         tail.zip(budget.enter(id))
             .is_some_and(|(tail, budget)| self.is_new(tail, &budget))
     }
+}
+
+/// Returns the binding that gives an object to the variables of `scope` with this name.
+fn only_declaration(scope: Node<'_>, name: Name) -> Option<Node<'_>> {
+    let named = scope
+        .own_descendants()
+        .filter(|node| node.kind() == NodeKind::Binding && name.as_written() == node.name());
+    // A declaration such as `let x = x.clone()` refers to the same object.
+    let mut declared = named.filter(|binding| is_declared(*binding) && !is_alias(*binding));
+    declared.next().filter(|_| declared.next().is_none())
 }
 
 /// Returns `true` if a binding gets the variable of the same name, or a clone or wrapper of it.

@@ -6,7 +6,7 @@ use crate::analysis::cuts::CallBudget;
 use crate::analysis::typed::{Node, NodeKind, Trees};
 use crate::analysis::value_flow::derivation;
 use crate::analysis::value_flow::library::is_unwrap;
-use crate::base::locks::{Acquisition, BodyId, Mode};
+use crate::base::locks::{Acquisition, BodyId, Extent, Mode};
 use crate::body::facts::Held;
 
 /// An expression, and the calls that lead to its function.
@@ -73,6 +73,10 @@ pub(super) fn lookup_can_miss<'t>(
         miss.acquisition.lock.class == guard.lock.class && guard.mode == Mode::Shared
     })?;
 
+    if miss.fields.is_empty() && is_iterated_key(resolved(trees, (miss.key, calls)).0, guard) {
+        return Some(Feasibility::Impossible);
+    }
+
     let item = held
         .chain
         .last()
@@ -100,6 +104,21 @@ pub(super) fn lookup_can_miss<'t>(
         }
     });
     verdicts.min()
+}
+
+/// Returns `true` for the key of the entry at which the iteration `guard` of a concurrent map stands.
+fn is_iterated_key(key: Node<'_>, guard: &Acquisition) -> bool {
+    let iteration = || {
+        let entry = key.receiver()?.binding()?;
+        let head = entry
+            .parent()
+            .filter(|outer| outer.kind() == NodeKind::For)?;
+        head.child(0)?.acquisition()
+    };
+    guard.extent == Extent::Iteration
+        && key.is_method(&["key"])
+        && key.targets().is_empty()
+        && iteration().is_some_and(|own| own.span == guard.span)
 }
 
 /// Returns `true` if two keys are computed in the same way from the same variables.
