@@ -409,6 +409,7 @@ pub mod sync {
     async fn metadata() -> std::io::Result<std::fs::Metadata> {} async fn seek() -> std::io::Result<u64> {}
     async fn sync_all() -> std::io::Result<()> {} async fn sync_data() -> std::io::Result<()> {} async fn set_len() -> std::io::Result<()> {}
 }
+#[signatures] impl tokio::io { fn duplex() -> (tokio::io::DuplexStream, tokio::io::DuplexStream) {} fn simplex() -> (tokio::io::ReadHalf<tokio::io::SimplexStream>, tokio::io::WriteHalf<tokio::io::SimplexStream>) {} fn split<T>(stream: T) -> (tokio::io::ReadHalf<T>, tokio::io::WriteHalf<T>) {} }
 #[signatures] impl tokio::io::BufReader { fn lines() -> tokio::io::Lines {} }
 #[signatures] impl tokio::io::Lines { async fn next_line() -> std::io::Result<Option<String>> {} }
 #[signatures] impl tokio::io::ReadBuf { fn uninit() -> Self {} fn filled() -> &[u8] {} }

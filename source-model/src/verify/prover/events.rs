@@ -9,12 +9,12 @@ use crate::base::ids::FnId;
 use crate::base::locks::{BodyId, LockFamily};
 use crate::body::facts::{Dispatch, Point, PointKind};
 use crate::body::flow::polling::is_format_macro_name;
-use crate::body::typed::{Detail, NodeKind};
+use crate::body::typed::{Detail, ExprRef, NodeKind};
 use crate::syntax::ir::Name;
 use crate::types::Ty;
 use crate::verify::prover::effects::{Effect, Escaped, Event, Node, Use};
 use crate::verify::prover::lowered::{Cursor, Lowered, first_segment, last_segment};
-use crate::verify::prover::values::{Origin, Walk};
+use crate::verify::prover::values::{Origin, Walk, is_opaque};
 use crate::verify::prover::waits::is_initialiser;
 use crate::verify::prover::{DoubtStep, Prover, Subject};
 
@@ -392,6 +392,9 @@ impl Cursor<'_> {
         if self.may_be_dropped() {
             self.used(Use::Drop, effects);
         }
+        if self.conjures_value() {
+            effects.push(Effect::May(Node::AnyType(Use::Drop)));
+        }
 
         self.escapes(effects);
         effects.extend(self.polling());
@@ -542,6 +545,23 @@ impl Cursor<'_> {
         }
     }
 
+    /// Returns `true` for a call such as `transmute` whose result has an unknown type, which need not
+    /// occur in its operands.
+    fn conjures_value(self) -> bool {
+        self.kind() == NodeKind::Call
+            && is_opaque(&self.value.ty)
+            && self.path().is_some_and(|path| {
+                let (module, name) = path.rsplit_once("::").unwrap_or_default();
+                matches!(
+                    module,
+                    "std::mem" | "core::mem" | "std::intrinsics" | "core::intrinsics"
+                ) && matches!(
+                    name,
+                    "transmute" | "transmute_copy" | "uninitialized" | "zeroed"
+                )
+            })
+    }
+
     /// Returns `true` if a value is created or moved here, so that it may be dropped while the
     /// surrounding guards are held.
     fn may_be_dropped(self) -> bool {
@@ -570,9 +590,28 @@ impl Cursor<'_> {
                 !self.declaration().is_some_and(|data| data.is_async)
             }
             NodeKind::Await => true,
+            // Only the type that a `let` declares shows what `unsafe { pointer.read() }` makes.
+            NodeKind::Block | NodeKind::If | NodeKind::Match => {
+                is_overwritten
+                    || self
+                        .parent()
+                        .is_some_and(|outer| outer.kind() == NodeKind::Let)
+                        && !is_opaque(&self.value.ty)
+                        && ends_opaque(self.expr)
+            }
             _ if self.is_aggregate() || self.is_item() || self.macro_name().is_some() => true,
             NodeKind::Variable | NodeKind::Field | NodeKind::Path => self.is_moved() && !is_shown,
             _ => is_overwritten,
         }
+    }
+}
+
+/// Returns `true` if a branch of an expression ends in a call whose type is not known.
+fn ends_opaque(expr: ExprRef<'_>) -> bool {
+    match expr.kind() {
+        NodeKind::Block => expr.subexpressions().last().is_some_and(ends_opaque),
+        NodeKind::If | NodeKind::Match => expr.subexpressions().skip(1).any(ends_opaque),
+        NodeKind::Call | NodeKind::MethodCall => is_opaque(expr.ty()),
+        _ => false,
     }
 }

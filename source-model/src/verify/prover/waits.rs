@@ -51,6 +51,9 @@ const UNBOUNDED: [&str; 5] = [
     "std::sync::mpsc::<Sender>",
 ];
 
+/// The streams whose other end is in the same process.
+const PIPES: [&str; 2] = ["tokio::io::DuplexStream", "tokio::io::SimplexStream"];
+
 /// Returns `true` if code that contains `word` may wait for another task or thread.
 pub(super) fn may_wait(word: &str) -> bool {
     matches!(word, "await" | "block_on" | "join" | "reserve" | "send")
@@ -74,6 +77,13 @@ pub(super) fn is_initialiser(method: &str) -> bool {
         .any(|name| method.ends_with(name))
 }
 
+/// Returns `true` if the type is, or wraps, a stream whose other end is another task.
+fn has_pipe(ty: &Ty) -> bool {
+    let ty = ty.peeled();
+    matches!(ty, Ty::Outside(path, _) if PIPES.contains(&path.as_str()))
+        || ty.args().iter().any(has_pipe)
+}
+
 impl Cursor<'_> {
     /// Returns [`Effect::Waits`] if this is a library call that waits for another task or thread.
     pub(super) fn wait(self) -> Option<Effect> {
@@ -94,7 +104,11 @@ impl Cursor<'_> {
             .and_then(Ty::head)
             .is_some_and(|id| is_receiver_or_handle(self.index().type_data(id)));
 
+        let may_be_future = is_awaited || matches!(self.value.ty, Ty::Unknown(_) | Ty::Future(_));
         let waits = match name.as_str() {
+            _ if may_be_future && self.operands().any(|operand| has_pipe(&operand.value.ty)) => {
+                true
+            }
             _ if self.acquires.as_ref().is_some_and(|(acquisition, _)| {
                 acquisition.family == LockFamily::Semaphore && acquisition.wait != Wait::Never
             }) =>
