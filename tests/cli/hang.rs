@@ -453,7 +453,7 @@ pub fn keep(two: &Two) {
     std::thread::park();
 }
 pub fn start(two: &Two) { both(two); }
-fn done() -> bool { false }
+fn done() -> bool { std::hint::black_box(false) }
 ";
 
 /// Explains a thread of [`STEPS`] that waits in `both`, and one that holds `b`.

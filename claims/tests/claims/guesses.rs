@@ -302,3 +302,46 @@ fn the_signature_selects_the_impl_of_a_returned_collection() {
     let passed = source + "fn numbers() -> Vec<u8> { other::all(vec![1u8].into_iter().collect()) }";
     check(&passed, "", DOUBTED);
 }
+
+#[test]
+fn a_transmuted_value_may_be_of_any_type_with_a_drop() {
+    for body in [
+        "let _ticket: Ticket = unsafe { std::mem::transmute(self) };",
+        "let _ticket: Ticket = unsafe { std::mem::MaybeUninit::zeroed().assume_init() };",
+        "let _ticket: Ticket = if log.is_empty() { return } else { unsafe { std::mem::transmute(1usize) } };",
+    ] {
+        let source = node(body, "")
+            + "pub struct Ticket(&'static Node); impl Drop for Ticket { fn drop(&mut self) { self.0.len(); } }";
+        check_twins(&source, ("self.0.len();", ""));
+    }
+}
+
+#[test]
+fn a_pipe_in_memory_waits_for_another_task() {
+    for (stream, from) in [
+        (
+            "let mut near: tokio::io::DuplexStream = other::near();",
+            "io::DuplexStream",
+        ),
+        ("let (mut near, far) = tokio::io::duplex(8);", "io::duplex"),
+    ] {
+        let body = format!("{stream} near.read_u8().await;");
+        let source = node(&body, "").replace("pub fn append", "pub async fn append");
+        check_twins(&source, (from, "fs::File"));
+    }
+}
+
+#[test]
+fn code_behind_a_false_constant_refutes_no_claim() {
+    let source = node("if { let on = TRACES; on } { self.len(); }", "");
+    check(
+        &format!("{source} const TRACES: bool = false;"),
+        "",
+        VERIFIED,
+    );
+    check(
+        &format!("{source} const TRACES: bool = true;"),
+        "",
+        ("REFUTED", 3),
+    );
+}

@@ -16,6 +16,19 @@ pub(crate) fn findings(text: &str) -> Vec<Finding> {
     .findings
 }
 
+/// Checks that `lint` reports `text` with its `HOLE` filled by `bug`, and that nothing is reported with
+/// `correct` in its place.
+#[track_caller]
+pub(crate) fn check_filled(lint: &str, text: &str, [bug, correct]: [&str; 2]) {
+    let lints = |filling| {
+        let shown = findings(&text.replace("HOLE", filling)).into_iter();
+        let shown = shown.filter(|finding| finding.level != interlock_lints::Level::Note);
+        Vec::from_iter(shown.map(|finding| finding.lint.id))
+    };
+    assert_eq!(lints(bug), [lint], "with `{bug}` in {text}");
+    assert_eq!(lints(correct), [""; 0], "with `{correct}` in {text}");
+}
+
 /// Returns the lint id of each finding, with `true` if the finding is `derived`.
 fn found(text: &str) -> Vec<(&'static str, bool)> {
     let findings = findings(text).into_iter();

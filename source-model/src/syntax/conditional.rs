@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::cfg::CfgExpr;
 use crate::base::span::TextRange;
-use crate::syntax::ir::{Block, COMPILE_ERROR, ExprKind, Item, ItemKind};
+use crate::syntax::ir::{Block, COMPILE_ERROR, ExprKind, Item, ItemKind, MacroArgs};
 use crate::syntax::walk;
 
 /// Code behind a predicate, or a `compile_error!`.
@@ -64,6 +64,14 @@ pub(crate) fn in_block(block: &Block) -> Vec<(TextRange, CfgExpr)> {
         if let ExprKind::Match { arms, .. } = &expr.kind {
             let arms = arms.iter();
             found.extend(arms.filter_map(|arm| Some((arm.body.range, arm.cfg.clone()?))));
+        }
+        if let ExprKind::Macro(call) = &expr.kind
+            && let MacroArgs::Select(branches) = &call.args
+        {
+            found.extend(branches.iter().filter_map(|branch| {
+                let start = branch.future.as_ref().unwrap_or(&branch.body).range;
+                Some((start.to(branch.body.range), branch.cfg.clone()?))
+            }));
         }
     }
     found

@@ -962,4 +962,6 @@ pub struct SelectBranch {
     pub body: Expr,
     /// `true` if the branches are polled in their written order.
     pub is_biased: bool,
+    /// The branch's `cfg` predicate.
+    pub cfg: Option<CfgExpr>,
 }

@@ -91,7 +91,7 @@ pub fn lend<'a>(shelf: &'a Shelf) -> &'a Shelf {
     shelf
 }
 pub fn cold() -> bool {
-    false
+    std::hint::black_box(false)
 }
 pub fn never() -> ! {
     loop {}

@@ -140,9 +140,8 @@ impl Flow<'_> {
             let mut held = self.held(state, *made);
             if let Op::Drop { slot } = op {
                 // The `drop` may release the guards in the value itself.
-                let variable = self.body.slot_names[slot.0 as usize];
                 held.iter_mut()
-                    .filter(|held| variable.is_some() && held.variable == variable)
+                    .filter(|held| self.is_in_variable(state, held, *slot))
                     .for_each(|held| held.argument = Some(0));
             }
             for glue in glue {
@@ -155,6 +154,22 @@ impl Flow<'_> {
                 );
             }
         }
+    }
+
+    /// Returns `true` if a guard is in the variable that `slot` belongs to, and not in a hidden one of
+    /// the same name.
+    fn is_in_variable(&self, state: &Owned, guard: &Held, slot: SlotId) -> bool {
+        let name = |slot: SlotId| self.body.slot_names[slot.0 as usize];
+        let mut shadows = self.body.shadows.iter().copied();
+        let first = shadows.rfind(|first| *first <= slot && name(*first) == name(slot));
+        let is_guard = |resource: u32| {
+            matches!(&self.tracked[resource as usize], TrackedResource::Guard { acquisition, chain, .. }
+                if *acquisition == guard.acquisition && *chain == guard.chain)
+        };
+        name(slot).is_some()
+            && state.iter().any(|(owner, resource, _)| {
+                name(owner) == name(slot) && Some(owner) >= first && is_guard(resource)
+            })
     }
 
     fn drop_point(&self, resource: u32, slot: SlotId, in_loop: bool) -> Option<Point> {

@@ -174,9 +174,13 @@ impl Builder<'_> {
         }
 
         let Some(otherwise) = otherwise else {
+            let constant = self.constant_bound(pat, init, &value.ty);
             self.discard(pat, &value, init);
             self.bind(pat, value);
             if let Pat::Bind { name, .. } = pat {
+                if let Some(local) = self.env.last_mut().and_then(|scope| scope.get_mut(name)) {
+                    local.constant = constant;
+                }
                 self.set_flag(name, Some(init));
             }
             self.note_bound(pat, init);
@@ -210,7 +214,7 @@ impl Builder<'_> {
 
 /// Returns the expression of a statement that has a `cfg` and no semicolon. The expression is the
 /// block's value if no later statement is enabled.
-fn conditional_value(stmt: &Stmt) -> Option<&Expr> {
+pub(super) fn conditional_value(stmt: &Stmt) -> Option<&Expr> {
     let StmtKind::Expr(expr) = &stmt.kind else {
         return None;
     };

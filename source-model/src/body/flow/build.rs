@@ -111,6 +111,8 @@ pub(crate) struct Local {
     pub(crate) is_mutable: bool,
     /// The slot for what the variable receives later, which has its place in the drop order.
     pub(crate) reserved: Option<SlotId>,
+    /// The value of an immutable `bool` that is the same in every run.
+    pub(crate) constant: Option<bool>,
     /// The function that the variable names.
     pub(crate) function: Option<Box<PathRef>>,
 }
@@ -181,6 +183,8 @@ pub(crate) struct State {
     pub(crate) current: u32,
     pub(crate) exit: u32,
     pub(crate) slot_names: Vec<Option<Name>>,
+    /// The first slot of each variable that hides another.
+    pub(crate) shadows: Vec<SlotId>,
     pub(crate) resources: Vec<Resource>,
     pub(crate) extensions: Vec<Extension<TextRange>>,
     pub(crate) scopes: Vec<Scope>,
@@ -212,6 +216,8 @@ pub(crate) struct State {
     pub(crate) takes: bool,
     /// `true` if the body calls a macro that was not expanded, and so may have any effect.
     pub(crate) calls_macro: bool,
+    /// `true` if a constant condition leaves out code.
+    pub(crate) has_dead_code: bool,
     /// `true` if the body does nothing but create the future that it returns.
     pub(crate) only_creates_future: bool,
     /// The slots that are emptied by any use of the named variable.
@@ -267,6 +273,8 @@ pub(crate) struct Builder<'a> {
     /// Display names of the futures that do nothing until they are polled. These are async blocks,
     /// and futures returned by closures that do no other work.
     pub(crate) lazy_bodies: HashMap<BodyId, Name>,
+    /// The futures that a closure hands to unknown code, which may poll them or return them.
+    pub(crate) handed_futures: BTreeSet<BodyId>,
     /// The result of the last call, if it is a future whose type the workspace defines: that type,
     /// and the record that tracks the future.
     pub(crate) own_future: Option<(Ty, Resource)>,
@@ -274,8 +282,6 @@ pub(crate) struct Builder<'a> {
     pub(crate) declared_result: Option<(TextRange, Ty)>,
     /// The ranges of the calls whose results do not outlive the statements being lowered.
     pub(crate) short_lived: Vec<TextRange>,
-    /// `true` within a branch that a `cfg!` rules out.
-    pub(crate) is_ruled_out: bool,
     /// The lazy statics that earlier code has used.
     pub(crate) initialised: BTreeSet<u32>,
     pub(crate) releases: Releases,
@@ -314,11 +320,11 @@ impl<'a> Builder<'a> {
             conditions: HashMap::default(),
             flags: Vec::new(),
             lazy_bodies: HashMap::default(),
+            handed_futures: BTreeSet::new(),
             own_future: None,
             declared_result: None,
             leaked: Vec::new(),
             short_lived: Vec::new(),
-            is_ruled_out: false,
             initialised: BTreeSet::new(),
             releases: Releases::default(),
             inference: None,
@@ -335,6 +341,7 @@ impl<'a> Builder<'a> {
             part: self.n_parts,
         };
         self.n_parts += 1;
+        let is_dead = self.is_in_dead_code();
         self.states.push(State {
             id,
             with_fields: Vec::new(),
@@ -349,6 +356,7 @@ impl<'a> Builder<'a> {
             current: 0,
             exit: 1,
             slot_names: vec![None],
+            shadows: Vec::new(),
             resources: Vec::new(),
             extensions: Vec::new(),
             scopes: vec![
@@ -368,12 +376,13 @@ impl<'a> Builder<'a> {
             made: Vec::new(),
             takes: false,
             calls_macro: false,
+            has_dead_code: is_dead,
             only_creates_future: false,
             until_used: Vec::new(),
             timeouts: Vec::new(),
         });
         self.env.push(HashMap::default());
-        if self.is_ruled_out {
+        if is_dead {
             self.diverge();
         }
         id
@@ -411,6 +420,7 @@ impl<'a> Builder<'a> {
             is_to_panic: self.is_to_panic,
             blocks: state.blocks,
             slot_names: state.slot_names,
+            shadows: state.shadows,
             resources: state.resources,
             extensions: self.resolve_extension_spans(state.extensions),
             has_loop: state.has_loop,
@@ -592,6 +602,7 @@ impl<'a> Builder<'a> {
                 is_finished: false,
                 is_mutable: false,
                 reserved: None,
+                constant: None,
                 function: None,
             },
         );

@@ -75,6 +75,8 @@ impl Builder<'_> {
             self.polling_body(&value)
         };
         let ret = crate::body::flow::exprs::merged(declared, self.finish_with(value));
+        self.handed_futures
+            .extend(polls.filter(|_| ret.is_unknown()));
         let ret = polls.map_or(ret.clone(), |body| polled_by(ret, body));
         if let (Some(body), Some(callee)) = (polls, self.created_future()) {
             self.lazy_bodies.insert(body, callee);

@@ -3,7 +3,7 @@
 use crate::base::cfg::CfgExpr;
 use crate::body::flow::build::{Builder, Value};
 use crate::body::typed::SyntaxPtr;
-use crate::syntax::ir::{Arm, Expr, ExprKind, MacroArgs, MacroCall, UnaryOp};
+use crate::syntax::ir::{Arm, Expr, ExprKind, SelectBranch};
 
 impl Builder<'_> {
     /// Returns an argument, element or field value without its `cfg`, unless that is false.
@@ -33,6 +33,22 @@ impl Builder<'_> {
             .collect()
     }
 
+    /// Returns the branches of a `select!` that are compiled.
+    pub(super) fn compiled_branches<'e>(
+        &mut self,
+        branches: &'e [SelectBranch],
+    ) -> Vec<&'e SelectBranch> {
+        let (index, module) = (self.index, self.types.module);
+        let (compiled, others): (Vec<_>, Vec<_>) = branches
+            .iter()
+            .partition(|branch| index.predicate_holds(module, branch.cfg.as_ref()));
+        for branch in others {
+            self.evaluate(SyntaxPtr::Branch(branch), |_| Value::unit());
+            self.note_dead_code();
+        }
+        compiled
+    }
+
     /// Lowers `cfg_select!`. Unlike an arm, its branch moves nothing and ends no temporary.
     pub(super) fn selected(
         &mut self,
@@ -55,24 +71,6 @@ impl Builder<'_> {
             }
         }
         value
-    }
-
-    /// Returns the value that a `cfg!` forces on a condition. A proof covers every build instead.
-    pub(super) fn configured(&self, cond: &Expr) -> Option<bool> {
-        match &cond.kind {
-            ExprKind::Macro(MacroCall {
-                args: MacroArgs::Cfg(predicate),
-                ..
-            }) if !self.is_proving() && !is_chosen(predicate) => Some(
-                self.index
-                    .predicate_holds(self.types.module, Some(predicate)),
-            ),
-            ExprKind::Unary {
-                op: UnaryOp::Not,
-                base,
-            } => self.configured(base).map(|value| !value),
-            _ => None,
-        }
     }
 }
 

@@ -4,6 +4,7 @@ use rustc_hash::FxHashMap as HashMap;
 
 use crate::body::facts::{BodyKind, Construct};
 use crate::body::flow::build::{Builder, LoopFrame, Pending, Value};
+use crate::body::flow::constants::is_dead_arm;
 use crate::body::flow::exprs::merged;
 use crate::body::flow::extensions::kept_over;
 use crate::body::flow::graph::{Op, RESULT, SlotId};
@@ -123,8 +124,6 @@ impl Builder<'_> {
             otherwise.map(|otherwise| otherwise.range),
         );
 
-        let was_ruled_out = self.is_ruled_out;
-        self.is_ruled_out |= self.configured(cond) == Some(false);
         let value = self.branch(extendable, |builder| {
             builder.park_if_timed_out(cond, true);
             builder.block(then)
@@ -136,7 +135,6 @@ impl Builder<'_> {
         self.edge(after);
 
         self.switch_to(failed);
-        self.is_ruled_out = was_ruled_out || self.configured(cond) == Some(true);
         match otherwise {
             Some(otherwise) => {
                 let value = self.branch(extendable, |builder| {
@@ -147,7 +145,6 @@ impl Builder<'_> {
             }
             None => self.join(&mut joined, Value::unit()),
         }
-        self.is_ruled_out = was_ruled_out;
 
         self.edge(after);
         self.switch_to(after);
@@ -245,6 +242,10 @@ impl Builder<'_> {
         let mut joined = self.start_join();
         let outer = self.state().scopes.len() - 1;
         let after = self.new_block();
+        let constant = self.constant(scrutinee);
+        if constant.is_some() {
+            self.note_dead_code();
+        }
         let entry = self.state().current;
         let module = self.types.module;
         for (at, arm) in arms.iter().enumerate() {
@@ -252,6 +253,9 @@ impl Builder<'_> {
             if !self.index.predicate_holds(module, arm.cfg.as_ref()) {
                 self.evaluate(SyntaxPtr::Arm(*arm), |_| Value::unit());
                 continue;
+            }
+            if constant.is_some_and(|value| is_dead_arm(value, arm, &arms[..at])) {
+                self.diverge();
             }
             self.continue_in_new();
             self.arm_reached(arm, &arms[..at], value);

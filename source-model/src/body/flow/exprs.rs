@@ -227,6 +227,9 @@ impl Builder<'_> {
             let join = self.new_block();
             self.edge(join);
             self.continue_in_new();
+            if self.constant(left) == Some(op == BinaryOp::Or) {
+                self.skip_operand(join);
+            }
             self.in_scope(|builder| builder.expr(right));
             self.edge(join);
             self.switch_to(join);

@@ -291,6 +291,8 @@ pub(crate) struct RawBody {
     pub(crate) blocks: Vec<BasicBlock>,
     /// The variable name of each slot, or `None` for a temporary.
     pub(crate) slot_names: Vec<Option<Name>>,
+    /// The first slot of each variable that hides another.
+    pub(crate) shadows: Vec<SlotId>,
     pub(crate) resources: Vec<Resource>,
     /// Expressions whose temporaries an enclosing construct keeps alive.
     pub(crate) extensions: Vec<Extension>,

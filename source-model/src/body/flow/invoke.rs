@@ -82,6 +82,7 @@ impl Builder<'_> {
             ty = given.ty.clone();
         }
         let place = self.result_place(&site, &scope, &values, &ty);
+        let place = self.unshared(&site, &values, place);
 
         if let Some(acquire) = model.acquire {
             return self.run_acquire(&site, acquire, &values, ty, guarded(place));
@@ -366,6 +367,7 @@ impl Builder<'_> {
             .first()
             .and_then(|first| first.lent)
             .filter(|_| data.model.take && data.model.element);
+        let values = self.through_transition(data, values, ty);
         let owner = self.move_args_to_result(data, values, ty, span);
         if let Some((collection, taken)) = collection.zip(owner) {
             self.note_exhausted(site.args, ty, collection, taken);

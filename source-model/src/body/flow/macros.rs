@@ -88,10 +88,14 @@ impl Builder<'_> {
                 self.note_unread();
                 self.macro_value(&name, Vec::new(), expr.range)
             }
-            MacroArgs::Select(branches) if self.is_futures_macro(call) => {
-                self.select(expr.range, branches)
+            MacroArgs::Select(branches) => {
+                let branches = self.compiled_branches(branches);
+                if self.is_futures_macro(call) {
+                    self.select(expr.range, &branches)
+                } else {
+                    self.select_channels(&branches)
+                }
             }
-            MacroArgs::Select(branches) => self.select_channels(branches),
             MacroArgs::Matches(arm, scrutinee) => {
                 // Expands to a `match`: the scrutinee's temporaries live to the end of the
                 // enclosing scope.
@@ -386,7 +390,7 @@ impl Builder<'_> {
 
     /// Lowers `select!`: all futures are created, one is polled to completion, and its handler
     /// runs.
-    fn select(&mut self, range: TextRange, branches: &[SelectBranch]) -> Value {
+    fn select(&mut self, range: TextRange, branches: &[&SelectBranch]) -> Value {
         for precondition in branches.iter().filter_map(|branch| branch.cond.as_ref()) {
             self.in_scope(|builder| builder.expr(precondition));
         }
@@ -445,12 +449,12 @@ impl Builder<'_> {
     /// they borrow, are dropped before the handler runs.
     fn select_branch(
         &mut self,
-        branches: &[SelectBranch],
+        branches: &[&SelectBranch],
         futures: &[Option<Value>],
         (running, at): (usize, Branch),
         owned: &[SlotId],
     ) -> Value {
-        let branch = &branches[running];
+        let branch = branches[running];
         self.env.push(HashMap::default());
         let outer = self.state().scopes.len() - 1;
         self.push_scope(true);

@@ -1,10 +1,12 @@
 //! Guards that are passed by value. The callee holds such a guard until it drops it.
 
 use crate::base::ids::position;
+use crate::body::accessors::read_any_body;
 use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::graph::{Op, Resource, SlotId};
-use crate::syntax::ir::Name;
-use crate::types::index::{FnData, Owner};
+use crate::syntax::ir::{Block, Expr, ExprKind, Name};
+use crate::syntax::walk::{descendants, in_block};
+use crate::types::index::{FnData, Owner, Shape};
 use crate::types::{CallableTy, Ty};
 
 impl Builder<'_> {
@@ -105,6 +107,55 @@ impl Builder<'_> {
             }
         }
         moved
+    }
+
+    /// Returns the arguments whose guards may reach the result of a workspace function. A function
+    /// from one variant of an enum to another may drop the guards on its way.
+    pub(super) fn through_transition(
+        &mut self,
+        data: &FnData,
+        mut values: Vec<Value>,
+        result: &Ty,
+    ) -> Vec<Value> {
+        let is_enum = |ty: &Ty| matches!(ty, Ty::Adt(id, _) if matches!(self.index.type_data(*id).shape, Shape::Enum(_)));
+        if data.is_model || self.is_proving() || !is_enum(result) {
+            return values;
+        }
+        let is_state =
+            |value: &Value| value.may_own() && is_enum(&value.ty) && self.carries_guard(&value.ty);
+        let states = Vec::from_iter((0..values.len()).filter(|at| is_state(&values[*at])));
+        if states.is_empty() {
+            return values;
+        }
+
+        // An implementation may replace the body of a trait's method.
+        let body =
+            read_any_body(self.index, data).filter(|_| !matches!(data.owner, Owner::Trait(_)));
+        let results = body.as_ref().map(results_of).unwrap_or_default();
+        let all = |test: &dyn Fn(&Expr) -> bool| {
+            !results.is_empty() && results.iter().all(|result| result.is_some_and(test))
+        };
+        // Only a path of one lower-case segment names a variable.
+        let is_item = |result: &Expr| {
+            let is_variable = |name: Name| !name.starts_with(char::is_uppercase);
+            result.path().is_some() && !result.ident().is_some_and(is_variable)
+        };
+        let is_untouched = body.as_ref().is_some_and(|body| body.stmts.is_empty())
+            && body
+                .iter()
+                .flat_map(|body| &body.tail)
+                .all(|tail| tail.ident().is_some());
+        for at in states {
+            if all(&is_item) {
+                self.consume(&values[at]);
+                values[at] = values[at].clone().unowned();
+            } else if !is_untouched {
+                for slot in values[at].slots() {
+                    self.op(Op::Doubt { slot });
+                }
+            }
+        }
+        values
     }
 
     /// Passes each guard argument to the closure argument that takes its type, as in `lock.map(f)`.
@@ -218,4 +269,28 @@ impl Builder<'_> {
             self.op(Op::Consume { slot: *slot });
         }
     }
+}
+
+/// Returns the expressions that a function may return, with `None` for one that is not written.
+fn results_of(body: &Block) -> Vec<Option<&Expr>> {
+    let returned = descendants(in_block(body)).filter_map(|expr| match &expr.kind {
+        ExprKind::Return(value) => Some(value.as_deref()),
+        ExprKind::Try(_) | ExprKind::Macro(_) => Some(None),
+        _ => None,
+    });
+    let mut open = Vec::from_iter(returned.chain([body.tail.as_deref()]));
+    let mut results = Vec::new();
+    while let Some(result) = open.pop() {
+        match result.map(|result| &result.kind) {
+            Some(ExprKind::Block { block, label: None }) => open.push(block.tail.as_deref()),
+            Some(ExprKind::If {
+                then, otherwise, ..
+            }) => open.extend([then.tail.as_deref(), otherwise.as_deref()]),
+            Some(ExprKind::Match { arms, .. }) => {
+                open.extend(arms.iter().map(|arm| Some(&arm.body)))
+            }
+            _ => results.push(result),
+        }
+    }
+    results
 }

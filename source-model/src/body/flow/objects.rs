@@ -266,7 +266,7 @@ impl Builder<'_> {
 
     /// Returns `true` if the type is, or points to, a workspace struct, a trait object or a type
     /// parameter.
-    fn may_point_to_object(&self, ty: &Ty) -> bool {
+    pub(super) fn may_point_to_object(&self, ty: &Ty) -> bool {
         match ty {
             Ty::Adt(id, args) if self.index.is_model_type(*id) => args
                 .first()

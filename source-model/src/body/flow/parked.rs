@@ -15,7 +15,7 @@ impl Builder<'_> {
     /// handler of branch `running` runs.
     pub(super) fn park_futures(
         &mut self,
-        branches: &[SelectBranch],
+        branches: &[&SelectBranch],
         futures: &[Option<Value>],
         running: usize,
     ) {
@@ -29,7 +29,7 @@ impl Builder<'_> {
                 &[]
             };
             let is_overtaken = ahead.iter().any(|other| self.always_wins(other));
-            if at == running || is_overtaken || may_be_disabled(branch, &branches[running]) {
+            if at == running || is_overtaken || may_be_disabled(branch, branches[running]) {
                 continue;
             }
 

@@ -98,7 +98,10 @@ impl Builder<'_> {
     fn value_of(&mut self, def: &Def, whole: bool) -> Value {
         match def {
             Def::Static(id) if whole => {
-                let (ty, place) = static_of(self.index, *id);
+                let (ty, mut place) = static_of(self.index, *id);
+                if self.index.statics[*id as usize].def.is_const {
+                    place = self.place_of_copy(&ty, place);
+                }
                 Value::of(ty).at(place)
             }
             Def::Fn(id) if whole => {

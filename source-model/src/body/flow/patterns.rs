@@ -1,10 +1,10 @@
 //! Lowers patterns: declares their bindings, and moves guards, futures and task handles into them.
 
-use crate::base::ids::TypeId;
+use crate::base::ids::{TypeId, position};
 use crate::base::locks::{AccessPath, Projection};
 use crate::body::flow::build::{Builder, Value};
 use crate::body::flow::exprs::position_name;
-use crate::body::flow::graph::Place;
+use crate::body::flow::graph::{Place, SlotId};
 use crate::body::places::{element_of, variant_field_of};
 use crate::syntax::ir::{Name, Pat, PathRef};
 use crate::syntax::walk::subpatterns;
@@ -117,11 +117,17 @@ impl Builder<'_> {
         } else {
             value.ty.clone()
         };
+        let first = self.state().slot_names.len();
         let (owner, parts) = if by_ref {
             (None, Vec::new())
         } else {
             self.move_into_variable(name, &value, &ty, mutable)
         };
+        let state = self.state_mut();
+        let (earlier, own) = state.slot_names.split_at(first);
+        if own.first().is_some_and(|name| earlier.contains(name)) {
+            state.shadows.push(SlotId(position(first)));
+        }
         let lent = if by_ref {
             value.owner.or(value.lent)
         } else {

@@ -181,7 +181,7 @@ impl Builder<'_> {
 
     /// Lowers a `select!` over channels. The thread blocks until one operation can proceed, then
     /// runs its handler.
-    pub(super) fn select_channels(&mut self, branches: &[SelectBranch]) -> Value {
+    pub(super) fn select_channels(&mut self, branches: &[&SelectBranch]) -> Value {
         for operation in branches.iter().filter_map(|branch| branch.future.as_ref()) {
             // `recv` and `send` are macro syntax, not real calls.
             let operands = match &operation.kind {

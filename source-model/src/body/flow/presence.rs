@@ -1,6 +1,5 @@
 //! Tracks whether an optional guard is present on each path, based on patterns and conditions.
 
-use crate::base::ids::position;
 use crate::base::span::Span;
 use crate::body::facts::Branch;
 use crate::body::flow::build::{Builder, Value};
@@ -299,12 +298,11 @@ impl Builder<'_> {
     /// on each branch whether the guard is present.
     pub(super) fn plain_condition(&mut self, cond: &Expr, failed: u32) {
         self.in_scope(|builder| builder.expr(cond));
-        if self.configured(cond).is_some() {
-            // The code that is left out may be the user of a future or handle.
-            (0..position(self.state().slot_names.len()))
-                .for_each(|slot| self.op(Op::Use { slot: SlotId(slot) }));
+        let constant = self.constant(cond);
+        if constant.is_some() {
+            self.note_dead_code();
         }
-        match self.last_constant().or(self.configured(cond)) {
+        match self.last_constant().or(constant) {
             Some(true) => return,
             Some(false) => return self.goto(failed),
             None => {}

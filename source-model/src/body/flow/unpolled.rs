@@ -108,7 +108,7 @@ impl Builder<'_> {
     pub(super) fn track_spawned_future(&mut self, task: &Value, slot: SlotId, span: Span) {
         let future = self
             .callable(&task.ty)
-            .and_then(|closure| body_of_future(&closure.ret));
+            .and_then(|closure| self.certain_future(&closure.ret));
         if let Some(callee) = future.and_then(|body| self.lazy_bodies.get(&body)) {
             self.track_future(slot, *callee, span, Vec::new());
         }
@@ -117,7 +117,7 @@ impl Builder<'_> {
     /// Tracks the output of an await if it is itself the future of an `async fn` or async block.
     pub(super) fn track_awaited_future(&mut self, output: &Ty, slot: SlotId, span: Span) {
         let is_async = |body: &BodyId| *body != BodyId::returned_by(body.function);
-        let Some(body) = body_of_future(output).filter(is_async) else {
+        let Some(body) = self.certain_future(output).filter(is_async) else {
             return;
         };
         let callee = match body.part {
@@ -132,6 +132,11 @@ impl Builder<'_> {
             },
         };
         self.track_future(slot, callee, span, Vec::new());
+    }
+
+    /// Returns the body of a future, unless the type only stands for the result of unknown code.
+    fn certain_future(&self, ty: &Ty) -> Option<BodyId> {
+        body_of_future(ty).filter(|body| !self.handed_futures.contains(body))
     }
 
     /// Tracks the future that a thread has returned, if `result` comes from joining the thread.

@@ -26,6 +26,7 @@ pub(crate) enum SyntaxPtr {
     Stmt(*const Stmt),
     Block(*const Block),
     Arm(*const Arm),
+    Branch(*const SelectBranch),
 }
 
 /// The node of each piece of IR. It is valid while that IR lives and does not move.
@@ -520,7 +521,13 @@ impl<'a> BodyBuilder<'a> {
             }
             MacroArgs::Select(branches) => {
                 let id = self.scope(NodeKind::Select, range, |tree| {
-                    branches.iter().for_each(|branch| tree.select_arm(branch));
+                    for branch in branches {
+                        let start = branch.future.as_ref().unwrap_or(&branch.body).range;
+                        tree.map_next(SyntaxPtr::Branch(branch));
+                        tree.under_cfg(branch.cfg.as_ref(), start.to(branch.body.range), |tree| {
+                            tree.select_arm(branch)
+                        });
+                    }
                 });
                 let is_biased = branches.iter().any(|branch| branch.is_biased);
                 self.detailed(id, Detail::Macro { name, is_biased })

@@ -267,6 +267,7 @@ impl Lowerer {
                 cond: branch.cond.as_ref().map(|cond| self.expr(cond)),
                 body: self.expr(&branch.body),
                 is_biased: parsed.is_biased || name == "select_biased",
+                cfg: super::attrs::predicate(&branch.attrs),
             })
             .collect();
         Some(MacroArgs::Select(lowered))
@@ -316,6 +317,13 @@ impl Lowerer {
             return true;
         }
         if let Ok(expr) = syn::parse2::<syn::Expr>(value.iter().cloned().collect()) {
+            // In a macro's own syntax, `_ = value` does not drop the value.
+            let expr = match expr {
+                syn::Expr::Assign(assign) if matches!(*assign.left, syn::Expr::Infer(_)) => {
+                    *assign.right
+                }
+                other => other,
+            };
             exprs.push(formatted_by_sigil(
                 &tokens[..tokens.len() - value.len()],
                 self.expr(&expr),

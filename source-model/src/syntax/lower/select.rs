@@ -5,6 +5,7 @@ use syn::punctuated::Punctuated;
 
 /// A branch as written.
 pub(crate) struct Branch {
+    pub(crate) attrs: Vec<syn::Attribute>,
     /// The pattern, or `None` for `else`, `complete` and `default`.
     pub(crate) pat: Option<syn::Pat>,
     pub(crate) future: Option<syn::Expr>,
@@ -39,8 +40,10 @@ impl Parse for Branches {
 }
 
 fn branch(input: ParseStream<'_>) -> syn::Result<Branch> {
+    let attrs = input.call(syn::Attribute::parse_outer)?;
     let mut branch = if is_fallback(input)? {
         Branch {
+            attrs: Vec::new(),
             pat: None,
             future: None,
             cond: None,
@@ -52,7 +55,7 @@ fn branch(input: ParseStream<'_>) -> syn::Result<Branch> {
         future(input)?
     };
     let _: syn::Token![=>] = input.parse()?;
-    branch.body = body(input)?;
+    (branch.attrs, branch.body) = (attrs, body(input)?);
     Ok(branch)
 }
 
@@ -105,6 +108,7 @@ fn channel_operation(input: ParseStream<'_>) -> syn::Result<Branch> {
         wildcard()
     };
     Ok(Branch {
+        attrs: Vec::new(),
         pat: Some(pat),
         future: Some(future),
         cond: None,
@@ -124,6 +128,7 @@ fn future(input: ParseStream<'_>) -> syn::Result<Branch> {
         cond = Some(input.parse()?);
     }
     Ok(Branch {
+        attrs: Vec::new(),
         pat: Some(pat),
         future: Some(future),
         cond,

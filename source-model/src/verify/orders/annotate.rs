@@ -455,6 +455,10 @@ impl Annotator<'_> {
             .filter_map(arm_head)
             .for_each(|future| self.polled(future));
         for arm in select.children() {
+            if arm.kind() == NodeKind::Disabled {
+                self.expr(arm);
+                continue;
+            }
             if let Some(pattern) = arm.child(1) {
                 self.add_pattern(pattern);
             }

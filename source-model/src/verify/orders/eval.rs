@@ -566,12 +566,17 @@ impl<'a> Machine<'a> {
 
     /// Runs each handler after its own future, with the other futures cancelled.
     fn select(&mut self, id: SiteId, select: ExprRef<'a>, states: Vec<State>) -> Vec<State> {
-        let heads = Vec::from_iter(select.children().map(arm_head));
+        let arms = || {
+            select
+                .children()
+                .filter(|arm| arm.kind() == NodeKind::SelectArm)
+        };
+        let heads = Vec::from_iter(arms().map(arm_head));
         let states = self.sequence(select.children().filter_map(precondition), states);
         let states = self.push_operands(&heads, states);
 
         let (mut all, n_effects) = (Vec::new(), self.n_effects);
-        for (winner, arm) in select.children().enumerate() {
+        for (winner, arm) in arms().enumerate() {
             let mut won = Vec::new();
             for mut state in states.iter().cloned() {
                 let mut futures = state.stack.split_off(state.stack.len() - heads.len());
