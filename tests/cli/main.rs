@@ -25,6 +25,7 @@ mod formats;
 mod github;
 mod hang;
 mod install;
+mod levels;
 mod limits;
 mod lock_order;
 mod model_wording;

@@ -31,7 +31,8 @@ pub(crate) struct Accepted<'a> {
     pub(crate) is_in_callee: bool,
 }
 
-/// Splits findings into active and suppressed ones, and reports faulty suppression comments.
+/// Splits findings into active and suppressed ones, and reports faulty suppression comments. A
+/// finding at `allow`, from a case of a lint that is off, only marks its comments as used.
 pub(crate) fn apply(workspace: &Workspace, config: &Config, findings: Vec<Finding>) -> Report {
     let suppressions = all(workspace);
     let comments = comments_of(&suppressions, &Vec::from_iter(&findings));
@@ -49,6 +50,7 @@ pub(crate) fn apply(workspace: &Workspace, config: &Config, findings: Vec<Findin
                 .chain(&own.ambiguous),
         );
         match own.accepting() {
+            _ if finding.level == Level::Allow => {}
             Some(at) => report
                 .suppressed
                 .push((finding, suppressions[at].reason.clone())),

@@ -20,8 +20,11 @@ declare_lint! {
     /// ## What it finds
     /// A `select!` or `timeout` that a loop repeats drops a future that has made progress: inside
     /// `read_exact`, `read_line` or `write_all`, or at an await after it received or popped a
-    /// value. Also any cancelled future that restores a permit, counter, flag or entry only after
-    /// an await.
+    /// value.
+    ///
+    /// If you set the lint's level to `warn` or `deny` yourself, as with
+    /// `-W cancel-unsafe-in-select`, it also reports any cancelled future that restores a permit,
+    /// counter, flag or entry only after an await. Such a change is often harmless.
     ///
     /// ## Why it matters
     /// Messages vanish, streams lose their framing, and limits fill up for good, all without an
@@ -92,12 +95,21 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let nodes = functions.into_iter().flat_map(Node::descendants);
     let raced = nodes.filter_map(|node| raced(&trees, node));
 
+    // A case that is off is still searched for, so that its suppressions count as used.
+    let undo_level = match context.config.levels.get(LINT.id) {
+        Some(Level::Warn | Level::Deny) => Level::Deny,
+        _ => Level::Allow,
+    };
+
     let mut seen = BTreeSet::new();
     for cancellation in raced.chain(aborted(&trees)) {
-        let loss =
-            lost_progress(&trees, &cancellation).or_else(|| lost_undo(&trees, &cancellation));
-        if let Some(loss) = loss.filter(|loss| seen.insert(loss.start.node.id())) {
-            findings.push(finding(&cancellation, &loss));
+        let loss = lost_progress(&trees, &cancellation)
+            .map(|loss| (loss, Level::Deny))
+            .or_else(|| Some((lost_undo(&trees, &cancellation)?, undo_level)));
+        if let Some((loss, level)) = loss
+            && seen.insert((loss.start.node.id(), level))
+        {
+            findings.push(finding(&cancellation, &loss).at_most(level));
         }
     }
 }

@@ -52,7 +52,7 @@ declare_lint! {
     /// Such a finding is `assumed`.
     pub(crate) static LINT = {
         id: "lost-stop-signal",
-        level: Level::Warn,
+        level: Level::Allow,
         summary: "a request to stop does not reach its task",
         subject: Subject::Tasks,
     }

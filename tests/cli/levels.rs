@@ -1,0 +1,78 @@
+//! Tests of the lints and cases that are off by default.
+
+use crate::harness::{Scratch, findings};
+
+/// A stop signal that is subscribed to too late, and a counter that a dropped future leaves raised.
+const OFF: &str = "use std::sync::atomic::{AtomicU8, Ordering::SeqCst};
+pub async fn run(quit: tokio::sync::broadcast::Sender<()>, work: &tokio::sync::Notify) {
+    loop {
+        // STOP
+        let mut stop = quit.subscribe();
+        tokio::select! { _ = stop.recv() => break, _ = work.notified() => {} }
+        tokio::task::yield_now().await;
+    }
+}
+static N_OPEN: AtomicU8 = AtomicU8::new(0);
+async fn serve() {
+    // UNDO
+    N_OPEN.fetch_add(1, SeqCst);
+    other::io().await;
+    N_OPEN.fetch_sub(1, SeqCst);
+}
+pub async fn top() { loop { tokio::select! { _ = other::tick() => {}, _ = serve() => {} } } }
+";
+
+const LINTS: [&str; 2] = ["lost-stop-signal", "cancel-unsafe-in-select"];
+const ON: [&str; 2] = ["-Wlost-stop-signal", "-Wcancel-unsafe-in-select"];
+
+/// Runs `check --fail-on warn`, and returns the exit code and the lints of the findings.
+fn strict(scratch: &Scratch, flags: &[&str]) -> (i32, Vec<String>) {
+    let run = scratch.run(&[&["check", "--fail-on=warn", "--format=json"], flags].concat());
+    let lint = |finding: serde_json::Value| finding["lint"].as_str().unwrap().to_owned();
+    (run.code, findings(&run).into_iter().map(lint).collect())
+}
+
+#[test]
+fn what_is_off_is_reported_once_its_level_is_set() {
+    let scratch = Scratch::new("off-by-default");
+    scratch.package(OFF);
+    assert_eq!(strict(&scratch, &[]), (0, vec![]));
+    assert_eq!(strict(&scratch, &ON), (1, LINTS.map(String::from).into()));
+}
+
+#[test]
+fn a_suppression_of_what_is_off_is_not_unused() {
+    let scratch = Scratch::new("off-suppressed");
+    let text = OFF
+        .replace("STOP", "interlock: allow(lost-stop-signal): known")
+        .replace("UNDO", "interlock: allow(cancel-unsafe-in-select): known");
+    scratch.package(&text);
+    assert_eq!(strict(&scratch, &[]), (0, vec![]));
+    assert_eq!(strict(&scratch, &ON), (0, vec![]));
+
+    scratch.package(&text.replace("other::io().await;", ""));
+    let unused = vec!["unused-suppression".to_owned()];
+    assert_eq!(strict(&scratch, &[]), (1, unused));
+}
+
+#[test]
+fn a_baseline_entry_of_what_is_off_fails_nothing() {
+    let scratch = Scratch::new("off-baselined");
+    scratch.package(OFF);
+    scratch
+        .run(&["baseline", ON[0], ON[1]])
+        .assert_exit(0, "with 2 ");
+    assert_eq!(strict(&scratch, &[]), (0, vec![]));
+    assert_eq!(strict(&scratch, &ON), (0, vec![]));
+}
+
+#[test]
+fn a_claim_sees_what_is_off() {
+    let scratch = Scratch::new("off-claimed");
+    scratch.package(OFF);
+    for (lint, function) in LINTS.into_iter().zip(["run", "serve"]) {
+        let check = format!("{{ kind = 'lint-absent', lint = '{lint}', within = '{function}' }}");
+        scratch.claim(&[&format!("check = [{check}]\n")]);
+        scratch.run(&["audit", "audit.toml"]).assert_exit(3, lint);
+    }
+}
