@@ -4,8 +4,8 @@
 pub(crate) mod baseline;
 pub(crate) mod causes;
 pub(crate) mod limits;
+mod long_paths;
 pub(crate) mod registry;
-mod remoteness;
 #[expect(clippy::disallowed_methods, reason = "a fingerprint digests tokens")]
 pub(crate) mod run;
 pub(crate) mod shared_suppressions;

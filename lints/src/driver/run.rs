@@ -8,7 +8,7 @@ use interlock_source::{Node, Trees, Workspace};
 use rayon::prelude::*;
 use sha2::{Digest, Sha256};
 
-use crate::driver::remoteness::cap_if_remote;
+use crate::driver::long_paths::cap_if_long;
 use crate::driver::{causes, limits, suppressions};
 use crate::findings::finding::Finding;
 use crate::findings::help::{Help, HelpKind};
@@ -97,7 +97,7 @@ pub fn run_joined(
     let findings: Vec<Finding> = interlock_source::in_pool(|| found.collect());
     let trees = workspace.trees();
     let reported = findings.into_iter().map(|finding| {
-        let finding = set_level(cap_if_remote(&trees, config, finding), config)
+        let finding = set_level(cap_if_long(&trees, config, finding), config)
             .with_primary_step()
             .without_redundant_macro_steps();
         demote_if_unused(workspace, finding)

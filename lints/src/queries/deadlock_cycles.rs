@@ -65,6 +65,8 @@ pub(crate) struct DeadlockCycle {
     pub(crate) certainty: Certainty,
     /// `true` if the deadlock needs several coincidences that the source does not show.
     pub(crate) is_unlikely: bool,
+    /// `true` if the cycle is certain, and the source shows that its threads can run at once.
+    pub(crate) is_seen: bool,
     /// The number of unexamined cycles in the same strongly connected component of the lock graph,
     /// and a lock that names the component.
     pub(crate) unexamined: Option<(usize, LockClass)>,
@@ -321,6 +323,7 @@ impl Search<'_> {
             let cycle = self.build_cycle(links, &chosen, excludes);
             return Some(DeadlockCycle {
                 likelier: self.likelier(&cycle),
+                is_seen: self.is_seen(&cycle),
                 ..cycle
             });
         }
@@ -419,6 +422,7 @@ impl Search<'_> {
             links: (0..chosen.len()).map(link).collect(),
             certainty,
             is_unlikely,
+            is_seen: false,
             unexamined: None,
             likelier: Vec::new(),
         }

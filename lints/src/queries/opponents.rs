@@ -5,6 +5,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use interlock_source::internal::are_seen_together;
 use interlock_source::{
     Acquisition, Aliasing, Body, BodyId, BodyKind, Condition, Held, LockClass, LockRef, Mode, Name,
     Overlap, Point, PointKind, Root, Span, Wait, Workspace,
@@ -14,13 +15,15 @@ use crate::findings::finding::{Finding, place};
 use crate::findings::step::{Step, StepKind};
 use crate::queries::gates::{Guarded, gate_between};
 use crate::queries::holders::{ObjectOrigins, owner};
-use crate::{Level, Place};
+use crate::{Level, Lint, LintContext, Place};
 
 /// An index of all acquisitions outside tests that can wait for a lock.
 pub(crate) struct Opponents<'a> {
     workspace: &'a Workspace,
     waiters: OnceCell<Waiters<'a>>,
     holders: ObjectOrigins<'a>,
+    /// `true` if [`Self::confirmed`] looks for evidence.
+    needs_evidence: bool,
 }
 
 /// The result of searching for an opponent: another thread or task that waits for a held lock.
@@ -104,6 +107,39 @@ impl<'a> Opponents<'a> {
             workspace,
             waiters: OnceCell::new(),
             holders: ObjectOrigins::of(workspace),
+            needs_evidence: false,
+        }
+    }
+
+    /// Like [`Self::of`], for a lint whose `deny` needs evidence unless the user has set its level.
+    pub(crate) fn for_lint(context: &LintContext<'a>, lint: &Lint) -> Opponents<'a> {
+        Opponents {
+            needs_evidence: !context.config.levels.contains_key(lint.id),
+            ..Opponents::of(context.workspace)
+        }
+    }
+
+    /// Replaces a certain `opponent` by one that is seen to run at the same time as the holder, or
+    /// else makes it uncertain. The other arguments are those of the search that found it.
+    pub(crate) fn confirmed(
+        &self,
+        opponent: Opponent,
+        holder: (&Body, Span, &[Held]),
+        held: &Acquisition,
+        blocks: impl Fn(&Body, &Acquisition) -> bool,
+    ) -> Opponent {
+        let party = match opponent {
+            Opponent::Surely(Some(party)) if self.needs_evidence => party,
+            other => return other,
+        };
+        let own = (holder.0.id, &held.lock.class);
+        let is_seen = |body: &Body, wanted: &Acquisition| {
+            blocks(body, wanted)
+                && are_seen_together(self.workspace, own, (body.id, &wanted.lock.class))
+        };
+        match self.of_guard_among(holder, held, is_seen) {
+            seen @ Opponent::Surely(_) => seen,
+            _ => Opponent::Perhaps(Some(party)),
         }
     }
 

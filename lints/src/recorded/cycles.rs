@@ -375,6 +375,7 @@ impl<'j> Search<'j> {
             links,
             certainty,
             is_unlikely,
+            is_seen: true,
             unexamined: None,
             likelier: Vec::new(),
         };

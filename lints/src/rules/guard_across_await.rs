@@ -111,7 +111,8 @@ declare_lint! {
 const STAYS_ON_THREAD: [&str; 2] = ["std::", "parking_lot::"];
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    let (opponents, trees) = (Opponents::of(context.workspace), context.workspace.trees());
+    let opponents = Opponents::for_lint(context, &LINT);
+    let trees = context.workspace.trees();
     for (body, point) in context.points() {
         for held in point
             .held
@@ -232,11 +233,19 @@ fn waiting(
     (body, point): (&Body, &Point),
     held: &Held,
 ) -> (Opponent, Harm) {
-    let among = |may_wait: &dyn Fn(&Body) -> bool| {
+    let holder = (body, point.span, &point.held[..]);
+    let among = |may_wait: &dyn Fn(&Body) -> bool, harm: Harm| {
         let blocks = |body: &Body, wanted: &Acquisition| {
             exclusive_on_either_side(&held.acquisition, wanted) && may_wait(body)
         };
-        opponents.of_guard_among((body, point.span, &point.held), &held.acquisition, blocks)
+        let found = opponents.of_guard_among(holder, &held.acquisition, blocks);
+        match harm {
+            Harm::Needed | Harm::Hang if held.must => {
+                let found = opponents.confirmed(found, holder, &held.acquisition, blocks);
+                (found, harm)
+            }
+            _ => (found, harm),
+        }
     };
 
     let starts = |other: &Point| match &other.kind {
@@ -280,12 +289,12 @@ fn waiting(
     };
 
     let by_harm = [
-        (among(&is_needed), Harm::Needed),
-        (among(&is_near), harm),
-        (among(&|_| true), Harm::Delay),
+        among(&is_needed, Harm::Needed),
+        among(&is_near, harm),
+        among(&|_| true, Harm::Delay),
     ];
     let named = by_harm.into_iter().find(|(found, _)| found.is_named());
-    named.unwrap_or_else(|| (among(&|_| true), harm))
+    named.unwrap_or_else(|| among(&|_| true, harm))
 }
 
 /// The location where a task or its thread is parked, and the calls that lead there.

@@ -13,7 +13,7 @@ use crate::findings::finding::{Finding, from_guard, keeper_clause, place};
 use crate::findings::identity::identity;
 use crate::findings::step::{Step, StepKind};
 use crate::queries::deadlock_cycles::{DeadlockCycle, Excluded, Link, cycles};
-use crate::{Level, LintContext, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 /// The maximum number of additional locations listed per finding. The rest are only counted.
 const MAX_FURTHER: usize = 24;
@@ -107,10 +107,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         let found = causes(cycles(context, &suppressed))
             .into_iter()
             .map(|cycles| {
-                (
-                    Vec::from_iter(classes(&cycles[0]).cloned()),
-                    with_likeliest_party(context, cycles),
-                )
+                let locks = Vec::from_iter(classes(&cycles[0]).cloned());
+                (locks, with_level(context, cycles))
             });
         let (mut found, n_before) = (Vec::from_iter(found), suppressed.len());
         let is_allowed = |at: &Span| is_allowed(context.workspace, &LINT, *at);
@@ -223,6 +221,19 @@ fn owner(cycle: &DeadlockCycle) -> Option<Name> {
 
 fn needs_writer(cycle: &DeadlockCycle) -> bool {
     cycle.links.iter().any(|link| link.writer.is_some())
+}
+
+/// Builds the finding, which is `deny` only if the threads of one of its cycles are seen to run at
+/// once, or if the user has set the level.
+fn with_level(context: &LintContext<'_>, cycles: Vec<DeadlockCycle>) -> Finding {
+    let is_seen = cycles.iter().any(|cycle| cycle.is_seen);
+    let found = with_likeliest_party(context, cycles);
+    let is_chosen = context.config.levels.contains_key(LINT.id);
+    if is_seen || is_chosen || found.certainty != Certainty::Derived {
+        found
+    } else {
+        found.capped(Level::Warn, "the places are not seen to run at once")
+    }
 }
 
 /// Builds the finding with the second party that is most likely to run. A party is passed over if

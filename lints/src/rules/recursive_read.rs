@@ -6,7 +6,7 @@ use crate::findings::context::{Reentry, exclusive_on_either_side};
 use crate::findings::finding::{Finding, place};
 use crate::findings::step::{Step, StepKind};
 use crate::queries::opponents::{Opponent, Opponents};
-use crate::{Level, LintContext, Place, Subject, declare_lint};
+use crate::{Certainty, Level, LintContext, Place, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
@@ -39,10 +39,10 @@ declare_lint! {
     /// }
     /// ```
     ///
-    /// The level is `deny` if both parties are within one call of two threads, and `warn` if a
-    /// concurrent writer is possible. A
-    /// writer is possible if any code writes a lock of the same type that guards the same workspace
-    /// type. A getter is assumed to return the same lock each time:
+    /// The level is `deny` if the reader and a writer are seen to run at once, and `warn` if a
+    /// concurrent writer is possible. A writer is possible if any code writes a lock of the same
+    /// type that guards the same workspace type. A getter is assumed to return the same lock each
+    /// time:
     ///
     /// ```rust,fires
     /// use std::sync::{Arc, RwLock};
@@ -112,7 +112,7 @@ declare_lint! {
 const WRITER_WAITS: &str = "waits between the two reads, for the first of them";
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
-    let opponents = Opponents::of(context.workspace);
+    let opponents = Opponents::for_lint(context, &LINT);
     findings.extend(
         context
             .reentries(may_deadlock)
@@ -178,6 +178,16 @@ pub(crate) fn finding(
         found
     };
 
+    let opponent = if found.level == Level::Deny && found.certainty == Certainty::Derived {
+        opponents.confirmed(
+            opponent,
+            own,
+            &reentry.held.acquisition,
+            |writer, wanted| writes(wanted) && (!is_named || is_apart(writer)),
+        )
+    } else {
+        opponent
+    };
     found.against(opponent, WRITER_WAITS).map(with_second_read)
 }
 

@@ -164,7 +164,7 @@ fn a_flag_that_is_set_once_orders_two_parties() {
 }
 
 #[test]
-fn a_party_far_from_its_thread_is_a_warning() {
+fn the_distance_of_a_party_from_its_thread_does_not_count() {
     let text = format!(
         "{TANKS}pub fn pour(t: &Tanks) {{ let a = t.a.lock(); t.b.lock(); }}
 fn drain(t: &Tanks) {{ let b = t.b.lock(); t.a.lock(); }}
@@ -173,7 +173,7 @@ fn one(t: &Tanks) {{ drain(t) }} fn two(t: &Tanks) {{ one(t) }}"
     assert_eq!(levels(&text), [Level::Deny]);
     assert_eq!(
         levels(&format!("{text} pub fn three(t: &Tanks) {{ two(t) }}")),
-        [Level::Warn]
+        [Level::Deny]
     );
     assert_eq!(
         levels(

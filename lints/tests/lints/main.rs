@@ -18,6 +18,7 @@ mod dominators;
 mod drops_under_guard;
 mod elements;
 mod endless_join;
+mod evidence;
 mod examples;
 mod feasibility;
 mod formatting_under_guard;

@@ -22,7 +22,7 @@ use crate::analysis::preconditions::{Feasible, Preconditions};
 use crate::analysis::substitution::as_called;
 use crate::analysis::threads::Declared;
 use crate::base::ids::FnId;
-use crate::base::locks::{Acquisition, BodyId, Wait};
+use crate::base::locks::{Acquisition, BodyId, LockRef, Wait};
 use crate::base::span::Span;
 use crate::body::built::BuiltBody;
 use crate::body::facts::{Assumption, Call, ChainStep, Dispatch, Effect, Point, PointKind};
@@ -542,6 +542,12 @@ impl Summaries {
             }
             _ => Vec::new(),
         }
+    }
+
+    /// Returns the locks that running a body acquires, without the calls that lead to them.
+    pub(crate) fn locks_of(&self, body: BodyId) -> impl Iterator<Item = &LockRef> {
+        let entries = self.summary(body).entries.iter();
+        entries.map(|entry| &entry.acquisition.lock)
     }
 
     /// Returns all acquisitions that running a body performs.

@@ -12,6 +12,7 @@ mod clones;
 mod construction;
 mod declared;
 mod dominators;
+mod evidence;
 mod one_run;
 mod parts;
 mod phases;
@@ -32,6 +33,8 @@ use crate::project::conditions::Condition;
 use crate::syntax::ir::Name;
 use construction::ConstructionIndex;
 pub(crate) use declared::Declared;
+use evidence::Side;
+pub use evidence::are_seen_together;
 pub use one_run::share_one_run;
 use roots::{Roots, ThreadRoot};
 
@@ -50,6 +53,7 @@ pub(crate) struct Threads {
     clones: FxHashSet<Name>,
     alone: ExclusiveAccess,
     dominators: Memo<BodyId, Arc<[BodyId]>>,
+    sides: Memo<(BodyId, LockClass), Arc<Side>>,
 }
 
 /// The answer to whether two bodies can run concurrently on the same object.
@@ -111,23 +115,6 @@ pub fn activity(workspace: &Workspace, body: BodyId) -> u8 {
     };
     let roots = workspace.roots().of_body(workspace.position(body));
     roots.iter().map(rank).max().unwrap_or_default()
-}
-
-/// Returns `true` if at most `n_calls` lie between `body` and the start of a thread or task, or a
-/// function that only other crates call.
-#[must_use]
-pub fn is_near_root(workspace: &Workspace, body: BodyId, n_calls: usize) -> bool {
-    let calls = workspace.calls();
-    match workspace.body(body).parent {
-        _ if calls.is_spawned(body) || calls.is_handed(body) || !workspace.is_called(body) => true,
-        Some(parent) => is_near_root(workspace, parent, n_calls),
-        None => {
-            n_calls > 0
-                && calls
-                    .callers(body)
-                    .any(|caller| is_near_root(workspace, caller, n_calls - 1))
-        }
-    }
 }
 
 impl Workspace {

@@ -2,14 +2,14 @@
 //! deadlock. One must block the other, and both must be able to run at the same time.
 
 use interlock_lockgraph::Witness;
-use interlock_source::internal::{differ_in_type, share_one_run};
+use interlock_source::internal::{are_seen_together, differ_in_type, share_one_run};
 use interlock_source::{
     Acquisition, Aliasing, Assumption, Held, LockClass, LockFamily, LockRef, Mode, Name, Overlap,
     Projection, Root, Workspace,
 };
 
 use super::flags::follows_by_flag;
-use super::{ObjectOrigins, Search, Writer, has_unshared_lock};
+use super::{DeadlockCycle, ObjectOrigins, Search, Writer, has_unshared_lock};
 use crate::Certainty;
 use crate::findings::context::exclusive_on_either_side;
 use crate::queries::gates::{Guarded, gate_between};
@@ -101,6 +101,36 @@ impl<'a> Conditions<'a> {
 }
 
 impl Search<'_> {
+    /// Computes [`DeadlockCycle::is_seen`]. One thread's code may be any of its `others` that closes
+    /// the cycle as certainly.
+    pub(super) fn is_seen(&self, cycle: &DeadlockCycle) -> bool {
+        if cycle.certainty != Certainty::Derived || cycle.is_unlikely {
+            return false;
+        }
+        let together = |one: &Witness, other: &Witness| {
+            are_seen_together(
+                self.workspace,
+                (one.body, &one.held.acquisition.lock.class),
+                (other.body, &other.held.acquisition.lock.class),
+            )
+        };
+        let are_seen = |threads: &[&Witness]| {
+            (0..threads.len()).all(|at| threads[..at].iter().all(|it| together(it, threads[at])))
+        };
+
+        let chosen = Vec::from_iter(cycle.links.iter().map(|link| &link.witness));
+        are_seen(&chosen)
+            || cycle.links.iter().enumerate().any(|(at, link)| {
+                link.others.iter().any(|other| {
+                    let mut threads = chosen.clone();
+                    threads[at] = other;
+                    are_seen(&threads)
+                        && self.certainty(&threads) == Certainty::Derived
+                        && !self.is_unlikely(other)
+                })
+            })
+    }
+
     /// Decides if `wants` waits for the lock that `holds` holds.
     pub(super) fn blocks(&self, wants: &Witness, holds: &Witness) -> Fit {
         let (wanted, held) = (&wants.acquired.acquisition, &holds.held.acquisition);

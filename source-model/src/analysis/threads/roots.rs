@@ -213,7 +213,7 @@ impl Roots {
             .unwrap_or_default()
     }
 
-    fn root_concurrency(&self, one: ThreadRoot, other: ThreadRoot) -> Overlap {
+    pub(super) fn root_concurrency(&self, one: ThreadRoot, other: ThreadRoot) -> Overlap {
         use ThreadRoot::{First, Receiver, Spawned};
         match (one, other) {
             _ if !self.processes_of(one).meets(self.processes_of(other)) => Overlap::Never,
@@ -274,7 +274,7 @@ impl Roots {
 
 impl ThreadRoot {
     /// Returns `true` if this root is the initial thread of a process.
-    fn is_first(self) -> bool {
+    pub(super) fn is_first(self) -> bool {
         matches!(self, ThreadRoot::Main(_) | ThreadRoot::Test(_))
     }
 }
