@@ -132,6 +132,18 @@ pub(crate) fn options_for(sources: &Sources, check: &CheckArgs, fail_on: Level) 
         }
     }
 
+    options.extend(analysis_options(sources, check));
+    if extent.recorded.record != [Store::of(sources).latest()] {
+        for path in &extent.recorded.record {
+            options.push(format!("--record={}", path.display()));
+        }
+    }
+    options.iter().map(|option| shell_word(option)).collect()
+}
+
+/// Returns the options of `check` that choose the workspace, its build and the levels, unquoted.
+pub(crate) fn analysis_options(sources: &Sources, check: &CheckArgs) -> Vec<String> {
+    let (workspace, mut options) = (&check.workspace, Vec::new());
     options.extend(workspace.targets.flags());
     options.extend(workspace.build.platform_flag());
     options.extend(workspace.cargo.code_flags());
@@ -149,12 +161,7 @@ pub(crate) fn options_for(sources: &Sources, check: &CheckArgs, fail_on: Level) 
     if let Some(path) = &workspace.cargo.target_dir {
         options.push(format!("--target-dir={}", path.display()));
     }
-    if extent.recorded.record != [Store::of(sources).latest()] {
-        for path in &extent.recorded.record {
-            options.push(format!("--record={}", path.display()));
-        }
-    }
-    options.iter().map(|option| shell_word(option)).collect()
+    options
 }
 
 /// Takes the holders out of `old`, reports later ones, and returns those of the new baseline.

@@ -24,6 +24,7 @@ use crate::each_feature::Builds;
 use crate::exit_code::Outcome;
 use crate::levels::Levels;
 use crate::output::print_stderr;
+use crate::prove::command::ProveOptions;
 use crate::prove::records::Records;
 use crate::second_pass::{self, add_findings, join_places};
 use fix::Fixer;
@@ -44,6 +45,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let fail_on = threshold(fail_on, args, &settings);
     fix::check_version_control(&sources, &args.fix)?;
     let baseline_options = crate::baseline::options_for(&sources, args, fail_on);
+    let prove_options = ProveOptions::of(&sources, args);
     let mut builds = Builds::of(sources, &args.workspace, &args.extent)?;
     builds.lists_nestings = args.stats;
     let has_hung = builds.record.as_ref().is_some_and(|own| own.has_hung);
@@ -94,6 +96,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     };
     remarks.extend(proofs.mark(&workspace, &levels, &mut report.findings));
     report.findings = join_callers(report.findings);
+    prove_options.add_commands(&workspace, &mut report.findings);
 
     if args.fix.dry_run {
         return Ok(outcome(&report, fail_on, args));
@@ -108,9 +111,6 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         _ if has_hung && args.only_recorded => Outcome::Findings,
         _ => outcome(&report, fail_on, args),
     };
-    let mut advice = next_commands(&report, fail_on);
-    advice.extend(fix_advice(args, &report, &workspace));
-    advice.extend(review_advice(args));
     // A run that has hung fails whatever the baseline says.
     let can_accept = known.is_empty() && !(has_hung && args.only_recorded);
     let fails = report.findings.iter().any(|found| found.level >= fail_on);
@@ -124,7 +124,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         fail_on,
         outcome,
         remarks,
-        advice,
+        advice: advice(args, &report, &workspace, fail_on),
         baseline_options: (can_accept && fails).then_some(baseline_options),
         cargo_lines,
         review: earlier.map(|it| it.review(&scope, (&workspace, with_features.as_ref()), &report)),
@@ -198,6 +198,14 @@ fn outcome(report: &Report, fail_on: Level, args: &CheckArgs) -> Outcome {
     } else {
         Outcome::Clean
     }
+}
+
+/// Returns the hints that follow the report.
+fn advice(args: &CheckArgs, report: &Report, workspace: &Workspace, fail_on: Level) -> Vec<String> {
+    let mut advice = next_commands(report, fail_on);
+    advice.extend(fix_advice(args, report, workspace));
+    advice.extend(review_advice(args));
+    advice
 }
 
 /// Returns a hint at the review, if the run has a change and does not review it.

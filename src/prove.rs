@@ -1,6 +1,7 @@
 //! `cargo interlock prove`.
 
 mod bench;
+pub(crate) mod command;
 mod compile_errors;
 pub(crate) mod records;
 mod steps;

@@ -1,6 +1,7 @@
-//! Tests of the lints and cases that are off by default.
+//! Tests of the lints and cases that are off by default, and of the command under an undecided
+//! warning.
 
-use crate::harness::{Scratch, findings};
+use crate::harness::{Run, Scratch, findings};
 
 /// A stop signal that is subscribed to too late, and a counter that a dropped future leaves raised.
 const OFF: &str = "use std::sync::atomic::{AtomicU8, Ordering::SeqCst};
@@ -75,4 +76,42 @@ fn a_claim_sees_what_is_off() {
         scratch.claim(&[&format!("check = [{check}]\n")]);
         scratch.run(&["audit", "audit.toml"]).assert_exit(3, lint);
     }
+}
+
+/// An inversion whose sides one thread runs in turn, behind a `cfg`.
+const IN_TURN: &str = "use std::sync::{Arc, Mutex};
+pub struct Till { cash: Mutex<u8>, book: Mutex<u8> }
+impl Till {
+    fn sell(&self) { let cash = self.cash.lock(); self.book.lock(); }
+    #[cfg(counting)]
+    fn count(&self) { let book = self.book.lock(); self.cash.lock(); }
+    fn day(&self) { self.sell(); self.count(); }
+}
+pub fn open(till: Arc<Till>) {
+    let other = till.clone();
+    std::thread::spawn(move || other.day());
+    till.day();
+}
+";
+
+fn printed_command(run: &Run) -> Option<&str> {
+    let mut lines = run.out.lines();
+    lines.find_map(|line| line.strip_prefix("  prove: cargo interlock "))
+}
+
+#[test]
+fn an_undecided_warning_prints_the_command_that_selects_it() {
+    let scratch = Scratch::new("prove-command");
+    scratch.package(IN_TURN);
+    let run = scratch.run(&["check", "--cfg=counting"]);
+    run.assert_exit(0, "warn[lock-order-inversion]");
+    let mut command = Vec::from_iter(printed_command(&run).unwrap().split(' '));
+    command.extend(["--export-test=trial.rs", "--no-run"]);
+    scratch.run(&command).assert_exit(0, "");
+    assert!(scratch.read("trial.rs").contains("Till"));
+
+    scratch.package(&IN_TURN.replace("other.day()", "other.count()"));
+    let run = scratch.run(&["check", "--cfg=counting"]);
+    run.assert_exit(1, "deny[lock-order-inversion]");
+    assert_eq!(printed_command(&run), None);
 }

@@ -5,6 +5,9 @@
 pub struct Help {
     /// Lower-case fragments, each with its purpose.
     pub clauses: Vec<(HelpKind, String)>,
+    /// The command line that tries to prove the finding. It depends on the flags of one run, so it
+    /// is no part of [`Help::text`].
+    pub prove_command: Option<String>,
 }
 
 /// The purpose of a clause of [`Help`].
@@ -26,6 +29,7 @@ impl Help {
     pub fn new(kind: HelpKind, text: impl Into<String>) -> Help {
         Help {
             clauses: vec![(kind, text.into())],
+            prove_command: None,
         }
     }
 

@@ -95,6 +95,11 @@ pub(crate) fn push_finding(
         push_wrapped(text, "  help: ", &short(help), style);
     }
     push_wrapped(text, "  id: ", short_id(finding), style);
+    if let Some(command) = &finding.help.prove_command {
+        // A wrapped command could not be copied.
+        let label = painted("  prove: ", style);
+        text.push_str(&format!("{label}{}\n", visible(command)));
+    }
 }
 
 /// Draws a section. Only the lines around its labels are read, so that the time of a finding does
