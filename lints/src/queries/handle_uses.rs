@@ -1,6 +1,6 @@
 //! Follows a task's handle through variables and results, to the places that drop, race or keep it.
 
-use interlock_source::internal::{CallBudget, HandleEffect, NodeFacts};
+use interlock_source::internal::{Behaviour, CallBudget, HandleEffect, LibraryCall, NodeFacts};
 use interlock_source::{Node, NodeKind, Trees};
 
 use crate::queries::calls::calls_of;
@@ -65,7 +65,7 @@ fn step<'t>(trees: &'t Trees<'_>, budget: &CallBudget<'_>, value: Node<'t>) -> S
             moves(calls_of(trees, value.body().id), HandleUse::Other)
         }
         Move::Library(HandleEffect::Races, _) => ends(HandleUse::Raced),
-        Move::Unknown if user.kind() == NodeKind::Call && user.name() == "select" => {
+        Move::Unknown if user.kind() == NodeKind::Call && user.does(Behaviour::ReturnsLoser) => {
             ends(HandleUse::Raced)
         }
         // As a statement, `pin!` leaves the handle in its variable.

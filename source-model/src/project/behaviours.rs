@@ -137,6 +137,50 @@ behaviours! {
     Serves,
     /// Returns a service that runs its closure for each request.
     MakesService,
+    /// Waits for the tasks of its receiver, or polls them.
+    JoinsTasks,
+    /// Aborts the tasks of its receiver.
+    AbortsTasks,
+    /// Lets the tasks of a set run on without it.
+    DetachesTasks,
+    /// Returns `true` if its receiver has no running task.
+    TrueIfIdle,
+    /// Returns `false` if its receiver has no running task.
+    FalseIfIdle,
+    /// Returns the number of elements.
+    Counts,
+    /// Leaves the handles of running tasks in its receiver, and returns none of them.
+    KeepsHandles,
+    /// Returns a reference, guard or iterator that leads to the content of its receiver.
+    LendsContent,
+    /// Moves elements out of a collection, and returns them.
+    RemovesContent,
+    /// Returns its receiver in another wrapper.
+    Rewraps,
+    /// Returns a future that owns its receiver, if that is a future.
+    MapsFuture,
+    /// Returns the elements of its operands as one collection or iterator.
+    Regroups,
+    /// Calls its closure with the content of its receiver.
+    AppliesClosure,
+    /// Returns what its closure returns, perhaps in a wrapper.
+    YieldsClosure,
+    /// Stores the result of its closure in its receiver.
+    StoresClosure,
+    /// Stores a value, and returns or drops the one that was in its place.
+    Replaces,
+    /// Drops the elements of a collection.
+    Clears,
+    /// Runs the future that is passed to it to its end, here or in a new task.
+    AwaitsArgument,
+    /// Returns a future that owns the given ones, and waits for all of them.
+    JoinsArguments,
+    /// Returns a future that waits for one of two, and yields the other.
+    ReturnsLoser,
+    /// Pins its argument.
+    Pins,
+    /// Takes its argument, and never drops it.
+    Forgets,
 }
 
 /// The names of the functions with each behaviour, in the order of `ROWS`.

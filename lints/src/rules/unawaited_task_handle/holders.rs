@@ -1,6 +1,8 @@
 //! Finds the variable or field behind the target of a store.
 
-use interlock_source::internal::{HandleEffect, NodeFacts, calls_own_function};
+use interlock_source::internal::{
+    Behaviour, HandleEffect, LibraryCall, NodeFacts, calls_own_function,
+};
 use interlock_source::{Node, NodeKind};
 
 use super::fields::Field;
@@ -50,8 +52,9 @@ pub(super) fn place_behind(value: Node<'_>) -> Node<'_> {
                     Move::Library(HandleEffect::Lends | HandleEffect::Passes, _)
                 )
             };
-            let is_clone = value.name() == "clone" && !calls_own_function(value);
-            let operand = value.child(0).filter(|own| is_clone || keeps(own));
+            let operand = value
+                .child(0)
+                .filter(|own| keeps(own) || value.does(Behaviour::Copies));
             operand.map(place_behind)
         }
         _ => None,

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use interlock_source::internal::{
-    CallGraph, Follow, HandleEffect, NodeFacts, is_unwrap, may_go_on,
+    Behaviour, CallGraph, Follow, HandleEffect, LibraryCall, NodeFacts, may_go_on,
 };
 use interlock_source::{BodyId, Node, NodeId, NodeKind, Trees};
 
@@ -295,7 +295,7 @@ impl<'t> Ownership<'t> {
                 abort: Some(call),
                 ..Fate::default()
             },
-            HandleEffect::Detaches | HandleEffect::Inspects | HandleEffect::TestsEmpty { .. } => {
+            HandleEffect::Detaches | HandleEffect::Inspects | HandleEffect::TestsEmpty(_) => {
                 Fate::default()
             }
             HandleEffect::Lends => self.follow(&Handle::borrowed(call)),
@@ -551,7 +551,7 @@ impl<'t> Ownership<'t> {
 /// stored nothing.
 fn once_successful(call: Node<'_>) -> Node<'_> {
     let passes = |user: &Node<'_>| match user.kind() {
-        NodeKind::MethodCall => is_unwrap(user.name()),
+        NodeKind::MethodCall => user.does(Behaviour::Unwraps),
         kind => matches!(kind, NodeKind::Await | NodeKind::Try),
     };
     call.ancestors().take_while(passes).last().unwrap_or(call)

@@ -1,6 +1,6 @@
 //! Finds a path on which a variable goes out of scope, or is overwritten, while it holds a handle.
 
-use interlock_source::internal::{HandleEffect, NodeFacts, is_unwrap};
+use interlock_source::internal::{Behaviour, HandleEffect, LibraryCall, NodeFacts};
 use interlock_source::{Node, NodeId, NodeKind};
 
 use super::ownership::{Cause, Fate};
@@ -249,7 +249,7 @@ impl<'a, 't> Walk<'a, 't> {
             .iter()
             .filter(|(used, _)| condition.contains(*used));
         tested.find_map(|(used, _)| match move_of(*used) {
-            Move::Library(HandleEffect::TestsEmpty { result }, _) => Some(result),
+            Move::Library(HandleEffect::TestsEmpty(result), _) => Some(result),
             Move::Matched(_) | Move::Library(HandleEffect::Lends, _)
                 if condition.kind() == NodeKind::Matches =>
             {
@@ -315,7 +315,7 @@ fn is_join_result(value: Node<'_>) -> bool {
                 || operand.kind() == NodeKind::Variable && operand.ty().has_unknown()
         }
         Move::Library(HandleEffect::Passes, _) => {
-            is_unwrap(value.name()) && is_join_result(operand)
+            value.does(Behaviour::Unwraps) && is_join_result(operand)
         }
         _ => false,
     }

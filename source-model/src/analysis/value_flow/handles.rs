@@ -1,8 +1,8 @@
-//! The library functions that act on a task's handle, or on a container of handles. Libraries share
-//! these names. A function of the workspace is never one of them: its code says what it does.
+//! The effects of library functions on a task's handle, or on a container of handles.
 
-use super::library::{is_store, is_unwrap};
+use crate::analysis::library_calls::LibraryCall;
 use crate::analysis::typed::{Node, NodeKind};
+use crate::project::behaviours::Behaviour;
 
 /// The effect of a library function on the handles in one of its operands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,11 +17,8 @@ pub enum HandleEffect {
     Detaches,
     /// Leaves the handles where they are.
     Inspects,
-    /// Returns `result` if no running task is in the operand. `None` stands for a count.
-    TestsEmpty {
-        /// The result for an empty operand.
-        result: Option<bool>,
-    },
+    /// Returns this value if no running task is in the operand. `None` stands for a count.
+    TestsEmpty(Option<bool>),
     /// Returns a reference to the handles, or a guard or iterator that leads to them.
     Lends,
     /// Moves handles out of the container, and returns them.
@@ -40,137 +37,100 @@ pub enum HandleEffect {
     Clears,
 }
 
+/// Behaviours with their effects. The first row that fits a call decides.
+type Effects = [(Behaviour, HandleEffect)];
+
+const ON_RECEIVER: &Effects = &[
+    (Behaviour::JoinsTasks, HandleEffect::Joins),
+    (Behaviour::AbortsTasks, HandleEffect::Aborts),
+    (Behaviour::DetachesTasks, HandleEffect::Detaches),
+    (Behaviour::TrueIfIdle, HandleEffect::TestsEmpty(Some(true))),
+    (
+        Behaviour::FalseIfIdle,
+        HandleEffect::TestsEmpty(Some(false)),
+    ),
+    (Behaviour::Counts, HandleEffect::TestsEmpty(None)),
+    (Behaviour::KeepsHandles, HandleEffect::Inspects),
+    (Behaviour::LendsContent, HandleEffect::Lends),
+    (Behaviour::RemovesContent, HandleEffect::Takes),
+    (Behaviour::Rewraps, HandleEffect::Passes),
+    (Behaviour::Unwraps, HandleEffect::Passes),
+    (Behaviour::Regroups, HandleEffect::Collects),
+    (Behaviour::AppliesClosure, HandleEffect::Applies),
+    (Behaviour::Replaces, HandleEffect::Replaces),
+    (Behaviour::Stores, HandleEffect::Inspects),
+    (Behaviour::Clears, HandleEffect::Clears),
+];
+
+/// The effects on the handles that a closure returns.
+const ON_CLOSURE: &Effects = &[
+    (Behaviour::YieldsClosure, HandleEffect::Collects),
+    (Behaviour::StoresClosure, HandleEffect::Stores),
+];
+
+const ON_METHOD_ARGUMENT: &Effects = &[
+    (Behaviour::AwaitsArgument, HandleEffect::Joins),
+    (Behaviour::Regroups, HandleEffect::Collects),
+    (Behaviour::Stores, HandleEffect::Stores),
+];
+
+const ON_FUNCTION_ARGUMENT: &Effects = &[
+    (Behaviour::Drops, HandleEffect::Detaches),
+    (Behaviour::AwaitsArgument, HandleEffect::Joins),
+    (Behaviour::TimesOut, HandleEffect::Races),
+    (Behaviour::Forgets, HandleEffect::Inspects),
+    (Behaviour::Pins, HandleEffect::Passes),
+    (Behaviour::JoinsArguments, HandleEffect::Collects),
+    (Behaviour::Regroups, HandleEffect::Collects),
+];
+
+const ON_MACRO_ARGUMENT: &Effects = &[
+    (Behaviour::Joins, HandleEffect::Joins),
+    (Behaviour::Pins, HandleEffect::Passes),
+    (Behaviour::Regroups, HandleEffect::Collects),
+];
+
 /// Returns the effect of `call` on the handles in its child `operand`, if it calls a known library
 /// function.
 #[must_use]
 pub fn handle_effect(call: Node<'_>, operand: Node<'_>) -> Option<HandleEffect> {
-    let name = call.name();
-    // The targets of `drop` are the destructors that it runs.
-    if call.kind() == NodeKind::Call && name == "drop" {
-        return Some(HandleEffect::Detaches);
-    }
-    if calls_own_function(call) {
-        return None;
-    }
-    match call.kind() {
-        NodeKind::MethodCall if call.receiver() == Some(operand) => {
-            on_future(name, operand).or(on_receiver(name, call.args().count()))
+    let is_first = call.child(0) == Some(operand);
+    let effects = match call.kind() {
+        NodeKind::MethodCall if is_first => {
+            // Futures and iterators both have a `map`, and `take` also limits an iterator.
+            if operand.primitive().is_some() && call.does(Behaviour::MapsFuture) {
+                return Some(HandleEffect::Passes);
+            }
+            if call.child(1).is_none() && call.does(Behaviour::TakesContent) {
+                return Some(HandleEffect::Takes);
+            }
+            ON_RECEIVER
+        }
+        NodeKind::MethodCall if operand.kind() == NodeKind::Closure => ON_CLOSURE,
+        NodeKind::MethodCall => ON_METHOD_ARGUMENT,
+        NodeKind::Call if matches!(call.name(), "Ok" | "Some") => {
+            return Some(HandleEffect::Passes);
         }
         // Like a `Drop` that aborts, this wrapper does all that can be done without a wait.
         NodeKind::Call if call.library_type() == Some("AbortOnDropHandle") => {
-            Some(HandleEffect::Detaches)
+            return Some(HandleEffect::Detaches);
         }
-        NodeKind::MethodCall => on_method_argument(name, operand),
-        NodeKind::Call => on_function_argument(name, call.child(0) == Some(operand)),
-        NodeKind::Macro => match name {
-            "join" | "try_join" => Some(HandleEffect::Joins),
-            "pin" | "pin_mut" => Some(HandleEffect::Passes),
-            "vec" => Some(HandleEffect::Collects),
-            _ => None,
-        },
-        _ => None,
-    }
+        NodeKind::Call
+            if is_first
+                && (call.does(Behaviour::TakesContent) || call.does(Behaviour::Replaces)) =>
+        {
+            return Some(HandleEffect::Takes);
+        }
+        NodeKind::Call => ON_FUNCTION_ARGUMENT,
+        NodeKind::Macro => ON_MACRO_ARGUMENT,
+        _ => return None,
+    };
+    let fitting = effects.iter().find(|(behaviour, _)| call.does(*behaviour));
+    fitting.map(|(_, effect)| *effect)
 }
 
 /// Returns `true` if a call runs a function of the workspace, and not only a closure that it gets.
 #[must_use]
 pub fn calls_own_function(call: Node<'_>) -> bool {
     call.targets().iter().any(|target| target.part == 0)
-}
-
-/// Returns the effect of a combinator of futures on a single handle. Its closure gets the task's
-/// result, unlike that of an iterator's adapter of the same name.
-fn on_future(name: &str, receiver: Node<'_>) -> Option<HandleEffect> {
-    let is_combinator = matches!(
-        name,
-        "and_then" | "in_current_span" | "inspect" | "instrument" | "map" | "map_ok" | "then"
-    );
-    (is_combinator && receiver.primitive().is_some()).then_some(HandleEffect::Passes)
-}
-
-fn on_receiver(name: &str, n_args: usize) -> Option<HandleEffect> {
-    Some(match name {
-        "cancel"
-        | "join"
-        | "join_all"
-        | "join_next"
-        | "join_next_with_id"
-        | "now_or_never"
-        | "poll"
-        | "select_next_some"
-        | "poll_join_next"
-        | "poll_next"
-        | "poll_next_unpin"
-        | "poll_unpin"
-        | "shutdown"
-        | "try_join_next"
-        | "try_join_next_with_id"
-        | "try_next" => HandleEffect::Joins,
-        "abort" | "abort_all" => HandleEffect::Aborts,
-        "detach_all" => HandleEffect::Detaches,
-        "is_empty" | "is_err" | "is_finished" | "is_none" => {
-            HandleEffect::TestsEmpty { result: Some(true) }
-        }
-        "contains_key" | "is_ok" | "is_some" => HandleEffect::TestsEmpty {
-            result: Some(false),
-        },
-        "len" => HandleEffect::TestsEmpty { result: None },
-        "abort_handle" | "all" | "any" | "as_pthread_t" | "capacity" | "count" | "id"
-        | "is_none_or" | "is_some_and" | "keys" | "reserve" | "retain" | "spawn"
-        | "spawn_blocking" | "spawn_local" | "spawn_on" | "thread" => HandleEffect::Inspects,
-        "as_deref_mut" | "as_mut" | "as_ref" | "blocking_lock" | "borrow" | "borrow_mut"
-        | "clone" | "deref" | "deref_mut" | "entry" | "first" | "get" | "get_mut" | "iter"
-        | "iter_mut" | "last" | "last_mut" | "lock" | "next" | "or_default" | "read"
-        | "try_lock" | "value" | "value_mut" | "values" | "values_mut" | "write" => {
-            HandleEffect::Lends
-        }
-        "take" if n_args == 0 => HandleEffect::Takes,
-        "drain" | "pop" | "pop_back" | "pop_front" | "remove" | "remove_entry" | "split_off"
-        | "swap_remove" => HandleEffect::Takes,
-        "boxed" | "fuse" | "inspect_err" | "into" | "into_inner" | "ok_or" | "ok_or_else"
-        | "transpose" | "unwrap_or_default" => HandleEffect::Passes,
-        _ if is_unwrap(name) => HandleEffect::Passes,
-        "chain" | "collect" | "enumerate" | "flatten" | "into_iter" | "into_values" | "rev"
-        | "unzip" | "zip" => HandleEffect::Collects,
-        "and_then" | "filter_map" | "flat_map" | "for_each" | "map" | "map_or" | "try_for_each" => {
-            HandleEffect::Applies
-        }
-        "insert" | "replace" => HandleEffect::Replaces,
-        _ if is_store(name) => HandleEffect::Inspects,
-        "clear" | "truncate" => HandleEffect::Clears,
-        _ => return None,
-    })
-}
-
-fn on_method_argument(name: &str, argument: Node<'_>) -> Option<HandleEffect> {
-    // The handles of a closure are those that it returns.
-    if argument.kind() == NodeKind::Closure {
-        return match name {
-            "and_then" | "filter_map" | "flat_map" | "map" | "or_else" | "then"
-            | "unwrap_or_else" => Some(HandleEffect::Collects),
-            "get_or_init" | "get_or_insert_with" | "or_insert_with" => Some(HandleEffect::Stores),
-            _ => None,
-        };
-    }
-    match name {
-        // A spawned handle is awaited by the new task.
-        "block_on" | "spawn" => Some(HandleEffect::Joins),
-        "chain" | "zip" => Some(HandleEffect::Collects),
-        _ => is_store(name).then_some(HandleEffect::Stores),
-    }
-}
-
-fn on_function_argument(name: &str, is_first: bool) -> Option<HandleEffect> {
-    Some(match name {
-        "block_on" | "spawn" => HandleEffect::Joins,
-        "timeout" | "timeout_at" => HandleEffect::Races,
-        "forget" => HandleEffect::Inspects,
-        "replace" | "take" if is_first => HandleEffect::Takes,
-        "Ok" | "Some" => HandleEffect::Passes,
-        // The future of a join owns the handles until it is awaited.
-        "from_iter" | "join" | "join3" | "join_all" | "try_join" | "try_join3" | "try_join_all" => {
-            HandleEffect::Collects
-        }
-        _ => return None,
-    })
 }
