@@ -4,7 +4,7 @@
 use crate::house_rules::own_files;
 
 /// The most comparisons in the rules and queries. Lower it when you remove some.
-const MAX_COMPARISONS: usize = 96;
+const MAX_COMPARISONS: usize = 94;
 
 /// The code after `.name()` that compares the name with a lower-case word.
 const BEFORE_WORD: [&str; 6] = [
