@@ -10,7 +10,7 @@ pub async fn run(quit: tokio::sync::broadcast::Sender<()>, work: &tokio::sync::N
         // STOP
         let mut stop = quit.subscribe();
         tokio::select! { _ = stop.recv() => break, _ = work.notified() => {} }
-        tokio::task::yield_now().await;
+        tokio::spawn(other::job()).await;
     }
 }
 static N_OPEN: AtomicU8 = AtomicU8::new(0);
@@ -71,10 +71,12 @@ fn a_baseline_entry_of_what_is_off_fails_nothing() {
 fn a_claim_sees_what_is_off() {
     let scratch = Scratch::new("off-claimed");
     scratch.package(OFF);
-    for (lint, function) in LINTS.into_iter().zip(["run", "serve"]) {
+    let cases = [("run", "is never received"), ("serve", "is never undone")];
+    for (lint, (function, counterexample)) in LINTS.into_iter().zip(cases) {
         let check = format!("{{ kind = 'lint-absent', lint = '{lint}', within = '{function}' }}");
         scratch.claim(&[&format!("check = [{check}]\n")]);
-        scratch.run(&["audit", "audit.toml"]).assert_exit(3, lint);
+        let run = scratch.run(&["audit", "audit.toml"]);
+        run.assert_exit(4, counterexample);
     }
 }
 

@@ -74,7 +74,7 @@ fn an_uncalled_function_is_evidence_only_if_it_is_given_the_object() {
 #[test]
 fn a_spawner_is_evidence_only_after_the_spawn() {
     let text = "fn serve(desk: Arc<Desk>) { for _ in 0..2 { let desk = desk.clone(); spawn(move || one(&desk)); } }
-    pub fn open() { let desk = Arc::new(Desk::default()); BEFORE; serve(desk.clone()); AFTER; }";
+    pub fn open(desk: Arc<Desk>) { BEFORE; serve(desk.clone()); AFTER; }";
     let with = |before, after| levels(&text.replace("BEFORE", before).replace("AFTER", after));
     assert_eq!(with("", "other(&desk)"), [Level::Deny; 2]);
     assert_eq!(with("other(&desk)", ""), [Level::Warn; 2]);
@@ -97,7 +97,7 @@ fn a_trait_object_of_an_exclusive_borrower_may_be_private() {
 #[test]
 fn a_guard_across_an_await_needs_a_waiter_that_is_seen() {
     let text = "pub struct Cache { rows: dashmap::DashMap<u8, u8> }
-    async fn send(cache: &Cache) { let row = cache.rows.get(&1); lib::send().await; }
+    async fn send(cache: &Cache) { let row = cache.rows.get(&1).unwrap(); lib::send().await; }
     async fn reply(cache: &Cache) { send(cache).await }
     async fn request(cache: &Cache) { reply(cache).await }
     pub async fn serve(cache: &Cache) { request(cache).await }
