@@ -52,6 +52,7 @@ fn a_variable_that_can_differ_is_no_constant() {
         "let on = false; if let Some(on) = other::on() { if on { self.is_zero(); } }",
         "let traces = || n > 1; if traces() { self.is_zero(); }",
         "if TRACES || n > 1 { self.is_zero(); }",
+        "debug_assert!(TRACES); self.is_zero();",
     ] {
         let text = METER.replace("BODY", body).replace("HOLE", "false");
         assert_eq!(findings(&text).len(), 1, "{body}");

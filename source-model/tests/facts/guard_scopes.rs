@@ -1546,7 +1546,7 @@ fn f(d: &Depot) -> anyhow::Result<()> {
                                                                          //^^ held d.desk
     at();
   //^^ held d.desk
-    anyhow::ensure!(true, \"{} {}\", d.shelf.lock().unwrap().count(), { at(); 1 });
+    anyhow::ensure!(d.ok, \"{} {}\", d.shelf.lock().unwrap().count(), { at(); 1 });
                                                                     //^^ held d.desk, held d.shelf
     Ok(())
 }",

@@ -132,7 +132,17 @@ impl Builder<'_> {
             return self.join_macro(expr.range, exprs, name == "try_join");
         }
         if let ("assert" | "debug_assert" | "ensure", [condition, arguments @ ..]) = (name, exprs) {
+            // A release build goes on after `debug_assert!(false)`.
+            let is_skipped = name == "debug_assert" && self.constant(condition) == Some(false);
+            let entry = self.state().current;
+            if is_skipped {
+                self.continue_in_new();
+            }
             self.assertion(condition, arguments, name == "ensure");
+            if is_skipped {
+                self.switch_to(entry);
+                self.continue_in_new();
+            }
             return Value::unit();
         }
 
