@@ -20,7 +20,7 @@ use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// Every handle of a task or thread that is lost without a wait, whether or not that does harm.
+    /// The handle of a task or thread that is lost without a wait, whether or not that does harm.
     /// On every path, a handle must be awaited or joined, returned, or stored in a field that some
     /// code joins. To detach a task on purpose, write `drop(handle)`. The lint reports:
     ///
@@ -43,7 +43,7 @@ declare_lint! {
     ///     let saving = tokio::spawn(save());
     ///                //^^^ this task is not awaited on every path
     ///     let count = text.parse()?;
-    ///                           //^ this leaves without the wait
+    ///               //^^^ this leaves without the wait
     ///     saving.await.unwrap();
     ///     Ok(count)
     /// }
@@ -66,9 +66,13 @@ declare_lint! {
     /// and the cancellation of the waiting future are not paths.
     ///
     /// A field counts as joined if any function joins it, even if its owner can be dropped without a
-    /// call of that function. A `JoinSet` aborts its tasks when it is dropped, so it must be read
-    /// somewhere, but not on every path. Scoped threads and the tasks of a `TaskTracker` need no
-    /// handle.
+    /// call of that function. An overwrite is accepted after any test of the field or its owner,
+    /// and under a key that no caller chooses. Code that joins some handles of a collection, in a
+    /// closure or with one `pop`, counts as joining all.
+    ///
+    /// A `JoinSet` aborts its tasks when it is dropped, so it must be read somewhere, but not on
+    /// every path. Scoped threads and the tasks of a `TaskTracker` need no handle. A spawn of a
+    /// library without a model is not seen.
     pub(crate) static LINT = {
         id: "unawaited-task-handle",
         level: Level::Allow,
@@ -148,6 +152,7 @@ fn wording(loss: Loss<'_>) -> (&'static str, &'static str, &'static str) {
             "this task is not awaited on every path",
             match loss.at.kind() {
                 NodeKind::Binding => "this variable can go out of scope without the wait",
+                NodeKind::Call | NodeKind::Select => "no other wait follows if this one gives up",
                 _ => "this leaves without the wait",
             },
             "wait for the task on that path too, or `drop` its handle there",

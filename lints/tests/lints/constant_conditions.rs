@@ -35,6 +35,13 @@ fn code_behind_a_false_constant_does_not_run() {
 }
 
 #[test]
+fn a_constant_that_a_feature_chooses_may_have_either_value() {
+    let text = "#[cfg(not(HOLE))] const ON: bool = false;
+        pub fn twice(m: &parking_lot::Mutex<u8>) { let _first = m.lock(); if ON { m.lock(); } }";
+    check_filled("reentrant-lock", text, ["feature = \"x\"", "any()"]);
+}
+
+#[test]
 fn a_closure_in_dead_code_does_not_run() {
     let text = "const ON: bool = HOLE;
         pub fn start(m: &'static parking_lot::Mutex<u8>) {

@@ -50,16 +50,23 @@ fn two_threads_are_evidence_at_any_distance() {
 }
 
 #[test]
-fn a_thread_that_creates_no_such_object_has_one_of_another_thread() {
-    let threads = "fn new() -> Desk { Desk { pens: Mutex::new(0), ink: Mutex::new(0), price: RwLock::new(0) } }
-    pub fn open() {
-        lib::store(new());
+fn an_object_from_unknown_code_is_no_evidence() {
+    let threads = "pub fn open() {
         spawn(|| one(&lib::load()));
         spawn(|| other(&lib::load()));
     }";
-    assert_eq!(levels(threads), [Level::Deny; 2]);
-    let own = threads.replace("other(&lib::load())", "other(&new())");
-    assert_eq!(levels(&own), [Level::Warn; 2]);
+    assert_eq!(levels(threads), [Level::Warn; 2]);
+}
+
+#[test]
+fn an_exported_function_is_evidence_also_if_the_workspace_calls_it() {
+    let entries = "pub fn first(desk: &Desk) { one(desk) } pub fn last(desk: &Desk) { other(desk) }
+    pub fn tidy() { last(&lib::load()) }";
+    assert_eq!(levels(entries), [Level::Deny; 2]);
+    assert_eq!(
+        levels(&entries.replace("pub fn last", "fn last")),
+        [Level::Warn; 2]
+    );
 }
 
 #[test]
@@ -81,17 +88,18 @@ fn a_spawner_is_evidence_only_after_the_spawn() {
 }
 
 #[test]
-fn a_trait_object_of_an_exclusive_borrower_may_be_private() {
-    let text = "pub trait Part { fn start(&self); fn stop(&self); }
+fn a_call_with_several_possible_targets_is_no_evidence() {
+    let text = "trait Part { fn start(&self); fn stop(&self); }
     impl Part for Desk { fn start(&self) { one(self) } fn stop(&self) { other(self) } }
     impl Part for u8 { fn start(&self) {} fn stop(&self) {} }
     pub struct Shop { part: Box<dyn Part> }
-    impl Shop { fn start(&self) { self.part.start() } fn stop(&self) { self.part.stop() } }
-    pub fn start(shop: &mut Shop) { shop.start() }
-    pub fn stop(shop: &mut Shop) { shop.stop() }";
-    assert_eq!(levels(text), [Level::Deny; 2]);
-    let exclusive = text.replace("(&self) { self.part", "(&mut self) { self.part");
-    assert_eq!(levels(&exclusive), [Level::Warn; 2]);
+    pub fn start(shop: &Shop) { shop.part.start() }
+    pub fn stop(shop: &Shop) { shop.part.stop() }";
+    assert_eq!(levels(text), [Level::Warn; 2]);
+    assert_eq!(
+        levels(&text.replace("dyn Part>", "Desk>")),
+        [Level::Deny; 2]
+    );
 }
 
 #[test]

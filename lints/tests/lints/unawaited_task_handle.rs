@@ -397,6 +397,95 @@ impl Monitor {{
 }
 
 #[test]
+fn an_abort_and_its_replacement_may_be_in_two_functions() {
+    check_with_twin(
+        "
+pub struct Monitor { task: Option<JoinHandle<()>> }
+impl Monitor {
+    fn cancel(&self) {
+        if let Some(task) = &self.task { task.abort() } //~ warn aborted, but not awaited
+    }
+    fn start(&mut self) { self.task = Some(spawn(work())); }
+    async fn wait(&mut self) {
+        if let Some(task) = self.task.take() { let _ = task.await; }
+    }
+    pub async fn restart(&mut self) { self.cancel(); work().await; self.start(); }
+}",
+        ("work().await;", "self.wait().await;"),
+    );
+}
+
+#[test]
+fn a_timeout_in_a_loop_waits_to_the_end() {
+    check_with_twin(
+        "
+pub async fn f(limit: Duration) {
+    let mut task = spawn(work()); //~ warn no other wait follows
+    if tokio::time::timeout(limit, &mut task).await.is_err() { println!(); }
+}",
+        ("if tokio", "while tokio"),
+    );
+}
+
+#[test]
+fn only_a_test_for_no_elements_excuses_a_path() {
+    check_with_twin(
+        "
+pub async fn f() {
+    let all = vec![spawn(work())]; //~ warn every path
+    if all.len() > 2 { futures::future::join_all(all).await; }
+}",
+        ("> 2", "> 0"),
+    );
+}
+
+#[test]
+fn leaving_a_loop_that_pops_handles_loses_the_rest() {
+    check_with_twin(
+        "
+pub async fn f() -> Outcome {
+    let mut all = vec![spawn(async { step() })]; //~ warn every path
+    while let Some(task) = all.pop() { task.await.unwrap()?; }
+    Ok(())
+}",
+        ("await.unwrap()?", "await?.unwrap()"),
+    );
+}
+
+#[test]
+fn a_path_without_a_task_needs_no_join() {
+    check(
+        "
+fn die() -> ! { std::process::exit(1) }
+pub async fn dies(quit: bool) {
+    let task = spawn(work());
+    if quit { die() } else { task.await.unwrap() }
+}
+pub async fn flagged(wanted: bool) {
+    let mut task = None;
+    if wanted { task = Some(spawn(work())); }
+    if wanted { task.unwrap().await.unwrap(); }
+}
+pub async fn raced() {
+    let mut task = spawn(work());
+    let is_done = tokio::select! { _ = &mut task => true, _ = work() => false };
+    if !is_done { task.abort(); let _ = task.await; }
+}
+pub fn failed() -> Outcome {
+    let started = std::thread::Builder::new().spawn(|| ());
+    if let Err(error) = started { return Err(error); }
+    started.unwrap().join().unwrap();
+    Ok(())
+}
+pub async fn drained() {
+    let mut all = futures::stream::FuturesUnordered::new();
+    all.push(spawn(work()));
+    loop { tokio::select! { Some(_) = all.next() => {}, else => break } }
+}",
+    );
+}
+
+#[test]
 fn a_set_must_be_read_but_not_on_every_path() {
     check_with_twin(
         "

@@ -24,7 +24,7 @@ use rayon::prelude::*;
 use rustc_hash::{FxHashMap as HashMap, FxHashSet as HashSet};
 use semver::Version;
 
-use crate::base::cfg::CfgSet;
+use crate::base::cfg::{CfgExpr, CfgSet};
 use crate::base::ids::{FnId, TraitId, TypeId, position};
 use crate::project::expansions::Expansions;
 use crate::project::sources::{CrateSource, Sources};
@@ -181,6 +181,8 @@ pub(crate) struct StaticData {
     pub(crate) path: Name,
     pub(crate) module: ModuleId,
     pub(crate) def: Arc<StaticDef>,
+    /// The item's `cfg` predicate.
+    pub(crate) cfg: Option<CfgExpr>,
     /// The function that the first use of a lazy static runs.
     pub(crate) initialiser: Option<FnId>,
 }

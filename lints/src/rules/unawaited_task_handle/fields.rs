@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use interlock_source::internal::{NodeFacts, is_public_field};
 use interlock_source::{LockClass, Node, NodeId, NodeKind, Trees};
@@ -24,6 +25,13 @@ pub(super) struct Field {
     constructor: &'static str,
     /// The name of the field or static, or the index of the field.
     name: String,
+}
+
+/// The fate of the handles in a field, with all the uses that it comes from.
+#[derive(Clone)]
+pub(super) struct FieldFate<'t> {
+    all: Fate<'t>,
+    uses: Rc<[(Node<'t>, Fate<'t>)]>,
 }
 
 /// The field accesses, paths and patterns of a workspace by their names, indexed on first use.
@@ -169,12 +177,15 @@ impl<'t> Ownership<'t> {
     pub(super) fn fate_of_field(&mut self, field: &Field, store: Node<'t>) -> Fate<'t> {
         if !self.field_fates.contains_key(field) {
             // A handle that is put back has no new fate.
-            self.field_fates.insert(field.clone(), Fate::released());
+            let (all, uses) = (Fate::released(), Rc::default());
+            self.field_fates
+                .insert(field.clone(), FieldFate { all, uses });
             let fate = self.follow_field(field);
             self.field_fates.insert(field.clone(), fate);
         }
 
-        let fate = self.field_fates[field].clone();
+        let FieldFate { all, uses } = self.field_fates[field].clone();
+        let fate = all.and(self.lost_before_replacement(&uses, store));
         let workspace = self.trees.workspace();
         let is_exported = || {
             workspace.owner_of(store.span().file).kind == "lib"
@@ -198,7 +209,7 @@ impl<'t> Ownership<'t> {
         uses.iter().any(is_polled) && dropping.is_empty()
     }
 
-    fn follow_field(&mut self, field: &Field) -> Fate<'t> {
+    fn follow_field(&mut self, field: &Field) -> FieldFate<'t> {
         let uses = Vec::from_iter(self.field_uses.of(field).into_iter().map(|used| {
             let fate = match used.kind() {
                 NodeKind::Binding => self.in_variable(&Handle::borrowed(used), Start::Bound),
@@ -211,6 +222,9 @@ impl<'t> Ownership<'t> {
         if let Some(unread) = self.field_uses.unread_use(field) {
             all = all.and(Fate::lost(Cause::Unfollowed, unread));
         }
-        all.and(Fate::of_uses(&uses))
+        FieldFate {
+            all: all.and(Fate::of_uses(&uses)),
+            uses: uses.into(),
+        }
     }
 }

@@ -1,11 +1,11 @@
-//! Decides whether a field may hold a handle when it is overwritten or cleared.
+//! Decides whether a field may hold a running task when it is overwritten, cleared or refilled.
 
 use interlock_source::internal::{CallBudget, NodeFacts, derivation};
 use interlock_source::{BodyId, Node, NodeKind};
 
 use super::holders::place_behind;
 use super::ownership::{Cause, Fate, Ownership, is_in_drop};
-use crate::queries::calls::{function_of, run_by};
+use crate::queries::calls::{function_of, gaps, run_by};
 use crate::queries::handle_moves::has_type;
 use crate::queries::recurrence::Recurrence;
 
@@ -40,6 +40,25 @@ impl<'t> Ownership<'t> {
             }
         }
         all
+    }
+
+    /// Returns the losses of the tasks that are aborted in their field, if `store` then adds another
+    /// task and no join runs in between.
+    pub(super) fn lost_before_replacement(&self, uses: &[Use<'t>], store: Node<'t>) -> Fate<'t> {
+        let (joins, others): (Vec<_>, Vec<_>) = uses.iter().partition(|(_, fate)| fate.is_released);
+        let aborts = others.iter().filter_map(|(_, fate)| fate.abort);
+        let unawaited = aborts.filter(|abort| {
+            let between = gaps(self.trees, *abort, store);
+            between
+                .iter()
+                .any(|gap| !joins.iter().any(|(join, _)| gap.runs(*join)))
+        });
+        Fate {
+            losses: unawaited
+                .flat_map(|abort| Fate::lost(Cause::Aborted, abort).losses)
+                .collect(),
+            ..Fate::default()
+        }
     }
 
     /// Returns `true` if nothing empties or tests the field of `object` before `at`, in its own

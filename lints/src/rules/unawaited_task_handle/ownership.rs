@@ -10,9 +10,9 @@ use interlock_source::internal::{
 };
 use interlock_source::{BodyId, Node, NodeId, NodeKind, Trees};
 
-use super::fields::{Field, FieldUses};
+use super::fields::{Field, FieldFate, FieldUses};
 use super::holders::{Holder, holder_of};
-use super::paths::{Start, lost_on_a_path, lost_with_the_rest};
+use super::paths::{Start, is_waited_for_again, lost_on_a_path, lost_with_the_rest};
 use super::patterns::{Position, receivers};
 use crate::queries::calls::{N_NEAR_CALLS, function_of, owner_and_name};
 use crate::queries::handle_moves::{Move, has_handle, has_type, move_of};
@@ -62,7 +62,7 @@ pub(super) struct Fate<'t> {
     /// A call that aborts the tasks.
     pub(super) abort: Option<Node<'t>>,
     /// A wait that borrows the handle, and may be given up.
-    race: Option<Node<'t>>,
+    pub(super) race: Option<Node<'t>>,
     /// The assignments and calls that drop handles which the holder has.
     pub(super) overwrites: Vec<Node<'t>>,
     pub(super) losses: Vec<Loss<'t>>,
@@ -72,7 +72,7 @@ pub(super) struct Fate<'t> {
 pub(super) struct Ownership<'t> {
     pub(super) trees: &'t Trees<'t>,
     pub(super) field_uses: FieldUses<'t>,
-    pub(super) field_fates: BTreeMap<Field, Fate<'t>>,
+    pub(super) field_fates: BTreeMap<Field, FieldFate<'t>>,
     fates: BTreeMap<(NodeId, bool, Vec<Position>), Fate<'t>>,
     /// The calls that spawn a task into a `JoinSet`.
     sets: Vec<Node<'t>>,
@@ -165,7 +165,7 @@ impl<'t> Fate<'t> {
         let end = match (self.abort, self.race) {
             _ if self.is_released => Fate::released(),
             (Some(abort), _) => Fate::lost(Cause::Aborted, abort),
-            (None, Some(race)) => Fate::lost(Cause::Raced, race),
+            (None, Some(race)) => Fate::lost(Cause::Skipped, race),
             (None, None) => Fate::lost(cause, holder),
         };
         end.and(Fate {
@@ -538,7 +538,11 @@ impl<'t> Ownership<'t> {
             .iter()
             .any(|used| has_type(*used, "JoinSet") || is_spawn(used));
         let is_lost = all.losses.iter().any(|loss| loss.cause == Cause::Raced);
-        let has_wait = all.is_released || all.race.is_some_and(is_select);
+        let has_wait = fates.iter().any(|(used, fate)| {
+            fate.is_released
+                || fate.is_joined_in_branch()
+                || fate.is_raced() && is_waited_for_again(*used, &fates)
+        });
         if has_wait && !is_set && !is_lost {
             all = Fate::released().and(all);
             all = all.and(lost_on_a_path(binding, start, &fates));

@@ -1,6 +1,8 @@
 //! Finds a path on which a variable goes out of scope, or is overwritten, while it holds a handle.
 
-use interlock_source::internal::{Behaviour, HandleEffect, LibraryCall, NodeFacts};
+use interlock_source::internal::{
+    Behaviour, HandleEffect, LibraryCall, NodeFacts, calls_own_function,
+};
 use interlock_source::{Node, NodeId, NodeKind};
 
 use super::ownership::{Cause, Fate};
@@ -131,14 +133,26 @@ impl<'a, 't> Walk<'a, 't> {
             NodeKind::Closure | NodeKind::Async => return self.nested(node, is_held || has_store),
             NodeKind::If => {
                 let (if_true, if_false) = self.test(node.child(0), is_held);
-                self.sequence(node.child(1).into_iter(), if_true)
-                    | self.sequence(node.child(2).into_iter(), if_false)
+                let then = self.sequence(node.child(1).into_iter(), if_true);
+                let otherwise = self.sequence(node.child(2).into_iter(), if_false);
+                match self.joins_by_flag(node) {
+                    true => then && otherwise,
+                    false => then || otherwise,
+                }
             }
             NodeKind::Match => {
                 let is_held = self.sequence(node.child(0).into_iter(), is_held);
                 self.any_of(node.children().skip(1), is_held)
             }
-            NodeKind::Select => self.any_of(node.children(), is_held),
+            NodeKind::Select => {
+                // The `else` runs once the other branches have nothing left to wait for.
+                let (others, waits): (Vec<_>, Vec<_>) =
+                    node.children().partition(|arm| arm.child(1).is_none());
+                let mut futures = waits.iter().filter_map(|arm| arm.child(0));
+                let is_drained = futures.any(|future| self.is_released_in(future, |_| true));
+                self.any_of(waits.into_iter(), is_held)
+                    | self.any_of(others.into_iter(), is_held && !is_drained)
+            }
             NodeKind::Let => {
                 let is_held = self.sequence(node.children().take(2), is_held);
                 self.sequence(node.child(2).into_iter(), is_held);
@@ -191,6 +205,8 @@ impl<'a, 't> Walk<'a, 't> {
         };
         loop {
             let (inside, after) = match repeat.kind() {
+                // Each turn takes one handle out, and the rest stay.
+                NodeKind::While if self.takes_element(repeat.child(0)) => (at_head, false),
                 NodeKind::While => self.test(repeat.child(0), at_head),
                 NodeKind::For => (at_head, at_head),
                 _ => (at_head, false),
@@ -233,9 +249,7 @@ impl<'a, 't> Walk<'a, 't> {
             _ => {
                 let is_held = self.node(condition, is_held);
                 match self.result_if_empty(condition) {
-                    Some(Some(result)) => (is_held && !result, is_held && result),
-                    // A comparison of the length may go either way for an empty collection.
-                    Some(None) => (false, false),
+                    Some(result) => (is_held && !result, is_held && result),
                     None => (is_held, is_held),
                 }
             }
@@ -243,20 +257,63 @@ impl<'a, 't> Walk<'a, 't> {
     }
 
     /// Returns the result that a test of the variable has if there is no running task in it.
-    fn result_if_empty(&self, condition: Node<'t>) -> Option<Option<bool>> {
+    fn result_if_empty(&self, condition: Node<'t>) -> Option<bool> {
         let mut tested = self
             .uses
             .iter()
             .filter(|(used, _)| condition.contains(*used));
         tested.find_map(|(used, _)| match move_of(*used) {
-            Move::Library(HandleEffect::TestsEmpty(result), _) => Some(result),
+            Move::Library(HandleEffect::TestsEmpty(Some(result)), _) => Some(result),
+            Move::Library(HandleEffect::TestsEmpty(None), _) => {
+                match (condition.operator()?, condition.child(1)?.integer()?) {
+                    ("==", 0) | ("<", 1) => Some(true),
+                    ("!=" | ">", 0) | (">=", 1) => Some(false),
+                    _ => None,
+                }
+            }
             Move::Matched(_) | Move::Library(HandleEffect::Lends, _)
                 if condition.kind() == NodeKind::Matches =>
             {
-                Some(Some(condition.child(1)?.name() == "None"))
+                Some(matches!(condition.child(1)?.name(), "None" | "Err"))
             }
             _ => None,
         })
+    }
+
+    /// Returns `true` if a condition takes one of several handles out of the variable.
+    fn takes_element(&self, condition: Option<Node<'t>>) -> bool {
+        let is_collection = |used: Node<'t>| {
+            let Move::Library(_, call) = move_of(used) else {
+                return false;
+            };
+            call.does(Behaviour::RemovesContent) || call.does(Behaviour::PollsNext)
+        };
+        let pattern = condition.filter(|own| own.kind() == NodeKind::Matches);
+        pattern.is_some_and(|own| self.is_released_in(own, is_collection))
+    }
+
+    /// Returns `true` if an `if` joins the task, and tests a flag that may say whether there is one.
+    /// Such a flag is computed from the handle, is changed, or also decided on the spawn.
+    fn joins_by_flag(&self, branch: Node<'t>) -> bool {
+        let tested = branch.child(0).into_iter().flat_map(Node::descendants);
+        let mut flags = tested.filter_map(Node::binding);
+        let start = self.store.or_else(|| self.uses.first()?.0.definition());
+        let decides_start = |used: Node<'t>| {
+            let other = used.enclosing().find(|own| own.kind() == NodeKind::If);
+            other
+                .zip(start)
+                .is_some_and(|(other, start)| other != branch && other.contains(start))
+        };
+        self.is_released_in(branch, |_| true)
+            && flags.any(|flag| {
+                let is_derived =
+                    |value: Node<'t>| self.uses.iter().any(|own| value.contains(own.0));
+                let is_changed = |used: Node<'t>| matches!(move_of(used), Move::Overwritten(_));
+                flag.definition().is_some_and(is_derived)
+                    || flag
+                        .uses()
+                        .any(|used| is_changed(used) || decides_start(used))
+            })
     }
 
     /// Records the loss of the handle if `node` leaves the region. Returns the state after `node`.
@@ -272,7 +329,7 @@ impl<'a, 't> Walk<'a, 't> {
                 self.jumps.extend(jump.map(|to| (to.id(), node.kind())));
                 (target.is_none(), false)
             }
-            _ => (false, !node.is_diverging_macro() && !ends_process(node)),
+            _ => (false, is_held && !never_returns(node)),
         };
         if is_held && may_leave {
             self.lose(Cause::Skipped, node);
@@ -286,17 +343,11 @@ impl<'a, 't> Walk<'a, 't> {
 
     fn is_released_in(&self, code: Node<'t>, is_wanted: impl Fn(Node<'t>) -> bool) -> bool {
         self.uses.iter().any(|(used, fate)| {
-            let is_timed = fate.is_raced() && self.has_wait_after(*used);
+            let is_timed = fate.is_raced() && is_waited_for_again(*used, self.uses);
             (fate.is_released || fate.is_joined_in_branch() || is_timed)
                 && code.contains(*used)
                 && is_wanted(*used)
         })
-    }
-
-    /// Returns `true` if a wait follows a timeout. It is taken to run whenever the time ran out.
-    fn has_wait_after(&self, race: Node<'t>) -> bool {
-        let mut waits = self.uses.iter().filter(|(_, fate)| fate.is_released);
-        waits.any(|(wait, _)| race.precedes(*wait))
     }
 
     fn lose(&mut self, cause: Cause, at: Node<'t>) {
@@ -304,19 +355,41 @@ impl<'a, 't> Walk<'a, 't> {
     }
 }
 
+/// Returns `true` if a timeout is repeated, or is followed by a wait. That is taken to happen
+/// whenever the time ran out.
+pub(super) fn is_waited_for_again<'t>(race: Node<'t>, uses: &[(Node<'t>, Fate<'t>)]) -> bool {
+    let is_repeated = |outer: Node<'t>| {
+        matches!(outer.kind(), NodeKind::Loop | NodeKind::While)
+            && race.binding().is_some_and(|own| !outer.contains(own))
+    };
+    let mut waits = uses.iter().filter(|(_, fate)| fate.is_released);
+    race.enclosing().any(is_repeated) || waits.any(|(wait, _)| race.precedes(*wait))
+}
+
+fn never_returns(node: Node<'_>) -> bool {
+    node.is_diverging_macro()
+        || ends_process(node)
+        || calls_own_function(node) && node.ty().is_never()
+}
+
 /// Returns `true` for the result of a join, whose error is the task's panic.
 fn is_join_result(value: Node<'_>) -> bool {
+    if value.kind() == NodeKind::Variable {
+        // `Ok(result)` would bind the task's own result.
+        let pattern = value.binding().and_then(Node::parent);
+        let is_whole = pattern.is_some_and(|own| own.name() != "Ok");
+        return is_whole && value.definition().is_some_and(is_join_result);
+    }
     let Some(operand) = value.child(0) else {
         return false;
     };
     match move_of(operand) {
-        Move::Library(HandleEffect::Joins, _) => {
-            has_handle(operand) && operand.primitive().is_some()
+        Move::Library(HandleEffect::Joins, _) if !calls_own_function(operand) => {
+            has_handle(operand)
+                || operand.child(0).is_some_and(has_handle)
+                || operand.does(Behaviour::PollsNext)
                 || operand.kind() == NodeKind::Variable && operand.ty().has_unknown()
         }
-        Move::Library(HandleEffect::Passes, _) => {
-            value.does(Behaviour::Unwraps) && is_join_result(operand)
-        }
-        _ => false,
+        _ => value.does(Behaviour::ConvertsError) && is_join_result(operand),
     }
 }

@@ -84,23 +84,6 @@ impl Workspace {
         })
     }
 
-    /// Returns `true` if the owner of a lock is seen to be created, but never on the thread of
-    /// `start`.
-    pub(super) fn is_made_elsewhere(&self, start: BodyId, class: &LockClass) -> bool {
-        match class {
-            LockClass::Field { owner, .. } => {
-                let makers = self.bodies_reaching(ReachTarget::Object(*owner));
-                // A struct expression in a closure is known only by the closure's function.
-                let mut direct = self.makers(*owner);
-                !makers.is_empty()
-                    && !makers.contains(&start)
-                    && direct.all(|maker| maker.function != start.function)
-            }
-            LockClass::Element(of) => self.is_made_elsewhere(start, of),
-            _ => false,
-        }
-    }
-
     /// Returns the bodies that spawn `thread`, directly or through their callees.
     pub(super) fn spawners(&self, thread: BodyId) -> Arc<FxHashSet<BodyId>> {
         self.bodies_reaching(ReachTarget::Thread(thread))

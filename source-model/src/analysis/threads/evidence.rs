@@ -1,8 +1,8 @@
 //! Looks for evidence that two acquisitions can run at once on one object. The other modules ask
 //! only whether anything rules that out.
 //!
-//! Each side is followed up through its callers, however many, to the places where a thread or
-//! task starts. The evidence is a start for each side, such that:
+//! Each side is followed up through its certain callers, however many, to the places where a
+//! thread or task starts. The evidence is a start for each side, such that:
 //!
 //! - the two can run at once: they are two threads, or one that is spawned in a loop or that only
 //!   external code calls;
@@ -12,11 +12,11 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashSet;
 
-use crate::analysis::call_graph::{CallSite, Follow};
+use crate::analysis::call_graph::Follow;
 use crate::analysis::threads::Overlap;
 use crate::analysis::threads::roots::ThreadRoot;
 use crate::analysis::workspace::Workspace;
-use crate::base::locks::{BodyId, LockClass, Root};
+use crate::base::locks::{BodyId, LockClass};
 use crate::body::facts::Point;
 use crate::project::conditions::Condition;
 
@@ -35,8 +35,7 @@ struct Start {
     body: BodyId,
     /// `None` for a body that is passed to external code.
     root: Option<ThreadRoot>,
-    /// `true` if the lock's owner comes from outside: through a parameter, a capture or a static,
-    /// or in any way to a thread that the workspace starts and that creates no such object.
+    /// `true` if the lock's owner comes from outside: through a parameter, a capture or a static.
     is_given: bool,
 }
 
@@ -116,19 +115,16 @@ impl Workspace {
             let (mut seen, mut open) = (FxHashSet::from_iter([body]), vec![body]);
             while let Some(callee) = open.pop() {
                 if let Some(root) = self.start_at(callee) {
-                    let is_started = matches!(root, None | Some(ThreadRoot::Spawned(_)));
                     side.starts.push(Start {
                         body: callee,
                         root,
                         is_given: callee.function == body.function
-                            || self.is_given_to(callee, class)
-                            || (is_started && self.is_made_elsewhere(callee, class)),
+                            || self.is_given_to(callee, class),
                     });
                 }
 
                 let n_known = side.calls.len();
-                let sites = calls.program_sites(callee, Follow::Possible);
-                let sites = sites.filter(|site| !self.may_be_private(*site, callee, class));
+                let sites = calls.program_sites(callee, Follow::Certain);
                 side.calls
                     .extend(sites.map(|site| (site.caller.id, site.point_idx)));
                 let parent = self.body(callee).parent;
@@ -152,7 +148,9 @@ impl Workspace {
             let roots = self.roots().of_body(self.position(body));
             roots.first().copied().map(Some)
         } else {
-            None
+            // Calls in the workspace take nothing from the callers outside it.
+            let is_exported = body.part == 0 && self.usage.open.contains(&body.function);
+            is_exported.then(|| Some(self.entry(self.body(body))))
         }
     }
 
@@ -165,20 +163,5 @@ impl Workspace {
         );
         let mut locks = self.summaries.locks_of(start);
         is_named || locks.any(|lock| lock.class == *class && self.is_outside(start, lock))
-    }
-
-    /// Returns `true` if the lock is in a trait object that an exclusive borrower calls. No type
-    /// then shows that another thread has the same object.
-    fn may_be_private(&self, site: CallSite<'_>, callee: BodyId, class: &LockClass) -> bool {
-        let declared = &self.threads.declared;
-        site.call().is_some_and(|call| call.targets.len() > 1)
-            && declared
-                .exclusive_receiver(site.caller.id.function)
-                .is_some()
-            && self.summaries.locks_of(callee).any(|lock| {
-                let root = lock.path.as_ref().map(|path| &path.root);
-                lock.class == *class
-                    && matches!(root, Some(Root::Param { name, .. }) if name.as_str() == "self")
-            })
     }
 }

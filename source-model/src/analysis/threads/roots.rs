@@ -334,7 +334,7 @@ fn repeated(workspace: &Workspace, callees: &[Vec<usize>]) -> HashSet<BodyId> {
 
 impl Workspace {
     /// Returns the kind of thread entry point for a function that nothing in the workspace calls.
-    fn entry(&self, body: &Body) -> ThreadRoot {
+    pub(super) fn entry(&self, body: &Body) -> ThreadRoot {
         if body.is_test {
             return ThreadRoot::Test(body.id);
         }

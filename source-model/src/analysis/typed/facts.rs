@@ -91,6 +91,12 @@ impl<'w> Type<'w> {
         self.clone().walk().any(|part| part.ty.is_unknown())
     }
 
+    /// Returns `true` for `!`.
+    #[must_use]
+    pub fn is_never(&self) -> bool {
+        self.ty == Ty::Never
+    }
+
     /// Returns `true` for a struct or enum that the workspace declares.
     #[must_use]
     pub fn is_own(&self) -> bool {

@@ -13,7 +13,7 @@ use crate::syntax::ir::{
 use crate::syntax::lower::literals::hash;
 use crate::syntax::walk::conjuncts;
 use crate::types::Ty;
-use crate::types::index::Def;
+use crate::types::index::{Def, StaticData};
 use crate::types::resolve::Namespace;
 
 /// The variables of the blocks within a condition, innermost last, with their constant values.
@@ -159,10 +159,11 @@ impl Builder<'_> {
         let Def::Static(id) = self.defined(path)? else {
             return None;
         };
-        let def = &self.index.statics[id as usize].def;
+        let StaticData { def, cfg, .. } = &self.index.statics[id as usize];
+        // Like `cfg!(feature = ..)`, a constant that a feature chooses may have either value.
         def.init
             .as_ref()
-            .filter(|_| def.is_const)
+            .filter(|_| def.is_const && !cfg.as_ref().is_some_and(is_chosen))
             .and_then(Code::flag)
     }
 

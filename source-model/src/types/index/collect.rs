@@ -69,6 +69,7 @@ impl Collector<'_, '_> {
                 let path = self.unique_path(module, &item.name);
                 self.index.statics.push(StaticData {
                     initialiser: None,
+                    cfg: item.cfg.clone(),
                     path,
                     module,
                     def: Arc::clone(def),
