@@ -223,12 +223,15 @@ impl<'w> CallGraph<'w> {
         sites.any(|site| site.call().is_some_and(|call| call.handed.contains(&body)))
     }
 
+    /// Returns `true` for a function that other crates can call, or that is stored as a value.
+    pub(crate) fn is_open(self, body: BodyId) -> bool {
+        body.part == 0 && (self.0.usage.open.contains(&body.function) || self.is_stored(body))
+    }
+
     /// Returns `true` if [`Self::callers`] lists everything that runs `body`. Only then does a
     /// property of each caller hold whenever the body runs.
     pub(crate) fn are_all_callers_known(self, body: BodyId) -> bool {
-        let is_open =
-            body.part == 0 && (self.0.usage.open.contains(&body.function) || self.is_stored(body));
-        if is_open || self.is_spawned(body) || self.is_handed(body) {
+        if self.is_open(body) || self.is_spawned(body) || self.is_handed(body) {
             return false;
         }
 

@@ -149,8 +149,9 @@ impl Workspace {
             roots.first().copied().map(Some)
         } else {
             // Calls in the workspace take nothing from the callers outside it.
-            let is_exported = body.part == 0 && self.usage.open.contains(&body.function);
-            is_exported.then(|| Some(self.entry(self.body(body))))
+            calls
+                .is_open(body)
+                .then(|| Some(self.entry(self.body(body))))
         }
     }
 
