@@ -115,7 +115,7 @@ pub(crate) fn captured(
 ) -> Arc<Mutex<Capture>> {
     let capture = Arc::new(Mutex::new(Capture::keeping(kept_bytes)));
     let filled = Arc::clone(&capture);
-    // interlock: allow(dropped-task-handle): a grandchild may hold the stream open for longer than anyone wants to wait
+    // A grandchild may hold the stream open for longer than anyone wants to wait.
     drop(std::thread::spawn(move || {
         let mut chunk = vec![0; 64 * 1024];
         while let Ok(n @ 1..) = stream.read(&mut chunk) {

@@ -240,7 +240,7 @@ fn analyse(options: &AnnotatorOptions, package: &str, suite: &str) -> Result<Sta
     }
 
     let (sender, receiver) = mpsc::channel();
-    // interlock: allow(dropped-task-handle): an analysis that takes too long is waited for by nobody
+    // Nobody waits for an analysis that takes too long.
     drop(std::thread::spawn(move || {
         let analysed = Sources::load(&load)
             .map_err(|error| error.to_string())
