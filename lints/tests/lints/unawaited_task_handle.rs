@@ -163,6 +163,19 @@ pub async fn f() -> Outcome {
 }
 
 #[test]
+fn a_helper_may_be_called_by_another_name() {
+    check_with_twin(
+        "
+mod tasks { pub fn start() -> tokio::task::JoinHandle<()> { tokio::spawn(async {}) } }
+use tasks::start as begin;
+pub async fn f() {
+    begin(); //~ warn discarded
+}",
+        ("begin();", "begin().await.unwrap();"),
+    );
+}
+
+#[test]
 fn a_callee_must_join_what_it_is_given() {
     check_with_twin(
         "

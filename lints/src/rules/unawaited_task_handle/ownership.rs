@@ -416,7 +416,7 @@ impl<'t> Ownership<'t> {
         sites
             .filter(|site| !workspace.is_non_production(site.caller))
             .filter_map(|site| self.trees.at(site.caller.id, site.point))
-            .filter(|call| call.name() == owner_and_name(workspace.body(function)).1)
+            .filter(|call| call.targets().contains(&function))
             .collect()
     }
 
