@@ -35,6 +35,34 @@ fn code_behind_a_false_constant_does_not_run() {
 }
 
 #[test]
+fn a_comparison_of_constants_is_a_constant() {
+    let items = "mod log { pub const LEVEL: u8 = HOLE; pub const IS_LOUD: bool = LEVEL > 2; }
+        struct Log; impl Log { const LEVEL: u8 = log::LEVEL; const NEXT: u8 = Self::LEVEL + 1; }";
+    for condition in [
+        "log::LEVEL > 2",
+        "3 <= log::LEVEL",
+        "log::LEVEL & 1 != 0",
+        "log::IS_LOUD",
+        "log::IS_LOUD == true",
+        "Log::NEXT == 4",
+    ] {
+        let text = format!(
+            "{items} pub fn twice(m: &parking_lot::Mutex<u8>) {{
+                let _first = m.lock(); if {condition} {{ m.lock(); }}
+            }}"
+        );
+        check_filled("reentrant-lock", &text, ["3", "2"]);
+    }
+}
+
+#[test]
+fn a_constant_that_names_itself_has_no_value() {
+    let text = "const ON: bool = HOLE;
+        pub fn twice(m: &parking_lot::Mutex<u8>) { let _first = m.lock(); if ON { m.lock(); } }";
+    check_filled("reentrant-lock", text, ["ON || ON || ON", "1 > 2"]);
+}
+
+#[test]
 fn a_constant_that_a_feature_chooses_may_have_either_value() {
     let text = "#[cfg(not(HOLE))] const ON: bool = false;
         pub fn twice(m: &parking_lot::Mutex<u8>) { let _first = m.lock(); if ON { m.lock(); } }";

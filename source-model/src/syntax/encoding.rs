@@ -17,7 +17,9 @@ use crate::base::cache::Key;
 use crate::base::names::Name;
 use crate::base::span::{LineCol, TextRange};
 use crate::syntax::conditional;
-use crate::syntax::ir::{Block, Expr, ExprKind, FileIr, Item, ItemKind, Literal, Outline};
+use crate::syntax::ir::{
+    Block, Expr, ExprKind, FileIr, Item, ItemKind, Literal, MacroArgs, Outline,
+};
 use crate::syntax::lookups::looked_up;
 use crate::syntax::values::only_value;
 use crate::syntax::walk::all_items;
@@ -248,17 +250,29 @@ impl HasRange for Expr {
         self.range
     }
 
-    /// Returns `true` for a `bool` literal. A caller's analysis may depend on the `bool` associated
-    /// constants of a type that it passes.
+    /// Returns `true` for a formula of `bool`s, integers and names. The analysis of a function may
+    /// depend on the value of such a constant.
     fn is_shown(&self) -> bool {
-        matches!(self.kind, ExprKind::Literal(Literal::Bool(_)))
+        match &self.kind {
+            ExprKind::Literal(Literal::Bool(_) | Literal::One | Literal::Integer(_))
+            | ExprKind::Path(_) => true,
+            ExprKind::Macro(call) => matches!(call.args, MacroArgs::Cfg(_)),
+            ExprKind::Unary { base, .. } => base.is_shown(),
+            ExprKind::Binary { left, right, .. } => left.is_shown() && right.is_shown(),
+            _ => false,
+        }
     }
 }
 
 impl Code<Expr> {
+    /// Returns the expression if it is a formula of `bool`s, integers and names.
+    pub(crate) fn formula(&self) -> Option<Expr> {
+        self.is_shown.then(|| self.decode())
+    }
+
     /// Returns the value if the expression is just the literal `true` or `false`.
     pub(crate) fn flag(&self) -> Option<bool> {
-        match self.is_shown.then(|| self.decode())?.kind {
+        match self.formula()?.kind {
             ExprKind::Literal(Literal::Bool(value)) => Some(value),
             _ => None,
         }

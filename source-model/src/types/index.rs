@@ -209,6 +209,8 @@ pub(crate) struct ImplData {
     pub(crate) assoc: HashMap<Name, TypeRef>,
     /// The impl's associated constants whose value is `true` or `false`.
     pub(crate) flags: Vec<(Name, bool)>,
+    /// The associated constants of an inherent impl, each with its `cfg` predicate.
+    pub(crate) constants: Vec<(Name, Arc<StaticDef>, Option<CfgExpr>)>,
 }
 
 impl ImplData {

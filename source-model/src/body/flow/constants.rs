@@ -4,17 +4,12 @@ use crate::base::ids::position;
 use crate::body::accessors::constant_result;
 use crate::body::flow::blocks::conditional_value;
 use crate::body::flow::build::Builder;
-use crate::body::flow::conditional::is_chosen;
+use crate::body::flow::formulas::{Constant, constant_item, evaluate, value_at};
 use crate::body::flow::graph::{Op, SlotId};
-use crate::syntax::ir::{
-    Arm, BinaryOp, Block, Code, Expr, ExprKind, Literal, MacroArgs, MacroCall, Name, Pat, PathRef,
-    Stmt, StmtKind, UnaryOp,
-};
+use crate::syntax::ir::{Arm, Block, Expr, ExprKind, Literal, Name, Pat, PathRef, Stmt, StmtKind};
 use crate::syntax::lower::literals::hash;
-use crate::syntax::walk::conjuncts;
 use crate::types::Ty;
-use crate::types::index::{Def, StaticData};
-use crate::types::resolve::Namespace;
+use crate::types::index::Def;
 
 /// The variables of the blocks within a condition, innermost last, with their constant values.
 type Variables = [(Name, Option<bool>)];
@@ -62,55 +57,32 @@ impl Builder<'_> {
     }
 
     fn constant_with(&self, expr: &Expr, variables: &Variables) -> Option<bool> {
+        let module = self.types.module;
+        let operand = |expr: &Expr| self.constant_operand(expr, variables);
+        evaluate(self.index, module, expr, &operand)?.as_bool()
+    }
+
+    fn constant_operand(&self, expr: &Expr, variables: &Variables) -> Option<Constant> {
+        let module = self.types.module;
         match &expr.kind {
+            ExprKind::Block { label: None, block } if block.scope.is_none() => {
+                self.block_constant(block, variables).map(Constant::Bool)
+            }
             // A position behind a constant still has its guards.
-            ExprKind::Literal(_) | ExprKind::Path(_) | ExprKind::Call { .. }
-                if self.inference.is_some() =>
-            {
-                None
-            }
-            ExprKind::Literal(Literal::Bool(value)) => Some(*value),
-            ExprKind::Macro(MacroCall {
-                args: MacroArgs::Cfg(predicate),
-                ..
-            }) if !is_chosen(predicate) => Some(
-                self.index
-                    .predicate_holds(self.types.module, Some(predicate)),
-            ),
-            ExprKind::Unary {
-                op: UnaryOp::Not,
-                base,
-            } => self.constant_with(base, variables).map(|value| !value),
-            ExprKind::Binary {
-                op: op @ (BinaryOp::And | BinaryOp::Or),
-                left,
-                right,
-            } => {
-                let deciding = Some(*op == BinaryOp::Or);
-                let first = self.constant_with(left, variables);
-                if first == deciding {
-                    return first;
-                }
-                let second = self.constant_with(right, variables);
-                second.filter(|_| first.is_some() || second == deciding && !binds(left))
-            }
+            _ if self.inference.is_some() => None,
+            ExprKind::Literal(literal) => Constant::of(*literal),
             ExprKind::Path(path) => match self.variable_constant(path, variables) {
-                Some(value) => value,
-                None => self
-                    .item_constant(path)
-                    .or_else(|| self.associated_constant(path)),
+                Some(value) => value.map(Constant::Bool),
+                None => constant_item(self.index, module, self.types.self_ty.as_ref(), path),
             },
             ExprKind::Call { callee, args } if args.is_empty() => {
                 let path = callee.path()?;
-                match self.defined(path)? {
+                match value_at(self.index, module, path)? {
                     Def::Fn(id) if self.variable_constant(path, variables).is_none() => {
-                        constant_result(self.index, id)
+                        constant_result(self.index, id).map(Constant::Bool)
                     }
                     _ => None,
                 }
-            }
-            ExprKind::Block { label: None, block } if block.scope.is_none() => {
-                self.block_constant(block, variables)
             }
             _ => None,
         }
@@ -154,54 +126,6 @@ impl Builder<'_> {
             Some(scopes.find_map(|scope| scope.get(&name))?.constant)
         })
     }
-
-    fn item_constant(&self, path: &PathRef) -> Option<bool> {
-        let Def::Static(id) = self.defined(path)? else {
-            return None;
-        };
-        let StaticData { def, cfg, .. } = &self.index.statics[id as usize];
-        // Like `cfg!(feature = ..)`, a constant that a feature chooses may have either value.
-        def.init
-            .as_ref()
-            .filter(|_| def.is_const && !cfg.as_ref().is_some_and(is_chosen))
-            .and_then(Code::flag)
-    }
-
-    /// Returns the value of `Type::NAME`, if an inherent impl of a type without parameters has it.
-    fn associated_constant(&self, path: &PathRef) -> Option<bool> {
-        let (last, owner) = path
-            .segments
-            .split_last()
-            .filter(|_| path.qself.is_none())?;
-        let id = match owner {
-            [] => return None,
-            [only] if only.name == "Self" => self.types.self_ty.as_ref()?.head()?,
-            _ => {
-                let names = Vec::from_iter(owner.iter().map(|segment| segment.name));
-                let found = self
-                    .index
-                    .resolve(self.types.module, &names, Namespace::Types)?;
-                match found.def {
-                    Def::Type(id) if found.n_used == names.len() => id,
-                    _ => return None,
-                }
-            }
-        };
-        let is_plain = self.index.type_data(id).generics().params.is_empty();
-        let impls = self.index.impls_of_type(id);
-        let inherent = impls.filter(|data| is_plain && data.def.of_trait.is_none());
-        let mut flags = inherent.flat_map(|data| &data.flags);
-        flags
-            .find(|(name, _)| *name == last.name)
-            .map(|(_, value)| *value)
-    }
-
-    fn defined(&self, path: &PathRef) -> Option<Def> {
-        let found = self
-            .index
-            .resolve_path(self.types.module, path, Namespace::Values)?;
-        (path.qself.is_none() && found.n_used == path.segments.len()).then_some(found.def)
-    }
 }
 
 /// Returns `true` if a `match` on the constant `value` never takes `arm`.
@@ -209,10 +133,4 @@ pub(super) fn is_dead_arm(value: bool, arm: &Arm, earlier: &[&Arm]) -> bool {
     let names = |arm: &Arm, value| matches!(arm.pat, Pat::Literal(own) if own == hash(Literal::Bool(value)));
     let takes = |arm: &&Arm| arm.guard.is_none() && arm.cfg.is_none() && names(arm, value);
     names(arm, !value) || earlier.iter().any(takes)
-}
-
-/// Returns `true` if a condition has a `let`, whose variables may hide others after it.
-fn binds(cond: &Expr) -> bool {
-    let mut tests = conjuncts(cond, true).into_iter();
-    tests.any(|(test, _)| matches!(test.kind, ExprKind::Let { .. }))
 }

@@ -88,6 +88,7 @@ mod exprs;
 pub(crate) mod extensions;
 mod file_locks;
 pub(crate) mod flags;
+mod formulas;
 pub(crate) mod function;
 pub(crate) mod graph;
 mod implicit;

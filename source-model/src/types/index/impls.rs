@@ -38,6 +38,7 @@ impl Index {
                 fns: HashMap::default(),
                 assoc: HashMap::default(),
                 flags: Vec::new(),
+                constants: Vec::new(),
                 def: Arc::clone(&def),
             };
 
@@ -126,6 +127,10 @@ impl Index {
                 ItemKind::Static(def) => {
                     let flag = def.init.as_ref().and_then(Code::flag);
                     data.flags.extend(flag.map(|flag| (item.name, flag)));
+                    if data.def.of_trait.is_none() {
+                        data.constants
+                            .push((item.name, Arc::clone(def), item.cfg.clone()));
+                    }
                 }
                 ItemKind::Alias(alias) => {
                     data.assoc.insert(item.name.clone(), alias.ty.clone());
