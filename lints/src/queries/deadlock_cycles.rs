@@ -44,6 +44,7 @@ use self::fit::{CycleAssumption, Fit};
 use crate::findings::context::is_dropped_by_callee;
 use crate::findings::finding::place;
 use crate::queries::holders::ObjectOrigins;
+use crate::queries::opponents::Opponents;
 use crate::{Certainty, LintContext, Place};
 
 /// The maximum number of combinations of code locations that are tried for one lock cycle.
@@ -179,6 +180,7 @@ pub(crate) fn cycles(context: &LintContext<'_>, without: &Excluded) -> Vec<Deadl
     let search = Search {
         workspace,
         holders: ObjectOrigins::of(workspace),
+        opponents: Opponents::of(workspace),
         writers: writers(workspace, &classes),
         trees,
         undecided,
@@ -291,6 +293,7 @@ fn writers<'a>(
 struct Search<'a> {
     workspace: &'a Workspace,
     holders: ObjectOrigins<'a>,
+    opponents: Opponents<'a>,
     writers: BTreeMap<&'a LockClass, Writer>,
     trees: Trees<'a>,
     /// The condition that the path of a witness needs, by its [`ends`].
@@ -337,7 +340,10 @@ impl Search<'_> {
         let is_through_element = self.rests_on(&chosen, Premise::SameObjects)
             && chosen.iter().all(has_one_root)
             && !cycle.is_unlikely;
-        (cycle.certainty == Certainty::Derived || is_through_element).then_some(cycle)
+        (cycle.certainty == Certainty::Derived || is_through_element).then(|| DeadlockCycle {
+            is_seen: self.is_seen(&cycle),
+            ..cycle
+        })
     }
 
     /// Computes [`DeadlockCycle::likelier`] for a cycle of two threads.

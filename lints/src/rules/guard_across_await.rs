@@ -30,7 +30,7 @@ declare_lint! {
     /// async fn flush(log: &Mutex<Vec<u8>>) {
     ///     let log = log.lock().unwrap();
     ///                 //^^^^^^ guard acquired here
-    ///                 //^^^^^^ `lock` waits meanwhile, and blocks the thread that the holder may need to go on
+    ///                 //^^^^^^ `lock` waits meanwhile; if it runs on the holder's thread, both hang
     ///     sync(log.len())
     ///         .await;
     ///        //^^^^^ guard of `example::flush::log` is live across this await point
@@ -150,12 +150,16 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 _ if is_rare => "the await rarely suspends",
                 _ if level == Level::Note => "the function allows `clippy::await_holding_lock`",
                 Harm::Delay => "the other party is only delayed",
-                _ => "no waiter is seen to block a thread that the holder needs",
+                _ => "the source does not show that the waiter runs on the holder's thread",
             };
             let (kind, step_message) = match harm {
                 Harm::Delay => (
                     StepKind::DelayedWaiter,
                     "waits meanwhile, on a thread that the holder does not need",
+                ),
+                Harm::Perhaps => (
+                    StepKind::Plain,
+                    "waits meanwhile; if it runs on the holder's thread, both hang",
                 ),
                 _ => (
                     StepKind::Plain,

@@ -289,10 +289,8 @@ pub(crate) fn finding(cycles: &[DeadlockCycle]) -> Finding {
             Level::Note,
             "it needs coincidences that the source does not show",
         ),
-        // This needs three threads to coincide, and readers do not queue behind a writer on every
-        // platform.
-        _ if needs_writer(cycle) => {
-            found.capped(Level::Warn, "a third thread must queue as a writer")
+        _ if needs_writer(cycle) && !cycle.is_seen => {
+            found.capped(Level::Warn, "it needs a waiting writer, and the three are not seen to run at once")
         }
         _ => found,
     }

@@ -87,6 +87,132 @@ fn a_spawner_is_evidence_only_after_the_spawn() {
     assert_eq!(with("other(&desk)", ""), [Level::Warn; 2]);
 }
 
+/// Checks that `text` has both deadlocks at `deny` with the first filling of `HOLE`, and neither
+/// with the second.
+#[track_caller]
+fn check_denied(text: &str, [racing, apart]: [&str; 2]) {
+    assert_eq!(
+        levels(&text.replace("HOLE", racing)),
+        [Level::Deny; 2],
+        "{racing} in {text}"
+    );
+    assert!(
+        !levels(&text.replace("HOLE", apart)).contains(&Level::Deny),
+        "{apart} in {text}"
+    );
+}
+
+#[test]
+fn threads_that_each_have_their_object_are_no_evidence() {
+    for threads in [
+        "let second = HOLE; spawn(move || one(&desk)); spawn(move || other(&second));",
+        "let second = HOLE; spawn(move || one(&second)); other(&desk);",
+        "for n in 0..2 { let own = HOLE; spawn(move || if n == 0 { one(&own) } else { other(&own) }); }",
+        "async fn first(desk: Arc<Desk>) { one(&desk) } async fn last(desk: Arc<Desk>) { other(&desk) }
+         tokio::spawn(first(HOLE)); tokio::spawn(last(desk));",
+    ] {
+        let text = format!("pub fn open() {{ let desk = Arc::new(Desk::default()); {threads} }}");
+        check_denied(&text, ["desk.clone()", "Arc::new(Desk::default())"]);
+    }
+}
+
+#[test]
+fn a_thread_for_each_element_is_no_evidence() {
+    let text = "pub fn open(desks: Vec<Arc<Desk>>) {
+        for desk in desks { HOLE { let own = desk.clone(); spawn(move || { one(&own); other(&own) }); } }
+    }";
+    check_denied(text, ["for _ in 0..2", ""]);
+}
+
+#[test]
+fn new_objects_that_point_to_one_owner_share_its_locks() {
+    let text = "struct Clerk { desk: Arc<Desk> }
+    pub fn open(desk: Arc<Desk>) {
+        let first = Clerk { desk: desk.clone() };
+        let last = Clerk { desk };
+        spawn(move || one(&first.desk));
+        spawn(move || other(&last.desk));
+    }";
+    assert_eq!(levels(text), [Level::Deny; 2]);
+}
+
+#[test]
+fn a_thread_is_evidence_only_until_it_is_joined() {
+    let pushed = "let mut all = Vec::new(); for _ in 0..2 { all.push(spawn(move || one(desk))); }";
+    let collected = "let all: Vec<_> = (0..2).map(|_| spawn(move || one(desk))).collect();";
+    let join = "for thread in all { thread.join().unwrap(); }";
+    for first in [pushed, collected] {
+        for last in ["other(desk);", "spawn(move || other(desk));"] {
+            let text = format!("pub fn open(desk: &'static Desk) {{ {first} HOLE }}");
+            check_denied(
+                &text,
+                [&format!("{last} {join}"), &format!("{join} {last}")],
+            );
+
+            let text = format!(
+                "fn load(desk: &'static Desk) {{ {first} HOLE }}
+                pub fn open(desk: &'static Desk) {{ load(desk); {last} }}"
+            );
+            check_denied(&text, ["", join]);
+        }
+    }
+}
+
+#[test]
+fn a_constructor_shares_its_object_after_a_loop_that_spawns() {
+    let text = "impl Desk { pub fn open() -> Arc<Desk> {
+        let desk = Arc::new(Desk { pens: Mutex::new(0), ink: Mutex::new(0), price: RwLock::new(0) });
+        HOLE
+        desk
+    } }";
+    let spawns = "for _ in 0..2 { let own = desk.clone(); spawn(move || one(&own)); }";
+    check_denied(
+        text,
+        [
+            &format!("{spawns} other(&desk);"),
+            &format!("other(&desk); {spawns}"),
+        ],
+    );
+}
+
+#[test]
+fn a_scope_ends_its_threads() {
+    let text = "pub fn open(desk: &Desk) {
+        std::thread::scope(|scope| { scope.spawn(|| one(desk)); HOLE scope.spawn(|| other(desk)); });
+    }";
+    check_denied(text, ["", "}); std::thread::scope(|scope| {"]);
+}
+
+#[test]
+fn threads_that_take_turns_meet_if_many_run_their_spawner() {
+    let text = "fn serve(desk: &'static Desk) {
+        spawn(move || one(desk)).join();
+        spawn(move || other(desk)).join();
+    }
+    pub fn open(desk: &'static Desk) { loop { HOLE; } }";
+    check_denied(text, ["spawn(move || serve(desk))", "serve(desk)"]);
+}
+
+#[test]
+fn a_cycle_of_readers_needs_a_writer_that_is_seen() {
+    let text = "use std::sync::{Mutex, RwLock}; use std::thread::spawn;
+    pub struct Shop { prices: RwLock<u8>, till: Mutex<u8> }
+    fn sell(shop: &Shop) { let prices = shop.prices.read(); shop.till.lock(); }
+    fn count(shop: &Shop) { let till = shop.till.lock(); shop.prices.read(); }
+    fn raise(shop: &Shop) { shop.prices.write(); }
+    pub fn open(shop: &'static Shop) {
+        BEFORE; spawn(move || sell(shop)); spawn(move || count(shop)); AFTER;
+    }";
+    let with = |before, after| {
+        levels_with(
+            &Config::default(),
+            &text.replace("BEFORE", before).replace("AFTER", after),
+        )
+    };
+    assert_eq!(with("", "raise(shop)"), [Level::Deny]);
+    assert_eq!(with("raise(shop)", ""), [Level::Warn]);
+}
+
 #[test]
 fn a_call_with_several_possible_targets_is_no_evidence() {
     let text = "trait Part { fn start(&self); fn stop(&self); }

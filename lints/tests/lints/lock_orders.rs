@@ -117,7 +117,7 @@ fn a_reader_waits_behind_a_writer_that_waits_for_a_reader() {
     let writer = "pub fn w(&self) { *self.r.write().unwrap() = 1; }";
     expect(
         &[READ_R_WRITE_Q, READ_Q_READ_R, writer].concat(),
-        &[Level::Warn],
+        &[Level::Deny],
     );
     let found = findings(&format!(
         "impl S {{ {READ_R_WRITE_Q} {READ_Q_READ_R} {writer} }}"
@@ -382,7 +382,7 @@ fn a_reader_behind_a_writer_borrows_no_object_that_the_other_one_has_exclusively
             .collect::<Vec<_>>()
     };
     assert_eq!(levels("&mut self"), []);
-    assert_eq!(levels("&self"), [Level::Warn]);
+    assert_eq!(levels("&self"), [Level::Deny]);
 }
 
 #[test]
@@ -401,9 +401,14 @@ fn many_readers_do_not_hide_a_writer() {
 fn a_lock_of_the_ring_keeps_out_who_holds_it_already() {
     let again = "pub fn ba(&self) { let r = self.r.read(); let b = self.b.lock(); let again = self.r.read(); }";
     let writer = "pub fn w(&self) { let r = self.r.write(); let b = self.b.lock(); }";
-    expect(&[again, writer].concat(), &[Level::Warn]);
+    let is_writer_in_cycle = |reader: &str| {
+        let found = findings(&format!("impl S {{ {reader} {writer} }}"));
+        let mut steps = found[0].steps.iter();
+        steps.any(|step| step.place.item == "example::S::w" && step.message.starts_with("holds"))
+    };
+    assert!(!is_writer_in_cycle(again));
     let once = again.replacen("let r = self.r.read();", "", 1);
-    expect(&[once.as_str(), writer].concat(), &[Level::Deny]);
+    assert!(is_writer_in_cycle(&once));
 }
 
 /// Returns the finding levels for methods of `S` that call a trait whose two implementations lock

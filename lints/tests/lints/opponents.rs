@@ -350,6 +350,9 @@ fn whoever_waits_for_a_lock_behind_a_pointer_is_named() {
     );
     assert_eq!(
         named("Arc<RwLock<u8>>", "read()", "write()"),
-        [(Level::Warn, format!("`write` {waits}"))]
+        [(
+            Level::Warn,
+            "`write` waits meanwhile; if it runs on the holder's thread, both hang".to_owned()
+        )]
     );
 }

@@ -91,3 +91,15 @@ fn a_ring_with_a_party_that_no_program_runs_is_a_note() {
     assert_eq!(ring("nm", "nm"), [Level::Note]);
     assert_eq!(ring("mn", "mn"), [Level::Note]);
 }
+
+#[test]
+fn a_program_shows_how_its_own_library_is_used() {
+    let ring = |name: &str, calls: &str| {
+        let main = format!("let s: &depot::Shelf = other::share(depot::Shelf::new()); {calls}");
+        levels("lock-order-inversion", name, &main)
+    };
+    let beside = "std::thread::spawn(move || s.nm()); s.mn();";
+    assert_eq!(ring("beside", beside), [Level::Deny]);
+    let in_turn = "std::thread::spawn(move || s.nm()).join(); s.mn();";
+    assert_eq!(ring("in-turn", in_turn), [Level::Warn]);
+}

@@ -228,6 +228,12 @@ impl<'w> CallGraph<'w> {
         body.part == 0 && (self.0.usage.open.contains(&body.function) || self.is_stored(body))
     }
 
+    /// Returns `true` for an open function that the workspace hands to other code: by an attribute,
+    /// or as a value.
+    pub(crate) fn is_registered(self, function: BodyId) -> bool {
+        self.0.usage.registered.contains(&function.function) || self.is_stored(function)
+    }
+
     /// Returns `true` if [`Self::callers`] lists everything that runs `body`. Only then does a
     /// property of each caller hold whenever the body runs.
     pub(crate) fn are_all_callers_known(self, body: BodyId) -> bool {

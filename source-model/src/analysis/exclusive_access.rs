@@ -20,7 +20,7 @@
 //! or threads.
 
 mod fresh;
-mod joins;
+pub(crate) mod joins;
 mod parameters;
 mod uses;
 
@@ -115,7 +115,7 @@ impl Workspace {
 
     /// Returns `true` if the lock is stored inline in the root variable of `path`, not behind a
     /// pointer.
-    fn is_inline_lock(&self, class: &LockClass, path: &AccessPath) -> bool {
+    pub(crate) fn is_inline_lock(&self, class: &LockClass, path: &AccessPath) -> bool {
         match (class, path.projections.split_last()) {
             (LockClass::Local { .. } | LockClass::Param { .. } | LockClass::Field { .. }, None) => {
                 true

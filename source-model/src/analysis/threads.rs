@@ -13,7 +13,9 @@ mod construction;
 mod declared;
 mod dominators;
 mod evidence;
+mod lifetimes;
 mod one_run;
+mod own_objects;
 mod parts;
 mod phases;
 pub(crate) mod processes;
@@ -35,7 +37,9 @@ use construction::ConstructionIndex;
 pub(crate) use declared::Declared;
 use evidence::Side;
 pub use evidence::are_seen_together;
+use lifetimes::Join;
 pub use one_run::share_one_run;
+use own_objects::OwnObject;
 use roots::{Roots, ThreadRoot};
 
 /// The results of the thread analysis of a workspace.
@@ -53,6 +57,10 @@ pub(crate) struct Threads {
     clones: FxHashSet<Name>,
     alone: ExclusiveAccess,
     dominators: Memo<BodyId, Arc<[BodyId]>>,
+    /// The join of each spawned thread, by the spawn's body and point.
+    joins: Memo<(BodyId, usize), Option<Join>>,
+    /// The new objects in which a thread's start finds a lock.
+    own_objects: Memo<(BodyId, LockClass), Option<Arc<[OwnObject]>>>,
     sides: Memo<(BodyId, LockClass), Arc<Side>>,
 }
 

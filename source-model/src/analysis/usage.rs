@@ -31,6 +31,8 @@ pub(crate) struct Usage {
     /// The functions that code without a body here can call: another crate, also through a trait,
     /// a macro or the reader of a static.
     pub(crate) open: HashSet<u32>,
+    /// The open functions that an attribute or a static hands to other code.
+    pub(crate) registered: HashSet<u32>,
     /// The functions that are used as values, each with the bodies that do so.
     pub(crate) named: HashMap<u32, Vec<BodyId>>,
     /// The functions that pass a function without code in the workspace as a value.
@@ -133,11 +135,11 @@ impl Usage {
             let is_exported = index.crate_of(data.module).is_library
                 && !crates.contains(krate)
                 && exports.has_function(index, function);
-            if is_exported
-                || is_exposed
-                || exports.has_trait_of(index, function)
-                || in_initialisers.contains(&function)
-            {
+            let is_registered = is_exposed || in_initialisers.contains(&function);
+            if is_registered {
+                usage.registered.insert(body.id.function);
+            }
+            if is_exported || is_registered || exports.has_trait_of(index, function) {
                 usage.open.insert(body.id.function);
             }
         }

@@ -335,6 +335,20 @@ pub(crate) fn bit(at: u32) -> u32 {
     if at < MAX_PARAMS { 1 << at } else { 0 }
 }
 
+impl Body {
+    /// Returns `true` if the point at `first_idx` is evaluated before that at `second_idx`, in the
+    /// first turn of any loop. The indices alone do not tell, because the points of a loop may be
+    /// listed after those that follow it.
+    pub(crate) fn is_before(&self, first_idx: usize, second_idx: usize) -> bool {
+        match (self.points.get(first_idx), self.points.get(second_idx)) {
+            (Some(first), Some(second)) if first.in_loop || second.in_loop => {
+                (first.span.range.end, first_idx) < (second.span.range.end, second_idx)
+            }
+            _ => first_idx < second_idx,
+        }
+    }
+}
+
 impl Point {
     /// Returns the only body that the call at this point can run.
     #[must_use]

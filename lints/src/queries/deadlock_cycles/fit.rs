@@ -4,8 +4,8 @@
 use interlock_lockgraph::Witness;
 use interlock_source::internal::{are_seen_together, differ_in_type, share_one_run};
 use interlock_source::{
-    Acquisition, Aliasing, Assumption, Held, LockClass, LockFamily, LockRef, Mode, Name, Overlap,
-    Projection, Root, Workspace,
+    Acquisition, Aliasing, Assumption, Body, Held, LockClass, LockFamily, LockRef, Mode, Name,
+    Overlap, Projection, Root, Workspace,
 };
 
 use super::flags::follows_by_flag;
@@ -13,6 +13,7 @@ use super::{DeadlockCycle, ObjectOrigins, Search, Writer, has_unshared_lock};
 use crate::Certainty;
 use crate::findings::context::exclusive_on_either_side;
 use crate::queries::gates::{Guarded, gate_between};
+use crate::queries::opponents::{Opponent, Opponents};
 
 /// The likelihood that two code locations can be part of the same deadlock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -81,6 +82,7 @@ pub(crate) enum Meeting {
 impl<'a> Conditions<'a> {
     pub(crate) fn of(workspace: &'a Workspace) -> Conditions<'a> {
         Conditions(Search {
+            opponents: Opponents::of(workspace),
             workspace,
             holders: ObjectOrigins::of(workspace),
             writers: [].into(),
@@ -116,6 +118,8 @@ impl Search<'_> {
         };
         let are_seen = |threads: &[&Witness]| {
             (0..threads.len()).all(|at| threads[..at].iter().all(|it| together(it, threads[at])))
+                && (0..threads.len())
+                    .all(|at| self.is_writer_seen(threads[at], threads[(at + 1) % threads.len()]))
         };
 
         let chosen = Vec::from_iter(cycle.links.iter().map(|link| &link.witness));
@@ -129,6 +133,31 @@ impl Search<'_> {
                         && !self.is_unlikely(other)
                 })
             })
+    }
+
+    /// Returns `true` if `wants` needs no writer to wait for `holds`, or if one is seen to run at
+    /// the same time as both.
+    fn is_writer_seen(&self, wants: &Witness, holds: &Witness) -> bool {
+        if self.writer(wants, holds).is_none() {
+            return true;
+        }
+        let held = &holds.held.acquisition;
+        let class = &held.lock.class;
+        let is_seen = |body: &Body, wanted: &Acquisition| {
+            let meets = |reader: &Witness| {
+                are_seen_together(self.workspace, (reader.body, class), (body.id, class))
+            };
+            wanted.mode == Mode::Exclusive && meets(holds) && meets(wants)
+        };
+        let holder = (
+            self.workspace.body(holds.body),
+            holds.acquired.begins_at(),
+            &holds.gates[..],
+        );
+        matches!(
+            self.opponents.of_guard_among(holder, held, is_seen),
+            Opponent::Surely(_)
+        )
     }
 
     /// Decides if `wants` waits for the lock that `holds` holds.

@@ -38,10 +38,14 @@ impl Workspace {
 
     /// Returns `true` if each run of `scope` makes the object in its variable `name`.
     pub(crate) fn makes_object(&self, scope: Node<'_>, name: Name) -> bool {
-        let budget = CallBudget::new(self, "constructors", scope.span());
         only_declaration(scope, name)
             .and_then(Node::definition)
-            .is_some_and(|value| self.is_new(value, &budget))
+            .is_some_and(|value| self.is_new_object(value))
+    }
+
+    /// Returns `true` if each evaluation of `value` makes an object.
+    pub(crate) fn is_new_object(&self, value: Node<'_>) -> bool {
+        self.is_new(value, &CallBudget::new(self, "constructors", value.span()))
     }
 
     fn local_uses(&self, binding: Node<'_>, budget: &CallBudget<'_>) -> Option<Uses> {

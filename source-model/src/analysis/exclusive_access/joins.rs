@@ -16,7 +16,7 @@ enum Handle<'t> {
 
 /// Returns the code after which the task with this closure or async block has certainly been
 /// joined.
-pub(super) fn join_of(task: Node<'_>) -> Option<Node<'_>> {
+pub(crate) fn join_of(task: Node<'_>) -> Option<Node<'_>> {
     let mut handle = Handle::Value;
     for outer in task.ancestors() {
         let receiver = outer.receiver().and_then(Node::binding);

@@ -99,9 +99,12 @@ impl Workspace {
         let starters = self.spawners(thread);
         let starts = |point: &Point| starts(point) || calls_any(point, &starters);
         self.every_path_starts_at(body, |caller, at| {
-            let points = &self.body(caller).points;
+            let code = self.body(caller);
+            let mut spawns = (0..code.points.len())
+                .filter(|idx| starts(&code.points[*idx]))
+                .peekable();
             caller == thread
-                || (!points[..=at].iter().any(starts) && points[at + 1..].iter().any(starts))
+                || (spawns.peek().is_some() && spawns.all(|idx| code.is_before(at, idx)))
         })
     }
 
@@ -172,7 +175,10 @@ impl Workspace {
         let starts = |point: &Point| {
             self.starts_thread(point) || calls_any(point, &self.making().starts_threads)
         };
-        made_at.is_some_and(|made_at| !points[made_at..=at].iter().any(starts))
+        let is_later = |idx: usize| self.body(body).is_before(at, idx);
+        made_at.is_some_and(|made_at| {
+            (made_at..points.len()).all(|idx| is_later(idx) || !starts(&points[idx]))
+        })
     }
 
     /// Returns `true` if `body` is the `main` function of a program.

@@ -5,8 +5,11 @@
 //! thread or task starts. The evidence is a start for each side, such that:
 //!
 //! - the two can run at once: they are two threads, or one that is spawned in a loop or that only
-//!   external code calls;
-//! - each gets the lock's owner from outside, or has spawned the other before it reaches the lock.
+//!   external code calls, and neither is joined before the other is spawned;
+//! - at most one of them is hypothetical;
+//! - each gets the lock's owner from outside, or reaches the lock while the other, which it has
+//!   spawned, is running;
+//! - they are not seen to have different objects.
 
 use std::sync::Arc;
 
@@ -17,15 +20,14 @@ use crate::analysis::threads::Overlap;
 use crate::analysis::threads::roots::ThreadRoot;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::{BodyId, LockClass};
-use crate::body::facts::Point;
+use crate::body::facts::{Point, PointKind};
 use crate::project::conditions::Condition;
 
 /// The ways in which threads reach one body's acquisition of a lock.
 #[derive(Debug, Default)]
 pub(super) struct Side {
     starts: Vec<Start>,
-    /// The calls on those ways, each as the caller and the index of its point. The body itself
-    /// and the parent of a closure have the number of their points instead.
+    /// The calls on those ways and the uses of the lock, each as a body and the index of its point.
     calls: Vec<(BodyId, usize)>,
 }
 
@@ -37,6 +39,9 @@ struct Start {
     root: Option<ThreadRoot>,
     /// `true` if the lock's owner comes from outside: through a parameter, a capture or a static.
     is_given: bool,
+    /// `true` for an exported function of an application that has callers there. Its crates are
+    /// seldom meant for other users, so the source gives no reason to expect more callers.
+    is_hypothetical: bool,
 }
 
 /// Returns `true` if the source shows two threads or tasks that reach these bodies at the same
@@ -58,9 +63,11 @@ pub fn are_seen_together(
     let other = workspace.side(second);
     own.starts.iter().any(|one| {
         other.starts.iter().any(|another| {
-            workspace.run_at_once(one, another)
+            !(one.is_hypothetical && another.is_hypothetical)
+                && workspace.run_at_once(one, another)
                 && workspace.shares_with(&own, one, another)
                 && workspace.shares_with(&other, another, one)
+                && !workspace.have_own_objects(one.body, another.body, first.1)
         })
     })
 }
@@ -68,6 +75,11 @@ pub fn are_seen_together(
 impl Workspace {
     fn run_at_once(&self, one: &Start, other: &Start) -> bool {
         match (one.root, other.root) {
+            (Some(ThreadRoot::Spawned(one)), Some(ThreadRoot::Spawned(other)))
+                if self.take_turns(one, other) =>
+            {
+                false
+            }
             (Some(one), Some(other)) => {
                 self.roots().root_concurrency(one, other) == Overlap::Surely
             }
@@ -89,18 +101,8 @@ impl Workspace {
             return start.is_given || is_first;
         }
 
-        let spawns = |point: &Point| {
-            let mut targets = Follow::ThroughSpawns.targets(point);
-            targets.any(|target| target == thread || spawners.contains(&target))
-        };
-        let mut calls = side.calls.iter();
-        calls.any(|(caller, point_idx)| {
-            let points = &self.body(*caller).points;
-            let repeats = points.get(*point_idx).is_some_and(|call| call.in_loop);
-            spawners.contains(caller)
-                && points.iter().enumerate().any(|(other_idx, point)| {
-                    (other_idx < *point_idx || (repeats && point.in_loop)) && spawns(point)
-                })
+        side.calls.iter().any(|(caller, point_idx)| {
+            spawners.contains(caller) && self.is_running_at(thread, *caller, *point_idx)
         })
     }
 
@@ -108,9 +110,15 @@ impl Workspace {
     fn side(&self, (body, class): (BodyId, &LockClass)) -> Arc<Side> {
         self.threads.sides.get((body, class.clone()), || {
             let calls = self.calls();
-            let whole = |body: BodyId| (body, self.body(body).points.len());
             let mut side = Side::default();
-            side.calls.push(whole(body));
+            let uses_lock = |point: &Point| {
+                point
+                    .held
+                    .iter()
+                    .any(|held| held.acquisition.lock.class == *class)
+                    || matches!(&point.kind, PointKind::Acquire(own) if own.lock.class == *class)
+            };
+            side.calls.extend(self.points_where(body, uses_lock));
 
             let (mut seen, mut open) = (FxHashSet::from_iter([body]), vec![body]);
             while let Some(callee) = open.pop() {
@@ -120,6 +128,7 @@ impl Workspace {
                         root,
                         is_given: callee.function == body.function
                             || self.is_given_to(callee, class),
+                        is_hypothetical: self.is_hypothetical(callee, root),
                     });
                 }
 
@@ -127,14 +136,34 @@ impl Workspace {
                 let sites = calls.program_sites(callee, Follow::Certain);
                 side.calls
                     .extend(sites.map(|site| (site.caller.id, site.point_idx)));
-                let parent = self.body(callee).parent;
-                side.calls
-                    .extend(parent.filter(|_| !calls.is_spawned(callee)).map(whole));
+                if let Some(parent) = self
+                    .body(callee)
+                    .parent
+                    .filter(|_| !calls.is_spawned(callee))
+                {
+                    let runs =
+                        |point: &Point| Follow::Possible.targets(point).any(|it| it == callee);
+                    side.calls.extend(self.points_where(parent, runs));
+                }
                 let callers = side.calls[n_known..].iter().map(|(caller, _)| *caller);
                 open.extend(callers.filter(|caller| seen.insert(*caller)));
             }
             Arc::new(side)
         })
+    }
+
+    /// Returns the entries of [`Side::calls`] for the points of `body` that `is_wanted` accepts. If
+    /// there is none, any place in the body may be meant, including its end.
+    fn points_where(
+        &self,
+        body: BodyId,
+        is_wanted: impl Fn(&Point) -> bool,
+    ) -> impl Iterator<Item = (BodyId, usize)> {
+        let points = &self.body(body).points;
+        let is_known = points.iter().any(&is_wanted);
+        (0..=points.len())
+            .filter(move |idx| !is_known || points.get(*idx).is_some_and(&is_wanted))
+            .map(move |idx| (body, idx))
     }
 
     /// Returns [`Start::root`] if `body` is a start.
@@ -153,6 +182,15 @@ impl Workspace {
                 .is_open(body)
                 .then(|| Some(self.entry(self.body(body))))
         }
+    }
+
+    fn is_hypothetical(&self, start: BodyId, root: Option<ThreadRoot>) -> bool {
+        matches!(
+            root,
+            Some(ThreadRoot::Function(_) | ThreadRoot::Receiver(_))
+        ) && self.calls().callers(start).any(|caller| caller != start)
+            && self.roots().is_in_library_of_program(self.body(start))
+            && !self.calls().is_registered(start)
     }
 
     /// Returns `true` if `start` reaches a lock of `class` that it does not create or look up.

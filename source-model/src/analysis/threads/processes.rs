@@ -11,6 +11,8 @@ use crate::syntax::ir::Name;
 pub(crate) struct Processes {
     by_crate: HashMap<Name, ProcessSet>,
     all: ProcessSet,
+    /// The libraries that a binary of the workspace links.
+    in_programs: HashSet<Name>,
 }
 
 /// A bit set of processes.
@@ -68,7 +70,10 @@ impl Processes {
         processes.push(dependencies.libraries(|package| !package.is_internal));
         processes.push(dependencies.libraries(|package| package.library().is_some_and(is_apart)));
 
-        let mut found = Processes::default();
+        let mut found = Processes {
+            in_programs: in_programs.iter().map(|name| Name::new(name)).collect(),
+            ..Processes::default()
+        };
         for (at, crates) in processes.iter().enumerate() {
             found.all.add(at);
             crates
@@ -76,6 +81,11 @@ impl Processes {
                 .for_each(|name| found.by_crate.entry(Name::new(name)).or_default().add(at));
         }
         found
+    }
+
+    /// Returns `true` if a binary of the workspace links the library `krate`.
+    pub(crate) fn is_in_program(&self, krate: &str) -> bool {
+        Name::find(krate).is_some_and(|name| self.in_programs.contains(&name))
     }
 
     /// Returns the processes that the item at `path` can be part of, or all processes if its crate

@@ -198,6 +198,11 @@ impl Roots {
         self.repeated.contains(&body)
     }
 
+    /// Returns `true` if `body` is in a library that a binary of the workspace links.
+    pub(crate) fn is_in_library_of_program(&self, body: &Body) -> bool {
+        self.processes.is_in_program(crate_name(body))
+    }
+
     /// Returns `true` if external code may run the body at position `at`.
     pub(crate) fn is_handed(&self, at: usize) -> bool {
         self.reached
