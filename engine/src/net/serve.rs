@@ -108,12 +108,14 @@ struct Started {
 }
 
 impl Started {
-    async fn wait(self) {
+    async fn wait(mut self) {
         if timeout(CLIENTS_LIMIT, self.clients.wait()).await.is_err() {
             tracing::warn!("shutdown: connections of clients are left behind");
         }
-        match timeout(CLIENTS_LIMIT, self.pages).await {
-            Ok(Ok(Ok(()))) | Err(_) => {}
+        match timeout(CLIENTS_LIMIT, &mut self.pages).await {
+            Ok(Ok(Ok(()))) => {}
+            // A slow reader of a page is left behind like a client, and must not delay the exit.
+            Err(_) => drop(self.pages),
             Ok(Ok(Err(error))) => tracing::warn!("the pages ended early: {error}"),
             Ok(Err(error)) => tracing::warn!("the pages ended early: {error}"),
         }
