@@ -3,7 +3,7 @@
 //! This is one step of a handle's way. Both lints about handles repeat it.
 
 use interlock_source::internal::{HandleEffect, NodeFacts, calls_own_function, handle_effect};
-use interlock_source::{Node, NodeKind, Primitive};
+use interlock_source::{Node, NodeKind, Primitive, Trees};
 
 /// The use of an expression whose value is a handle, or contains some.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,6 +75,21 @@ pub(crate) fn move_of(value: Node<'_>) -> Move<'_> {
         NodeKind::Call | NodeKind::MethodCall | NodeKind::Macro => move_into(user, value),
         _ => Move::Unknown,
     }
+}
+
+/// Returns the parameter that receives `argument` in each function that `call` may run. Returns
+/// `None` if one of them is not known.
+pub(crate) fn parameters_for<'t>(
+    trees: &'t Trees<'_>,
+    call: Node<'t>,
+    argument: Node<'t>,
+) -> Option<Vec<Node<'t>>> {
+    let position = call.children().position(|own| own == argument)?;
+    let functions = call.targets().into_iter().filter(|own| own.part == 0);
+    let parameters = functions.map(|function| trees.of(function)?.child(position));
+    parameters
+        .map(|found| found.filter(|own| own.kind() == NodeKind::Binding))
+        .collect()
 }
 
 /// Returns `true` if the type of a value is known to contain a handle or a set of tasks.

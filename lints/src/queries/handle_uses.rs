@@ -21,10 +21,18 @@ pub(crate) enum HandleUse {
 /// Returns the last uses of the handle that `spawn` returns. The node of a store is its target.
 pub(crate) fn handle_uses<'t>(trees: &'t Trees<'_>, spawn: Node<'t>) -> Vec<(HandleUse, Node<'t>)> {
     let budget = CallBudget::new(trees.workspace(), "callers", spawn.span());
-    let (mut found, mut values, mut n_done) = (Vec::new(), vec![spawn], 0);
+    last_uses(vec![spawn], |value| step(trees, &budget, value))
+}
+
+/// Repeats `step` from these values, and returns the uses at which it ends.
+pub(crate) fn last_uses<'t>(
+    mut values: Vec<Node<'t>>,
+    step: impl Fn(Node<'t>) -> Step<'t>,
+) -> Vec<(HandleUse, Node<'t>)> {
+    let (mut found, mut n_done) = (Vec::new(), 0);
     while let Some(value) = values.get(n_done).copied() {
         n_done += 1;
-        match step(trees, &budget, value) {
+        match step(value) {
             Step::Ends(kind, at) => found.push((kind, at)),
             Step::Moves(mut next) => {
                 next.retain(|node| !values.contains(node));
@@ -35,7 +43,8 @@ pub(crate) fn handle_uses<'t>(trees: &'t Trees<'_>, spawn: Node<'t>) -> Vec<(Han
     found
 }
 
-enum Step<'t> {
+/// The last use of a value, or the values that it becomes.
+pub(crate) enum Step<'t> {
     Ends(HandleUse, Node<'t>),
     Moves(Vec<Node<'t>>),
 }
@@ -78,7 +87,7 @@ fn step<'t>(trees: &'t Trees<'_>, budget: &CallBudget<'_>, value: Node<'t>) -> S
             Step::Ends(HandleUse::Stored, user)
         }
         Move::Assigned(target) => Step::Ends(HandleUse::Stored, target),
-        Move::Library(HandleEffect::Stores, call) => {
+        Move::Library(HandleEffect::Stores, call) if call.receiver().is_some() => {
             Step::Ends(HandleUse::Stored, call.receiver().unwrap_or(call))
         }
         Move::Yielded(next) | Move::Library(HandleEffect::Passes, next) => Step::Moves(vec![next]),

@@ -1,5 +1,10 @@
 //! `unawaited-task-handle`: on some path, a task's handle is lost without a wait for the task.
 
+mod collections;
+mod fates;
+mod implicit_waits;
+mod replacements;
+mod state_tests;
 mod fields;
 mod holders;
 mod overwrites;
@@ -9,9 +14,12 @@ mod patterns;
 
 use std::collections::BTreeMap;
 
+use interlock_source::internal::{Behaviour, call_does};
 use interlock_source::{Node, NodeKind, PointKind};
 
-use self::ownership::{Cause, Loss, Ownership};
+use self::ownership::Ownership;
+use self::fates::{Cause, Loss};
+use self::implicit_waits::is_in_awaited_local_set;
 use crate::findings::finding::{Finding, place_of};
 use crate::findings::step::StepKind;
 use crate::queries::handle_moves::has_type;
@@ -27,10 +35,14 @@ declare_lint! {
     /// - a handle that is discarded, or kept in a variable, collection or field that nothing joins;
     /// - a `?`, `return` or `break` that skips the join;
     /// - a handle that a `select!` or timeout drops when it gives up;
+    /// - a field that is awaited only in such a race, or only to make room for the next handle;
+    /// - the other handles of a collection, after a `select_all` or a single `pop`;
     /// - an `Option` or map entry that is overwritten or cleared while it may hold a handle;
-    /// - an `abort` without a wait, except in `Drop`, which cannot await.
+    /// - an `abort` without a wait, except in `Drop`, which cannot await;
+    /// - an aborted task that is awaited only after its replacement has started.
     ///
-    /// A handle that is given to unknown code, such as a channel, gets a note.
+    /// A handle that is given to unknown code, such as a channel or an unresolved caller, gets a note.
+    /// To await a `LocalSet` is a wait for its tasks, and so is a loop that only `is_finished` ends.
     ///
     /// ## Why it matters
     /// Dropping a handle does not stop its task, and hides the task's error or panic. An abort only
@@ -66,9 +78,16 @@ declare_lint! {
     /// and the cancellation of the waiting future are not paths.
     ///
     /// A field counts as joined if any function joins it, even if its owner can be dropped without a
-    /// call of that function. An overwrite is accepted after any test of the field or its owner,
-    /// and under a key that no caller chooses. Code that joins some handles of a collection, in a
-    /// closure or with one `pop`, counts as joining all.
+    /// call of that function. A race in a loop counts as a join of a field.
+    ///
+    /// An overwrite is accepted under a key that no caller chooses, in a method that consumes its
+    /// object and alone assigns the field, and after a test that may prevent it: one of the field,
+    /// of a method's result, or of another field that nearby code changes.
+    ///
+    /// Code that joins some handles of a collection counts as joining all if it does so in a
+    /// closure, with several `pop`s, or in a field. A collection that a loop fills, or that goes to
+    /// `select_all`, is taken to hold several handles. The wait for a `LocalSet` need not be on
+    /// every path, and is not seen if the set is in a field.
     ///
     /// A `JoinSet` aborts its tasks when it is dropped, so it must be read somewhere, but not on
     /// every path. Scoped threads and the tasks of a `TaskTracker` need no handle. A spawn of a
@@ -82,6 +101,7 @@ declare_lint! {
 }
 
 const JOIN_OR_DROP: &str = "await or join the handle; to detach the task on purpose, `drop` it";
+const JOIN_IN_OWNER: &str = "join the task when its owner stops, or abort it in `Drop`";
 
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
@@ -89,7 +109,10 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let mut ownership = Ownership::new(&trees, into_sets.clone());
     let spawns = context
         .production_points()
-        .filter(|(_, point)| matches!(point.kind, PointKind::Spawn(_)))
+        .filter(|(_, point)| match &point.kind {
+PointKind::Call(call) => call_does(context.workspace, call, Behaviour::SpawnsOn),
+kind => matches!(kind, PointKind::Spawn(_)),
+})
         .filter_map(|(body, point)| trees.at(body.id, point))
         .filter(|spawn| has_type(*spawn, "JoinHandle"))
         .chain(into_sets);
@@ -97,7 +120,12 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     // One line may lose the handles of several tasks, and one handle in several ways.
     let mut by_place: BTreeMap<_, (Loss<'_>, Vec<Node<'_>>)> = BTreeMap::new();
     for spawn in spawns {
-        for loss in ownership.losses(spawn) {
+        let mut losses = ownership.losses(spawn);
+        if is_in_awaited_local_set(&trees, spawn) {
+            // The set waits in the end, but not before a replacement starts.
+            losses.retain(|loss| matches!(loss.cause, Cause::Aborted | Cause::AwaitedLate));
+        }
+        for loss in losses {
             let place = loss.place.unwrap_or(spawn);
             let (first, spawns) = by_place.entry(place.id()).or_insert((loss, Vec::new()));
             if first.cause == Cause::Unfollowed {
@@ -146,7 +174,27 @@ fn wording(loss: Loss<'_>) -> (&'static str, &'static str, &'static str) {
         Cause::UnjoinedField => (
             "the handle of this task is stored, but never awaited",
             "nothing in the workspace joins what is stored here",
-            "join the task when its owner stops, or abort it in `Drop`",
+            JOIN_IN_OWNER,
+        ),
+        Cause::RacedField => (
+            "the handle of this task is stored, but each wait for it can be given up",
+            "this wait can end while the task runs",
+            JOIN_IN_OWNER,
+        ),
+        Cause::LastInField => (
+            "this task is awaited only if another one replaces it",
+            "a new handle is always stored after this, so the last one is never joined",
+            JOIN_IN_OWNER,
+        ),
+        Cause::Rest => (
+            "only one of the tasks in this task's collection is awaited",
+            "this takes one handle, and the others are dropped",
+            "wait for the other handles too, or `drop` them",
+        ),
+        Cause::AwaitedLate => (
+            "this task is aborted, but not awaited before its replacement starts",
+            "the task may still run after this",
+            "await the old handle first, and then start the new task",
         ),
         Cause::Skipped => (
             "this task is not awaited on every path",

@@ -46,6 +46,7 @@ mod objects;
 mod opponents;
 mod own_locks;
 mod own_methods;
+mod partial_joins;
 mod passed_to_libraries;
 mod paths;
 mod pool_starvation;

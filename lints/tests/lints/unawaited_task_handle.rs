@@ -9,12 +9,12 @@ const PRELUDE: &str = "use std::collections::HashMap; use std::sync::{Arc, Mutex
     type Outcome = Result<(), std::io::Error>; async fn work() {} fn step() -> Outcome { Ok(()) }";
 
 #[track_caller]
-fn check(text: &str) {
+pub(crate) fn check(text: &str) {
     marked::check(LINT, &format!("{PRELUDE}{text}"));
 }
 
 #[track_caller]
-fn check_with_twin(text: &str, edit: (&str, &str)) {
+pub(crate) fn check_with_twin(text: &str, edit: (&str, &str)) {
     assert!(text.contains(edit.0), "the edit must apply");
     marked::check_with_twin(LINT, &format!("{PRELUDE}{text}"), edit);
 }
@@ -290,24 +290,18 @@ impl std::future::Future for Task {
         std::pin::Pin::new(&mut self.inner).poll(cx).map(drop)
     }
 }
+impl Task { pub fn end(&self) { self.inner.abort() } }
+pub async fn finish(task: Task) { task.end(); task.await }
+pub struct Guard(Task);
+impl Drop for Guard { fn drop(&mut self) { self.0.end() } }
+pub fn guarded() -> Guard { Guard(start()) }
 fn start() -> Task { Task { inner: spawn(work()) } }
 pub async fn f() {
+    start().await;
     let task = start(); //~ warn never awaited
     work().await;
 }",
         ("work().await;", "task.await;"),
-    );
-}
-
-#[test]
-fn a_handle_whose_place_in_a_tuple_is_unknown_is_not_lost() {
-    check(
-        "
-pub async fn f() {
-    let started = (0..4).map(|id| (id, spawn(work()))); //~ note not followed
-    let (_ids, all): (Vec<_>, Vec<_>) = started.unzip();
-    futures::future::join_all(all).await;
-}",
     );
 }
 
@@ -544,4 +538,58 @@ pub fn f(tasks: std::sync::mpsc::Sender<JoinHandle<()>>) {
 #[test]
 fn a_scope_joins_its_threads() {
     check("pub fn f() { std::thread::scope(|scope| { scope.spawn(|| ()); }); }");
+}
+
+#[test]
+fn a_handle_keeps_its_place_in_the_elements_of_an_iterator() {
+    check_with_twin(
+        "
+pub async fn f() {
+    let started = (0..4).map(|id| (id, spawn(work()))); //~ warn never awaited
+    let (ids, all): (Vec<_>, Vec<_>) = started.unzip();
+    drop(ids);
+    for (_, task) in [(1, spawn(work())), (2, spawn(work()))] { task.await.unwrap() }
+    let pairs = vec![(spawn(work()), 1)];
+    for (_, (task, _)) in pairs.into_iter().enumerate() { task.await.unwrap() }
+}",
+        ("drop(ids);", "futures::future::join_all(all).await;"),
+    );
+}
+
+#[test]
+fn a_handle_that_only_unknown_callers_get_gives_a_note() {
+    check_with_twin(
+        "
+pub struct Service;
+impl Service {
+    fn start(&self) -> JoinHandle<()> { spawn(work()) } //~ note not followed
+}
+pub async fn f() { elsewhere::get().first.start().await.unwrap(); }",
+        ("elsewhere::get().first", "Service"),
+    );
+}
+
+#[test]
+fn a_spawn_on_another_runtime_has_a_handle() {
+    check_with_twin(
+        "
+pub async fn f(runtime: &tokio::runtime::Handle) {
+    tokio::task::Builder::new().spawn_on(work(), runtime).unwrap(); //~ warn discarded
+}",
+        ("unwrap();", "unwrap().await.unwrap();"),
+    );
+}
+
+#[test]
+fn a_returned_argument_goes_back_to_its_own_call() {
+    check_with_twin(
+        "
+fn traced<T>(value: T) -> T { value }
+pub async fn f() {
+    traced(1);
+    traced(spawn(work())).await.unwrap();
+    traced(spawn(work())); //~ warn discarded
+}",
+        ("work()));", "work())).await.unwrap();"),
+    );
 }

@@ -161,7 +161,7 @@ impl<'w> CallGraph<'w> {
     }
 
     /// Returns the unresolved calls that have the name of `function`, and so may run it.
-    pub(crate) fn unresolved_sites(self, function: BodyId) -> impl Iterator<Item = CallSite<'w>> {
+    pub fn unresolved_sites(self, function: BodyId) -> impl Iterator<Item = CallSite<'w>> {
         let name = self
             .0
             .body(function)
@@ -234,9 +234,10 @@ impl<'w> CallGraph<'w> {
         self.0.usage.registered.contains(&function.function) || self.is_stored(function)
     }
 
-    /// Returns `true` if [`Self::callers`] lists everything that runs `body`. Only then does a
+    /// Returns `true` if the graph has everything that runs `body`. Only then does a
     /// property of each caller hold whenever the body runs.
-    pub(crate) fn are_all_callers_known(self, body: BodyId) -> bool {
+    #[must_use]
+    pub fn are_all_callers_known(self, body: BodyId) -> bool {
         if self.is_open(body) || self.is_spawned(body) || self.is_handed(body) {
             return false;
         }
@@ -274,7 +275,8 @@ impl<'w> CallGraph<'w> {
 
     /// Returns `true` if a function is used as a value, other than by a call that is seen to run
     /// it, such as `ONCE.call_once(init)`.
-    fn is_stored(self, function: BodyId) -> bool {
+    #[must_use]
+    pub fn is_stored(self, function: BodyId) -> bool {
         let name = self.0.body(function).item.rsplit("::").next();
         let users = self
             .0

@@ -181,6 +181,32 @@ behaviours! {
     Pins,
     /// Takes its argument, and never drops it.
     Forgets,
+    /// Returns a future that waits for one of many, and yields the others as the last of three values.
+    ReturnsRest,
+    /// Puts each element into a pair, or takes it out of one.
+    Reshapes,
+    /// Moves one element out of a collection.
+    RemovesOne,
+    /// Returns an iterator over a collection.
+    Iterates,
+    /// Calls its closure only when its result is consumed, if its receiver is an iterator.
+    MapsLazily,
+    /// Returns `true` if a task has ended.
+    TestsFinished,
+    /// Returns `true` if its closure does for all elements.
+    TestsAll,
+    /// Returns `true` if its closure does for some element.
+    TestsAny,
+    /// Starts a task on the runtime or set that is its last argument.
+    SpawnsOn,
+    /// Starts a task in a `LocalSet`.
+    SpawnsLocally,
+    /// Aborts the tasks of a set, waits for them, and discards their results.
+    AbortsAndJoins,
+    /// Drops the elements for which its closure returns `false`.
+    Retains,
+    /// Makes its receiver the context of later spawns.
+    Enters,
 }
 
 /// The names of the functions with each behaviour, in the order of `ROWS`.

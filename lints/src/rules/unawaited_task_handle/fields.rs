@@ -7,7 +7,8 @@ use std::rc::Rc;
 use interlock_source::internal::{NodeFacts, is_public_field};
 use interlock_source::{LockClass, Node, NodeId, NodeKind, Trees};
 
-use super::ownership::{Cause, Fate, Handle, Ownership};
+use super::ownership::{Handle, Ownership};
+use super::fates::{Cause, Fate};
 use super::paths::Start;
 use super::patterns::Position;
 use crate::queries::calls::owner_and_name;
@@ -77,17 +78,18 @@ impl Field {
 
     /// Returns `true` if a field access or path with the field's name may be this field.
     fn is_read_by(&self, node: Node<'_>) -> bool {
+        let krate = |path: &'static str| path.split("::").next();
+        let is_near = krate(node.body().item.as_str()) == krate(self.owner);
         match node.kind() {
             NodeKind::Path => self.owner.is_empty(),
-            NodeKind::Field if self.idx().is_some() && !has_handle(node) => false,
+            NodeKind::Field if self.idx().is_some() && !is_near && !has_handle(node) => false,
             NodeKind::Field => match node.field_owner() {
                 Some(owner) => owner == self.owner,
                 // The type of the base is unknown, so only the name is left to go by.
                 None => {
-                    let krate = |path: &'static str| path.split("::").next();
                     self.idx().is_none()
                         && (has_handle(node) || node.ty().has_unknown())
-                        && krate(node.body().item.as_str()) == krate(self.owner)
+                        && is_near
                 }
             },
             _ => false,
@@ -180,17 +182,26 @@ impl<'t> Ownership<'t> {
             let (all, uses) = (Fate::released(), Rc::default());
             self.field_fates
                 .insert(field.clone(), FieldFate { all, uses });
-            let fate = self.follow_field(field);
+            let entered = std::mem::take(&mut self.entered);
+let fate = self.follow_field(field);
+self.entered = entered;
             self.field_fates.insert(field.clone(), fate);
         }
 
         let FieldFate { all, uses } = self.field_fates[field].clone();
-        let fate = all.and(self.lost_before_replacement(&uses, store));
+        let late = self.awaited_after_replacement(&all, store);
+        let mut fate = all.and(late).and(self.lost_before_replacement(&uses, store));
         let workspace = self.trees.workspace();
         let is_exported = || {
             workspace.owner_of(store.span().file).kind == "lib"
                 && is_public_field(workspace, field.owner, &field.name)
         };
+        if fate.losses.is_empty()
+            && let Some(join) = self.join_that_only_makes_room(&uses, store)
+            && !is_exported()
+        {
+            fate = fate.and(Fate::lost(Cause::LastInField, join));
+        }
         match !fate.is_released && fate.abort.is_none() && is_exported() {
             true => fate.and(Fate::lost(Cause::Unfollowed, store)),
             false => fate,
@@ -215,7 +226,11 @@ impl<'t> Ownership<'t> {
                 NodeKind::Binding => self.in_variable(&Handle::borrowed(used), Start::Bound),
                 _ => self.follow(&Handle::borrowed(used)),
             };
-            (used, fate)
+            // A race in a loop may be repeated until the task ends.
+            match fate.race.is_some_and(|race| race.enclosing().any(|outer| matches!(outer.kind(), NodeKind::Loop | NodeKind::While))) {
+                true => (used, fate.and(Fate::released())),
+                false => (used, fate),
+            }
         }));
 
         let mut all = self.lost_by_overwrites(&uses);

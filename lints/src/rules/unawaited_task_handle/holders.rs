@@ -97,3 +97,22 @@ fn is_new(value: Node<'_>) -> bool {
         _ => false,
     }
 }
+
+/// Returns the variable or static at which the path to a field starts.
+pub(super) fn root_of(value: Node<'_>) -> Node<'_> {
+    let place = place_behind(value);
+    match place.child(0).filter(|_| place.kind() == NodeKind::Field) {
+        Some(base) => root_of(base),
+        None => place,
+    }
+}
+
+
+/// Returns the value that an assignment or call stores.
+pub(super) fn stored_value(store: Node<'_>) -> Option<Node<'_>> {
+    match store.kind() {
+        NodeKind::Assign => store.child(0),
+        _ if store.does(Behaviour::Stores) => store.last_child(),
+        _ => None,
+    }
+}

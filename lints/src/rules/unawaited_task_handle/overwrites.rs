@@ -1,16 +1,15 @@
-//! Decides whether a field may hold a running task when it is overwritten, cleared or refilled.
+//! Decides whether a field may hold a running task when it is overwritten or cleared.
 
 use interlock_source::internal::{CallBudget, NodeFacts, derivation};
 use interlock_source::{BodyId, Node, NodeKind};
 
-use super::holders::place_behind;
-use super::ownership::{Cause, Fate, Ownership, is_in_drop};
-use crate::queries::calls::{function_of, gaps, run_by};
-use crate::queries::handle_moves::has_type;
+use super::holders::{root_of, stored_value};
+use super::fates::{Cause, Fate, Use};
+use super::state_tests::{is_guarded_by_state, is_test_without_effect};
+use super::ownership::{Ownership, is_in_drop};
+use crate::queries::calls::{function_of, run_by};
+use crate::queries::handle_moves::{has_handle, has_type};
 use crate::queries::recurrence::Recurrence;
-
-/// A use of a field, with its result.
-type Use<'t> = (Node<'t>, Fate<'t>);
 
 impl<'t> Ownership<'t> {
     /// Returns the losses of the handles that the uses of a field overwrite or clear.
@@ -42,25 +41,6 @@ impl<'t> Ownership<'t> {
         all
     }
 
-    /// Returns the losses of the tasks that are aborted in their field, if `store` then adds another
-    /// task and no join runs in between.
-    pub(super) fn lost_before_replacement(&self, uses: &[Use<'t>], store: Node<'t>) -> Fate<'t> {
-        let (joins, others): (Vec<_>, Vec<_>) = uses.iter().partition(|(_, fate)| fate.is_released);
-        let aborts = others.iter().filter_map(|(_, fate)| fate.abort);
-        let unawaited = aborts.filter(|abort| {
-            let between = gaps(self.trees, *abort, store);
-            between
-                .iter()
-                .any(|gap| !joins.iter().any(|(join, _)| gap.runs(*join)))
-        });
-        Fate {
-            losses: unawaited
-                .flat_map(|abort| Fate::lost(Cause::Aborted, abort).losses)
-                .collect(),
-            ..Fate::default()
-        }
-    }
-
     /// Returns `true` if nothing empties or tests the field of `object` before `at`, in its own
     /// function and in some chain of callers.
     fn may_be_occupied(
@@ -70,12 +50,17 @@ impl<'t> Ownership<'t> {
         budget: &CallBudget<'_>,
     ) -> bool {
         let root = root_of(object);
-        if self.is_prepared(uses, object, at) || is_guarded_by_state(root, at) {
+        if self.is_prepared(uses, object, at) || is_guarded_by_state(self.trees, root, at) {
             return false;
         }
         let Some(binding) = root.binding() else {
             return root.kind() == NodeKind::Path;
         };
+        // The one `start` of a typestate cannot be called again.
+        let stores = uses.iter().flat_map(|(_, fate)| &fate.overwrites);
+        if root.is_consumed_receiver() && stores.map(|store| is_fill(*store)).eq([true]) && !at.ancestors().any(Node::is_loop) {
+            return false;
+        }
         // A local object may be new.
         let function = binding
             .parent()
@@ -101,7 +86,7 @@ impl<'t> Ownership<'t> {
     /// Returns `true` if the code before `at` looks at the field, itself or in a callee.
     fn is_prepared(&self, uses: &[Use<'t>], object: Node<'t>, at: Node<'t>) -> bool {
         let looks = uses.iter().filter(|(used, fate)| {
-            *used != object && (fate.is_released || fate.overwrites.is_empty())
+            *used != object && (fate.is_released || fate.overwrites.is_empty() && !is_test_without_effect(*used, at))
         });
         let looks = Vec::from_iter(looks.map(|(used, _)| *used));
         let does_look = |callee: BodyId| {
@@ -128,40 +113,6 @@ impl<'t> Ownership<'t> {
     }
 }
 
-/// Returns the variable or static at which the path to a field starts.
-fn root_of(value: Node<'_>) -> Node<'_> {
-    let place = place_behind(value);
-    match place.child(0).filter(|_| place.kind() == NodeKind::Field) {
-        Some(base) => root_of(base),
-        None => place,
-    }
-}
-
-/// Returns `true` if a test of the object's state, such as a flag, decides whether `at` runs.
-fn is_guarded_by_state(root: Node<'_>, at: Node<'_>) -> bool {
-    let is_of_object =
-        |node: Node<'_>| node.binding().is_some() && root_of(node).binding() == root.binding();
-    let leaves = |node: Node<'_>| node.kind() == NodeKind::Return || node.is_diverging_macro();
-    let function = at.ancestors().last().unwrap_or(at);
-    function.descendants().any(|branch| {
-        let is_test = matches!(
-            branch.kind(),
-            NodeKind::If | NodeKind::Match | NodeKind::Let
-        );
-        let test = branch.child(0).filter(|_| is_test);
-        test.is_some_and(|test| {
-            test.precedes(at)
-                && test.descendants().any(is_of_object)
-                && (branch.contains(at)
-                    || branch
-                        .args()
-                        .skip(1)
-                        .flat_map(Node::own_descendants)
-                        .any(leaves))
-        })
-    })
-}
-
 /// Returns `false` for an insertion whose key may be new each time, because no caller chooses it.
 fn may_repeat_key(overwrite: Node<'_>) -> bool {
     let arguments = Vec::from_iter(overwrite.args());
@@ -172,4 +123,9 @@ fn may_repeat_key(overwrite: Node<'_>) -> bool {
         let declaration = source.binding().and_then(Node::parent);
         source.name() != "self" && declaration.map(Node::kind) == Some(NodeKind::Function)
     })
+}
+
+/// Returns `true` for an overwrite that puts a new handle in place of the old one.
+fn is_fill(overwrite: Node<'_>) -> bool {
+    stored_value(overwrite).is_some_and(|value| value.descendants().any(has_handle) && value.name() != "None")
 }

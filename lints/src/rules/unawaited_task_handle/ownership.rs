@@ -10,39 +10,19 @@ use interlock_source::internal::{
 };
 use interlock_source::{BodyId, Node, NodeId, NodeKind, Trees};
 
+use super::collections::{is_never_consumed, lost_after_one_removal};
+use super::fates::{Cause, Fate, Loss};
+use super::implicit_waits::is_polled_to_the_end;
+use super::replacements::awaited_aborts;
 use super::fields::{Field, FieldFate, FieldUses};
-use super::holders::{Holder, holder_of};
+use super::holders::{Holder, holder_of, place_behind};
 use super::paths::{Start, is_waited_for_again, lost_on_a_path, lost_with_the_rest};
 use super::patterns::{Position, receivers};
 use crate::queries::calls::{N_NEAR_CALLS, function_of, owner_and_name};
-use crate::queries::handle_moves::{Move, has_handle, has_type, move_of};
+use crate::queries::handle_moves::{Move, has_handle, has_type, move_of, parameters_for};
 
 /// The most moves in a row through which a handle is followed.
 const MAX_MOVES: usize = 128;
-
-/// The way in which a handle is lost.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Cause {
-    Raced,
-    Aborted,
-    Overwritten,
-    Discarded,
-    UnjoinedVariable,
-    UnjoinedField,
-    /// Some path does not reach the join.
-    Skipped,
-    /// The handle goes to unknown code, which may or may not join it.
-    Unfollowed,
-}
-
-/// The loss of a handle.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Loss<'t> {
-    pub(super) cause: Cause,
-    pub(super) at: Node<'t>,
-    /// The node to report. `None` stands for the call from which the losing code got the handle.
-    pub(super) place: Option<Node<'t>>,
-}
 
 /// An expression whose value is a handle, or contains some.
 #[derive(Clone, Debug)]
@@ -54,26 +34,17 @@ pub(super) struct Handle<'t> {
     pub(super) positions: Vec<Position>,
 }
 
-/// The result of using a value.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Fate<'t> {
-    /// `true` if the value's holder need not care for the handles any more.
-    pub(super) is_released: bool,
-    /// A call that aborts the tasks.
-    pub(super) abort: Option<Node<'t>>,
-    /// A wait that borrows the handle, and may be given up.
-    pub(super) race: Option<Node<'t>>,
-    /// The assignments and calls that drop handles which the holder has.
-    pub(super) overwrites: Vec<Node<'t>>,
-    pub(super) losses: Vec<Loss<'t>>,
-}
+/// The parts of a [`Handle`], and the calls that have passed it down.
+type Key = (NodeId, bool, Vec<Position>, Vec<NodeId>);
 
 /// The search through one workspace, with the results that it has so far.
 pub(super) struct Ownership<'t> {
     pub(super) trees: &'t Trees<'t>,
     pub(super) field_uses: FieldUses<'t>,
     pub(super) field_fates: BTreeMap<Field, FieldFate<'t>>,
-    fates: BTreeMap<(NodeId, bool, Vec<Position>), Fate<'t>>,
+    fates: BTreeMap<Key, Fate<'t>>,
+    /// The calls that have passed the handle down to the current function, innermost last.
+    pub(super) entered: Vec<NodeId>,
     /// The calls that spawn a task into a `JoinSet`.
     sets: Vec<Node<'t>>,
     n_moves: usize,
@@ -102,93 +73,20 @@ impl<'t> Handle<'t> {
         }
     }
 
+    /// Returns the handle as a part of the same elements, which are now those of `value`.
+    fn in_elements_of(&self, value: Node<'t>) -> Handle<'t> {
+        match self.positions.last() {
+            Some(outer) if outer.is_in_tuple => self.moved_to(value),
+            _ => self.somewhere_in(value),
+        }
+    }
+
     /// Returns the handle as a part of `value`, at an unknown position.
     fn somewhere_in(&self, value: Node<'t>) -> Handle<'t> {
         Handle {
             is_owned: self.is_owned,
             ..Handle::borrowed(value)
         }
-    }
-}
-
-impl<'t> Fate<'t> {
-    pub(super) fn released() -> Fate<'t> {
-        Fate {
-            is_released: true,
-            ..Fate::default()
-        }
-    }
-
-    pub(super) fn lost(cause: Cause, at: Node<'t>) -> Fate<'t> {
-        let names_itself = matches!(cause, Cause::Raced | Cause::Aborted | Cause::Overwritten);
-        let place = Some(at).filter(|_| names_itself);
-        Fate {
-            losses: vec![Loss { cause, at, place }],
-            ..Fate::released()
-        }
-    }
-
-    /// Returns the fate of a value that has both uses.
-    pub(super) fn and(mut self, other: Fate<'t>) -> Fate<'t> {
-        self.is_released |= other.is_released;
-        self.abort = self.abort.or(other.abort);
-        self.race = self.race.or(other.race);
-        self.overwrites.extend(other.overwrites);
-        self.overwrites.sort_by_key(|node| node.id());
-        self.overwrites.dedup();
-        self.losses.extend(other.losses);
-        self.losses
-            .sort_by_key(|loss| (loss.cause, loss.at.id(), loss.place.map(Node::id)));
-        self.losses.dedup();
-        self
-    }
-
-    /// Returns the fate of a holder with these uses. If one is seen to join the handles, it does
-    /// not matter that another lends them to unknown code.
-    pub(super) fn of_uses(uses: &[(Node<'t>, Fate<'t>)]) -> Fate<'t> {
-        let fates = uses.iter().map(|(_, fate)| fate);
-        let mut all = fates.clone().cloned().fold(Fate::default(), Fate::and);
-        if fates
-            .clone()
-            .any(|own| own.is_released && own.losses.is_empty())
-        {
-            let is_doubt =
-                |loss: &Loss<'t>| loss.cause == Cause::Unfollowed && loss.place.is_none();
-            all.losses.retain(|loss| !is_doubt(loss));
-        }
-        all
-    }
-
-    /// Returns the fate of the handles when their holder ends. Unless they were released, they are
-    /// lost at `holder`, or at the abort or race that should have been followed by a wait.
-    pub(super) fn ended(self, cause: Cause, holder: Node<'t>) -> Fate<'t> {
-        let end = match (self.abort, self.race) {
-            _ if self.is_released => Fate::released(),
-            (Some(abort), _) => Fate::lost(Cause::Aborted, abort),
-            (None, Some(race)) => Fate::lost(Cause::Skipped, race),
-            (None, None) => Fate::lost(cause, holder),
-        };
-        end.and(Fate {
-            losses: self.losses,
-            ..Fate::default()
-        })
-    }
-
-    /// Returns `true` if the use is a wait that may be given up.
-    pub(super) fn is_raced(&self) -> bool {
-        self.race.is_some()
-    }
-
-    /// Returns `true` if the use is a branch of a `select!`, whose handler runs after the join.
-    pub(super) fn is_joined_in_branch(&self) -> bool {
-        self.race.is_some_and(is_select)
-    }
-
-    pub(super) fn reported_at(mut self, source: Node<'t>) -> Fate<'t> {
-        for loss in &mut self.losses {
-            loss.place = loss.place.or(Some(source));
-        }
-        self
     }
 }
 
@@ -200,7 +98,7 @@ impl<'t> Ownership<'t> {
             field_uses: FieldUses::new(trees),
             field_fates: BTreeMap::new(),
             fates: BTreeMap::new(),
-            n_moves: 0,
+entered: Vec::new(), n_moves: 0,
         }
     }
 
@@ -221,7 +119,7 @@ impl<'t> Ownership<'t> {
             is_owned: handle.is_owned && !value.is_borrowed(),
             ..handle.clone()
         };
-        let key = (value.id(), handle.is_owned, handle.positions.clone());
+        let key = (value.id(), handle.is_owned, handle.positions.clone(), self.entered.clone());
         if let Some(known) = self.fates.get(&key) {
             return known.clone();
         }
@@ -257,7 +155,7 @@ impl<'t> Ownership<'t> {
             }
             Move::Projected(part) => self.projected(handle, part),
             Move::Matched(patterns) => self.matched(handle, &patterns),
-            Move::Iterated(pattern) => self.iterated(&handle.somewhere_in(value), pattern),
+            Move::Iterated(pattern) => self.iterated(&handle.in_elements_of(value), pattern),
             Move::Returned(body) => self.returned(handle, body),
             Move::Assigned(target) => self.stored(handle, target, value.parent().unwrap_or(target)),
             Move::Overwritten(assignment) => overwritten_by(assignment),
@@ -282,15 +180,17 @@ impl<'t> Ownership<'t> {
         let is_itself = value.primitive().is_some() || value.kind() == NodeKind::Field;
         match effect {
             HandleEffect::Joins => Fate::released(),
+HandleEffect::JoinsOne => self.joined_one(handle, call),
+HandleEffect::Inspects | HandleEffect::TestsEmpty(_) if is_polled_to_the_end(call) => Fate::released(),
             // To drop a guard or a reference says nothing about the handles behind it.
             HandleEffect::Detaches if handle.is_owned || is_itself => Fate::released(),
             HandleEffect::Races if handle.is_owned => Fate::lost(Cause::Raced, call),
-            HandleEffect::Races if value.kind() == NodeKind::Variable && is_itself => Fate {
+            HandleEffect::Races if is_one_handle(value) => Fate {
                 race: Some(call),
                 ..Fate::default()
             },
             HandleEffect::Races => Fate::released(),
-            HandleEffect::Aborts if self.only_drop_runs(call, N_NEAR_CALLS) => Fate::released(),
+            HandleEffect::Aborts if self.is_reached_from_drop(call) => Fate::released(),
             HandleEffect::Aborts => Fate {
                 abort: Some(call),
                 ..Fate::default()
@@ -301,9 +201,11 @@ impl<'t> Ownership<'t> {
             HandleEffect::Lends => self.follow(&Handle::borrowed(call)),
             HandleEffect::Takes => self.received(&Handle::owned(call)),
             HandleEffect::Passes => self.follow(&handle.moved_to(call)),
-            HandleEffect::Collects => self.follow(&handle.somewhere_in(call)),
+            HandleEffect::Collects if call.does(Behaviour::Reshapes) => self.follow(&handle.somewhere_in(call)),
+HandleEffect::Collects => self.follow(&handle.in_elements_of(call)),
+HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
             HandleEffect::Applies => self.applied(handle, call),
-            HandleEffect::Stores => self.stored(handle, call.receiver().unwrap_or(call), call),
+            HandleEffect::Stores => self.stored(handle, call.child(0).unwrap_or(call), call),
             HandleEffect::Clears => overwritten_by(call),
             HandleEffect::Replaces if !has_handle(call) => Fate::default(),
             HandleEffect::Replaces => match self.follow(&Handle::owned(call)) {
@@ -317,11 +219,30 @@ impl<'t> Ownership<'t> {
         }
     }
 
+    /// Returns the fate of the handles that a call such as `select_all` does not wait for.
+    fn joined_one(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Fate<'t> {
+        let value = handle.value;
+        let is_owned = handle.is_owned || value.kind() == NodeKind::Field && !value.is_borrowed();
+        let rest = match move_of(call) {
+            Move::Library(HandleEffect::Joins, result) | Move::Yielded(result)
+                if result.kind() == NodeKind::Await =>
+            {
+                self.follow(&Handle { value: result, is_owned, positions: vec![Position::LAST_OF_THREE] })
+            }
+            Move::Library(HandleEffect::Races, race) if is_owned => Fate::lost(Cause::Raced, race),
+            _ => Fate::lost(Cause::Unfollowed, call),
+        };
+        match is_owned {
+            true => rest.ended(Cause::Rest, call),
+            false => rest.ended(Cause::Unfollowed, call),
+        }
+    }
+
     fn projected(&mut self, handle: &Handle<'t>, part: Node<'t>) -> Fate<'t> {
         let mut positions = handle.positions.clone();
         let is_handle = match (positions.pop(), part.name().parse::<usize>()) {
             (Some(position), Ok(idx)) => position.idx == idx,
-            _ => has_handle(part) || part.ty().has_unknown(),
+            _ => { positions.clear(); has_handle(part) || part.ty().has_unknown() }
         };
         match is_handle {
             true => self.follow(&Handle {
@@ -390,14 +311,28 @@ impl<'t> Ownership<'t> {
             };
         };
 
+        // An argument that is returned goes back only to the call that passed it.
+        let trees = self.trees;
+        if let Some(call) = self.entered.pop_if(|call| trees.node(*call).targets().contains(&id)) {
+            let fate = self.in_results(handle, body, vec![trees.node(call)]);
+            self.entered.push(call);
+            return fate;
+        }
+
         let calls = self.calls_of(id);
         if calls.is_empty() {
-            return Fate::released();
+            let unknown = self.unknown_caller(body);
+            return unknown.map_or_else(Fate::released, |at| Fate::lost(Cause::Unfollowed, at));
         }
+        self.in_results(handle, body, calls)
+    }
+
+    /// Returns the fate of a handle that the function `body` returns to these calls.
+    fn in_results(&mut self, handle: &Handle<'t>, body: Node<'t>, calls: Vec<Node<'t>>) -> Fate<'t> {
         calls.into_iter().fold(Fate::default(), |fate, call| {
             // The future of an `async fn` may be spawned or raced before it yields the handle.
             let result = match call.parent().filter(|user| user.kind() == NodeKind::Await) {
-                Some(result) if call.primitive().is_none() => result,
+                Some(result) if body.is_in_async_function() => result,
                 _ if call.is_future() => return fate.and(Fate::lost(Cause::Unfollowed, call)),
                 _ => call,
             };
@@ -407,6 +342,21 @@ impl<'t> Ownership<'t> {
                 false => own,
             })
         })
+    }
+
+    /// Returns an unresolved call that may run a function, or the function if it is used as a value.
+    fn unknown_caller(&self, function: Node<'t>) -> Option<Node<'t>> {
+        let workspace = self.trees.workspace();
+        let (graph, id) = (CallGraph::of(workspace), function.starts()?);
+        // The function's last child is its block.
+        let n_parameters = function.children().count() - 1;
+        let is_method = function.child(0)?.name() == "self";
+        graph
+            .unresolved_sites(id)
+            .filter(|site| !workspace.is_non_production(site.caller))
+            .filter_map(|site| self.trees.at(site.caller.id, site.point))
+            .find(|call| call.children().count() == n_parameters && call.receiver().is_some() == is_method)
+            .or_else(|| graph.is_stored(id).then_some(function))
     }
 
     /// Returns the calls outside tests and examples that may run a function.
@@ -420,6 +370,12 @@ impl<'t> Ownership<'t> {
             .collect()
     }
 
+    /// Returns `true` if only a `Drop` runs a node, or a call that has passed the handle down to it.
+    fn is_reached_from_drop(&self, node: Node<'t>) -> bool {
+        let calls = self.entered.iter().map(|call| self.trees.node(*call));
+        calls.chain([node]).any(|own| self.only_drop_runs(own, N_NEAR_CALLS))
+    }
+
     /// Returns `true` if a node is in a `Drop`, or in a function that only these call.
     fn only_drop_runs(&self, node: Node<'t>, n_calls: usize) -> bool {
         is_in_drop(node)
@@ -430,15 +386,16 @@ impl<'t> Ownership<'t> {
     }
 
     fn given(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Fate<'t> {
-        let position = call.children().position(|own| own == handle.value);
-        let functions = call.targets().into_iter().filter(|own| own.part == 0);
+        let Some(parameters) = parameters_for(self.trees, call, handle.value) else {
+            return Fate::lost(Cause::Unfollowed, call);
+        };
+        if self.entered.contains(&call.id()) {
+            return Fate::released();
+        }
+
+        self.entered.push(call.id());
         let mut fate = Fate::default();
-        for function in functions {
-            let parameter = self.trees.of(function).zip(position);
-            let parameter = parameter.and_then(|(root, position)| root.child(position));
-            let Some(parameter) = parameter.filter(|own| own.kind() == NodeKind::Binding) else {
-                return Fate::lost(Cause::Unfollowed, call);
-            };
+        for parameter in parameters {
             let passed = Handle {
                 // A receiver may be borrowed without a `&`.
                 is_owned: handle.is_owned && call.receiver() != Some(handle.value),
@@ -446,6 +403,7 @@ impl<'t> Ownership<'t> {
             };
             fate = fate.and(self.in_variable(&passed, Start::Bound));
         }
+        self.entered.pop();
         fate
     }
 
@@ -476,7 +434,7 @@ impl<'t> Ownership<'t> {
         let function = parameter.scope();
         let position = function.children().position(|own| own == parameter);
         let calls = self.calls_of(parameter.body().id);
-        let key = (store.id(), handle.is_owned, vec![Position::NONE]);
+        let key = (store.id(), handle.is_owned, vec![Position::NONE], Vec::new());
         if own.is_released || calls.is_empty() {
             return Fate::released().and(own);
         }
@@ -531,6 +489,11 @@ impl<'t> Ownership<'t> {
         if !handle.is_owned {
             return all;
         }
+        all.awaited_aborts.extend(awaited_aborts(&fates));
+        if let Start::Stored(store) = start {
+            let late = self.awaited_after_replacement(&all, store);
+            all = all.and(late);
+        }
 
         let is_spawn =
             |used: &Node<'t>| used.parent().is_some_and(|call| self.sets.contains(&call));
@@ -546,6 +509,7 @@ impl<'t> Ownership<'t> {
         if has_wait && !is_set && !is_lost {
             all = Fate::released().and(all);
             all = all.and(lost_on_a_path(binding, start, &fates));
+ all = all.and(lost_after_one_removal(binding, &fates));
         }
         all.ended(Cause::UnjoinedVariable, binding)
     }
@@ -561,8 +525,11 @@ fn once_successful(call: Node<'_>) -> Node<'_> {
     call.ancestors().take_while(passes).last().unwrap_or(call)
 }
 
-fn is_select(race: Node<'_>) -> bool {
-    race.kind() == NodeKind::Select
+/// Returns `true` if a value is or refers to the handle of one task.
+fn is_one_handle(value: Node<'_>) -> bool {
+    let place = place_behind(value);
+    value.kind() == NodeKind::Variable && value.primitive().is_some()
+        || place.primitive().is_some() && has_type(place, "JoinHandle")
 }
 
 pub(super) fn is_in_drop(node: Node<'_>) -> bool {

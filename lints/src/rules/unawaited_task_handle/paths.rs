@@ -5,7 +5,7 @@ use interlock_source::internal::{
 };
 use interlock_source::{Node, NodeId, NodeKind};
 
-use super::ownership::{Cause, Fate};
+use super::fates::{Cause, Fate};
 use crate::queries::handle_moves::{Move, has_handle, move_of};
 use crate::queries::spawned_tasks::ends_process;
 

@@ -10,6 +10,8 @@ use crate::queries::handle_moves::has_handle;
 pub(super) struct Position {
     pub(super) idx: usize,
     n_elements: usize,
+    /// `false` in an array, whose positions are lost when it is iterated.
+    pub(super) is_in_tuple: bool,
 }
 
 /// A binding, and the positions of the handle in its value.
@@ -19,8 +21,10 @@ impl Position {
     /// A position that no tuple has.
     pub(super) const NONE: Position = Position {
         idx: 0,
-        n_elements: 0,
+        n_elements: 0, is_in_tuple: false,
     };
+
+    pub(super) const LAST_OF_THREE: Position = Position { idx: 2, n_elements: 3, is_in_tuple: true };
 
     pub(super) fn of(element: Node<'_>, tuple: Node<'_>) -> Position {
         Position {
@@ -28,7 +32,7 @@ impl Position {
                 .children()
                 .take_while(|own| own.id() != element.id())
                 .count(),
-            n_elements: tuple.children().count(),
+            n_elements: tuple.children().count(), is_in_tuple: tuple.ty().is_tuple(),
         }
     }
 }

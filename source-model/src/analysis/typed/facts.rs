@@ -41,6 +41,13 @@ pub trait NodeFacts<'t>: Copy {
     fn is_dereferenced(self) -> bool;
     /// Returns `true` if the function around the node is `pub` without a restriction.
     fn is_in_public_function(self) -> bool;
+
+    /// Returns `true` if a call of the function around the node returns a future that runs its code.
+    fn is_in_async_function(self) -> bool;
+
+    /// Returns `true` for the `self` of a method that takes it by value and returns no value of its
+    /// type. Such a method runs at most once for an object.
+    fn is_consumed_receiver(self) -> bool;
     /// Returns `true` if nothing follows the node's statement in its block, so that a variable
     /// would be dropped where a temporary is.
     fn is_in_last_statement(self) -> bool;
@@ -95,6 +102,12 @@ impl<'w> Type<'w> {
     #[must_use]
     pub fn is_never(&self) -> bool {
         self.ty == Ty::Never
+    }
+
+    /// Returns `true` for a tuple.
+    #[must_use]
+    pub fn is_tuple(&self) -> bool {
+        matches!(self.ty, Ty::Tuple(_))
     }
 
     /// Returns `true` for a struct or enum that the workspace declares.
@@ -200,6 +213,21 @@ impl<'t> NodeFacts<'t> for Node<'t> {
 
     fn is_in_public_function(self) -> bool {
         self.tree.source.is_public
+    }
+
+    fn is_in_async_function(self) -> bool {
+        let index = self.tree.workspace.definitions();
+        index.fn_data(FnId(self.tree.source.id)).is_async
+    }
+
+    fn is_consumed_receiver(self) -> bool {
+        let Type { index, ty: own } = self.ty();
+        let data = index.fn_data(FnId(self.tree.source.id));
+        let receiver = data.def.self_param.as_ref();
+        let ty = index.lower(&data.def.ret, &index.fn_scope(data, Some(&own)));
+        self.name() == "self"
+            && receiver.is_some_and(|written| !written.by_ref && written.ty.is_none())
+            && Type { index, ty }.walk().all(|part| part.ty != own)
     }
 
     fn is_in_last_statement(self) -> bool {

@@ -11,6 +11,8 @@ pub enum HandleEffect {
     Joins,
     /// Waits for the tasks, but may give up before they end.
     Races,
+    /// Waits for one of the tasks, and yields the other handles as the last of three values.
+    JoinsOne,
     /// Asks the tasks to stop, and does not wait.
     Aborts,
     /// `drop`, or a method that detaches the tasks.
@@ -29,7 +31,7 @@ pub enum HandleEffect {
     Collects,
     /// Calls its closure with the handles.
     Applies,
-    /// Puts the argument into the receiver.
+    /// Puts the argument into the first operand.
     Stores,
     /// Drops the handles of the receiver that its arguments replace, or returns them.
     Replaces,
@@ -78,6 +80,8 @@ const ON_FUNCTION_ARGUMENT: &Effects = &[
     (Behaviour::Drops, HandleEffect::Detaches),
     (Behaviour::AwaitsArgument, HandleEffect::Joins),
     (Behaviour::TimesOut, HandleEffect::Races),
+    (Behaviour::ReturnsRest, HandleEffect::JoinsOne),
+    (Behaviour::Replaces, HandleEffect::Stores),
     (Behaviour::Forgets, HandleEffect::Inspects),
     (Behaviour::Pins, HandleEffect::Passes),
     (Behaviour::JoinsArguments, HandleEffect::Collects),

@@ -1,0 +1,145 @@
+//! The results of using a handle, and how they combine.
+
+use interlock_source::{Node, NodeKind};
+
+/// A use of a variable or field, with its result.
+pub(super) type Use<'t> = (Node<'t>, Fate<'t>);
+
+/// The way in which a handle is lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Cause {
+    Raced,
+    Aborted,
+    /// The wait for an aborted task comes after the start of its replacement.
+    AwaitedLate,
+    Overwritten,
+    Discarded,
+    UnjoinedVariable,
+    UnjoinedField,
+    /// Each wait for a field may be given up.
+    RacedField,
+    /// A field is emptied only to make room for the next handle.
+    LastInField,
+    /// One of several handles is joined.
+    Rest,
+    /// Some path does not reach the join.
+    Skipped,
+    /// The handle goes to unknown code, which may or may not join it.
+    Unfollowed,
+}
+
+/// The loss of a handle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Loss<'t> {
+    pub(super) cause: Cause,
+    pub(super) at: Node<'t>,
+    /// The node to report. `None` stands for the call from which the losing code got the handle.
+    pub(super) place: Option<Node<'t>>,
+}
+
+/// The result of using a value.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Fate<'t> {
+    /// `true` if the value's holder need not care for the handles any more.
+    pub(super) is_released: bool,
+    /// A call that aborts the tasks.
+    pub(super) abort: Option<Node<'t>>,
+    /// A wait that borrows the handle, and may be given up.
+    pub(super) race: Option<Node<'t>>,
+    /// The assignments and calls that drop handles which the holder has.
+    pub(super) overwrites: Vec<Node<'t>>,
+    /// The aborts that a wait follows, each with that wait.
+    pub(super) awaited_aborts: Vec<(Node<'t>, Node<'t>)>,
+    pub(super) losses: Vec<Loss<'t>>,
+}
+
+impl<'t> Fate<'t> {
+    pub(super) fn released() -> Fate<'t> {
+        Fate {
+            is_released: true,
+            ..Fate::default()
+        }
+    }
+
+    pub(super) fn lost(cause: Cause, at: Node<'t>) -> Fate<'t> {
+        let names_itself = matches!(cause, Cause::Raced | Cause::Aborted | Cause::AwaitedLate | Cause::Overwritten);
+        let place = Some(at).filter(|_| names_itself);
+        Fate {
+            losses: vec![Loss { cause, at, place }],
+            ..Fate::released()
+        }
+    }
+
+    /// Returns the fate of a value that has both uses.
+    pub(super) fn and(mut self, other: Fate<'t>) -> Fate<'t> {
+        self.is_released |= other.is_released;
+        self.abort = self.abort.or(other.abort);
+        self.race = self.race.or(other.race);
+        self.overwrites.extend(other.overwrites);
+        self.overwrites.sort_by_key(|node| node.id());
+        self.overwrites.dedup();
+        self.awaited_aborts.extend(other.awaited_aborts);
+        self.awaited_aborts.sort_by_key(|(abort, wait)| (abort.id(), wait.id()));
+        self.awaited_aborts.dedup();
+        self.losses.extend(other.losses);
+        self.losses
+            .sort_by_key(|loss| (loss.cause, loss.at.id(), loss.place.map(Node::id)));
+        self.losses.dedup();
+        self
+    }
+
+    /// Returns the fate of a holder with these uses. If one is seen to join the handles, it does
+    /// not matter that another lends them to unknown code.
+    pub(super) fn of_uses(uses: &[(Node<'t>, Fate<'t>)]) -> Fate<'t> {
+        let fates = uses.iter().map(|(_, fate)| fate);
+        let mut all = fates.clone().cloned().fold(Fate::default(), Fate::and);
+        if fates
+            .clone()
+            .any(|own| own.is_released && own.losses.is_empty())
+        {
+            let is_doubt =
+                |loss: &Loss<'t>| loss.cause == Cause::Unfollowed && loss.place.is_none();
+            all.losses.retain(|loss| !is_doubt(loss));
+        }
+        all
+    }
+
+    /// Returns the fate of the handles when their holder ends. Unless they were released, they are
+    /// lost at `holder`, or at the abort or race that should have been followed by a wait.
+    pub(super) fn ended(self, cause: Cause, holder: Node<'t>) -> Fate<'t> {
+        let end = match (self.abort, self.race) {
+            _ if self.is_released => Fate::released(),
+            (Some(abort), _) => Fate::lost(Cause::Aborted, abort),
+            (None, Some(race)) if cause == Cause::UnjoinedField => Fate::lost(Cause::RacedField, race),
+            (None, Some(race)) => Fate::lost(Cause::Skipped, race),
+            (None, None) => Fate::lost(cause, holder),
+        };
+        end.and(Fate {
+            losses: self.losses,
+ awaited_aborts: self.awaited_aborts,
+            ..Fate::default()
+        })
+    }
+
+    /// Returns `true` if the use is a wait that may be given up.
+    pub(super) fn is_raced(&self) -> bool {
+        self.race.is_some()
+    }
+
+    /// Returns `true` if the use is a branch of a `select!`, whose handler runs after the join.
+    pub(super) fn is_joined_in_branch(&self) -> bool {
+        self.race.is_some_and(is_select)
+    }
+
+    pub(super) fn reported_at(mut self, source: Node<'t>) -> Fate<'t> {
+        for loss in &mut self.losses {
+            loss.place = loss.place.or(Some(source));
+        }
+        self
+    }
+}
+
+fn is_select(race: Node<'_>) -> bool {
+    race.kind() == NodeKind::Select
+}
+
