@@ -1,12 +1,16 @@
 //! Finds the sets of tasks from which no finished task is taken.
 
-use interlock_source::internal::{CallGraph, NodeFacts, creations, derivation};
+use interlock_source::internal::{
+    Behaviour, CallGraph, HandleEffect, LibraryCall, NodeFacts, creations, derivation,
+};
 use interlock_source::{
     LockClass, Node, NodeKind, PointKind, Spawn, TaskOutput, Trees, UnnoticedProblem,
 };
 
 use crate::LintContext;
 use crate::queries::calls::{calls_of, function_of, owner_and_name};
+use crate::queries::handle_moves::{Move, move_of, parameters_for};
+use crate::queries::handle_uses::{HandleUse, Step, last_uses};
 use crate::queries::recurrence::{Recurrence, event_loop, is_accept};
 use crate::queries::words::is_closing_name;
 
@@ -70,7 +74,7 @@ pub(crate) fn distant_filling_loop<'t>(trees: &'t Trees<'_>, spawn: Node<'t>) ->
     };
     let is_emptied = calls
         .iter()
-        .any(|call| call.name() == "shutdown" && repeat.contains(*call));
+        .any(|call| call.does(Behaviour::AbortsAndJoins) && repeat.contains(*call));
     (outlives && !is_emptied).then_some(repeat)
 }
 
@@ -95,7 +99,8 @@ pub(crate) fn hides_failure<'t>(trees: &'t Trees<'_>, spawn: Node<'t>) -> bool {
         }
         _ => false,
     };
-    let is_end = |call: &Node<'t>| call.name() == "shutdown" && call.scope() == spawn.scope();
+    let is_end =
+        |call: &Node<'t>| call.does(Behaviour::AbortsAndJoins) && call.scope() == spawn.scope();
     !calls.iter().any(|call| is_last_join(trees, *call))
         && (may_fail || calls.len() > 2 && calls.iter().any(is_end))
 }
@@ -143,37 +148,50 @@ fn set_field(set: Node<'_>) -> Option<(&'static str, &'static str)> {
 /// Returns all method calls on a set, if none reads a result before shutdown and the set reaches
 /// no unknown code.
 pub(crate) fn unread_set<'t>(trees: &'t Trees<'_>, set: Node<'t>) -> Option<Vec<Node<'t>>> {
-    let mut uses = match set_field(set) {
+    let uses = match set_field(set) {
         Some((owner, field)) => field_uses(trees, set, owner, field),
         None if set.stored_in().is_some() => return None,
         None => vec![set_creation(trees, set).filter(|made| made.name() == "new")?],
     };
 
-    let (mut calls, mut n_done) = (Vec::new(), 0);
-    while let Some(used) = uses.get(n_done).copied() {
-        n_done += 1;
-        let (user, mut next) = (used.parent()?, Vec::new());
-        match (user.kind(), user.name()) {
-            _ if !user.targets().is_empty() && user.acquisition().is_none() => {
-                let position = user.children().position(|arg| arg == used)?;
-                for callee in user.targets() {
-                    next.extend(trees.of(callee)?.child(position)?.uses());
-                }
-            }
-            (NodeKind::Let, _) => next.extend(user.child(1)?.descendants().flat_map(Node::uses)),
-            (NodeKind::Await, _) | (_, "clone" | "expect" | "lock" | "unwrap") => next.push(user),
-            (_, "abort_all" | "drop" | "is_empty" | "len" | "shutdown") => calls.push(user),
-            (_, name) if name.starts_with("spawn") || is_last_join(trees, user) => calls.push(user),
-            _ => return None,
-        }
-        next.retain(|node| !uses.contains(node));
-        uses.extend(next);
-    }
+    let ends = last_uses(uses, |used| step_of_set(trees, used)).into_iter();
+    let calls = ends.map(|(kind, call)| (kind == HandleUse::Stored).then_some(call));
+    let calls = calls.collect::<Option<Vec<_>>>()?;
     let related = trees.operations_on(&trees.origins(set));
     (!related.iter().any(|operation| {
         operation.name.contains("join") && !calls.contains(&trees.node(operation.node))
     }))
     .then_some(calls)
+}
+
+/// Returns one step of a set's way. A call after which the results are still unread ends it with
+/// [`HandleUse::Stored`].
+fn step_of_set<'t>(trees: &'t Trees<'_>, set: Node<'t>) -> Step<'t> {
+    use HandleEffect::{Aborts, Detaches, Inspects, Joins, Lends, Passes, TestsEmpty};
+    let other = Step::Ends(HandleUse::Other, set);
+    let into = |patterns: Vec<Node<'t>>| {
+        let bindings = patterns.into_iter().flat_map(Node::descendants);
+        Step::Moves(bindings.flat_map(Node::uses).collect())
+    };
+    match move_of(set) {
+        Move::Given(call) if call.acquisition().is_some() => Step::Moves(vec![call]),
+        Move::Given(call) => parameters_for(trees, call, set).map_or(other, into),
+        Move::Matched(patterns) => into(patterns),
+        Move::Yielded(next) | Move::Library(Lends | Passes, next) => Step::Moves(vec![next]),
+        // A set is no future, so this awaits its lock.
+        Move::Library(Joins, next) if next.kind() == NodeKind::Await => Step::Moves(vec![next]),
+        Move::Library(Aborts | Inspects | TestsEmpty(_), call) => {
+            Step::Ends(HandleUse::Stored, call)
+        }
+        Move::Library(Detaches | Joins, call)
+            if call.does(Behaviour::Drops)
+                || call.does(Behaviour::AbortsAndJoins)
+                || is_last_join(trees, call) =>
+        {
+            Step::Ends(HandleUse::Stored, call)
+        }
+        _ => other,
+    }
 }
 
 /// Returns the accesses and patterns that name a field, in its type's methods and beside `near`.
