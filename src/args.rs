@@ -11,6 +11,7 @@ mod levels;
 mod model;
 mod prove;
 mod record;
+mod short_help;
 
 use std::path::PathBuf;
 
@@ -34,13 +35,21 @@ pub(crate) use self::model::{
 pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs, OverlaySearchArgs};
 pub(crate) use self::prove::ProveArgs;
 pub(crate) use self::record::{RecordedBuildArgs, RunArgs, TestArgs, separate_cargo_arguments};
+pub(crate) use self::short_help::with_short_help;
 
-const EXIT_CODES: &str = "Exit codes: 0 clean · 1 findings at or above the threshold, a failed model or explored test, a twin not caught, a new cycle, a hang explained, a finding proven · \
-2 usage or configuration · 3 a claim refuted · 4 a claim inconclusive, stale or not run, a model or test not explored as asked, a hang not explained, a finding not proven · \
-5 nothing analysed, no model or test found · 70 internal error · 101 could not complete";
+const EXIT_CODES: &str = "\
+Exit codes:
+    0  ok
+    1  FAILED: a bug was found, or a test failed
+    2  the arguments or the configuration are wrong
+    3  FAILED: an audit found that a claim is false
+    4  incomplete: the command could not reach an answer
+    5  there was no code to read, or no test to run
+   70  the tool has a bug
+  101  the command could not finish, for example because a build failed";
 
-/// Finds and documents concurrency bugs in Rust workspaces. Only `test`, `run`, `build`, `model`,
-/// `prove`, and audits that name a model or test, compile and run them.
+/// Finds deadlocks, races and hangs in Rust workspaces. Only `test`, `run`, `build`, `model`,
+/// `prove`, and audits with tests compile and run your code.
 #[derive(Debug, Parser)]
 #[command(name = "cargo interlock", bin_name = "cargo interlock", version, about, after_help = EXIT_CODES)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -53,7 +62,7 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Run the lints over the workspace (the default)
+    /// Find deadlocks by reading the source (the default)
     Check {
         /// Report only findings located in these directories or files; a file that belongs to no
         /// package is analysed on its own
@@ -65,8 +74,7 @@ pub(crate) enum Command {
     /// Accept the current findings, so that `check` reports only new ones; when run again, remove
     /// those that are fixed
     Baseline(BaselineArgs),
-    /// Run `cargo test` with its locks recorded, predict deadlocks, and explain a hang; with --explore,
-    /// run each test under many schedules: this runs code of the workspace
+    /// Run your tests to find deadlocks; with --explore, run each under many thread schedules
     Test(TestArgs),
     /// Like plain `test`, for `cargo run`
     Run(RunArgs),
@@ -76,21 +84,19 @@ pub(crate) enum Command {
     Graph(GraphArgs),
     /// Read the backtraces of a hung process, and name the locks that its threads wait for
     Hang(HangArgs),
-    /// Write a test of a finding, and show it hang under the overlay: this runs code of the
-    /// workspace with made-up arguments
+    /// Confirm a finding with a generated test that hangs: this runs your code with made-up arguments
     Prove(ProveArgs),
     /// Say why a lint reports nothing at a line
     Why(WhyArgs),
-    /// Verify the claims of audit manifests, and put each bug back to confirm that the checks fail:
-    /// checks of kind `model` and `test` run code of the workspace
+    /// Verify a fix, and keep its bug from coming back: this may run your tests
     Audit(AuditArgs),
-    /// Build the workspace's models, and list, run or replay them: this runs code of the workspace
+    /// List, run or replay models: tests that are written for loom or shuttle
     Model(ModelArgs),
-    /// Print what a lint finds, why it matters, and its limits
+    /// Describe a lint or a finding, with examples
     Explain(ExplainArgs),
     /// List the lints
     Lints,
-    /// List the built-in library models and the versions that they describe
+    /// List the libraries whose locks the tool knows, with their versions
     Models,
     /// Create an initial interlock.toml
     Init(RootArgs),
@@ -160,10 +166,10 @@ pub(crate) struct ExtentArgs {
 /// The options that select the recorded runs which are joined with the source.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct RecordChoice {
-    /// Use the records in this directory, instead of the latest recorded run; may be repeated
+    /// Use the runs that `test --record` saved in this directory, instead of the latest; may be repeated
     #[arg(long, value_name = "DIR")]
     pub(crate) record: Vec<PathBuf>,
-    /// Do not use the latest recorded run
+    /// Do not use the locks that the latest `test` or `run` recorded
     #[arg(long, conflicts_with = "record")]
     pub(crate) no_record: bool,
 }
@@ -339,6 +345,9 @@ pub(crate) struct CheckArgs {
     /// `true` to report only the findings that a recorded run supports.
     #[arg(skip)]
     pub(crate) only_recorded: bool,
+    /// For `explain`: the id of the one finding to print, in place of the report.
+    #[arg(skip)]
+    pub(crate) explained_id: Option<String>,
     /// Colour in human output
     #[arg(long, value_enum, default_value_t)]
     pub(crate) color: Color,
@@ -357,6 +366,14 @@ pub(crate) enum Color {
 
 #[derive(Args, Debug)]
 pub(crate) struct ExplainArgs {
-    /// The lint's id
+    /// A lint's name, or the id that `check` printed under a finding
+    #[arg(value_name = "LINT|ID")]
     pub(crate) lint: String,
+    /// The revision that `check --since` had when it printed the id
+    #[arg(long, value_name = "REV")]
+    pub(crate) since: Option<String>,
+    #[command(flatten)]
+    pub(crate) workspace: WorkspaceArgs,
+    #[command(flatten)]
+    pub(crate) levels: LevelArgs,
 }

@@ -15,6 +15,7 @@ mod moved_target;
 mod needed_build;
 mod new;
 mod new_tests;
+mod next_command;
 mod offered_tests;
 mod other_changes;
 mod provenance;
@@ -26,11 +27,14 @@ mod tree_files;
 mod vendored;
 mod write;
 
-use interlock_claims::internal::{Audit, FixCoverage, Terms, Verdict};
+use interlock_claims::internal::{Audit, ControlVerdict, FixCoverage, Terms, Verdict};
 use interlock_claims::{NotRunPolicy, Record};
-use interlock_reports::internal::{ONLY_PINS, claim_override, counted, fix_lines, only_pins};
+use interlock_reports::internal::{
+    NextCommand, ONLY_PINS, claim_override, counted, fix_lines, only_pins,
+};
 
 use crate::args::{AuditArgs, AuditCommand};
+use crate::ending::{advised, print_next, print_result};
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::{print_stderr, progress};
 use decide::{Decided, Decider, RecordUse};
@@ -52,7 +56,7 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
     let selection = Selection::of(args.manifest.as_deref())?;
     let (audits, skipped) = selection.load(&args.decide)?;
     skipped.iter().for_each(|(name, why)| {
-        print_stderr(&format!("note: the audit {name} is left out: {why}"));
+        print_stderr(&format!("note: skipped the audit {name}: {why}"));
     });
 
     let mut decider = Decider::new(&args.decide);
@@ -61,7 +65,13 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
         if selection.folder.is_some() {
             progress(args.decide.quiet, &format!("audit {}", loaded.name));
         }
-        let record = record_of(&loaded, args)?;
+        let record = record_of(&loaded, args).map_err(|error| {
+            let command = provenance::command_line(&loaded.argument, &[], &args.decide);
+            advised(
+                error,
+                NextCommand::new("to save the results", command + " --record"),
+            )
+        })?;
         let record = match &record {
             Some(record) if args.recorded => RecordUse::Recall(record),
             Some(record) => RecordUse::Consult(record),
@@ -74,7 +84,7 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
         if selection.folder.is_some() {
             print_stderr(&format!("audit {}:", audit.name));
         }
-        summarise(&audit.audit, &terms, &audit.whole_command);
+        summarise(&audit.audit, &terms);
         decided.push(audit);
     }
     if decided.is_empty() {
@@ -82,16 +92,24 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
     }
 
     outputs.write(&selection, &decided, &skipped)?;
-    Ok(outcome_of(&decided, args))
+    Ok(conclude(&decided, args))
 }
 
-fn outcome_of(decided: &[Decided], args: &AuditArgs) -> Outcome {
+/// Prints the result and the next command, and returns the outcome.
+fn conclude(decided: &[Decided], args: &AuditArgs) -> Outcome {
     let policy = match args.allow_not_run {
         true => NotRunPolicy::Allowed,
         false => NotRunPolicy::Fails,
     };
     let codes = decided.iter().map(|own| own.audit.exit_code(policy));
-    outcome(codes.filter(|code| *code != 0).min().unwrap_or(0))
+    let outcome = outcome(codes.filter(|code| *code != 0).min().unwrap_or(0));
+    if !args.decide.quiet || outcome != Outcome::Clean {
+        print_result("audit", outcome);
+        if let Some(next) = next_command::next_command(decided, args, policy) {
+            print_next(&next);
+        }
+    }
+    outcome
 }
 
 /// Reads an audit's record. Only `--recorded` depends on it; otherwise it merely adds advice.
@@ -99,12 +117,14 @@ fn record_of(loaded: &Loaded, args: &AuditArgs) -> anyhow::Result<Option<Record>
     let file = manifests::record_file(&loaded.file);
     match manifests::read_record(&file) {
         Ok(None) if args.recorded => Err(UsageError(format!(
-            "there is no record {}: run the audit with --record first",
+            "there are no saved results at {}: run the audit with --record first",
             file.display()
         ))
         .into()),
         Err(error) if !args.recorded => {
-            crate::output::print_stderr_lines(&format!("note: the record is ignored: {error:#}"));
+            crate::output::print_stderr_lines(&format!(
+                "note: the audit's saved results are ignored: {error:#}"
+            ));
             Ok(None)
         }
         record => record,
@@ -112,10 +132,11 @@ fn record_of(loaded: &Loaded, args: &AuditArgs) -> anyhow::Result<Option<Record>
 }
 
 /// Prints one line per claim to stderr, so that a log shows the verdicts without the report.
-fn summarise(audit: &Audit, terms: &Terms, command: &str) {
+fn summarise(audit: &Audit, terms: &Terms) {
     let recalled = audit.recalled.iter();
     let recalled =
-        recalled.map(|own| format!("controls, models and tests are those recorded on {own}"));
+        recalled.map(|own| format!("only the source was checked now; the results of tests, models and putting the bug back \
+         are those saved on {own}"));
     for note in audit.reading.differences.iter().cloned().chain(recalled) {
         print_stderr(&format!("note: {note}"));
     }
@@ -128,10 +149,24 @@ fn summarise(audit: &Audit, terms: &Terms, command: &str) {
 
     for result in &audit.claims {
         let sites = result.checks.iter().map(|check| check.outcome.sites.len());
-        let (sites, controls) = (
-            counted(sites.sum(), "site"),
-            counted(result.controls.len(), "control"),
-        );
+        let places = counted(sites.sum(), "place");
+        let caught = result
+            .controls
+            .iter()
+            .filter(|control| control.verdict == ControlVerdict::MadeFail);
+        // A pin fails on the old code whether or not that code had a bug.
+        let old = if only_pins(result) {
+            "old code"
+        } else {
+            "old bug"
+        };
+        let controls = match (caught.count(), result.controls.len()) {
+            (0, _) => String::new(),
+            (1, 1) => format!(", {old} caught"),
+            (n_caught, n_controls) => {
+                format!(", {old} caught in {n_caught} of {n_controls} forms")
+            }
+        };
         let runs = match result.executions.len() {
             0 => String::new(),
             n_runs => format!(", {}", counted(n_runs, "run")),
@@ -140,8 +175,8 @@ fn summarise(audit: &Audit, terms: &Terms, command: &str) {
             (Verdict::Verified, Some(confidence)) => {
                 let assumed = result.assumed.iter().map(|own| own.about.to_string());
                 match assumed.collect::<Vec<_>>().join(" and ") {
-                    assumed if assumed.is_empty() => format!(", {confidence}"),
-                    assumed => format!(", {confidence}, assuming {assumed}"),
+                    assumed if assumed.is_empty() => format!(", confidence {confidence}"),
+                    assumed => format!(", confidence {confidence}, assuming {assumed}"),
                 }
             }
             _ => interlock_reports::internal::claim_reason(result)
@@ -150,7 +185,7 @@ fn summarise(audit: &Audit, terms: &Terms, command: &str) {
 
         let (word, id) = (result.verdict.to_string(), &result.claim.id);
         print_stderr(&format!(
-            "{word:<12} {id} ({sites} examined, {controls}{runs}){why}"
+            "{word:<12} {id} ({places} examined{controls}{runs}){why}"
         ));
         if coverage.is_some() && result.confidence.is_some() && only_pins(result) {
             print_stderr(&format!("  note: {ONLY_PINS}"));
@@ -159,9 +194,6 @@ fn summarise(audit: &Audit, terms: &Terms, command: &str) {
         for note in remarks.chain(claim_override(result)) {
             print_stderr(&format!("  note: {note}"));
         }
-    }
-    if audit.claims.iter().any(|own| own.verdict == Verdict::Stale) {
-        print_stderr(&format!("note: `{command} --record` decides again"));
     }
 }
 

@@ -11,6 +11,7 @@ use interlock_source::{Sources, Workspace};
 
 use crate::args::{BaselineArgs, CheckArgs};
 use crate::each_feature::Builds;
+use crate::ending::{advised, retry};
 use crate::exit_code::{Outcome, UsageError};
 use crate::input::read_optional;
 use crate::levels::Levels;
@@ -86,7 +87,8 @@ pub(crate) fn run(args: &BaselineArgs) -> anyhow::Result<Outcome> {
             .count();
         if n_notes > 0 {
             print_stderr(&format!(
-                "note: notes at {} fail nothing and are not added; `--notes` adds them",
+                "note: findings of level `note` at {} are not added to the baseline, since they \
+                 fail nothing; `--notes` adds them",
                 places(n_notes)
             ));
         }
@@ -189,10 +191,11 @@ pub(crate) fn read(file: &Path) -> anyhow::Result<Option<Baseline>> {
         return Ok(None);
     };
     let baseline = Baseline::parse(&text).map_err(|error| {
-        UsageError(format!(
+        let problem = format!(
             "{}: {error} (`cargo interlock baseline --accept-new` writes it anew)",
             file.display()
-        ))
+        );
+        advised(UsageError(problem), retry())
     })?;
     let (theirs, ours) = (&baseline.version, env!("CARGO_PKG_VERSION"));
     if theirs != ours {

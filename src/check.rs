@@ -1,5 +1,6 @@
 //! `cargo interlock check`.
 
+mod advice;
 mod cargo_check;
 pub(crate) mod change;
 mod fix;
@@ -11,11 +12,10 @@ pub(crate) mod scope;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use interlock_lints::internal::{Report, is_recorded, join_callers, may_have_fix, sort_by_harm};
-use interlock_lints::{FindingWitnesses, Level};
+use interlock_lints::Level;
+use interlock_lints::internal::{Report, is_recorded, join_callers, run_witnesses};
 use interlock_reports::internal::worth_of_silence;
 use interlock_reports::stats;
-use interlock_source::Workspace;
 
 use crate::args::CheckArgs;
 use crate::config::{Settings, parse_level};
@@ -90,14 +90,14 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let mut report = join_places(&workspace, by_place);
     remarks.extend(scope.narrow(&mut report, &workspace));
 
-    let witnesses = match args.witness {
-        true => interlock_lints::internal::run_witnesses(&workspace, &mut report),
-        false => FindingWitnesses::default(),
-    };
+    let witnesses = args.witness.then(|| run_witnesses(&workspace, &mut report));
     remarks.extend(proofs.mark(&workspace, &levels, &mut report.findings));
     report.findings = join_callers(report.findings);
     prove_options.add_commands(&workspace, &mut report.findings);
 
+    if let Some(id) = &args.explained_id {
+        return crate::explain::explain_finding(id, &report.findings, &workspace);
+    }
     if args.fix.dry_run {
         return Ok(outcome(&report, fail_on, args));
     }
@@ -120,11 +120,11 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
             .filter(|_| !args.only_recorded),
         workspace: &workspace,
         report: &report,
-        witnesses: &witnesses,
+        witnesses: &witnesses.unwrap_or_default(),
         fail_on,
         outcome,
         remarks,
-        advice: advice(args, &report, &workspace, fail_on),
+        advice: advice::hints(args, &report, &workspace, fail_on),
         baseline_options: (can_accept && fails).then_some(baseline_options),
         cargo_lines,
         review: earlier.map(|it| it.review(&scope, (&workspace, with_features.as_ref()), &report)),
@@ -156,6 +156,10 @@ fn write(
     if args.stats && !args.only_recorded {
         print_stderr(stats(&checked.report.coverage, checked.workspace).trim_end());
     }
+    let mut printed = targets.iter().filter(|target| target.path.is_none());
+    if printed.any(|target| matches!(target.format, Format::Human | Format::Full)) {
+        advice::print_ending(checked, args);
+    }
     Ok(())
 }
 
@@ -180,7 +184,7 @@ fn keep_recorded(report: &mut Report) -> Option<String> {
     report.suppressed.retain(|(own, _)| is_recorded(own));
     let others = report.findings.extract_if(.., |own| !is_recorded(own));
     let n_others = others.filter(|own| own.level >= Level::Warn).count();
-    (n_others > 0).then(|| "the source has findings that this run does not show: cargo interlock check --all-targets".to_owned())
+    (n_others > 0).then(|| "reading the source finds more than this run showed: cargo interlock check --all-targets".to_owned())
 }
 
 fn outcome(report: &Report, fail_on: Level, args: &CheckArgs) -> Outcome {
@@ -198,56 +202,4 @@ fn outcome(report: &Report, fail_on: Level, args: &CheckArgs) -> Outcome {
     } else {
         Outcome::Clean
     }
-}
-
-/// Returns the hints that follow the report.
-fn advice(args: &CheckArgs, report: &Report, workspace: &Workspace, fail_on: Level) -> Vec<String> {
-    let mut advice = next_commands(report, fail_on);
-    advice.extend(fix_advice(args, report, workspace));
-    advice.extend(review_advice(args));
-    advice
-}
-
-/// Returns a hint at the review, if the run has a change and does not review it.
-fn review_advice(args: &CheckArgs) -> Option<String> {
-    let has_change = args.since.is_some() || args.in_diff.is_some();
-    (has_change && !asks_for_review(args))
-        .then(|| "see what changed in joins, signals and guards: --format review".to_owned())
-}
-
-/// Returns a hint that counts the findings for which `--fix` has a rewrite to try.
-fn fix_advice(args: &CheckArgs, report: &Report, workspace: &Workspace) -> Option<String> {
-    if args.fix.fix || args.only_recorded {
-        return None;
-    }
-    let findings = report.findings.iter().filter(|own| own.features.is_empty());
-    let findings = match findings.filter(|own| may_have_fix(workspace, own)).count() {
-        0 => return None,
-        1 => "1 finding".to_owned(),
-        n_findings => format!("{n_findings} findings"),
-    };
-    Some(format!(
-        "see whether a rewrite mends {findings}: --fix --dry-run"
-    ))
-}
-
-/// Returns hints on the commands that the user is likely to need next.
-fn next_commands(report: &Report, fail_on: Level) -> Vec<String> {
-    let mut advice = Vec::new();
-    let mut findings = Vec::from_iter(&report.findings);
-    sort_by_harm(&mut findings);
-    if let Some(lint) = findings
-        .first()
-        .filter(|finding| finding.level >= fail_on)
-        .map(|finding| finding.lint.id)
-    {
-        advice.push(format!("understand a lint: cargo interlock explain {lint}"));
-        advice.extend((!lint.contains("suppression")).then(|| {
-            format!(
-                "accept one finding, at its first step: // interlock: allow({lint}): your reason"
-            )
-        }));
-    }
-
-    advice
 }

@@ -371,7 +371,9 @@ fn lower_newer_lints(
     let Some((major, minor)) = release_numbers(&release) else {
         return Err(bad(
             file,
-            &format!("`lints-as-of = \"{release}\"` names no release: write it as \"0.1\""),
+            &format!(
+                "`lints-as-of = \"{release}\"` is not a release of this tool: write it like \"0.1\""
+            ),
         ));
     };
 
@@ -546,7 +548,7 @@ fn bad(file: &Path, what: &str) -> UsageError {
 pub(crate) fn parse_level(text: &str) -> Result<Level, UsageError> {
     Level::from_name(text).ok_or_else(|| {
         UsageError(format!(
-            "`{text}` is no level: write allow, note, warn or deny"
+            "`{text}` is not a level: write allow, note, warn or deny"
         ))
     })
 }
@@ -604,7 +606,7 @@ mod tests {
         assert!(
             read("fail-on = 'loud'\n")
                 .unwrap_err()
-                .contains("is no level")
+                .contains("is not a level")
         );
     }
 

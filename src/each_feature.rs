@@ -107,7 +107,7 @@ impl Builds {
                 flags => format!("`{flags}`"),
             };
             remarks.push(format!(
-                "findings of {} builds are merged; the counts of code are those of {counted}",
+                "findings of {} builds are merged; the numbers of files and calls are those of {counted}",
                 self.others.len() + 1
             ));
         }

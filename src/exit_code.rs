@@ -4,6 +4,8 @@ use std::process::ExitCode;
 
 use interlock_source::LoadError;
 
+use crate::ending::AdvisedError;
+
 /// The outcome of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
@@ -62,6 +64,9 @@ impl std::error::Error for UsageError {}
 
 /// Returns the outcome for an error.
 pub(crate) fn of_error(error: &anyhow::Error) -> Outcome {
+    if let Some(advised) = error.downcast_ref::<AdvisedError>() {
+        return of_error(&advised.error);
+    }
     let is_usage = error.chain().any(|cause| cause.is::<UsageError>());
     let is_empty = error
         .chain()

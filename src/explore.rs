@@ -19,7 +19,7 @@ use interlock_model_runner::internal::{
 };
 use interlock_model_runner::{FoundModel, ModelId};
 use interlock_reports::internal::{
-    ExploreReport, ExploredTest, NextCommand, SuiteStatus, counted, visible_line,
+    ExploreReport, ExploredTest, NextCommand, SuiteStatus, TestStatus, counted, visible_line,
 };
 
 use self::accepted::Accepted;
@@ -30,6 +30,7 @@ use self::request::Request;
 use self::selection::Selection;
 use crate::args::TestArgs;
 use crate::config::{self, suggestion};
+use crate::ending::{print_next, retry};
 use crate::exit_code::Outcome;
 use crate::model::{Built, build};
 use crate::model_failures::Failures;
@@ -72,8 +73,23 @@ pub(crate) fn run(args: &TestArgs) -> anyhow::Result<Outcome> {
     let written = accepted.finish(&gone, &mut report);
     let is_accepting = request.explore.accept && !report.is_interrupted;
     regressions.save(is_accepting.then_some(&gone), &mut report);
-    if !accepted.has_failed_canary {
-        report.next = next_command(&request, &report);
+    report.next = if accepted.has_failed_canary {
+        Some(retry())
+    } else {
+        next_command(&request, &report)
+    };
+    if report.status() == SuiteStatus::Failed
+        && let Some(replay) = first_replay(&report)
+    {
+        let accept = report.next.replace(NextCommand::new(
+            "to repeat the first failure, with all its output",
+            replay,
+        ));
+        if let Some(accept) = accept.filter(|_| !accepted.has_failed_canary) {
+            report
+                .notes
+                .push(format!("{}: {}", accept.purpose, accept.command));
+        }
     }
     printer.finish(&report)?;
     written?;
@@ -83,6 +99,10 @@ pub(crate) fn run(args: &TestArgs) -> anyhow::Result<Outcome> {
         SuiteStatus::Incomplete => Outcome::Undecided,
         SuiteStatus::Empty => {
             print_stderr(&format!("error: {}", selection.why_empty(&request)));
+            print_next(&NextCommand::new(
+                "to list the tests",
+                request.list_command(),
+            ));
             Outcome::NothingAnalysed
         }
     })
@@ -177,7 +197,7 @@ fn tolerating_tests(
         // Also in a narrowed build: a mistyped name would turn a test's failures into notes.
         if !tests.iter().any(|test| test.is_called(name)) {
             notes.push(format!(
-                "`tolerate-faults` names `{name}`, which is no test of this build{}",
+                "`tolerate-faults` names `{name}`, but this build has no such test{}",
                 suggestion(name, &paths)
             ));
         }
@@ -201,6 +221,14 @@ fn notes(request: &Request, built: &Built) -> Vec<String> {
         );
     }
     notes
+}
+
+fn first_replay(report: &ExploreReport) -> Option<String> {
+    let mut failed = report
+        .tests
+        .iter()
+        .filter(|test| test.status() == TestStatus::Failed);
+    failed.find_map(|test| test.replay.clone())
 }
 
 fn next_command(request: &Request, report: &ExploreReport) -> Option<NextCommand> {

@@ -33,7 +33,8 @@ pub(crate) fn output(command: &mut Command) -> anyhow::Result<Vec<u8>> {
     let unusual = programs::disable(command)?;
     stdout_of(command).map_err(|error| match unusual {
         Some(setting) if error.to_string().contains("fetch") => error.context(format!(
-            "missing files are not fetched, because the repository's setting `{setting}` could name a program"
+            "missing files are not fetched, because the repository's setting `{setting}` could \
+             make git run a program"
         )),
         _ => error,
     })

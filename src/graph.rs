@@ -6,10 +6,12 @@ mod order_faults;
 mod since;
 
 use std::collections::BTreeSet;
+use std::io::IsTerminal;
 
 use clap::ValueEnum;
 use interlock_lints::internal::Joined;
 use interlock_lockgraph::LockGraph;
+use interlock_reports::internal::NextCommand;
 use interlock_reports::{Heading, lock_order_markdown, lock_order_tables};
 use interlock_source::{PointKind, Workspace};
 
@@ -21,6 +23,7 @@ use crate::args::GraphArgs;
 use crate::check::scope::owner;
 use crate::config::lock_orders::manifest_has_settings;
 use crate::config::suggestion;
+use crate::ending::{print_next, typed_with};
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::print_stderr;
 use crate::record::store::Store;
@@ -96,6 +99,13 @@ pub(crate) fn run(args: &GraphArgs) -> anyhow::Result<Outcome> {
         );
     }
     output.write(&text)?;
+    let is_default_dot = args.format.is_none() && position.is_none() && args.propose.is_none();
+    if is_default_dot && std::io::stdout().is_terminal() {
+        print_next(&NextCommand::new(
+            "to get a picture instead of this Graphviz text",
+            typed_with(&["--format", "svg=locks.svg"]),
+        ));
+    }
     Ok(Outcome::Clean)
 }
 

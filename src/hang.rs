@@ -7,10 +7,11 @@ use anyhow::Context;
 use interlock_lints::internal::explain_hang;
 use interlock_lints::{Dump, DumpError, HangVerdict};
 use interlock_reports::Heading;
-use interlock_reports::internal::{hang_json, hang_text};
+use interlock_reports::internal::{NextCommand, hang_json, hang_text};
 
 use crate::args::HangArgs;
 use crate::documents::targets;
+use crate::ending::{advised, explain, print_next, retry};
 use crate::exit_code::{Outcome, UsageError};
 use crate::input::as_utf8;
 use crate::output::print_stderr;
@@ -36,11 +37,15 @@ pub(crate) fn run(args: &HangArgs) -> anyhow::Result<Outcome> {
         _ => args.dump.display().to_string(),
     };
     let refused = |error: DumpError| {
-        let help = match error {
-            DumpError::NoStacks => format!("take a dump with: {HOW_TO_DUMP}"),
-            _ => "pass only the last dump, or only the threads that are not idle".to_owned(),
-        };
-        UsageError(format!("failed to explain {name}: {error}\nhelp: {help}"))
+        let problem = format!("failed to explain {name}: {error}");
+        if matches!(error, DumpError::NoStacks) {
+            return advised(
+                UsageError(problem),
+                NextCommand::new("to take a dump", HOW_TO_DUMP),
+            );
+        }
+        let help = "pass only the last dump, or only the threads that are not idle";
+        advised(UsageError(format!("{problem}\nhelp: {help}")), retry())
     };
     let dump = Dump::parse(&read(&args.dump, &name)?).map_err(refused)?;
 
@@ -64,6 +69,13 @@ pub(crate) fn run(args: &HangArgs) -> anyhow::Result<Outcome> {
             Format::Json => hang_json(&hang, heading, &workspace),
         })?;
     }
+    print_next(&match hang.findings.first() {
+        Some(finding) => explain(finding.lint.id),
+        None => NextCommand::new(
+            "to get a build that explains its own hangs",
+            "cargo interlock build",
+        ),
+    });
     Ok(match hang.verdict {
         HangVerdict::Unexplained => Outcome::Undecided,
         _ => Outcome::Findings,

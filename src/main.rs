@@ -8,6 +8,7 @@ mod check;
 mod config;
 mod documents;
 mod each_feature;
+mod ending;
 mod exit_code;
 mod explain;
 mod explore;
@@ -17,6 +18,7 @@ mod hang;
 mod input;
 mod levels;
 mod model;
+mod model_advice;
 mod model_failures;
 mod model_guidance;
 mod model_overlay;
@@ -62,7 +64,7 @@ fn arguments() -> Vec<std::ffi::OsString> {
 }
 
 fn run(arguments: &[std::ffi::OsString]) -> ExitCode {
-    let parser = args::command();
+    let parser = args::with_short_help(args::command(), arguments);
     let arguments = args::separate_cargo_arguments(&parser, arguments);
     let parsed = parser.try_get_matches_from(arguments);
     let (cli, matches) = match parsed.and_then(|own| Ok((Cli::from_arg_matches(&own)?, own))) {
@@ -80,13 +82,27 @@ fn run(arguments: &[std::ffi::OsString]) -> ExitCode {
 
     let result = match process::configure(&matches) {
         Some(restarted) => restarted,
-        None => dispatch(cli).map(ExitCode::from),
+        None => run_command(cli).map(ExitCode::from),
     };
     result.unwrap_or_else(|error| {
         output::print_stderr(&format!("error: {error:#}"));
         run::note_manifests_below(&error);
+        ending::print_next(&ending::after_error(&error, &matches));
         of_error(&error).into()
     })
+}
+
+/// Runs a command. All that read source get the same advice if they find none.
+fn run_command(cli: Cli) -> anyhow::Result<Outcome> {
+    let looks_for_tests = match &cli.command {
+        Some(Command::Test(args)) => args.explores,
+        command => matches!(command, Some(Command::Model(_))),
+    };
+    let outcome = dispatch(cli)?;
+    if outcome == Outcome::NothingAnalysed && !looks_for_tests {
+        ending::print_next(&ending::after_no_code());
+    }
+    Ok(outcome)
 }
 
 fn dispatch(cli: Cli) -> anyhow::Result<Outcome> {
@@ -104,7 +120,7 @@ fn dispatch(cli: Cli) -> anyhow::Result<Outcome> {
         Some(Command::Why(args)) => why::run(&args),
         Some(Command::Audit(args)) => audit::run(&args),
         Some(Command::Model(args)) => model::run(&args),
-        Some(Command::Explain(args)) => explain::explain(&args.lint),
+        Some(Command::Explain(args)) => explain::explain(args),
         Some(Command::Lints) => explain::list(),
         Some(Command::Models) => explain::list_models(),
         Some(Command::Init(root)) => setup::init(&root),

@@ -26,7 +26,9 @@ use crate::args::{
 };
 use crate::config::{self, Settings, suggestion};
 use crate::documents::{Target, targets};
+use crate::ending::print_next;
 use crate::exit_code::{Outcome, UsageError};
+use crate::model_advice::next_command;
 use crate::model_failures::Failures;
 use crate::model_guidance::guidance;
 use crate::model_overlay;
@@ -106,7 +108,7 @@ fn list(args: &ModelListArgs) -> anyhow::Result<Outcome> {
         runs,
         ..report(&built, &options, Done::List)
     };
-    finish(&report, &built, &documents)
+    finish(&report, &built, &documents, &args.build)
 }
 
 fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
@@ -166,7 +168,7 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
     report
         .problems
         .extend(is_interrupted().then(|| "the run was interrupted".to_owned()));
-    finish(&report, &built, &documents)
+    finish(&report, &built, &documents, &args.build)
 }
 
 /// Returns the budget that all tests share, unless a search of some size is asked for each.
@@ -236,7 +238,7 @@ fn replay_failure(args: &ModelReplayArgs) -> anyhow::Result<Outcome> {
         empty: Vec::new(),
         ..report(&replay.built, &options, Done::Replay)
     };
-    let outcome = finish(&report, &replay.built, &documents)?;
+    let outcome = finish(&report, &replay.built, &documents, &replay.build)?;
     replay.finish(&report.runs[0], trace, &options)?;
     Ok(outcome)
 }
@@ -255,7 +257,7 @@ fn join(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
     }
     let report = merge(&parts);
     write(&report, &documents)?;
-    Ok(outcome(&report))
+    Ok(conclude(&report, &args.build))
 }
 
 /// Converts a suite error. A nonexistent package is a usage error; other errors are not.
@@ -497,7 +499,12 @@ impl Documents {
 }
 
 /// Writes the documents, and prints advice if there was nothing to run.
-fn finish(report: &ModelReport, built: &Built, documents: &Documents) -> anyhow::Result<Outcome> {
+fn finish(
+    report: &ModelReport,
+    built: &Built,
+    documents: &Documents,
+    build: &ModelBuildArgs,
+) -> anyhow::Result<Outcome> {
     let Discovery {
         models,
         empty,
@@ -507,7 +514,7 @@ fn finish(report: &ModelReport, built: &Built, documents: &Documents) -> anyhow:
         explain_no_models(*n_binaries, built.kind);
     }
     write(report, documents)?;
-    Ok(outcome(report))
+    Ok(conclude(report, build))
 }
 
 fn write(report: &ModelReport, documents: &Documents) -> anyhow::Result<()> {
@@ -535,7 +542,11 @@ fn write(report: &ModelReport, documents: &Documents) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn outcome(report: &ModelReport) -> Outcome {
+/// Returns the outcome, and prints the next command unless it is clean.
+fn conclude(report: &ModelReport, build: &ModelBuildArgs) -> Outcome {
+    if report.exit_code() != 0 {
+        print_next(&next_command(report, build));
+    }
     match report.exit_code() {
         0 => Outcome::Clean,
         1 => Outcome::Findings,

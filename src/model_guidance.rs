@@ -33,7 +33,10 @@ pub(crate) fn guidance(
     if args.aim.is_empty() {
         match add_analysis(args, root, &mut guidance) {
             Ok(analysed) => facts = Some(analysed),
-            Err(error) => notes.push(format!("the search is not aimed at findings: {error:#}")),
+            Err(error) => notes.push(format!(
+                "the source could not be analysed, so the search cannot favour lines that `check` \
+             suspects: {error:#}"
+            )),
         }
     }
 
@@ -43,7 +46,7 @@ pub(crate) fn guidance(
     for name in &guidance.keeps_order {
         if is_whole && !models.iter().any(|model| model.is_called(name)) {
             notes.push(format!(
-                "`keep-task-order` names `{name}`, which is no test of this build"
+                "`keep-task-order` names `{name}`, but this build has no such test"
             ));
         }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use interlock_model_runner::internal::{
-    SCHEDULED_PLATFORMS, instrument_in, overlay_with, run_as_wrapper,
+    SCHEDULED_PLATFORMS, instrument_in, lacks_scheduler, overlay_with, run_as_wrapper,
 };
 use interlock_model_runner::{
     BuildOptions, InstrumentError, Instrumentation, ModelKind, Overlay, OverlayError,
@@ -16,7 +16,7 @@ use interlock_model_runner::{
 use crate::args::{ModelBuildArgs, OverlaySearchArgs};
 use crate::exit_code::UsageError;
 use crate::model::{Built, FindModels, all_features, usage};
-use crate::output::print_stderr;
+use crate::output::{print_stderr, progress};
 
 // Defines `MANIFEST` and `FILES`.
 include!(concat!(env!("OUT_DIR"), "/overlay_library.rs"));
@@ -34,7 +34,7 @@ const MAX_DELAY: Duration = Duration::from_millis(5);
 
 /// The warning that precedes the build on a system without the scheduler.
 pub(crate) const STAND_INS_WARNING: &str = "\
-warning: the overlay's scheduler needs x86-64 or aarch64 Linux with glibc, so this run uses stand-ins, which find fewer bugs
+warning: the tool's thread scheduler needs x86-64 or aarch64 Linux with glibc, so this run uses replacements for std and tokio, which find fewer bugs
   help: for the scheduler, install and run the command in a container:
         docker run --rm -it -v \"${PWD}:/src\" -w /src rust";
 
@@ -67,6 +67,12 @@ pub(crate) fn build(
         keeps_std: args.keep_std,
     };
     let created = create(args, &request, options)?;
+    if lacks_scheduler(&created.workspace) {
+        progress(
+            args.quiet,
+            "building the tool's thread scheduler, which is needed once for each compiler",
+        );
+    }
 
     let mut suite = suite.clone();
     if suite.tests.is_empty() && !suite.lib {
@@ -105,13 +111,13 @@ fn create(
     request: &OverlayRequest,
     options: BuildOptions,
 ) -> anyhow::Result<Overlay> {
-    let waits = || print_stderr("waiting for another run, which has the overlay's folder");
+    let waits = || print_stderr("waiting for another run, which is using the same build directory");
     let manifest = args.manifest_path.as_deref();
     let flags = args.cargo_flags();
     if !is_instrumented(args) {
         if args.search != OverlaySearchArgs::default() || flags.target.is_some() {
             return Err(UsageError(
-                "--target and the options of an overlay's search need x86-64 or aarch64 Linux"
+                "--target and the search options of --overlay need x86-64 or aarch64 Linux"
                     .to_owned(),
             )
             .into());
@@ -121,7 +127,8 @@ fn create(
         }
         let mut created = overlay_with(manifest, (request, &flags), &library(), options, &waits)
             .map_err(overlay_error)?;
-        created.notes.push("the checker's stand-ins were used: wake-ups through dependencies and atomics of `core` were not explored".to_owned());
+        created.notes.push("std and tokio were replaced with shuttle's versions, so wake-ups through dependencies \
+         and atomics of `core` were not explored".to_owned());
         return Ok(created);
     }
 
@@ -130,7 +137,9 @@ fn create(
         && !SCHEDULED_PLATFORMS.contains(&target)
     {
         let known = SCHEDULED_PLATFORMS.join(" and ");
-        return Err(UsageError(format!("the overlay runs on {known}, not on {target}")).into());
+        return Err(
+            UsageError(format!("tests can be explored on {known}, not on {target}")).into(),
+        );
     }
     let tools = Instrumentation {
         no_default_features: args.cargo.no_default_features,

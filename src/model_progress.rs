@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use interlock_model_runner::ModelKind;
 use interlock_model_runner::internal::{ModelRun, RunEvent};
+use interlock_reports::internal::model_result;
 
 use crate::output::{print_stderr, progress, width};
 
@@ -101,14 +102,11 @@ impl ModelProgress {
 
     fn finish(&mut self, run: &ModelRun) {
         let name = run.full_name();
-        let shown = match (run.judgement(), run.set_aside()) {
-            (Some(judgement), _) => judgement.to_string(),
-            (None, Some(reason)) => reason.to_string(),
-            (None, None) => run.verdict.to_string(),
-        };
+        let shown = model_result(run);
         self.clear();
         let counted = if run.counts_executions() {
-            format!(", {} executions", run.executions)
+            let plural = if run.executions == 1 { "" } else { "s" };
+            format!(", {} execution{plural}", run.executions)
         } else {
             String::new()
         };
@@ -157,19 +155,15 @@ impl ModelProgress {
 pub(crate) fn explain_no_models(n_binaries: usize, kind: ModelKind) {
     let what = match (n_binaries, kind) {
         (0, _) => {
-            "no package has models: a model is a test whose path ends in `::interlock_model`, in a test target that \
-             requires the feature model-shuttle or model-loom (docs/models.md); for tests of loom or shuttle name \
-             --own-tests, and --cfg, --features, --test or --lib as they need it"
+            "this workspace declares no models (tests written with \
+             `interlock_models::model!`)\n  help: for loom tests, add `--cfg loom`; for shuttle \
+             tests, add `--own-tests` and their `--features`"
         }
         (_, ModelKind::OwnTest | ModelKind::Overlaid) => "the test binaries list no test",
         (_, ModelKind::Interlock) => {
-            "the test binaries list no test that ends in `::interlock_model`; --own-tests takes every test"
+            "no test is declared with `interlock_models::model!`; add --own-tests to run every \
+             test as a model"
         }
     };
     print_stderr(&format!("error: nothing to run: {what}"));
-    if kind == ModelKind::Interlock {
-        print_stderr(
-            "  help: to run ordinary tests under many schedules: cargo interlock test --explore",
-        );
-    }
 }

@@ -13,8 +13,8 @@ use interlock_claims::shell_word;
 use interlock_lints::ProofGoal;
 use interlock_lints::internal::{Finding, join_places, waiting_lines};
 use interlock_model_runner::can_instrument;
-use interlock_model_runner::internal::{CutReason, Failure, ModelRun, Verdict};
-use interlock_reports::internal::{proof_json, proof_text, provable_text};
+use interlock_model_runner::internal::{CutReason, Failure, ModelRun, StaticFacts, Verdict};
+use interlock_reports::internal::{NextCommand, proof_json, proof_text, provable_text};
 use interlock_reports::{Heading, ProofReport};
 use interlock_source::{FileId, Sources, Trials, Workspace};
 
@@ -24,6 +24,7 @@ use self::steps::{TEST, never_ends, stuck_tasks, task_at};
 use crate::args::{CheckArgs, ProveArgs};
 use crate::check::KnownFindings;
 use crate::documents::targets;
+use crate::ending::{explain, print_next, typed_with};
 use crate::exit_code::{Outcome, UsageError};
 use crate::levels::Levels;
 use crate::output::{print, print_stderr, progress, write_report};
@@ -143,10 +144,24 @@ pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
             Format::Json => proof_json(&report, finding, heading, &workspace),
         })?;
     }
+    print_next(&next_command(args, &report, finding));
     Ok(match report.proof {
         Some(_) => Outcome::Findings,
         None => Outcome::Undecided,
     })
+}
+
+fn next_command(args: &ProveArgs, report: &ProofReport, finding: &Finding) -> NextCommand {
+    if report.proof.is_some() || report.file.is_none() || args.export_test.is_some() {
+        explain(finding.lint.id)
+    } else if args.with_test.is_some() {
+        NextCommand::new("once you have edited the test", typed_with(&[]))
+    } else {
+        NextCommand::new(
+            "to get a test that you can edit",
+            typed_with(&["--export-test", "interlock_proof.rs"]),
+        )
+    }
 }
 
 fn read_test(path: &Path) -> anyhow::Result<String> {
@@ -162,7 +177,7 @@ fn list(findings: &[Finding], workspace: &Workspace) -> anyhow::Result<Outcome> 
     let has_goal = |finding: &&Finding| ProofGoal::of_finding(workspace, finding).is_ok();
     let provable: Vec<&Finding> = findings.iter().filter(has_goal).collect();
     if provable.is_empty() {
-        print_stderr("no finding can be proven");
+        print_stderr("there is no finding that `prove` could write a test for");
     }
     print(&provable_text(&provable, workspace))?;
     Ok(Outcome::Clean)
@@ -180,12 +195,15 @@ fn chosen<'a>(findings: &'a [Finding], prefix: &str) -> Result<&'a Finding, Usag
         .filter(|finding| has_prefix(finding, prefix));
     let problem = match Vec::from_iter(matching)[..] {
         [only] => return Ok(only),
-        [] => format!("no finding's fingerprint starts with `{prefix}`"),
-        ref several => format!("{} fingerprints start with `{prefix}`", several.len()),
+        [] => format!("no finding's id starts with `{prefix}`"),
+        ref several => format!(
+            "the ids of {} findings start with `{prefix}`",
+            several.len()
+        ),
     };
     Err(UsageError(format!(
-        "{problem}\nhelp: `cargo interlock prove` lists the fingerprints; pass it the features, \
-         levels, `--baseline` and `--since` that `check` had"
+        "{problem}\nhelp: `cargo interlock prove` lists the ids; pass it the features, levels, \
+         `--baseline` and `--since` that `check` had"
     )))
 }
 
@@ -205,12 +223,15 @@ impl Attempt<'_> {
         bench: &mut Bench<'_>,
         report: &mut ProofReport,
     ) -> anyhow::Result<()> {
-        progress(self.args.workspace.quiet, "running the package's own tests");
+        progress(
+            self.args.workspace.quiet,
+            "building and running the package's own tests, to see whether one hangs there",
+        );
         match bench.run_package_tests()? {
             Ok(failed) => self.judge(failed, report),
             Err(_) => report
                 .obstacles
-                .push("the package's own tests did not build under the overlay".to_owned()),
+                .push("the package's own tests could not be built for exploring".to_owned()),
         }
         if report.proof.is_some() {
             report.file = None;
@@ -252,7 +273,7 @@ impl Attempt<'_> {
         let found = files.find(|(_, file)| file.path == path.replace('\\', "/"));
         found.map(|(at, _)| FileId(at)).ok_or_else(|| {
             UsageError(format!(
-                "the test is appended to `{path}`, which is no source file of the workspace"
+                "the test is appended to `{path}`, which is not a source file of the workspace"
             ))
         })
     }
@@ -260,7 +281,7 @@ impl Attempt<'_> {
     /// Runs the package's own tests, and then written ones that compile, until one proves.
     fn run_generated(&self, report: &mut ProofReport) -> anyhow::Result<()> {
         let Some(trials) = self.workspace.trials(self.goal.plan()) else {
-            let reason = "a party of the finding is not in a function";
+            let reason = "one side of the deadlock is not in a function that a test could call";
             report.obstacles.push(reason.to_owned());
             return Ok(());
         };
@@ -311,7 +332,10 @@ impl Attempt<'_> {
             let names: Vec<String> = round.iter().map(|at| Trials::name(*at)).collect();
             let last = n_run + names.len();
             let n_kept = kept.len();
-            let message = format!("running tests {} to {last} of {n_kept}", n_run + 1);
+            let message = format!(
+                "building and running generated tests {} to {last} of {n_kept}",
+                n_run + 1
+            );
             progress(self.args.workspace.quiet, &message);
 
             let module = trials.module(&heading, kept);
@@ -385,7 +409,8 @@ impl Attempt<'_> {
         for run in runs {
             let name = bench::test_name(&run).to_owned();
             match self.hang_of(run) {
-                Ok(failure) => {
+                Ok(mut failure) => {
+                    StaticFacts::new(self.workspace, &[]).add_classes(&mut failure);
                     report.proof = Some((name, failure.into()));
                     return;
                 }
@@ -417,9 +442,11 @@ impl Attempt<'_> {
                 },
                 _,
             ) => {
-                return Err("did not get stuck within the budget".to_owned());
+                return Err("did not get stuck within the time limit (--budget)".to_owned());
             }
-            (Verdict::CutOff { reason, .. }, _) => return Err(format!("was cut off: {reason}")),
+            (Verdict::CutOff { reason, .. }, _) => {
+                return Err(format!("was stopped early: {reason}"));
+            }
             (verdict, _) => {
                 let cause = verdict.cause().and_then(|cause| cause.lines().next());
                 let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();

@@ -10,14 +10,17 @@ use std::process::Command;
 use std::time::Instant;
 
 use anyhow::Context;
+use interlock_claims::shell_word;
 use interlock_model_runner::internal::{
     RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs,
 };
+use interlock_reports::internal::NextCommand;
 use interlock_source::internal::configured_program;
 use interlock_source::{LoadOptions, Workspace};
 
 use self::store::Store;
 use crate::args::{CheckArgs, RecordedBuildArgs, RunArgs, TestArgs};
+use crate::ending::{advised, print_next, retry};
 use crate::exit_code::{Outcome, UsageError};
 use crate::model_overlay::{RECORDER, runtime_sources};
 use crate::output::{print_stderr, write_file};
@@ -112,13 +115,22 @@ fn execute(subcommand: &[&str], args: &RunArgs) -> anyhow::Result<Outcome> {
         let outcome = crate::check::run(&check, &[])?;
         if let Some(error) = misfit.filter(|_| outcome == Outcome::Clean) {
             print_stderr(&format!("error: {error:#}"));
+            print_next(&retry());
             return Ok(Outcome::Undecided);
         }
         if status.success() || outcome == Outcome::Findings {
             return Ok(outcome);
         }
     }
-    anyhow::bail!("`cargo {}` ended with {status}", subcommand.join(" "))
+    let mut plain = format!("cargo {}", subcommand.join(" "));
+    let error = anyhow::anyhow!("`{plain}` ended with {status}");
+    for word in &args.build.cargo {
+        plain += &format!(" {}", shell_word(&word.to_string_lossy()));
+    }
+    Err(advised(
+        error,
+        NextCommand::new("to see whether it fails without this tool too", plain),
+    ))
 }
 
 fn runs_tests(subcommand: &[&str]) -> bool {

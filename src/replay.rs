@@ -30,6 +30,8 @@ pub(crate) struct Replay<'a> {
     token: ReplayToken,
     is_scheduled: bool,
     debugger: Option<Debugger>,
+    /// The requested options, with those that the token implies.
+    pub(crate) build: ModelBuildArgs,
     pub(crate) built: Built,
     pub(crate) test: FoundModel,
 }
@@ -39,12 +41,13 @@ impl<'a> Replay<'a> {
     pub(crate) fn prepare(request: ReplayRequest<'a>) -> anyhow::Result<Replay<'a>> {
         let token = read_token(request.token)?;
         let mut args = request.build.clone();
+        // A token of the scheduler can only come from an overlay.
+        args.overlay |= token.token.starts_with("is1:");
         // A token of `interlock-models` can only come from an overlay of stand-ins.
         args.stand_ins |= args.overlay && !args.explores && token.token.starts_with("im1:");
         let is_scheduled = is_instrumented(&args);
         if !is_scheduled && (request.gdb || request.trace.is_some()) {
-            let text =
-                "--gdb and --trace need the overlay's scheduler, and this replay uses stand-ins";
+            let text = "--gdb and --trace do not work in a replay that replaces std and tokio (--stand-ins)";
             return Err(UsageError(text.to_owned()).into());
         }
         let mut debugger = None;
@@ -65,6 +68,7 @@ impl<'a> Replay<'a> {
             token,
             is_scheduled,
             debugger,
+            build: args,
             built,
             test,
         })
@@ -128,7 +132,8 @@ fn read_token(argument: &str) -> anyhow::Result<ReplayToken> {
     } else {
         argument.to_owned()
     };
-    let refusal = "this is no replay token: it has the form NAME=.. or NAME+BUG=..";
+    let refusal =
+        "this is not a replay token: copy the NAME=.. or NAME+BUG=.. that the failure printed";
     ReplayToken::parse(&text).ok_or_else(|| UsageError(refusal.to_owned()).into())
 }
 

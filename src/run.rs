@@ -3,11 +3,13 @@
 use std::time::Instant;
 
 use anyhow::Context;
+use interlock_reports::internal::counted;
 use interlock_source::internal::{check_profile, selects_package, unmatched_target};
 use interlock_source::{LoadError, LoadOptions, Project, Sources, Workspace};
 
 use crate::args::WorkspaceArgs;
 use crate::config::{self, Settings};
+use crate::ending::{advised, retry};
 use crate::exit_code::UsageError;
 use crate::output::{print_stderr, progress};
 
@@ -22,7 +24,7 @@ pub(crate) fn read(options: &LoadOptions) -> anyhow::Result<(Sources, Settings)>
         let problem = format!("`{flag}` matches no target that is built with these features");
         return Err(UsageError(problem).into());
     }
-    let settings = config::load(&sources.project.root)?;
+    let settings = config::load(&sources.project.root).map_err(|error| advised(error, retry()))?;
     Ok((sources, settings))
 }
 
@@ -62,8 +64,9 @@ pub(crate) fn analyse(
     progress(
         args.quiet,
         &format!(
-            "analysed {name}: {} files, {} lines in {ms} ms",
-            coverage.n_files, coverage.n_lines
+            "analysed {name}: {}, {} in {ms} ms",
+            counted(coverage.n_files, "file"),
+            counted(coverage.n_lines, "line")
         ),
     );
     if let Some(hint) = workspace.features_hint() {
@@ -93,7 +96,7 @@ pub(crate) fn note_gaps(workspace: &Workspace) {
     let gaps = &workspace.coverage().unparsed;
     if gaps.len() > N_NAMED_MAX {
         print_stderr(&format!(
-            "note: {} parts were not read; `check --format full` names all",
+            "note: {} parts of the source could not be read; `check --format full` names all",
             gaps.len()
         ));
     }
@@ -121,7 +124,9 @@ pub(crate) fn note_manifests_below(error: &anyhow::Error) {
         let path = path
             .to_string_lossy()
             .replace(std::path::MAIN_SEPARATOR, "/");
-        print_stderr(&format!("note: one folder below: --manifest-path {path}"));
+        print_stderr(&format!(
+            "note: a subdirectory has a Cargo.toml: --manifest-path {path}"
+        ));
     }
     if let n_more @ 1.. = manifests.len().saturating_sub(N_MANIFESTS_MAX) {
         print_stderr(&format!("note: and {n_more} more"));

@@ -50,10 +50,11 @@ pub(crate) fn add_findings(
     };
     let counted = match first.coverage().n_bodies {
         0 => "counted",
-        _ => "not counted",
+        _ => "not counted in the totals",
     };
     remarks.push(format!(
-        "a second pass ({counted}) turned the other features on together; --each-feature reads more"
+        "code behind features that are off got a quick second pass ({counted}); --each-feature \
+         is more thorough"
     ));
     let gaps = second.coverage().unparsed.iter();
     let gaps = gaps.filter(|gap| !first.coverage().unparsed.contains(gap));
@@ -158,7 +159,10 @@ fn of_features(pass: &SecondPass, settings: &Settings, mut finding: Finding) -> 
     finding.message += &format!(" (with --features {})", features.join(","));
     finding.features = features;
     let (cap, reason) = match settings.is_before(RELEASE) {
-        true => (Level::Note, "the second pass is newer than `lints-as-of`"),
+        true => (
+            Level::Note,
+            "`lints-as-of` names a release that did not check features that are off",
+        ),
         false => (Level::Warn, "the feature is off"),
     };
     if finding.level > cap {

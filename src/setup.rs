@@ -5,11 +5,13 @@ use std::path::Path;
 use clap::CommandFactory;
 use clap_mangen::Man;
 use interlock_lints::{latest_release, lints};
+use interlock_reports::internal::NextCommand;
 use interlock_reports::{lock_order_table, order_table, visible};
 use interlock_source::Sources;
 
 use crate::args::{Cli, RootArgs, WorkspaceArgs};
 use crate::config::Settings;
+use crate::ending::{advised, command_line, print_next};
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::{print, print_stderr, write_file};
 use crate::{baseline, levels};
@@ -23,13 +25,20 @@ const OFFERED_LINT: &str = "unawaited-task-handle";
 /// releases will only be notes.
 pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
     let (sources, settings) = read(args)?;
+    let next = |purpose, command: &str| {
+        let mut words = vec![command.to_owned()];
+        words.extend(
+            args.manifest_path
+                .iter()
+                .map(|path| format!("--manifest-path={}", path.display())),
+        );
+        NextCommand::new(purpose, command_line(&words))
+    };
     if let Some(file) = settings.file {
-        return Err(UsageError(format!(
-            "{} has a configuration already; `config --show` prints it",
-            file.display()
-        ))
-        .into());
+        let problem = format!("{} has a configuration already", file.display());
+        return Err(advised(UsageError(problem), next("to print it", "config")));
     }
+
     let release = latest_release();
     let mut text = format!(
         "# Lints of later releases are notes until this is raised.\nlints-as-of = \"{release}\"\n\n\
@@ -44,7 +53,11 @@ pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
     );
     let file = crate::config::file_in(&sources.project.root);
     write_file(&file, &text)?;
-    print_stderr(&format!("wrote {}", file.display()));
+    print_stderr(&format!(
+        "wrote {}; edit it to set the levels of lints, and commit it",
+        file.display()
+    ));
+    print_next(&next("to look for bugs, here and as a step in CI", "check"));
     Ok(Outcome::Clean)
 }
 

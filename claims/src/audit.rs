@@ -354,7 +354,8 @@ fn add_history(result: &mut ClaimResult, workspace: &Workspace, means: &Means<'_
     };
     let (accepts, until) = (&decision.accepts, &decision.until);
     if VerdictKind::parse(accepts) != Some(result.verdict.kind()) {
-        let remark = format!("the override accepts only {accepts}, so it does not apply");
+        let remark =
+            format!("`[claim.override]` accepts only the verdict {accepts}, so it does not apply");
         result.remarks.push(Remark::new(remark));
     } else if until.as_str() < today {
         let remark = format!("the override expired after {until}");
@@ -374,7 +375,7 @@ fn blind_spots(coverage: &Coverage) -> Vec<String> {
         ),
         (
             coverage.n_receivers_unknown,
-            "calls named like an acquisition whose receiver has an unknown type",
+            "calls of methods such as `lock` on a value of unknown type",
         ),
         (coverage.n_calls_unknown, "calls whose target is not known"),
         (
@@ -385,7 +386,10 @@ fn blind_spots(coverage: &Coverage) -> Vec<String> {
             coverage.n_cfg_skipped,
             "items skipped because their `cfg` predicate is false",
         ),
-        (coverage.n_files_unreached, "files that no target reaches"),
+        (
+            coverage.n_files_unreached,
+            "files that no analysed target includes",
+        ),
         (
             coverage.n_build_scripts,
             "build scripts, which are not analysed",
@@ -397,12 +401,15 @@ fn blind_spots(coverage: &Coverage) -> Vec<String> {
         .map(|(n, what)| format!("{n} {what}"));
 
     let always = [
-        "code outside the workspace is taken to run only what it is given: not a panic hook, an allocator or a signal handler",
+        "dependencies are assumed to call only the code that is passed to them, and not a panic \
+         hook, an allocator or a signal handler",
         "code that a library's user supplies is not known: a type for a type parameter, a closure, or an implementation of a trait",
         "code that is only guessed to run (a stored closure, a value of unknown type, a call known only by its name) or that is generated counts only if it can reach the lock",
         "unsafe code, foreign functions and the output of derives are not followed",
-        "locks of one class are not told apart: a claim about a class holds for all of its instances",
-        "a task that nobody waits for is another root; a wait for a socket, a file or another lock is not followed to the other side",
+        "locks from one declaration are not told apart: a claim about a field covers that field \
+         in every instance",
+        "a task that nobody waits for is analysed apart from the code that spawns it; a wait \
+         for a socket, a file or another lock is not followed to the code that ends it",
     ];
     counted.chain(always.map(str::to_owned)).collect()
 }

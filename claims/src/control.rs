@@ -90,7 +90,9 @@ impl ControlVerdict {
     pub fn reason(&self) -> Option<&str> {
         match self {
             ControlVerdict::MadeFail => None,
-            ControlVerdict::AwaitsExecution => Some("no model or test passes without it"),
+            ControlVerdict::AwaitsExecution => {
+                Some("no model or test has passed before the bug is put back")
+            }
             ControlVerdict::DidNotFail(why)
             | ControlVerdict::CouldNotApply(why)
             | ControlVerdict::NotRun(why) => Some(why),
@@ -169,7 +171,7 @@ pub(crate) fn run(
     if let ControlVerdict::DidNotFail(why) = &mut verdict
         && unnoticed.iter().any(|(_, status)| *status == Status::Pass)
     {
-        why.push_str(" (under a control, only a definite counterexample counts)");
+        why.push_str(" (only a certain violation counts as catching it)");
     }
     let is_unresolved = |(_, status): &(usize, Status)| matches!(status, Status::Unresolved(_));
     if let ControlVerdict::DidNotFail(why) = &mut verdict
@@ -182,7 +184,8 @@ pub(crate) fn run(
         && let Some(assume) = hidden_by
     {
         verdict = ControlVerdict::DidNotFail(format!(
-            "the assumption `{}` on line {} covers the path of its counterexample, so it would hide the bug and does not count",
+            "the assumption `{}` on line {} declares the code with the bug harmless, so it \
+             would hide the bug if it came back",
             assume.about, assume.line
         ));
     }
@@ -248,7 +251,9 @@ fn all_unnoticed(unnoticed: &[(usize, Status)]) -> String {
         .iter()
         .map(|(idx, status)| with_control(*idx, status));
     match statuses.collect::<Vec<_>>() {
-        statuses if statuses.is_empty() => "no check passes without it".to_owned(),
+        statuses if statuses.is_empty() => {
+            "no check passes even before the bug is put back".to_owned()
+        }
         statuses => statuses.join("; "),
     }
 }
@@ -257,7 +262,7 @@ fn why_not_failed(check: usize, unnoticed: &[(usize, Status)], checks: &[CheckRe
     match unnoticed.iter().find(|(idx, _)| *idx == check) {
         Some((idx, status)) => with_control(*idx, status),
         None => format!(
-            "check {} is {} without it already",
+            "check {} has the result `{}` even before the bug is put back",
             check + 1,
             checks[check].outcome.status.word()
         ),
@@ -268,5 +273,9 @@ fn with_control(idx: usize, status: &Status) -> String {
     let why = status
         .reason()
         .map_or(String::new(), |why| format!(" ({why})"));
-    format!("check {} is {} with it{why}", idx + 1, status.word())
+    format!(
+        "check {} has the result `{}` with the bug put back{why}",
+        idx + 1,
+        status.word()
+    )
 }

@@ -50,7 +50,7 @@ pub trait Copies {
         _revision: &str,
         _tests: &[&TestCheck],
     ) -> Result<ChangedCopy, String> {
-        Err("these copies cannot keep tests".to_owned())
+        Err("the new tests cannot be added to a copy of the older code".to_owned())
     }
 
     /// Returns a copy of the target with new texts for `files`, in which only `tests` need to build.

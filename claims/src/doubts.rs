@@ -271,8 +271,8 @@ pub(crate) fn recorded(doubts: &[Doubt]) -> Vec<String> {
 /// Returns the block that records `doubts` in a check, with an introduction.
 pub(crate) fn recording_block(check: usize, doubts: &[Doubt], new: &[&Doubt]) -> Remark {
     let text = format!(
-        "check {check} has {} that the manifest does not record. Read the code; if it does no \
-         harm, replace the check's list with this one:",
+        "check {check} has {} (code that could hide the bug) that the manifest does not list. \
+         Read the code; if it does no harm, replace the check's list with this one:",
         counted(new.len(), "doubt")
     );
     let mut lines = Vec::from_iter(new.iter().map(|own| comment(&own.evidence.located())));
@@ -303,8 +303,9 @@ pub(crate) fn assuming_block(doubts: &[Doubt]) -> Option<Remark> {
     let tables: Vec<String> = assumptions.iter().map(table).collect();
     (!tables.is_empty()).then(|| {
         Remark::with_toml(
-            "to vouch for the doubts, paste this below the claim and give your reasons. To guard \
-             the claim without a proof, add `doubts = []` to its check instead:",
+            "if the code that could not be followed is harmless, paste this below the claim and \
+             give your reasons. To pass as GUARDED without a proof, add `doubts = []` to its \
+             check instead:",
             tables.join("\n"),
         )
     })
@@ -359,7 +360,7 @@ fn evidence(workspace: &Workspace, cause: &Cause) -> Evidence {
 
     let place = |step: &DoubtStep| Place::new(workspace, step.span, &step.item);
     let certainty =
-        Certainty::Assumed("what was not followed does what the claim denies".to_owned());
+        Certainty::Assumed("the code that could not be followed contains the bug".to_owned());
     let found = Evidence::new(certainty, place(first), message);
     steps[1..].iter().fold(found, |found, step| {
         let name = subject_name(&step.subject);

@@ -161,7 +161,11 @@ impl Draft {
             draft.claims.push(claim);
         }
         draft.left_out(n_over, "finding", "over the limit (`--limit`)");
-        draft.left_out(n_unnamed, "finding", "in no function that a symbol names");
+        draft.left_out(
+            n_unnamed,
+            "finding",
+            "outside any function that a manifest can name",
+        );
 
         match lock_order::claim(&analyses[0], &names) {
             Some(claim) => draft.claims.push(claim),
@@ -173,7 +177,7 @@ impl Draft {
     }
 
     fn left_out(&mut self, n: usize, noun: &str, why: &str) {
-        let remark = format!("left out: {} {why}", counted(n, noun));
+        let remark = format!("skipped {} {why}", counted(n, noun));
         self.remarks.extend((n > 0).then_some(remark));
     }
 

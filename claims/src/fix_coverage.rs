@@ -87,7 +87,7 @@ impl Piece {
                 Some(_) if controls.iter().copied().any(is_noticed) => claims.push(id.clone()),
                 Some(control) => {
                     gap = Some(format!(
-                        "its control in `{id}` {}",
+                        "undoing it in the claim `{id}` {}",
                         control.verdict.predicate()
                     ))
                 }
@@ -100,7 +100,7 @@ impl Piece {
             .find(|code| code.within == *function);
         let unclaimed = claims
             .is_empty()
-            .then(|| "no control sets it back".to_owned());
+            .then(|| "no claim tries undoing this change".to_owned());
         Piece {
             function: function.clone(),
             gap: gap.or(listed.map(|code| code.why.clone())).or(unclaimed),

@@ -317,7 +317,8 @@ impl Neighbours {
         });
         let doubt = |class| {
             format!(
-                "the claim speaks of `{class}`, and its checks of `{}`: name that lock in the title",
+                "the claim's text is about `{class}`, but its checks are about `{}`: name the \
+                 checked lock in the title",
                 checked[0]
             )
         };
@@ -419,7 +420,7 @@ impl Neighbours {
                     self.add_bug(context, (&name, namesake.span), why, Bearing::Elsewhere);
                 }
                 self.namesakes.insert(format!(
-                    "`{name}` has the same name as what a check names, and is no part of the claim"
+                    "`{name}` has the same name as a checked item, but the claim does not cover it"
                 ));
             }
         }
@@ -469,7 +470,7 @@ impl Neighbours {
                 .map_or(&finding.primary, |step| &step.place);
             if (is_same_bug && is_same_lock) || (is_hang && touches(finding, functions)) {
                 let why = format!(
-                    "the checks pass over a bug in `{}`: {}",
+                    "the checks miss a bug in `{}`: {}",
                     holder.item, finding.message
                 );
                 let is_followed = context

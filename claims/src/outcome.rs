@@ -268,11 +268,11 @@ impl Search {
                 Status::Unresolved(doubtful_reason(&doubts))
             }
             (None, [only], _) => Status::Unresolved(format!(
-                "a counterexample rests on an assumption: {}",
+                "a possible violation was found, but it depends on an assumption: {}",
                 only.message
             )),
             (None, [first, ..], _) => Status::Unresolved(format!(
-                "{} counterexamples rest on assumptions, the first: {}",
+                "{} possible violations were found, which depend on assumptions; the first: {}",
                 counterexamples.len(),
                 first.message
             )),
@@ -304,7 +304,7 @@ pub(crate) fn doubtful_reason(doubts: &[Doubt]) -> String {
         [] => String::new(),
         [only] => only.with_advice(),
         [first, ..] => format!(
-            "{} doubts, the first at {}",
+            "{} places could hide the bug, the first at {}",
             doubts.len(),
             first.with_advice()
         ),

@@ -121,7 +121,7 @@ pub struct RecordedControl {
 #[non_exhaustive]
 pub enum RecordError {
     /// The text is not JSON, or lacks a field.
-    #[error("not the record of one audit: {0}")]
+    #[error("not the saved results of one audit: {0}")]
     Json(#[from] serde_json::Error),
     /// The document has a later schema.
     #[error("it has schema {0}, and this version reads {known}", known = Record::SCHEMA)]

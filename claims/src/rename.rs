@@ -80,7 +80,7 @@ impl<'w> SourceNames<'w> {
                 old: old.to_owned(),
                 new,
             }),
-            false => Err(format!("the audit's target has nothing called `{new}`")),
+            false => Err(format!("the audited code has nothing called `{new}`")),
         }
     }
 

@@ -102,7 +102,7 @@ pub(crate) fn lock<'w>(analysis: &Analysis<'w>, name: &str) -> Result<&'w Acquis
                 .map(|lock| lock.lock.class.to_string())
                 .collect();
             Err(format!(
-                "`{name}` names {n} lock classes: `{}`",
+                "`{name}` matches {n} different locks: `{}`",
                 names.join("`, `")
             ))
         }

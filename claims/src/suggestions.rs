@@ -171,7 +171,7 @@ pub(crate) fn for_pattern(
     if let Some(other) = only(with_text(workspace, pattern)) {
         let other = symbol_of(workspace, other);
         return Some(format!(
-            "it stands in `{other}` now: write `edit = \"{other}\"`"
+            "that code is in `{other}` now: write `edit = \"{other}\"`"
         ));
     }
 

@@ -125,12 +125,11 @@ impl Verdict {
         match self {
             Verdict::Inconclusive(why) | Verdict::NotRun(why) => Some(why),
             Verdict::Guarded => Some(
-                "the code that was followed has no counterexample and every control is noticed, \
-                 but some calls were not followed",
+                "the checks pass, and fail when the bug is put back, but some calls could not be followed",
             ),
             Verdict::Lowered => Some(
-                "no check fails, but the claim has a new doubt or a control that is no longer \
-                 noticed",
+                "no check fails, but new code could hide the bug, or putting the bug back no \
+                 longer makes a check fail",
             ),
             Verdict::Verified | Verdict::Refuted | Verdict::Stale => None,
         }
@@ -312,7 +311,7 @@ fn check_doubts(checks: &[CheckResult]) -> Vec<String> {
             && check.outcome.sites.is_empty()
             && !check.is_executed
         {
-            doubts.push(format!("check {}: it looked at nothing", idx + 1));
+            doubts.push(format!("check {}: it found no code to examine", idx + 1));
         }
     }
     doubts
@@ -344,7 +343,7 @@ fn control_doubts(
         && !is_exempt(first)
         && controls.iter().all(|own| own.verdict == first.verdict)
     {
-        return vec![format!("no control was run: {why}")];
+        return vec![format!("the bug was not put back: {why}")];
     }
     let numbered = controls.iter().enumerate();
     numbered
@@ -381,7 +380,12 @@ fn unchallenged(checks: &[CheckResult], controls: &[ControlResult]) -> Vec<Strin
         .map(|(idx, _)| idx);
     let unchallenged = proofs.filter(|idx| !is_challenged(*idx, controls));
     unchallenged
-        .map(|idx| format!("no control made check {} fail", idx + 1))
+        .map(|idx| {
+            format!(
+                "check {} was never seen to fail with the bug put back",
+                idx + 1
+            )
+        })
         .collect()
 }
 
@@ -505,7 +509,11 @@ mod tests {
     fn a_pass_without_sites_is_inconclusive() {
         let mut check = presence(Status::Pass);
         check.outcome.sites.clear();
-        assert_verdict(&[check], &[], "INCONCLUSIVE: check 1: it looked at nothing");
+        assert_verdict(
+            &[check],
+            &[],
+            "INCONCLUSIVE: check 1: it found no code to examine",
+        );
     }
 
     #[test]
@@ -513,12 +521,12 @@ mod tests {
         assert_verdict(
             &[absence(Status::Pass)],
             &[],
-            "INCONCLUSIVE: no control made check 1 fail",
+            "INCONCLUSIVE: check 1 was never seen to fail with the bug put back",
         );
         assert_verdict(
             &[absence(Status::Pass), absence(Status::Pass)],
             &[made_fail(&[0])],
-            "INCONCLUSIVE: no control made check 2 fail",
+            "INCONCLUSIVE: check 2 was never seen to fail with the bug put back",
         );
     }
 

@@ -58,7 +58,7 @@ pub mod internal {
     pub use crate::audit::in_toto::pages_in_toto;
     pub use crate::audit::json::{audit_record, pages_json, records_agree};
     pub use crate::audit::junit::pages_junit;
-    pub use crate::audit::markdown::page_markdown;
+    pub use crate::audit::markdown::{page_brief, page_markdown};
     pub use crate::audit::report::{AuditPage, AuditReport, claim_override, claim_reason};
     pub use crate::audit::sarif::pages_sarif;
     pub use crate::audit::summary::pages_github_summary;
@@ -69,16 +69,14 @@ pub mod internal {
     pub use crate::explore::json::explore_json;
     pub use crate::explore::junit::explore_junit;
     pub use crate::explore::markdown::explore_markdown;
-    pub use crate::explore::report::{
-        ExploreReport, ExploredTest, NextCommand, SuiteStatus, TestStatus,
-    };
+    pub use crate::explore::report::{ExploreReport, ExploredTest, SuiteStatus, TestStatus};
     pub use crate::explore::text::{
         ExploreStyle, explore_end, explore_line, explore_start, explore_text,
     };
     pub use crate::findings::coverage_text::worth_of_silence;
     pub use crate::findings::github::{github, model_github};
     pub use crate::findings::gitlab::gitlab;
-    pub use crate::findings::human::human;
+    pub use crate::findings::human::{finding_text, human};
     pub use crate::findings::json::json_with_witnesses;
     pub use crate::findings::junit::junit;
     pub use crate::findings::markdown::markdown_with_witnesses;
@@ -90,9 +88,11 @@ pub mod internal {
     pub use crate::model::json::model_json;
     pub use crate::model::junit::model_junit;
     pub use crate::model::markdown::model_markdown;
+    pub use crate::model::result::model_result;
     pub use crate::model::text::{model_steps_text, model_text};
     pub use crate::model::words::STEPS_SHOWN;
     pub use crate::page::html;
+    pub use crate::text::next_command::NextCommand;
     pub use crate::text::plural::counted;
     pub use crate::text::visible::{visible_line, without_commands};
 }

@@ -15,8 +15,9 @@ pub(crate) struct AuditArgs {
     /// every audit in `audits/`
     #[arg(value_name = "MANIFEST")]
     pub(crate) manifest: Option<PathBuf>,
-    /// Draft the claims for this commit, or for the range `BASE..HEAD`, and decide them there;
-    /// builds and runs the tests that it adds, and tries faults on older tests that reach its changes
+    /// Write an audit of the fix in this commit, or in the range `BASE..HEAD`, and run it;
+    /// builds and runs the tests that it adds, and injects faults into older tests that reach its changes.
+    /// Without the fix, a test counts as hung after ten times its usual time, and at least 15s
     #[arg(long, value_name = "REV", conflicts_with_all = ["manifest", "target", "claims", "no_controls", "recorded"])]
     pub(crate) from_fix: Option<String>,
     /// With --from-fix: the workspace's Cargo.toml; by default the nearest above the current
@@ -52,7 +53,7 @@ pub(crate) struct AuditArgs {
     /// Save the verdicts in verdicts.json next to the manifest
     #[arg(long, conflicts_with_all = ["recorded", "claims", "no_controls", "no_run"])]
     pub(crate) record: bool,
-    /// Run only the static checks, and take controls, models and tests from verdicts.json; a claim
+    /// Check only the source, and take all other results from verdicts.json; a claim
     /// is STALE if its source has changed since
     #[arg(long, conflicts_with_all = ["no_controls", "no_run"])]
     pub(crate) recorded: bool,
@@ -63,7 +64,7 @@ pub(crate) struct AuditArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AuditCommand {
-    /// Compare an audit's verdicts in two records or commits
+    /// Compare an audit's verdicts in two saved results or commits
     Diff(AuditDiffArgs),
     /// Draft a manifest from today's findings and lock order, or from a commit that fixes a bug
     New(AuditNewArgs),
@@ -74,17 +75,17 @@ pub(crate) enum AuditCommand {
 /// The options that affect how claims are decided.
 #[derive(Args, Debug)]
 pub(crate) struct DecideArgs {
-    /// A local checkout of the target, if the manifest names a repository
+    /// A local checkout of the audited code, if the manifest names a repository
     #[arg(long, value_name = "DIR")]
     pub(crate) target: Option<PathBuf>,
     /// Enable a cfg in every analysed build, such as `loom` or `key="value"`;
     /// `not(debug_assertions)` disables one
     #[arg(long = "cfg", value_name = "CFG")]
     pub(crate) cfgs: Vec<String>,
-    /// Decide only the claim with this id; may be repeated
+    /// Check only the claim with this id; may be repeated
     #[arg(long = "claim", value_name = "ID")]
     pub(crate) claims: Vec<String>,
-    /// Check the claims without running their controls; no claim can be VERIFIED then
+    /// Check the claims without putting their bugs back; no claim can be VERIFIED then
     #[arg(long)]
     pub(crate) no_controls: bool,
     /// Do not build or run anything; claims that have a model or test are then NOT RUN
@@ -106,7 +107,7 @@ pub(crate) struct DecideArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct AuditDiffArgs {
-    /// A record or JSON report, or a git revision of the target to audit
+    /// A verdicts.json or JSON report, or a git revision to audit
     pub(crate) old: String,
     /// The same for the later state
     pub(crate) new: String,
@@ -141,7 +142,7 @@ pub(crate) struct AuditNewArgs {
     /// The largest number of claims about findings or changes, and of offered tests
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) limit: u16,
-    /// Do not print progress, and do not decide the claims in today's tree
+    /// Do not print progress, and do not check the new claims
     #[arg(long, short)]
     pub(crate) quiet: bool,
 }
@@ -157,7 +158,7 @@ pub(crate) struct AuditRenameArgs {
     /// every audit in `audits/`
     #[arg(long, value_name = "MANIFEST")]
     pub(crate) audit: Option<PathBuf>,
-    /// A local checkout of the target, if the manifest names a repository
+    /// A local checkout of the audited code, if the manifest names a repository
     #[arg(long, value_name = "DIR")]
     pub(crate) target: Option<PathBuf>,
     /// Show the edit without making it

@@ -218,7 +218,8 @@ impl TargetArgs {
         let has_tests =
             self.tests || self.benches || !self.test.is_empty() || !self.bench.is_empty();
         has_tests.then(|| {
-            "code under `cfg(not(test))` is left out; a run that selects no test reads it"
+            "code under `cfg(not(test))` was not analysed, because tests or benchmarks are \
+             selected; run again without them to check it"
                 .to_owned()
         })
     }

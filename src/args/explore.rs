@@ -46,10 +46,10 @@ pub(crate) struct ExploreArgs {
     /// The seed of the schedules; the same seed gives the same verdicts [default: 0]
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
-    /// Each test's budget of executions [default: up to 1000, fewer for a long test]
+    /// How often each test runs [default: up to 1000, fewer for a long test]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     pub(crate) executions: Option<u64>,
-    /// Each test's budget of steps, over all its executions [default: 10000000]
+    /// The most steps, such as lock and atomic operations, over all runs of a test [default: 10000000]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     pub(crate) steps: Option<u64>,
     /// Give up a test that has not used its budget after this long [default: 10m]

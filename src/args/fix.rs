@@ -9,7 +9,7 @@ use super::{LevelArgs, WorkspaceArgs};
 /// The options that let `check` edit the source.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct FixArgs {
-    /// Edit the source to remove the findings that a known rewrite mends, then report the rest
+    /// Edit the source to remove the findings that have an automatic fix, then report the rest
     #[arg(long, conflicts_with_all = ["propose", "each_feature"])]
     pub(crate) fix: bool,
     /// With --fix: print the edits as a unified diff instead of the report, and change no file
@@ -32,7 +32,7 @@ pub(crate) struct WhyArgs {
     /// a column is ignored
     #[arg(value_name = "FILE:LINE")]
     pub(crate) place: String,
-    /// The lint's id; by default every lint
+    /// The lint's name; by default every lint
     pub(crate) lint: Option<String>,
     #[command(flatten)]
     pub(crate) workspace: WorkspaceArgs,

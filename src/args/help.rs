@@ -5,14 +5,11 @@ use clap::{Command, CommandFactory};
 use super::Cli;
 
 const COMMANDS: [(&str, &str); 5] = [
-    ("Find bugs", "check explain why baseline"),
-    ("Record a run", "test run build"),
-    ("Investigate a bug", "prove hang graph"),
-    ("Verify a fix", "audit model"),
-    (
-        "Set up and look up",
-        "init config lints models completions man",
-    ),
+    ("Start with these", "check test audit"),
+    ("Then", "explain graph init"),
+    ("Work with findings", "baseline why prove"),
+    ("Investigate a program", "run build hang model"),
+    ("Look up", "config lints models completions man"),
 ];
 
 /// The groups of flags. Any other flag is its command's own, and is listed first.

@@ -15,7 +15,7 @@ const FLAGS: [(&str, char, Level, &str); 3] = [
         "deny",
         'D',
         Level::Deny,
-        "Make a lint deny what it is sure of; `-D warnings` is `--fail-on warn`",
+        "Make a lint fail the run where it is sure of a bug; `-D warnings` is `--fail-on warn`",
     ),
 ];
 

@@ -22,7 +22,7 @@ pub(crate) struct ModelArgs {
 pub(crate) enum ModelCommand {
     /// Print each model's question and search strategy, from its source where possible
     List(ModelListArgs),
-    /// Run models and their twins, each in its own process, or merge the shards of such a run
+    /// Run the models, and run them again with each known bug (twin) switched on
     Run(ModelRunArgs),
     /// Run the single execution that a failure's replay token describes, and print its steps
     Replay(ModelReplayArgs),
@@ -79,7 +79,7 @@ pub(crate) struct ModelBuildArgs {
     pub(crate) only_aimed: bool,
     #[command(flatten)]
     pub(crate) search: OverlaySearchArgs,
-    /// With --overlay: build against shuttle's stand-ins for std and tokio, as on systems other than
+    /// With --overlay: build against shuttle's replacements for std and tokio, as on systems other than
     /// x86-64 and aarch64 Linux
     #[arg(long, requires = "overlay", conflicts_with = "OverlaySearchArgs")]
     pub(crate) stand_ins: bool,
@@ -98,7 +98,8 @@ pub(crate) struct ModelBuildArgs {
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
 #[group(requires = "overlay")]
 pub(crate) struct OverlaySearchArgs {
-    /// With --overlay: the number of sampled schedules per test [default: 1000]
+    /// With --overlay: the number of random schedules per test, to which a systematic search adds
+    /// more; by default 1000, or as few as 100 while tests share --suite-budget
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) schedules: Option<u64>,
     /// With --overlay: do not sample, but run every order of the steps with at most this many
@@ -227,10 +228,10 @@ pub(crate) struct ModelOutputArgs {
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ModelLimitArgs {
-    /// Time budget for each model, twin and test, such as 90s or 5m [default: 60s]
+    /// Time budget for each model and test, such as 90s or 5m [default: 60s]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     pub(crate) budget: Option<Duration>,
-    /// Stop a process that shows no sign of life for this long, with the verdict `hung`
+    /// Stop a process that shows no sign of life for this long, as hung
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration)]
     pub(crate) hang_after: Duration,
     /// Stop a process that uses more memory than this (monitored on Linux only)
@@ -296,7 +297,7 @@ pub(crate) struct ModelRunArgs {
     /// Do not build or run anything: merge the JSON lines of all shards, and report what is missing
     #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with_all = ["names", "all", "shard", "jobs"])]
     pub(crate) merge: Vec<PathBuf>,
-    /// Also print the steps of twins that were caught, and each overlaid test with its notes
+    /// Also print the steps of known bugs that were caught; with --overlay, list each test with its notes
     #[arg(long, short)]
     pub(crate) verbose: bool,
     #[command(flatten)]

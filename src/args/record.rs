@@ -48,7 +48,7 @@ pub(crate) struct RunArgs {
     /// The lowest level that makes the command fail: note, warn or deny (the default)
     #[arg(long, value_name = "LEVEL")]
     pub(crate) fail_on: Option<String>,
-    /// List the nestings that ran and that the source's lock graph lacks
+    /// List the pairs of locks that the run held together, but that reading the source missed
     #[arg(long)]
     pub(crate) stats: bool,
     #[command(flatten)]

@@ -44,7 +44,7 @@ impl Change {
         let shown = folder.display();
         let repository = repository_root(folder).ok_or_else(|| {
             UsageError(format!(
-                "--from-fix needs git, and {shown} is in no repository"
+                "--from-fix needs git, and {shown} is not in a git repository"
             ))
         })?;
         git(repository, &["--version"])
@@ -130,7 +130,7 @@ fn ends(repository: &Path, revision: &str) -> Result<(String, String), UsageErro
     let resolved = |name: &str| {
         let unknown = || {
             problem(
-                format!("`{name}` is no git revision of {}", repository.display()),
+                format!("`{name}` is not a git revision of {}", repository.display()),
                 "",
             )
         };

@@ -13,7 +13,7 @@ use interlock_claims::{
 };
 use interlock_model_runner::internal::CargoFlags;
 use interlock_reports::Provenance;
-use interlock_reports::internal::AuditReport;
+use interlock_reports::internal::{AuditReport, counted};
 use interlock_source::internal::{RealPath, check_profile, profile_cfg};
 use interlock_source::{LoadError, LoadOptions, Sources, Workspace};
 
@@ -300,7 +300,11 @@ fn analyse_builds(
         let workspace = analyse(build, root)?;
         let coverage = workspace.coverage();
         let (name, files, lines) = (workspace.name(), coverage.n_files, coverage.n_lines);
-        let message = format!("analysed {name}: {files} files, {lines} lines");
+        let message = format!(
+            "analysed {name}: {}, {}",
+            counted(files, "file"),
+            counted(lines, "line")
+        );
         progress(args.quiet, &message);
         Ok(workspace)
     });
@@ -361,7 +365,7 @@ pub(super) fn load(build: &Build, root: &Path) -> anyhow::Result<Sources> {
         true => Sources::load(&options),
         false => Sources::load_packages(&options, &build.packages),
     };
-    let sources = sources.context("failed to load the audit's target")?;
+    let sources = sources.context("failed to load the audited workspace")?;
     check_profile(&sources.project.root, &options).map_err(anyhow::Error::msg)?;
     let is_loaded = |name: &&String| {
         sources
@@ -371,7 +375,7 @@ pub(super) fn load(build: &Build, root: &Path) -> anyhow::Result<Sources> {
             .any(|own| own.name == **name)
     };
     if let Some(name) = build.packages.iter().find(|name| !is_loaded(name)) {
-        return Err(UsageError(format!("the audit's target has no package `{name}`")).into());
+        return Err(UsageError(format!("the audited workspace has no package `{name}`")).into());
     }
     Ok(sources)
 }
@@ -381,7 +385,9 @@ fn described(at: &Progress<'_>) -> String {
     match at.activity {
         Activity::Check(check) => format!("claim {number}/{n_claims} {claim}: check {check}"),
         Activity::Control(control) => {
-            format!("claim {number}/{n_claims} {claim}: control {control}, the bug put back")
+            format!(
+                "claim {number}/{n_claims} {claim}: checking with the bug put back (control {control})"
+            )
         }
     }
 }

@@ -3,13 +3,14 @@
 use std::path::Path;
 
 use interlock_claims::{AuditDiff, Record};
-use interlock_reports::internal::audit_record;
+use interlock_reports::internal::{NextCommand, audit_record};
 use interlock_reports::{audit_diff_json, audit_diff_markdown};
 
 use super::decide::Decider;
 use super::manifests::{Selection, read_record};
 use crate::args::AuditDiffArgs;
 use crate::documents::targets;
+use crate::ending::{command_line, print_next};
 use crate::exit_code::{Outcome, UsageError};
 
 type Renderer = fn(&AuditDiff<'_>) -> String;
@@ -32,6 +33,18 @@ pub(super) fn run(args: &AuditDiffArgs) -> anyhow::Result<Outcome> {
     for target in targets {
         target.write(&(target.format)(&diff))?;
     }
+    if diff.exit_code() != 0 {
+        let mut words = vec!["audit".into()];
+        words.extend(
+            args.manifest
+                .exists()
+                .then(|| args.manifest.to_string_lossy()),
+        );
+        print_next(&NextCommand::new(
+            "to see the evidence in your working tree",
+            command_line(&words),
+        ));
+    }
     Ok(super::outcome(diff.exit_code()))
 }
 
@@ -43,7 +56,7 @@ fn state(
 ) -> anyhow::Result<Option<Record>> {
     let (file, ids) = (Path::new(name), &args.decide.claims);
     if file.is_file() || name.ends_with(".json") {
-        let missing = || UsageError(format!("there is no record {name}"));
+        let missing = || UsageError(format!("there are no saved audit results at {name}"));
         let mut record = read_record(file)?.ok_or_else(missing)?;
         record
             .claims

@@ -47,7 +47,7 @@ impl Trial<'_> {
         let Some(idx) = control.and_then(|control| control.failed_checks.first()) else {
             let why = control.and_then(|control| control.verdict.reason());
             self.fix.remark(format!(
-                "left out: {} with faults, because none was shown to fail at the parent: {}",
+                "skipped {}: even with injected faults, none was shown to fail before the fix: {}",
                 counted(tests.len(), "older test"),
                 why.unwrap_or_default()
             ));
@@ -71,13 +71,14 @@ impl Trial<'_> {
         }
         if let Some(n_over @ 1..) = tests.len().checked_sub(self.fix.limit) {
             self.fix.remark(format!(
-                "left out: {} with faults, over the limit (`--limit`)",
+                "skipped fault injection for {}; raise `--limit` to try more",
                 counted(n_over, "older test")
             ));
             tests.truncate(self.fix.limit);
         }
         print_stderr(&format!(
-            "note: trying faults on {} that may reach the changed code; --no-run skips this",
+            "note: injecting faults, such as failed writes, into {} that may reach the changed \
+             code; --no-run skips this",
             counted(tests.len(), "test")
         ));
 
@@ -95,7 +96,8 @@ impl Trial<'_> {
                 passing.push(test);
             } else {
                 self.fix.remark(format!(
-                    "left out: the test `{}`, because it does not pass with faults at the fix: {}",
+                    "skipped the test `{}`, because it does not pass with injected faults even \
+                     after the fix: {}",
                     test.check.name,
                     claim_reason(&result).unwrap_or_default()
                 ));

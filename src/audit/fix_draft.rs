@@ -7,6 +7,7 @@ use anyhow::Context;
 use interlock_claims::internal::{Build, DraftedFix};
 use interlock_claims::shell_word;
 use interlock_model_runner::can_instrument;
+use interlock_reports::internal::NextCommand;
 use interlock_source::internal::{LineState, RealPath, discover};
 use interlock_source::{LoadError, LoadOptions, Project, Workspace};
 
@@ -21,6 +22,7 @@ use super::reaching_tests::{may_meet_fault, reaching_tests};
 use super::tree_copy::{Origin, Snapshot, TreeCopy};
 use super::tree_files::{Extent, normalised, relative};
 use crate::args::PackageArgs;
+use crate::ending::{command_line, print_next};
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::{print_stderr, progress};
 
@@ -240,7 +242,7 @@ impl FixDraft {
         let (build, after) = (needed.build, analysed(needed.sources)?);
         crate::run::note_gaps(&after);
         if build != given {
-            print_stderr(&format!("note: the changed code is read with {build}"));
+            print_stderr(&format!("note: the changed code is analysed with {build}"));
         }
 
         let mut copies = match &tree.snapshot {
@@ -329,7 +331,7 @@ impl FixDraft {
                 .count();
             let why = "because neither they nor the changed code run threads or tasks";
             remarks.extend((n_plain > 0).then(|| {
-                format!("left out: {n_plain} of the added tests, {why}; `--test NAME` tries one")
+                format!("skipped {n_plain} of the added tests, {why}; `--test NAME` tries one")
             }));
         }
         for name in request.tests {
@@ -351,7 +353,7 @@ impl FixDraft {
             reaching.sort_by_key(|test| !test.is_concurrent);
             if !unbuilt.is_empty() {
                 remarks.push(format!(
-                    "left out: {} of the older tests, which `cargo test` does not build here",
+                    "skipped {} of the older tests, which `cargo test` does not build here",
                     unbuilt.len()
                 ));
             }
@@ -387,6 +389,15 @@ impl FixDraft {
             return Some(Outcome::NothingAnalysed);
         }
         print_stderr(&self.why_empty());
+        print_next(&if self.change.files.is_empty() {
+            NextCommand::new("to find the commit", "git log --oneline -- '*.rs'")
+        } else {
+            let range = format!("{:.12}..HEAD", self.change.parent);
+            NextCommand::new(
+                "once you have committed such a test",
+                command_line(&["audit", "--from-fix", &range]),
+            )
+        });
         Some(Outcome::Undecided)
     }
 
@@ -394,8 +405,8 @@ impl FixDraft {
         let range = self.change.range();
         if self.change.files.is_empty() {
             return format!(
-                "{range} changes no Rust file, so there is no manifest\n\
-                 next: name the commit that has the fix, or the whole pull request as BASE..HEAD"
+                "{range} changes no Rust file, so no audit was written\n\
+                 help: name the commit that has the fix, or the whole pull request as BASE..HEAD"
             );
         }
         let tests = match self.tests.written.len() {
@@ -423,18 +434,18 @@ impl FixDraft {
                 format!("`{}`", own.symbol)
             });
         format!(
-            "no static check distinguishes the fix from its parent, and no test does, so there is no manifest\n\
+            "found no check or test that fails before this change and passes after it, so no audit was written\n\
              tried, for {range} with {build}:\n  \
              - findings that the change removes, and locks whose order it changes\n  \
              - joins, signals, guards and atomic accesses: {events}\n  \
              - tests that it adds: {tests}\n\
-             next, one of:\n  \
+             you can:\n  \
              - commit a test that fails or hangs without the fix: one that runs {subject} beside the thread or task \
-             that it meets, and waits for both; then run `cargo interlock audit --from-fix {parent:.12}..HEAD`\n  \
-             - name an existing test with `--test NAME`; `cargo interlock model run --overlay` at the parent may find one\n  \
+             that it meets, and waits for both\n  \
+             - name an existing test with `--test NAME`; `cargo interlock test --explore` before the fix may find one\n  \
              - if the fix takes several commits, name them all as BASE..HEAD\n  \
-             - at the parent, `cargo interlock why FILE:LINE` says why no lint sees the bug\n  \
-             - write the claim yourself, with the control `commit = \"{parent:.12}\"`",
+             - on the code before the fix, `cargo interlock why FILE:LINE` says why no lint sees the bug\n  \
+             - write the claim yourself, and put the bug back with `commit = \"{parent:.12}\"`",
             build = self.build,
             parent = self.change.parent,
         )

@@ -92,7 +92,7 @@ impl<'a> Trial<'a> {
             self.add(test, host, n_static)?;
         }
         if let Some(n_over @ 1..) = self.n_builds.checked_sub(N_BUILDS_MAX) {
-            self.fix.remark(format!("left out: {n_over} of {} runs of a test with one function set back, to save builds", self.n_builds));
+            self.fix.remark(format!("to save build time, skipped {n_over} of {} test runs that each undo the fix in one function", self.n_builds));
         }
         make_ids_unique(&mut self.fix.drafted.draft);
         Ok(())
@@ -141,7 +141,7 @@ impl<'a> Trial<'a> {
                     .written
                     .extend(names.into_iter().map(|name| module.named(name))),
                 Err(why) => fix.remark(format!(
-                    "left out: the tests that macros declare in {}: {why}",
+                    "skipped the tests that macros declare in {}: {why}",
                     module.file
                 )),
             }
@@ -235,7 +235,11 @@ impl<'a> Trial<'a> {
                 || test.is_concurrency_bug
                 || self.fix.has_piece())
         {
-            self.fix.remark(format!("left out: the test `{}`, because it runs one thread and does not hang, and no synchronisation has changed", found.check.name));
+            self.fix.remark(format!(
+                "skipped the test `{}`, because it runs one thread and does not hang, and no \
+             synchronisation has changed",
+                found.check.name
+            ));
             return Ok(());
         }
 
@@ -324,25 +328,29 @@ fn why_left_out(claim: &DraftClaim, result: &ClaimResult) -> String {
     let reason = || claim_reason(result).unwrap_or_default();
     let why = match at_fix.and_then(|own| own.reason()) {
         _ if ended_at_parent(result, &ExecutionResult::Passed) => {
-            "it passes at the parent too, also under the overlay".to_owned()
+            "it passes before the fix too, even under many schedules".to_owned()
         }
-        Some(why) => format!("it has no result at the fix: {why}"),
-        None if result.verdict == Verdict::Refuted => format!("it fails at the fix: {}", reason()),
+        Some(why) => format!("it gives no result after the fix: {why}"),
+        None if result.verdict == Verdict::Refuted => {
+            format!("it still fails after the fix: {}", reason())
+        }
         None => format!(
-            "it has no result at the parent: {}",
+            "it gives no result before the fix: {}",
             at_parent.unwrap_or_default()
         ),
     };
     match claim.check {
         Method::FaultTest(..) if ended_at_parent(result, &ExecutionResult::Passed) => {
-            format!("left out: the test `{name}`, because {why} and with faults")
+            format!("skipped the test `{name}`, because {why} and with injected faults")
         }
         Method::FaultTest(..) => format!(
-            "left out: the test `{name}`, because it passes at the parent too, and with faults {why}"
+            "skipped the test `{name}`, because it passes before the fix too, and with injected \
+             faults {why}"
         ),
         Method::OverlaidTest(_) if !ended_at_parent(result, &ExecutionResult::Passed) => format!(
-            "left out: the test `{name}`, because it passes at the parent too, and under the overlay {why}"
+            "skipped the test `{name}`, because it passes before the fix too, and under many \
+             schedules {why}"
         ),
-        _ => format!("left out: the test `{name}`, because {why}"),
+        _ => format!("skipped the test `{name}`, because {why}"),
     }
 }

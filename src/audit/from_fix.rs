@@ -26,9 +26,10 @@ const STAMP: &str = "# Unless this file is edited, `audit --from-fix` may draft 
 
 pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow::Result<Outcome> {
     if args.record && args.out.is_none() {
-        return Err(
-            UsageError("--record needs a manifest on disk: add --out DIR".to_owned()).into(),
-        );
+        return Err(UsageError(
+            "--record saves the results beside audit.toml, so it needs --out DIR".to_owned(),
+        )
+        .into());
     }
     let request = Request {
         manifest_path: args.manifest_path.as_deref(),
@@ -66,8 +67,8 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
         files: vec![(loaded.file, loaded.argument)],
     };
     outputs.write(&selection, &decided, &Vec::new())?;
-    super::summarise(&decided[0].audit, &loaded.terms, &decided[0].whole_command);
-    Ok(super::outcome_of(&decided, args))
+    super::summarise(&decided[0].audit, &loaded.terms);
+    Ok(super::conclude(&decided, args))
 }
 
 fn parsed(file: &str, text: &str) -> anyhow::Result<Manifest> {
@@ -94,11 +95,11 @@ fn refuse_foreign(folder: &Path, change: &Change) -> anyhow::Result<()> {
         .and_then(|own| own.split(' ').next());
     let why = match parent.filter(|parent| stamp(body, parent).is_ok_and(|own| own == last)) {
         Some(parent) if change.parent.starts_with(parent) => return Ok(()),
-        Some(_) => "guards another fix",
+        Some(_) => "belongs to another fix",
         None => "was edited, or not written by this command",
     };
     Err(UsageError(format!(
-        "{} {why}: decide it with `cargo interlock audit {}`, remove it, or choose another --out",
+        "{} {why}: run it with `cargo interlock audit {}`, remove it, or choose another --out",
         file.display(),
         shell_word(&folder.to_string_lossy())
     ))
@@ -123,7 +124,7 @@ fn manifest(fix: &FixDraft, out: Option<&Path>) -> anyhow::Result<Loaded> {
         name = name_of(&file);
         let (file, folder) = (file.display(), shell_word(&folder.to_string_lossy()));
         print_stderr(&format!(
-            "wrote {file}: commit it, and `cargo interlock audit {folder}` guards the fix"
+            "wrote {file}: commit it, and `cargo interlock audit {folder}` will fail if the bug returns"
         ));
     }
     let (manifest, mut terms) = parse_with_terms(&file.display().to_string(), &text)
@@ -150,8 +151,8 @@ fn with_provenance(
     let checkout = match &fix.snapshot {
         Some(snapshot) => {
             print_stderr(&format!(
-                "note: the verdicts are those of commit {:.12}, which the working tree differs from; decide \
-                 a saved manifest again before you commit it, since the code may have moved",
+                "note: these results are for commit {:.12}, and your working tree differs from \
+                 it; if you save the audit, run it again before you commit it",
                 snapshot.commit
             ));
             audit.target.root.clone_from(&fix.root);

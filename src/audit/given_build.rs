@@ -61,5 +61,5 @@ pub(super) fn cargo_flags(
 
 fn members(selection: &PackageArgs, root: &Path) -> anyhow::Result<Vec<String>> {
     let project = discover(&load_options(&Build::default(), root));
-    Ok(selection.members(&project.context("failed to load the audit's target")?)?)
+    Ok(selection.members(&project.context("failed to load the audited workspace")?)?)
 }

@@ -54,7 +54,7 @@ pub(super) fn keep_tests(
         let manifest = package.folder.join("Cargo.toml");
         ensure!(
             then.contains_key(&manifest) || tests.iter().all(|own| own.target.package.is_none()),
-            "the commit has no package `{}` in today's place",
+            "in that commit, the package `{}` is missing or in another directory",
             package.name
         );
         keep_code(then, today, (package, &names));

@@ -2,15 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow};
 use interlock_claims::internal::{Manifest, Terms, parse_with_terms};
 use interlock_claims::{Method, Record, TargetSource};
+use interlock_reports::internal::NextCommand;
 use interlock_source::internal::RealPath;
 
 use super::given_build::{extend_build, select_packages};
 use super::moved_target::follow_target;
 use crate::args::DecideArgs;
 use crate::config::suggestion;
+use crate::ending::{advised, retry};
 use crate::exit_code::UsageError;
 use crate::input::{read_optional, read_text};
 
@@ -61,11 +63,16 @@ impl Selection {
                 return Ok(Selection { folder, files });
             }
         }
-        bail!(
-            "there is no audit manifest {}; name one or its folder, or draft one from the commit that \
-             fixed a bug: `cargo interlock audit --from-fix HEAD`",
-            file.display()
-        )
+        Err(advised(
+            anyhow!(
+                "there is no audit manifest {}; name one or its folder",
+                file.display()
+            ),
+            NextCommand::new(
+                "to write one from the commit that fixed a bug",
+                "cargo interlock audit --from-fix HEAD",
+            ),
+        ))
     }
 
     /// Reads every manifest. Among several audits, one is skipped if its target is a repository
@@ -73,7 +80,8 @@ impl Selection {
     pub(super) fn load(&self, args: &DecideArgs) -> anyhow::Result<(Vec<Loaded>, Skipped)> {
         let (mut audits, mut skipped) = (Vec::new(), Vec::new());
         for (file, argument) in &self.files {
-            let loaded = Loaded::read(file, argument, args)?;
+            let loaded =
+                Loaded::read(file, argument, args).map_err(|error| advised(error, retry()))?;
             match loaded.root(args) {
                 Err(UsageError(why)) if self.folder.is_some() => skipped.push((loaded.name, why)),
                 _ => audits.push(loaded),
@@ -181,7 +189,8 @@ impl Loaded {
             (Some(given), _) => Ok(given.to_owned()),
             (None, TargetSource::Path(path)) => Ok(folder.join(path)),
             (None, TargetSource::Commit { repository, commit }) => Err(UsageError(format!(
-                "the target is {repository} at {commit}: check that commit out and name the folder with --target DIR"
+                "this audit is about {repository} at {commit}: check that commit out and name \
+                 the folder with --target DIR"
             ))),
         }
     }

@@ -7,7 +7,7 @@ use anyhow::Context;
 use interlock_claims::internal::{Build, Manifest, Terms, parse_with_terms, run_with_listings};
 use interlock_claims::{Draft, Head, Means};
 use interlock_lints::internal::join_places;
-use interlock_reports::internal::audit_draft;
+use interlock_reports::internal::{NextCommand, audit_draft};
 use interlock_source::internal::RealPath;
 use interlock_source::{SourceFile, Workspace};
 
@@ -18,6 +18,7 @@ use super::manifests::MANIFEST;
 use super::tree_copy::TreeCopy;
 use super::tree_files::relative;
 use crate::args::{AuditNewArgs, LevelArgs};
+use crate::ending::print_next;
 use crate::exit_code::{Outcome, UsageError};
 use crate::git::{commit_of, git, repository_root};
 use crate::levels::Levels;
@@ -62,7 +63,11 @@ fn of_findings(args: &AuditNewArgs, mut build: Build) -> anyhow::Result<Outcome>
         print_stderr(&format!("note: {remark}"));
     }
     if draft.claims.is_empty() {
-        print_stderr("nothing to claim, so there is no manifest");
+        print_stderr("found nothing that an audit could check, so no audit.toml was written");
+        print_next(&NextCommand::new(
+            "once you have committed a fix",
+            "cargo interlock audit --from-fix HEAD",
+        ));
         return Ok(Outcome::Undecided);
     }
     let manifest = write(args, &draft, (&root, &build))?;
@@ -103,7 +108,7 @@ fn of_fix(args: &AuditNewArgs, revision: &str, build: Build) -> anyhow::Result<O
             show_verdicts(&manifest, &today, copies.with_analysis_of(&mut fix.copies));
         }
         Err(error) => crate::output::print_stderr_lines(&format!(
-            "note: today's tree has no verdicts: {error:#}"
+            "note: the new audit could not be run on your working tree: {error:#}"
         )),
     }
     Ok(Outcome::Clean)
@@ -162,11 +167,11 @@ fn first_draft(today: &Workspace, levels: &Levels, limit: usize) -> Draft {
 
 /// Prints the verdict of each claim in the working tree, with the audit's advice.
 fn show_verdicts((manifest, terms): &(Manifest, Terms), today: &Workspace, mut copies: TreeCopy) {
-    print_stderr("verdicts in today's tree:");
+    print_stderr("verdicts for your working tree:");
     let means = Means {
         copies: Some(&mut copies),
         ..Means::default()
     };
     let (audit, _) = run_with_listings((manifest, terms), &[today], means, &mut |_| ());
-    super::summarise(&audit, terms, "cargo interlock audit");
+    super::summarise(&audit, terms);
 }

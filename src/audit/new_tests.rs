@@ -179,7 +179,7 @@ pub(super) fn checks(
             "" => format!("a macro in {}", file.name),
             path => format!("the test `{path}`"),
         };
-        remarks.push(format!("left out: {what}, because {why}"));
+        remarks.push(format!("skipped {what}, because {why}"));
     }
     Ok((checks, remarks))
 }

@@ -16,7 +16,7 @@ impl FixDraft {
         tests.sort_by_key(|test| (!test.is_named, !test.is_concurrent));
         if let Some(n_over @ 1..) = tests.len().checked_sub(self.limit) {
             self.remark(format!(
-                "left out: {} over the limit (`--limit`)",
+                "skipped {} over the limit (`--limit`)",
                 counted(n_over, "test")
             ));
         }
@@ -36,7 +36,7 @@ impl FixDraft {
         tests.retain(|(test, _)| has_piece || test.is_concurrent || test.is_named);
         if tests.len() < n_all {
             self.remark(format!(
-                "left out: tests that run one thread or come from a macro; {command} tries them"
+                "skipped the tests that run one thread or come from a macro; {command} tries them"
             ));
         }
         if tests.is_empty() {
@@ -51,7 +51,8 @@ impl FixDraft {
         list.extend(tests.into_iter().map(|(_, claim)| claim));
         make_ids_unique(draft);
         print_stderr(&format!(
-            "note: the added tests are {state} untried; {command} runs them and keeps those that notice the bug"
+            "note: the added tests are {state} in the draft, but were not run; {command} runs \
+             them and keeps those that catch the bug"
         ));
     }
 

@@ -28,7 +28,7 @@ const KEYWORDS: [&str; 11] = [
     "use",
 ];
 
-const UNREAD: &str = "the audited build does not read this change";
+const UNREAD: &str = "this change is in code that the audited build leaves out";
 
 /// A changed file in the tree of the fix.
 pub(super) struct FixedFile<'a> {

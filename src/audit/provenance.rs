@@ -48,11 +48,11 @@ impl Checkout {
         let mut differences = Vec::new();
         match (&commit, wanted) {
             (None, Some(wanted)) => differences.push(format!(
-                "git does not know the target: nothing shows that it is at `{wanted}`"
+                "the audited code is not in git, so it is not known to be at `{wanted}`"
             )),
             (Some(commit), Some(wanted)) if resolved(wanted).as_ref() != Some(commit) => {
                 differences.push(format!(
-                    "the manifest names commit `{wanted}`, and the target is at `{commit}`"
+                    "the manifest names commit `{wanted}`, but the audited code is at `{commit}`"
                 ));
             }
             _ => {}

@@ -36,10 +36,7 @@ pub(super) fn run(args: &AuditRenameArgs) -> anyhow::Result<Outcome> {
         let loaded = Loaded::plain(file, argument, target)?;
         let root = match loaded.root_or(target) {
             Err(UsageError(why)) if selection.folder.is_some() => {
-                print_stderr(&format!(
-                    "note: the audit {} is left out: {why}",
-                    loaded.name
-                ));
+                print_stderr(&format!("note: skipped the audit {}: {why}", loaded.name));
                 continue;
             }
             root => root?,
@@ -80,7 +77,9 @@ pub(super) fn run(args: &AuditRenameArgs) -> anyhow::Result<Outcome> {
             )
             .into());
         }
-        print_stderr("no rename was found; `cargo interlock audit rename OLD NEW` states one");
+        print_stderr(
+            "no rename was detected; give the names with `cargo interlock audit rename OLD NEW`",
+        );
     }
     for (loaded, old, edited) in &edits {
         edited.show(loaded, old)?;
@@ -156,7 +155,8 @@ impl Edited {
             )
         }) {
             print_stderr(
-                "note: a control's commit or patch keeps the old names: replace that control, or set `strict = false` in `[audit]`",
+                "note: a commit or patch that puts the bug back still uses the old names: \
+                 replace that `[[claim.control]]`, or set `strict = false` in `[audit]`",
             );
         }
         let path = loaded

@@ -93,7 +93,7 @@ impl Origin {
     /// Returns the checkout's root, and its path below the top.
     fn repository(&self) -> anyhow::Result<(&Path, &Path)> {
         let repository = self.repository.as_deref();
-        let repository = repository.context("the target is in no git repository")?;
+        let repository = repository.context("the audited code is not in a git repository")?;
         Ok((
             repository,
             repository.strip_prefix(&self.top).unwrap_or(Path::new("")),
@@ -102,7 +102,9 @@ impl Origin {
 
     fn commit(&self, revision: &str) -> anyhow::Result<String> {
         commit_of(self.repository()?.0, revision).with_context(|| {
-            format!("`{revision}` is no revision of the target; a shallow clone may lack it, and after a squash or rebase the control must name a commit that is still in the history and has the bug")
+            format!("`{revision}` is not a revision of the audited repository; a shallow clone may lack \
+             it, and after a squash or rebase `[[claim.control]]` must name a commit that is \
+             still in the history and has the bug")
         })
     }
 
@@ -142,7 +144,10 @@ impl Origin {
             let is_known = known.any(|own| own.starts_with(&path))
                 || self.top.join(&path).exists()
                 || output(command(repository).args(["rev-parse", "--verify", &object])).is_ok();
-            ensure!(is_known, "neither the target nor `{commit}` has `{name}`");
+            ensure!(
+                is_known,
+                "neither the audited code nor `{commit}` has `{name}`"
+            );
             wanted.push(path);
         }
         wanted.extend(names.is_empty().then(|| prefix.to_owned()));
@@ -155,7 +160,8 @@ impl Origin {
         for name in sources.iter().filter(|own| is_wanted(own)) {
             let name = name.display();
             print_stderr(&format!(
-                "note: git lacks {name} of commit {commit:.10}, so the copy does too"
+                "note: git does not have {name} of commit {commit:.10}, so it is missing from \
+                 the temporary copy of that commit"
             ));
         }
         kept.extend(names.is_empty().then(|| self.workspace.join("Cargo.lock")));
@@ -207,7 +213,7 @@ impl Snapshot {
         let commit = origin.commit(revision).map_err(|_| {
             let root = root.display();
             UsageError(format!(
-                "`{revision}` is neither a record nor a git revision of {root}"
+                "`{revision}` is neither a file of saved results nor a git revision of {root}"
             ))
         })?;
         Snapshot::of_commit(origin, commit, extent)
@@ -517,7 +523,7 @@ impl Folder {
 fn ensure_differs(then: &Files, today: &Files, revision: &str) -> anyhow::Result<()> {
     ensure!(
         then != today,
-        "`{revision}` has the same files as the target"
+        "`{revision}` has the same files as the audited code, so it cannot put the bug back"
     );
     Ok(())
 }

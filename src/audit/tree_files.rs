@@ -300,7 +300,7 @@ fn refuse_large(n_bytes: u64) -> anyhow::Result<()> {
     let (size, limit) = (n_bytes >> 20, N_BYTES_MAX >> 20);
     ensure!(
         n_bytes <= N_BYTES_MAX,
-        "the target has {size} MiB, and at most {limit} MiB are copied"
+        "the workspace is too large to copy: it has {size} MiB, and the limit is {limit} MiB"
     );
     Ok(())
 }

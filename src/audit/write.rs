@@ -1,12 +1,14 @@
 //! Writes the reports and records of audits, and the table of a directory of audits.
 
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 use interlock_claims::Record;
 use interlock_reports::audit_overview;
 use interlock_reports::internal::{
-    AuditPage, AuditReport, audit_record, fixes_markdown, page_markdown, pages_github_summary,
-    pages_html, pages_in_toto, pages_json, pages_junit, pages_sarif, records_agree,
+    AuditPage, AuditReport, audit_record, fixes_markdown, page_brief, page_markdown,
+    pages_github_summary, pages_html, pages_in_toto, pages_json, pages_junit, pages_sarif,
+    records_agree,
 };
 use interlock_source::internal::RealPath;
 
@@ -45,6 +47,8 @@ pub(super) struct Outputs {
     targets: Vec<Target<Renderer>>,
     folder: Option<PathBuf>,
     is_recorded: bool,
+    /// `true` if a person reads the default format in a terminal, which cannot fold the details.
+    is_brief: bool,
 }
 
 impl Outputs {
@@ -57,6 +61,7 @@ impl Outputs {
             },
             folder: args.out.clone(),
             is_recorded: args.record,
+            is_brief: args.message_format.is_empty() && std::io::stdout().is_terminal(),
         })
     }
 
@@ -79,6 +84,7 @@ impl Outputs {
             target.write(&match (target.format, &selection.folder) {
                 (Renderer::Pages(render), _) => render(&pages),
                 (Renderer::Markdown, Some(_)) => overview(&pages, skipped),
+                (Renderer::Markdown, None) if self.is_brief => page_brief(&pages[0]),
                 (Renderer::Markdown, None) => markdown(&decided[0], target.path.as_deref()),
             })?;
         }

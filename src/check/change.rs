@@ -38,7 +38,7 @@ impl Change {
         let (root, ends) = (&sources.project.root, input_suffixes(sources));
         let outside = || {
             UsageError(format!(
-                "--since needs a git repository, and {} is in none",
+                "--since needs git, and {} is not in a git repository",
                 root.display()
             ))
         };
@@ -182,7 +182,7 @@ fn base_of(top: &Path, revision: &str) -> anyhow::Result<String> {
         ))
     };
     let commit =
-        commit_of(top, revision).ok_or_else(|| wrong("is no revision of this repository"))?;
+        commit_of(top, revision).ok_or_else(|| wrong("is not a revision of this repository"))?;
     let base = git(top, &["merge-base", &commit, "HEAD"])
         .ok_or_else(|| wrong("has no commit in common with HEAD"))?;
     let is_behind = Some(&base) == commit_of(top, "HEAD").as_ref()
@@ -342,7 +342,7 @@ impl TreeCopy {
                     .all(|other| attempt(other).is_err()) =>
             {
                 Err(UsageError(format!(
-                    "--in-diff needs a unified diff that the tree already has: {error:#}"
+                    "--in-diff needs a unified diff that is already applied to your files: {error:#}"
                 ))
                 .into())
             }

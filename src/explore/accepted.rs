@@ -76,9 +76,11 @@ impl Accepted {
 
         if self.has_failed_canary {
             if self.accepts_new || !self.tests.is_empty() {
-                report
-                    .notes
-                    .push("nothing is accepted, because the canary failed".to_owned());
+                report.notes.push(
+                    "no failure counts as accepted, because the tool's self-test failed with \
+                     this compiler or tokio"
+                        .to_owned(),
+                );
             }
         } else if !self.accepts_new {
             self.name_outdated(gone, report);

@@ -44,7 +44,8 @@ impl Regressions {
         let tests = file.read();
         if let Err(error) = &tests {
             print_stderr(&format!(
-                "warning: no schedule is tried first or saved: {error:#}"
+                "warning: earlier failing schedules are not retried, and new ones are not \
+                 saved: {error:#}"
             ));
         }
         Regressions {
@@ -111,7 +112,7 @@ impl Regressions {
         });
         match written {
             Ok(true) => report.notes.push(format!(
-                "wrote {FILE}, whose schedules are tried first; commit it"
+                "saved the failing schedules in {FILE}, so that later runs try them first; commit it"
             )),
             Ok(false) => {}
             Err(error) => print_stderr(&format!(

@@ -29,13 +29,15 @@ pub(super) fn run(request: &Request, token: &str) -> anyhow::Result<Outcome> {
         notes: replay.built.notes.clone(),
         ..ExploreReport::default()
     };
-    if run.is_failure_gone() {
-        let path = interlock_claims::shell_word(&replay.test.id.path);
-        report.next = Some(NextCommand {
-            purpose: "to run the search again",
-            command: format!("{} -- --exact {path}", request.target_command(&replay.test)),
-        });
-    }
+    let path = interlock_claims::shell_word(&replay.test.id.path);
+    report.next = Some(NextCommand {
+        purpose: if run.is_failure() {
+            "once you have fixed this"
+        } else {
+            "to run the search again"
+        },
+        command: format!("{} -- --exact {path}", request.target_command(&replay.test)),
+    });
     report.tests.push(ExploredTest {
         label: replay.test.id.path.clone(),
         is_accepted: false,

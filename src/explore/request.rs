@@ -174,6 +174,13 @@ impl Request {
         format!("{COMMAND} {}", words.join(" "))
     }
 
+    /// Returns the command that lists the tests of the selected targets.
+    pub(super) fn list_command(&self) -> String {
+        let mut words = self.typed_build().to_shell_words();
+        words.push("-- --list".to_owned());
+        format!("{COMMAND} {}", words.join(" "))
+    }
+
     /// Returns the command that replays the failure of `run`, if it has a token.
     pub(super) fn replay_command(&self, test: &FoundModel, run: &ModelRun) -> Option<String> {
         let token = shell_word(&run.replay_argument()?);
@@ -265,9 +272,9 @@ impl Request {
 
 fn unsupported_platform() -> UsageError {
     UsageError(format!(
-        "`test --explore` runs only on {}\n  \
-         help: install and run it in a container: docker run --rm -it -v \"${{PWD}}:/src\" -w /src rust\n  \
-         help: `cargo interlock model run --overlay` runs here, with stand-ins that find fewer bugs",
+        "`test --explore` runs only on {}\n  help: install and run it in a container: docker \
+         run --rm -it -v \"${{PWD}}:/src\" -w /src rust\n  help: `cargo interlock model run \
+         --overlay` runs here, with replacements for std and tokio that find fewer bugs",
         SCHEDULED_PLATFORMS.join(" and ")
     ))
 }
@@ -306,7 +313,7 @@ fn test_threads(libtest: &LibtestArgs) -> Result<Option<NonZero<usize>>, UsageEr
     match (libtest.test_threads, std::env::var("RUST_TEST_THREADS")) {
         (None, Ok(text)) => text.parse().map(Some).map_err(|_| {
             UsageError(format!(
-                "RUST_TEST_THREADS is `{text}`, which is no positive number"
+                "RUST_TEST_THREADS is `{text}`, which is not a positive number"
             ))
         }),
         (given, _) => Ok(given),

@@ -97,7 +97,7 @@ fn file_id(workspace: &Workspace, path: &Path) -> Result<FileId, UsageError> {
                 .map(|(_, file)| file.path.as_str());
             let more = if all.len() > N_FILES_MAX { ", .." } else { "" };
             Err(UsageError(format!(
-                "`{path}` is the end of {} paths: {}{more}",
+                "`{path}` matches {} files: {}{more}",
                 all.len(),
                 shown.collect::<Vec<_>>().join(", ")
             )))
@@ -110,7 +110,7 @@ fn not_analysed(workspace: &Workspace, path: &Path, real: &Path) -> UsageError {
     let mut gaps = workspace.coverage().unparsed.iter();
     let cause = match gaps.find(|gap| workspace.root().join(&gap.file) == real) {
         Some(gap) => format!("it was not read: {}", gap.reason),
-        None if !real.is_file() => "it is no regular file".to_owned(),
+        None if !real.is_file() => "it is not a regular file".to_owned(),
         None if !real.starts_with(workspace.root()) => {
             format!("it is outside {}", workspace.root().display())
         }

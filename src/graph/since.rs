@@ -11,6 +11,7 @@ use interlock_source::Workspace;
 use super::{AnswerFormat, GraphOutput, heading};
 use crate::args::WorkspaceArgs;
 use crate::check::change::Change;
+use crate::ending::{explain, print_next};
 use crate::exit_code::Outcome;
 use crate::output::print_stderr;
 
@@ -66,6 +67,7 @@ pub(super) fn run(
         AnswerFormat::Json => graph_change_json(&report, heading(&after.workspace)),
     })?;
     Ok(if change.has_new_cycle() {
+        print_next(&explain("lock-order-inversion"));
         Outcome::Findings
     } else {
         Outcome::Clean

@@ -159,7 +159,7 @@ impl<'a> Bench<'a> {
             _ => {
                 print_stderr_lines(diagnostics.trim_end());
                 let package = self.workspace.owner_of(self.file).package;
-                bail!("failed to build the unit tests of `{package}` under the overlay")
+                bail!("failed to build the unit tests of `{package}` for exploring")
             }
         }
     }
@@ -209,7 +209,9 @@ impl<'a> Bench<'a> {
             command.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
         }
 
-        let output = command.output().context("failed to start the overlay")?;
+        let output = command
+            .output()
+            .context("failed to start the process that explores the tests")?;
         let results = ShardResults::read("", &String::from_utf8_lossy(&output.stdout));
         let mut runs = results
             .map(|shard| merge(&[shard]).runs)

@@ -55,8 +55,8 @@ impl Records {
                 finding.certainty = Certainty::Proven;
             } else {
                 remarks.push(format!(
-                    "a proof is stale, because the source, features or flags differ, or its file is damaged: \
-                     cargo interlock prove {fingerprint}"
+                    "an earlier proof of a finding no longer matches this code or these flags; \
+                     to prove it again: cargo interlock prove {fingerprint}"
                 ));
             }
         }

@@ -29,8 +29,9 @@ pub(super) fn check(
     flags: &[OsString],
     record: &Path,
 ) -> anyhow::Result<()> {
-    run(user, directory, flags, record)
-        .context("the recorder's canary fails, so a run without findings shows nothing")
+    run(user, directory, flags, record).context(
+        "the self-test of lock recording failed, so a run without findings cannot be trusted",
+    )
 }
 
 fn run(user: &Prepared, directory: &Path, flags: &[OsString], record: &Path) -> anyhow::Result<()> {
@@ -75,7 +76,7 @@ impl CanaryBuild<'_> {
         for (prefix, library) in libraries {
             anyhow::ensure!(
                 self.has_finding(&prepared, &workspace, &format!("{prefix}_inversion"))?,
-                "a known inversion of the locks of {library} was missed"
+                "a deliberate lock-order bug with the locks of {library} was missed"
             );
             anyhow::ensure!(
                 !self.has_finding(&prepared, &workspace, &format!("{prefix}_twin"))?,

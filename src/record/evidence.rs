@@ -87,7 +87,7 @@ impl RecordedTests {
             let is_complete = self.prepared.uninstrumented().is_empty();
             anyhow::ensure!(
                 is_complete,
-                "a library is not recorded; `cargo interlock test` names it"
+                "the locks of one library could not be recorded; `cargo interlock test` names it"
             );
             canary::check(&self.prepared, store.root(), &[], &folder)?;
             return Ok(doubt.map_or(verdict, TestVerdict::NoResult));

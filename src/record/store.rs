@@ -99,7 +99,7 @@ impl Store {
             let files = files_in(folder)?;
             anyhow::ensure!(
                 !files.is_empty() || folder.join(NAMES).exists(),
-                "{} has no record",
+                "{} contains no recorded run",
                 folder.display()
             );
             for file in files {
@@ -112,8 +112,8 @@ impl Store {
 
         record.notes.extend(record.lost_stacks());
         if record.sources.remove("") {
-            let note =
-                "a recorded program lacked its `.interlock` file, so its source is not compared";
+            let note = "a recorded program ran without its `.interlock` file, so it is not known \
+                 whether it was built from this source";
             record.notes.insert(note.to_owned());
         }
         for digests in &record.sources {

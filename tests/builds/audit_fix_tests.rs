@@ -50,8 +50,11 @@ mod tests {
     scratch.commit();
 
     one_command(&scratch, "HEAD", &["--out", "out", "--hang-after", "1s"])
-        .assert_exit(0, ", HIGH")
-        .assert_exit(0, "`tests::other`, because it has no result at the parent")
+        .assert_exit(0, ", confidence HIGH")
+        .assert_exit(
+            0,
+            "`tests::other`, because it gives no result before the fix",
+        )
         .assert_exit(0, "`tests::slow`, because it is marked `#[ignore]`");
     let manifest = scratch.read("out/audit.toml");
     assert!(manifest.contains("test = \"tests::wakes\""), "{manifest}");
@@ -164,7 +167,7 @@ fn a_test_that_fails_only_sometimes_is_not_drafted_but_serves_as_a_control() {
     std::fs::remove_dir(&mark).unwrap();
     let run = one_command(&scratch, "HEAD", &["--test", "works"]);
     assert!(
-        run.err.contains("overlay") || run.out.contains("overlay"),
+        run.err.contains("under many schedules") || run.out.contains("overlay"),
         "{}",
         run.err
     );
@@ -189,8 +192,8 @@ fn incidental() {}";
     scratch.write("tests/race.rs", tests).commit();
 
     one_command(&scratch, "HEAD", &["--out", "out"])
-        .assert_exit(0, ", HIGH")
-        .assert_exit(0, "`incidental`, because it passes at the parent too");
+        .assert_exit(0, ", confidence HIGH")
+        .assert_exit(0, "`incidental`, because it passes before the fix too");
     assert!(scratch.read("out/audit.toml").contains("overlay = true"));
     assert!(
         !scratch
@@ -208,7 +211,7 @@ fn incidental() {}";
     scratch
         .package(&counter.replace("store(n.load(SeqCst) + 1", "fetch_add(1"))
         .commit();
-    one_command(&scratch, "HEAD", &["--test", "counts"]).assert_exit(0, ", HIGH");
+    one_command(&scratch, "HEAD", &["--test", "counts"]).assert_exit(0, ", confidence HIGH");
     one_command(&scratch, "HEAD", &["--test", "bump"]).assert_exit(2, "the fix has no test `bump`");
 }
 
@@ -228,7 +231,8 @@ fn both() {
 }";
     scratch.write("tests/orders.rs", test).commit();
 
-    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "2 controls, 2 runs");
+    one_command(&scratch, "HEAD", &["--out", "out"])
+        .assert_exit(0, "caught in 2 of 2 forms, 2 runs");
     assert!(scratch.read("out/audit.toml").contains("recorded = true"));
 
     let check = "[[claim.check]]\nkind = 'test'\ntest = 'both'\ntarget = 'orders'\nrecorded = true";

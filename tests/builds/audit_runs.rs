@@ -7,14 +7,15 @@ fn high_needs_a_static_check_and_a_test_that_each_notice_the_bug() {
     let scratch = subject("high", &[ORDER, TEST, EDIT, SWITCH]);
     let audit = |parts: &[&str]| scratch.claim(parts).run(&["audit"]);
     audit(&[ORDER, TEST, EDIT, SWITCH])
-        .assert_exit(0, "2 runs), HIGH")
+        .assert_exit(0, "2 runs), confidence HIGH")
         .assert_exit(0, "BUG=no-stop cargo test --test remap -- --exact");
-    audit(&[TEST, SWITCH]).assert_exit(0, "), MEDIUM");
-    audit(&[ORDER, TEST, EDIT]).assert_exit(4, "no control made check 2 fail");
+    audit(&[TEST, SWITCH]).assert_exit(0, "), confidence MEDIUM");
+    audit(&[ORDER, TEST, EDIT])
+        .assert_exit(4, "check 2 was never seen to fail with the bug put back");
 
     let aside =
         "[[claim.check]]\nkind = 'call-present'\ncall = 'Monitor::retire'\nwithin = 'remap'";
-    audit(&[aside, TEST, SWITCH]).assert_exit(0, "), MEDIUM");
+    audit(&[aside, TEST, SWITCH]).assert_exit(0, "), confidence MEDIUM");
 
     scratch.package(&buggy());
     audit(&[TEST, SWITCH]).assert_exit(3, "check 1 fails: nobody watches");
@@ -37,7 +38,7 @@ fn a_test_that_gives_no_result_does_not_pass() {
     let scratch = subject("no-result", &[]);
     for (name, why) in [
         ("skipped", "it is ignored"),
-        ("leaves", "left before its end"),
+        ("leaves", "exited before its end"),
         ("waits", "hung"),
         ("unmonitored", "did you mean `unmonitored_is_impossible`"),
     ] {
@@ -63,9 +64,11 @@ fn a_test_that_gives_no_result_does_not_pass() {
 fn a_switch_must_cause_its_own_symptom() {
     let scratch = subject("symptom", &[]);
     let audit = |control: &str| scratch.claim(&[TEST, control]).run(&["audit"]);
-    audit(&SWITCH.replace("no-stop", "typo")).assert_exit(4, "check 1 is pass with it");
+    audit(&SWITCH.replace("no-stop", "typo"))
+        .assert_exit(4, "check 1 has the result `pass` with the bug put back");
     // The word occurs only in the test's name, which the harness prints.
-    audit(&SWITCH.replace("nobody watches", "unmonitored")).assert_exit(4, "without the symptom");
+    audit(&SWITCH.replace("nobody watches", "unmonitored"))
+        .assert_exit(4, "without the expected text");
 
     let run = scratch.claim(&[ORDER, EDIT, SWITCH]).run(&["audit"]);
     run.assert_exit(4, "control 2 did not make the check fail");
@@ -111,7 +114,7 @@ fn a_commit_puts_the_bug_back() {
     audit(ORDER, &fixed, "").assert_exit(4, "has the same files");
     audit(ORDER, &fixed, "files = ['src']").assert_exit(4, "has the same files");
     audit(ORDER, &before, "files = ['absent']").assert_exit(4, "has `absent`");
-    audit(ORDER, "absent", "").assert_exit(4, "is no revision");
+    audit(ORDER, "absent", "").assert_exit(4, "is not a revision");
 }
 
 #[test]
@@ -168,7 +171,7 @@ fn a_wrong_key_of_a_new_kind_leaves_the_check_unrun() {
     let run = scratch
         .claim(&[ORDER, EDIT, "commit = 'HEAD'"])
         .run(&["audit"]);
-    run.assert_exit(2, "write a control for each");
+    run.assert_exit(2, "write a separate one for each");
 }
 
 #[test]

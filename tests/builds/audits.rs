@@ -38,7 +38,12 @@ fn a_failing_model_refutes_the_claim() {
 
 #[test]
 fn a_model_that_shows_nothing_verifies_nothing() {
-    check("completes", "T-9", 4, &["the model has no twin `T-9`"]);
+    check(
+        "completes",
+        "T-9",
+        4,
+        &["the model lists no known bug `T-9` in `twins`"],
+    );
     check("complete", "T-1", 4, &["no model is called `complete`"]);
     check(
         "misses_its_twins",

@@ -148,7 +148,7 @@ fn a_proof_gets_a_dependencys_feature_and_the_profile() {
     let flags = "--workspace --features extra --profile ship";
     let id = first_fingerprint(&run(&scratch, &format!("check --format json {flags}")));
     run(&scratch, &format!("prove {flags} --exclude top"))
-        .assert_exit(0, "no finding can be proven");
+        .assert_exit(0, "there is no finding that `prove` could write a test for");
     run(
         &scratch,
         &format!("prove {id} {flags} --export-test test.rs"),

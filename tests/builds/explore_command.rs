@@ -119,8 +119,11 @@ fn check_text(scratch: &Scratch) {
         "| both have paid",
         "replay: cargo interlock test --explore --package till --lib ",
         "doctests are left out",
-        "test result: FAILED. 3 passed (2 not concurrent); 1 failed; 1 ignored; finished in",
         "cargo interlock test --explore --jobs=1 --executions 60 --accept\n",
+        "test result: FAILED. 3 passed (2 not concurrent); 1 failed; 1 ignored; finished in",
+        "next, to repeat the first failure",
+        "\n    cargo interlock test --explore --package till --lib ",
+        "\n",
     ] {
         let found = rest.split_once(part);
         rest = found.unwrap_or_else(|| panic!("{part}\n{}", run.out)).1;

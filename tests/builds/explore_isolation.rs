@@ -65,7 +65,7 @@ fn check_failure_beside_another_test(scratch: &Scratch) {
         &results,
         "unclaimed::reader",
         "ok",
-        "only beside other tests",
+        "only while other tests were running",
     );
     check(&results, "unclaimed::writer", "ok", "");
 }

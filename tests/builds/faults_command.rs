@@ -59,8 +59,8 @@ fn explore(scratch: &Scratch, arguments: &[&str]) -> Run {
 fn a_mistyped_flag_or_input_is_refused() {
     let scratch = Scratch::new("faults-usage");
     scratch.package("");
-    explore(&scratch, &["--faults=disk"]).assert_exit(2, "`disk` is no kind of fault");
-    explore(&scratch, &["--faults="]).assert_exit(2, "no kind of fault");
+    explore(&scratch, &["--faults=disk"]).assert_exit(2, "`disk` is not a kind of fault");
+    explore(&scratch, &["--faults="]).assert_exit(2, "not a kind of fault");
     explore(&scratch, &["--faults", "io"]).assert_exit(2, "write `--faults=io`");
     explore(&scratch, &["--tolerate-faults"]).assert_exit(2, "--faults");
     scratch
@@ -91,7 +91,7 @@ fn faults_are_reported_and_accepted_apart_from_other_failures() {
     scratch.write(ACCEPTED, &accepted).write("stuck", "");
     explore(&scratch, &["--faults", "appends"])
         .assert_exit(1, "accepted as `hangs with io`, but now it hangs\n")
-        .assert_exit(1, "1 test got no faults");
+        .assert_exit(1, "no faults were injected into 1 test");
 
     std::fs::rename(scratch.0.join("stuck"), scratch.0.join("fixed")).unwrap();
     scratch.write("interlock.toml", "tolerate-faults = ['apends']");
@@ -155,7 +155,7 @@ fn fill(log: &mut sample::Log) -> bool { log.append().is_ok() }
     scratch.package(&fixed).commit();
 
     one_command(&scratch, "HEAD", &["--out", "out"])
-        .assert_exit(0, "trying faults on 2 tests")
+        .assert_exit(0, "such as failed writes, into 2 tests")
         .assert_exit(0, "VERIFIED ");
     let manifest = scratch.read("out/audit.toml");
     assert!(manifest.contains("test = \"appends\""), "{manifest}");
@@ -184,5 +184,5 @@ fn fill(log: &mut sample::Log) -> bool { log.append().is_ok() }
         .assert_exit(3, "VERIFIED     noticed")
         .assert_exit(3, "INCONCLUSIVE unnoticed")
         .assert_exit(3, "REFUTED      asserted")
-        .assert_exit(3, "`disk` is no kind of fault");
+        .assert_exit(3, "`disk` is not a kind of fault");
 }

@@ -78,9 +78,9 @@ fn an_abort_is_told_with_its_first_panic() {
 
 #[test]
 fn a_hang_is_told_and_whether_it_waits_or_works() {
-    check_fault("hangs", "hung", "it said nothing for 4s");
+    check_fault("hangs", "hung", "it reported no progress for 4s");
     if cfg!(target_os = "linux") {
-        check_fault("hangs", "hung", "it waits");
+        check_fault("hangs", "hung", "it is blocked");
         check_fault("spins", "hung", "it is busy");
     }
 }
@@ -88,7 +88,7 @@ fn a_hang_is_told_and_whether_it_waits_or_works() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_leak_is_stopped() {
-    check_fault("leaks", "out-of-memory", "it had ");
+    check_fault("leaks", "out-of-memory", "MiB of memory");
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn a_failure_is_one_that_comes_again_alone_unless_there_is_no_time_to_see_it() {
     check_fault(
         "fails_only_in_company",
         "not-deterministic",
-        "run alone in a process, does not fail",
+        "passes when it runs alone in a process",
     );
     check_fault("fails_again_too_slowly", "failed", "");
 }
@@ -116,7 +116,7 @@ fn nothing_explored_is_no_success_whatever_it_is_called() {
     check_fault(
         "lies_about_nothing",
         "nothing-explored",
-        "after no execution",
+        "without running anything",
     );
 }
 
@@ -135,12 +135,12 @@ fn a_death_without_a_verdict_is_a_crash_that_keeps_what_was_said() {
     check_fault(
         "dies_without_end",
         "crashed",
-        "it ended well, and said no verdict",
+        "it exited successfully, but reported no result",
     );
     check_fault(
         "says_nothing",
         "crashed",
-        "it ended well, and said no verdict",
+        "it exited successfully, but reported no result",
     );
     let lines = lines(&faults().out);
     let line = line_of(&lines, "dies_without_end", None);
@@ -168,7 +168,8 @@ fn what_goes_on_after_its_budget_is_stopped() {
         "1s",
     ]);
     assert_eq!(run.code, 4, "{}{}", run.out, run.err);
-    let expected = "cut off (stopped: it did not keep to its budget; complete up to 0 preemptions)";
+    let expected =
+        "not explored (stopped: it did not keep to its budget; complete up to 0 preemptions)";
     assert!(run.out.contains(expected), "{}", run.out);
 }
 
@@ -239,7 +240,7 @@ fn exit_codes_tell_failures_from_open_questions() {
     ]);
     assert_eq!(nothing.code, 5, "{}{}", nothing.out, nothing.err);
     assert!(
-        nothing.err.contains("no package has models"),
+        nothing.err.contains("declares no models"),
         "{}",
         nothing.err
     );
@@ -299,7 +300,7 @@ fn a_failure_is_printed_as_a_table_and_replayed_by_its_token() {
     let twin = replay("completes+T-1=b1.AQEC");
     assert_eq!(twin.code, 1, "{}{}", twin.out, twin.err);
     assert!(
-        twin.out.contains("completes+T-1: caught")
+        twin.out.contains("completes+T-1: ok (bug caught)")
             && twin.out.contains("the lost signal woke nobody")
     );
 
@@ -334,14 +335,14 @@ fn tests_of_other_libraries_are_run_in_their_own_cfg_and_never_called_complete()
         let line = own.out.lines().find(|line| line.starts_with(name)).unwrap();
         assert!(line.contains(what), "{line}");
     };
-    says("passes ", "passed (its own bound, not known to us)");
-    says("fails ", "failed");
+    says("passes ", "ok (within the test's own limits)");
+    says("fails ", "FAILED");
     says("aborts ", "crashed");
     says("is_ignored ", " ignored ");
     if cfg!(target_os = "linux") {
         says("waits_for_ever ", "hung");
     }
-    says("searches_for_ever ", "cut off (stopped after 3 s");
+    says("searches_for_ever ", "not explored (stopped after 3 s");
     assert!(
         own.out.contains("two writers (tests/own.rs:"),
         "{}",
@@ -442,7 +443,7 @@ fn shards_add_up_to_the_whole_and_a_missing_one_is_named() {
             .collect();
         let rest = merge(&rest);
         assert_eq!(rest.code, 4, "{}{}", rest.out, rest.err);
-        let expected = format!("not the whole: completes: shard {lost}/4 is missing");
+        let expected = format!("incomplete run: completes: shard {lost}/4 is missing");
         assert!(rest.out.contains(&expected), "{expected}: {}", rest.out);
     }
 

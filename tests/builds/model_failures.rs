@@ -57,7 +57,7 @@ fn a_table_of_many_steps_has_an_end_and_says_what_is_left_out() {
             "STUCK",
             "src/queue.rs:57",
             "29938 steps left out",
-            "60 of 30000 steps, 20000 of them quiet",
+            "60 of 30000 steps (20000 in set-up or clean-up)",
         ] {
             assert!(run.out.contains(part), "{format}: {part}: {}", run.out);
         }
@@ -279,7 +279,7 @@ fn the_page_can_be_followed_to_its_end_with_git_dependencies() {
     let line = lines.iter().find(|line| line["reason"] == "model").unwrap();
     assert_eq!(line["verdict"]["kind"], "complete", "{line}");
     let said = format!(
-        "the same model is `complete` after {} executions",
+        "the same model is `ok (complete)` after {} executions",
         line["executions"]
     );
     assert!(page.contains(&said), "{said}");

@@ -95,7 +95,7 @@ fn a_target_is_built_only_if_its_source_does_not_settle_it() {
     let (text, is_built) = list_afresh("listed-lib", &["--own-tests", "--lib"]);
     assert!(!is_built && text.contains("`--build`"), "{text}");
     assert!(
-        text.contains("2 models, 0 twins; 2 tests ignored"),
+        text.contains("2 models, 0 known bugs; 2 tests ignored"),
         "{text}"
     );
 

@@ -23,13 +23,13 @@ fn check(run: &Run, code: i32, summary: &str) {
 
 #[test]
 fn an_ignored_test_runs_only_on_request() {
-    let all = "2 models as asked; 2 tests ignored; executions not counted";
+    let all = "test result: ok. 2 passed; 0 failed; 2 ignored; executions not counted";
     check(&run(&[]), 0, all);
-    let included = "4 models, 3 as asked; executions not counted";
+    let included = "test result: FAILED. 3 passed; 1 failed; executions not counted";
     check(&run(&["--include-ignored"]), 1, included);
-    let named = "1 model, 0 as asked; executions not counted";
+    let named = "test result: FAILED. 0 passed; 1 failed; executions not counted";
     check(&run(&["tests::ignored"]), 1, named);
-    let none = "no test was explored; 2 tests ignored; 0 executions";
+    let none = "test result: incomplete. 0 passed; 0 failed; 2 ignored; no test was explored; 0 executions";
     check(&run(&["ignored"]), 4, none);
 }
 
@@ -75,19 +75,15 @@ fn merged_tests_without_a_choice_pass_only_beside_an_explored_one() {
     check(
         &mixed,
         0,
-        "1 model as asked; 1 test without a choice; 10 executions",
+        "test result: ok. 2 passed (1 not concurrent); 0 failed; 10 executions",
     );
-    assert!(
-        mixed.out.contains("passed without a choice"),
-        "{}",
-        mixed.out
-    );
+    assert!(mixed.out.contains("ok (not concurrent)"), "{}", mixed.out);
     assert!(
         mixed.out.contains("note: a dependency stays real"),
         "{}",
         mixed.out
     );
-    let none = "no test was explored; 2 tests without a choice; 10 executions";
+    let none = "test result: incomplete. 2 passed (2 not concurrent); 0 failed; no test was explored; 10 executions";
     check(&model(&["run", "--merge", &first, &second]), 4, none);
 
     let json = model(&[

@@ -477,7 +477,7 @@ fn a_token_of_the_stand_ins_selects_them() {
     };
     let (code, _, err) = replay("a_mean=im1:", &["--also", "names"]);
     assert_eq!(
-        (code, err.contains("is no dependency from crates.io")),
+        (code, err.contains("is not a dependency from crates.io")),
         (2, true),
         "{err}"
     );
@@ -517,7 +517,7 @@ fn a_wrong_request_says_what_is_wrong() {
     wrong(&same, "the package has a test file called `stock` already");
     wrong(
         &["--package", "stock", "--also", "parking@3"],
-        "`parking@3` is no dependency",
+        "`parking@3` is not a dependency",
     );
     wrong(
         &["--add-test", "fixtures/overlaid/more/elsewhere.rs"],

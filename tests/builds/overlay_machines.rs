@@ -94,7 +94,7 @@ fn a_tokio_that_does_not_compile_with_its_patches_lets_tests_fail_but_not_pass()
         r#"[[ $* != *--cfg=feature=?rt-multi-thread* ]] && exec "$@""#,
     );
 
-    let cause = "it does not compile with its patches";
+    let cause = "it does not compile with the tool's instrumentation";
     overlay(&scratch, &["counts"])
         .assert_exit(1, "lost update")
         .assert_exit(1, cause);
@@ -207,7 +207,7 @@ fn the_configured_environment_is_set_without_the_overlay_too() {
         &inherited,
         &["model", "run", "--own-tests", "--lib"],
     )
-    .assert_exit(0, "1 model as asked");
+    .assert_exit(0, "ok. 1 passed");
 }
 
 #[test]
@@ -271,7 +271,7 @@ fn a_compiler_that_leaves_atomics_alone_fails_the_canary() {
     );
     overlay(&scratch, &[]).assert_exit(4, "threads: a known race was missed");
     let run = scratch.run(&["test", "--explore", "--accept", "--executions=10"]);
-    run.assert_exit(4, "nothing is accepted");
+    run.assert_exit(4, "no failure counts as accepted");
     assert!(!scratch.0.join("interlock-accepted.toml").exists());
 }
 
@@ -287,7 +287,7 @@ fn a_recorder_that_goes_blind_fails_its_canary_even_after_a_success() {
     script(&scratch, "runner", r#"exec "$@""#);
     test(&[]).assert_exit(0, "nothing found");
 
-    let missed = "a known inversion of the locks of this compiler's `std` was missed";
+    let missed = "a deliberate lock-order bug with the locks of this compiler's `std` was missed";
     script(&scratch, "wrapper", r#"exec "${@/--extern=std=*/-g}""#);
     test(&[("RUSTC_WRAPPER", &scratch.0.join("wrapper"))]).assert_exit(4, missed);
     script(&scratch, "runner", r#"INTERLOCK_RECORD= exec "$@""#);
@@ -310,7 +310,7 @@ fn the_canaries_build_with_the_flags_that_the_workspace_builds_with() {
         .write("src/main.rs", "fn main() {}");
     let run = overlay(&scratch, &[]);
     assert!(
-        !run.assert_exit(1, "lost update").out.contains("canary"),
+        !run.assert_exit(1, "lost update").out.contains("self-test"),
         "{}",
         run.out
     );
@@ -328,6 +328,6 @@ fn another_system_is_told_of_the_stand_ins_before_anything_is_built() {
     );
     scratch
         .run(&["model", "run", "--overlay", "--offline"])
-        .assert_exit(101, "this run uses stand-ins")
+        .assert_exit(101, "this run uses replacements")
         .assert_exit(101, "docker run");
 }

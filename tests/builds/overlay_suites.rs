@@ -81,9 +81,9 @@ fn the_printed_line_settles_only_the_test_that_assumes_the_order() {
             .unwrap(),
     );
     run("one").assert_exit(0, "sampled");
-    run("two").assert_exit(1, "failed (assumes the order of tasks)");
+    run("two").assert_exit(1, "FAILED (assumes the order of tasks)");
     scratch.write("interlock.toml", "keep-task-order = ['ome']");
-    run("one").assert_exit(1, "names `ome`, which is no test");
+    run("one").assert_exit(1, "names `ome`, but this build has no such test");
 }
 
 #[test]
@@ -194,11 +194,19 @@ fn a_shared_budget_goes_where_orders_matter() {
 #[test]
 fn a_stress_test_runs_whole_and_a_spent_budget_is_no_pass() {
     let (code, out, _) = run(&["a_stress_test", "--suite-budget=2s"]);
-    assert_eq!((code, out.contains("cut off (budget)")), (4, true), "{out}");
+    assert_eq!(
+        (code, out.contains("not explored (ran out of time)")),
+        (4, true),
+        "{out}"
+    );
     assert!(!out.contains("cut at a limit"), "{out}");
     assert_eq!(line_of("a_stress_test")["verdict"]["reason"], "steps");
     let (code, out, _) = run(&["work_that_never_ends", "--suite-budget=3s"]);
-    assert_eq!((code, out.contains("cut off (budget)")), (4, true), "{out}");
+    assert_eq!(
+        (code, out.contains("not explored (ran out of time)")),
+        (4, true),
+        "{out}"
+    );
 }
 
 #[test]
@@ -221,7 +229,7 @@ fn a_test_without_new_orders_ends_early_in_a_large_suite() {
     ]);
     let count = run
         .out
-        .split_once("1 sampled: ")
+        .split_once("1 ok: ")
         .and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
     assert!(matches!(count, Some(100..1_000_u32)), "{}", run.out);
 }
@@ -282,8 +290,8 @@ fn a_large_suite_has_a_short_summary_which_an_interrupt_keeps() {
     let out = String::from_utf8(output.stdout).unwrap();
     assert_eq!(output.status.code(), Some(4), "{out}");
     for text in [
-        "29 passed after one execution",
-        "1 cut off (interrupted): slow",
+        "29 ok (1 execution)",
+        "1 not explored (interrupted): slow",
         "common object",
     ] {
         assert_eq!(out.matches(text).count(), 1, "{out}");

@@ -51,7 +51,7 @@ fn every_imitated_call_gives_the_result_of_the_real_one() {
         run.out,
         run.err
     );
-    run.assert_exit(0, "sampled");
+    run.assert_exit(0, " ok: ");
 
     let mut untested = replaced_functions(&target);
     untested.extend(imitated_system_calls());

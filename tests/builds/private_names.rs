@@ -160,7 +160,7 @@ fn overlay(scratch: &Scratch) -> Run {
 /// beside a found race.
 fn assert_found_or_refused(name: &str, run: &Run) {
     let all = format!("{}{}", run.out, run.err);
-    let is_refused = all.contains("canary fails");
+    let is_refused = all.contains("self-test fails");
     let is_found = run.code == 1 && run.out.contains(FOUND);
     report(name, is_found, is_refused);
     assert!(run.code != 0 && (is_found || is_refused), "{name}: {all}");
@@ -222,7 +222,7 @@ fn a_rename_in_tokio_hides_no_inversion_silently() {
             let run = scratch.run(&["test", "--target-dir=target", "inversion"]);
             let all = format!("{}{}", run.out, run.err);
             let is_found = run.code == 1 && all.contains("lock-order-inversion");
-            let is_named = all.contains("is not recorded");
+            let is_named = all.contains("are not recorded");
             report(name, is_found, is_named);
             assert!(is_found || is_named, "{name}: {all}");
 

@@ -83,7 +83,8 @@ fn a_proof_shows_in_every_format_until_the_source_changes() {
         &scratch,
         &[&documents[..], &["--export-test=test.rs"]].concat(),
     )
-    .assert_exit(1, "hangs at the finding's acquisitions")
+    .assert_exit(1, "hangs at the lines that the finding names")
+    .assert_exit(1, " (Depot::")
     .assert_exit(1, "src/lib.rs:15");
     validate(closed("prove-1.json"), &read(&scratch, "proof.json")).unwrap();
     assert_eq!(read(&scratch, "src/lib.rs"), DEPOT);
@@ -94,7 +95,9 @@ fn a_proof_shows_in_every_format_until_the_source_changes() {
 
     scratch.package(&DEPOT.replace(", 0)", ", 1)"));
     assert_eq!(finding(&scratch)["certainty"], "derived");
-    scratch.run(&["check"]).assert_exit(1, "a proof is stale");
+    scratch
+        .run(&["check"])
+        .assert_exit(1, "no longer matches this code");
 
     prove(&scratch, &["--with-test=test.rs"]).assert_exit(1, "proven: trial_");
     assert_eq!(finding(&scratch)["certainty"], "proven");
@@ -262,14 +265,14 @@ fn a_fingerprint_must_name_one_finding_with_a_hang() {
     scratch.run(&export).assert_exit(0, "");
     prove(&scratch, &["--with-test=absent.rs"]).assert_exit(2, "absent.rs: no such file");
     scratch.write("test.rs", "// Appended to: ../other.rs");
-    prove(&scratch, &["--with-test=test.rs"]).assert_exit(2, "no source file of the workspace");
+    prove(&scratch, &["--with-test=test.rs"]).assert_exit(2, "not a source file of the workspace");
 
     let fixed = DEPOT.replace("self.shelves.lock().unwrap().clear()", "drop(shelves)");
     scratch.package(&fixed);
     for gone in [fingerprint.as_str(), ""] {
         scratch
             .run(&["prove", gone])
-            .assert_exit(2, "no finding's fingerprint");
+            .assert_exit(2, "no finding's id");
     }
 
     scratch.package("async fn step() {}\npub fn start() { step(); }");

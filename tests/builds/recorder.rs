@@ -37,7 +37,7 @@ fn test(filter: &str, options: &str) -> Run {
         record.0.display()
     );
     let run = interlock(&root().join("fixtures/recorded"), &line);
-    assert!(!run.out.contains("is not recorded"), "{}", run.out);
+    assert!(!run.out.contains("are not recorded"), "{}", run.out);
     run
 }
 
@@ -291,7 +291,7 @@ fn a_library_that_cannot_be_edited_is_named() {
         "api/Cargo.toml",
         "[package]\nname = 'lock_api'\nversion = '9.0.0'\n",
     );
-    interlock(&package.0, "build").assert_exit(0, "lock_api 9.0.0 is not recorded");
+    interlock(&package.0, "build").assert_exit(0, "lock_api 9.0.0 are not recorded");
 }
 
 #[test]

@@ -102,7 +102,7 @@ fn the_recorder_is_blamed_for_its_own_errors_only() {
     for (source, message) in [
         (
             sized("std::sync::Mutex<u8>"),
-            "error: the recorder is the cause",
+            "error: lock recording causes this error",
         ),
         (
             sized("other::Lock"),
@@ -118,7 +118,7 @@ fn the_recorder_is_blamed_for_its_own_errors_only() {
             format!("pub fn f(own: std::sync::Mutex<u8>) -> other::Lock {{\n{statement}\nown }}");
         let run = test(package.write("src/lib.rs", source), &[]);
         run.assert_exit(101, code);
-        assert!(!run.err.contains("is the cause"), "{}", run.err);
+        assert!(!run.err.contains("causes this error"), "{}", run.err);
     }
 }
 
@@ -156,7 +156,7 @@ fn a_vendored_tokio_is_recorded_offline_unless_its_patches_fail() {
 
     let run = test("--config=profile.dev.debug=0");
     run.assert_exit(0, "1 passed");
-    assert!(!run.out.contains("is not recorded"), "{}", run.out);
+    assert!(!run.out.contains("are not recorded"), "{}", run.out);
 
     let sums = "vendor/tokio/.cargo-checksum.json";
     let mut checksums: serde_json::Value = serde_json::from_str(&package.read(sums)).unwrap();
@@ -172,7 +172,10 @@ fn a_vendored_tokio_is_recorded_offline_unless_its_patches_fail() {
     // Only another setting makes cargo compile a vendored crate again.
     test("--config=profile.dev.debug=1")
         .assert_exit(0, "1 passed")
-        .assert_exit(0, "is not recorded: it does not compile with its patches");
+        .assert_exit(
+            0,
+            "are not recorded: it does not compile with the tool's instrumentation",
+        );
 
     std::fs::remove_file(package.0.join("vendor/tokio/src/runtime/handle.rs")).unwrap();
     test("--config=profile.dev.debug=2").assert_exit(0, "the patch `runtime-handle` does not fit");

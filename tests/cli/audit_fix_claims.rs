@@ -95,7 +95,7 @@ fn a_change_that_adds_or_keeps_a_deadlock_gets_no_claim_about_its_calls() {
 
     let noting = DEPOT.replace("let mut", "note(); let mut") + "fn note() {}";
     commit_as(scratch.package(&noting), "Fix a hang");
-    one_command(&scratch, "HEAD", &[]).assert_exit(4, "there is no manifest");
+    one_command(&scratch, "HEAD", &[]).assert_exit(4, "no audit was written");
 }
 
 #[test]

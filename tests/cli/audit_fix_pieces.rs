@@ -70,7 +70,7 @@ fn the_pins_of_a_commit_are_one_claim_with_a_control_for_each_function() {
     let (_, fix) = drafted(&scratch, "HEAD", &["--limit", "1"]);
     assert_eq!(fix.unguarded[0].within, "Kiln::vent");
     later(&scratch, &both(&["if n == 0 { return; }", RAISE, WAKE]))
-        .assert_exit(0, "partly guarded");
+        .assert_exit(0, "only part of the fix");
     later(&scratch, &both(&[RAISE])).assert_exit(3, "REFUTED");
 }
 
@@ -215,7 +215,7 @@ fn a_change_that_synchronises_as_before_gets_no_claim_and_builds_nothing() {
         let scratch = history("none", before, after);
         assert_eq!(
             one_command(&scratch, "HEAD", &[])
-                .assert_exit(4, "there is no manifest")
+                .assert_exit(4, "no audit was written")
                 .out,
             ""
         );
@@ -230,7 +230,7 @@ fn changed_code_that_no_check_keeps_in_place_is_listed() {
         (
             "pub fn cones(n: u8) -> u8 { n + 1 }",
             "pub fn cones(n: u8) -> u8 { n + 2 }",
-            "no check keeps",
+            "if this change were undone",
         ),
         (
             "const SLOTS: u8 = 0;",
@@ -256,7 +256,7 @@ fn changed_code_that_no_check_keeps_in_place_is_listed() {
         (
             "#[cfg(not(any(unix, windows)))] fn off() { 1; }",
             "#[cfg(not(any(unix, windows)))] fn off() { 2; }",
-            "does not read",
+            "audited build leaves out",
         ),
     ];
     let before =

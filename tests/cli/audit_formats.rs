@@ -136,7 +136,7 @@ fn the_first_page_says_what_is_not_known() {
     let page = document(&mixed("audit-summary"), "github-summary");
     for sentence in [
         "**Tests**: 1 ran; 1 passed.",
-        "2 of 2 were noticed",
+        "2 of 2 were caught",
         "Nothing is shown either way for claim 3.",
         "accepted by us until 9999-01-01",
     ] {

@@ -34,7 +34,7 @@ fn one_command_drafts_decides_and_reports() {
         .assert_exit(0, &format!("audit --from-fix {parent:.12}..{fix:.12}"));
     assert_eq!(scratch.git(&["status", "--porcelain"]), "");
 
-    one_command(&scratch, "HEAD", &["--record"]).assert_exit(2, "add --out");
+    one_command(&scratch, "HEAD", &["--record"]).assert_exit(2, "needs --out");
     one_command(&scratch, "HEAD", &["--out", "audits/hang", "--record"]).assert_exit(0, "wrote");
     assert!(scratch.read("audits/hang/report.md").contains("restock"));
     scratch
@@ -58,7 +58,7 @@ fn only_an_unedited_manifest_of_the_same_fix_is_replaced() {
     assert_eq!(scratch.read("out/audit.toml"), text);
 
     scratch.write("notes", "").commit();
-    again("HEAD").assert_exit(2, "guards another fix");
+    again("HEAD").assert_exit(2, "belongs to another fix");
     for edited in [format!("# mine\n{text}"), format!("{text}# mine\n")] {
         scratch.write("out/audit.toml", &edited);
         again(&fix).assert_exit(2, "was edited");
@@ -69,7 +69,7 @@ fn only_an_unedited_manifest_of_the_same_fix_is_replaced() {
 #[test]
 fn the_commit_is_decided_whatever_is_checked_out() {
     let (scratch, parent, fix) = depot("fix-elsewhere");
-    let note = format!("the verdicts are those of commit {fix:.12}");
+    let note = format!("these results are for commit {fix:.12}");
     one_command(scratch.package(DEPOT), "HEAD", &[]).assert_exit(0, &note);
     scratch.git(&["checkout", "-q", "--force", &parent]);
     let run = one_command(&scratch, &fix, &["--message-format=json"]);

@@ -127,7 +127,7 @@ fn namesakes_get_their_own_symbols_and_the_limit_counts_the_rest() {
         .assert_exit(0, "REFUTED      restock-locks-shelf-once-2");
 
     let run = scratch.run(&["audit", "new", "--limit", "1"]);
-    run.assert_exit(0, "# left out: 1 finding over the limit");
+    run.assert_exit(0, "# skipped 1 finding over the limit");
     assert_eq!(ids(&run), ["restock-locks-shelf-once", "lock-order"]);
 }
 
@@ -143,7 +143,10 @@ fn suppressed_and_allowed_findings_are_not_claimed() {
     assert_eq!(ids(&scratch.run(&["audit", "new"])), ["lock-order"]);
 
     let run = scratch.package(STREAM).run(&["audit", "new"]);
-    assert_eq!(run.assert_exit(4, "nothing to claim").out, "");
+    assert_eq!(
+        run.assert_exit(4, "nothing that an audit could check").out,
+        ""
+    );
 }
 
 #[test]
@@ -215,7 +218,7 @@ fn a_call_that_the_parent_made_indirectly_distinguishes_nothing() {
     let after = before.replace("self.remove(); }", "self.remove(); self.flush(); }");
     let (scratch, ..) = history("new-indirect", &before, &after);
     let run = from_head(&scratch);
-    run.assert_exit(4, "no static check distinguishes")
+    run.assert_exit(4, "found no check or test")
         .assert_exit(4, "one that runs `Stream::close` beside");
     assert_eq!(run.out, "");
 }
@@ -258,7 +261,10 @@ fn an_added_test_is_claimed_untried_if_nothing_else_is() {
     scratch.commit();
 
     let run = from_head(&scratch);
-    assert_eq!(ids(run.assert_exit(0, "untried")), ["added-passes"]);
+    assert_eq!(
+        ids(run.assert_exit(0, "but were not run")),
+        ["added-passes"]
+    );
     assert!(!scratch.0.join("Cargo.lock").exists());
 }
 
@@ -282,9 +288,9 @@ fn any_subject_gives_a_valid_manifest() {
 #[test]
 fn a_revision_without_a_parent_is_a_usage_error() {
     let scratch = Scratch::new("new-revisions");
-    from_head(scratch.package(DEPOT)).assert_exit(2, "is in no repository");
+    from_head(scratch.package(DEPOT)).assert_exit(2, "is not in a git repository");
     scratch.commit();
     from_head(&scratch).assert_exit(2, "root commit");
     let run = scratch.run(&["audit", "new", "--from-fix", "nowhere"]);
-    run.assert_exit(2, "`nowhere` is no git revision");
+    run.assert_exit(2, "`nowhere` is not a git revision");
 }

@@ -24,12 +24,9 @@ fn a_record_holds_until_what_it_rests_on_changes() {
     recorded()
         .assert_exit(4, "STALE")
         .assert_exit(4, "changed: `sample::Monitor::remap`")
-        .assert_exit(
-            4,
-            "`cargo interlock audit audit.toml --record` decides again",
-        );
+        .assert_exit(4, "cargo interlock audit audit.toml --record\n");
     let one = scratch.run(&["audit", "--recorded", "--claim", "handoff"]);
-    one.assert_exit(4, "audit audit.toml --record` decides again");
+    one.assert_exit(4, "audit audit.toml --record\n");
     scratch.run(&["audit"]).assert_exit(0, "last verified: ");
 
     scratch
@@ -82,7 +79,8 @@ fn a_renamed_function_is_found_by_its_digest() {
     scratch
         .package("pub mod watch;")
         .write("src/watch.rs", moved);
-    let proposal = "in src/watch.rs: write `Monitor::hand_over` for it";
+    let proposal =
+        "in src/watch.rs now, since its code is the same: write `Monitor::hand_over` for it";
     scratch.run(&["audit"]).assert_exit(4, proposal);
     let run = scratch.run(&["audit", "--recorded"]);
     run.assert_exit(4, "STALE").assert_exit(4, proposal);
@@ -103,14 +101,14 @@ fn a_damaged_record_is_refused_only_where_it_is_needed() {
 
     let later = record.replace("\"schema\": 1", "\"schema\": 2");
     for (text, why) in [
-        (&record[..99], "not the record"),
+        (&record[..99], "not the saved results"),
         (&later, "it has schema 2"),
     ] {
         scratch.write("verdicts.json", text);
         scratch.run(&["audit", "--recorded"]).assert_exit(2, why);
         scratch
             .run(&["audit"])
-            .assert_exit(0, "the record is ignored");
+            .assert_exit(0, "saved results are ignored");
     }
 }
 
@@ -128,7 +126,7 @@ fn an_override_accepts_one_verdict_until_its_day() {
         .assert_exit(0, "REFUTED      handoff")
         .assert_exit(0, "accepted by the team until 9999-01-01: known");
     audit("REFUTED", "'2001-01-01'").assert_exit(3, "expired after 2001-01-01");
-    audit("INCONCLUSIVE", "9999-01-01").assert_exit(3, "accepts only INCONCLUSIVE");
+    audit("INCONCLUSIVE", "9999-01-01").assert_exit(3, "accepts only the verdict INCONCLUSIVE");
     audit("REFUTED", "'soon'").assert_exit(2, "must be a day");
     audit("VERIFIED", "9999-01-01").assert_exit(2, "`accepts` must be one of");
 }
@@ -143,8 +141,8 @@ fn a_diff_compares_commits_and_records() {
         .assert_exit(0, "| `handoff` | REFUTED | VERIFIED, HIGH | better |")
         .assert_exit(0, "functions changed: `sample::Monitor::remap`");
     diff(&["HEAD", "HEAD~1", "--no-run"]).assert_exit(3, "| NOT RUN | REFUTED | worse |");
-    diff(&["absent", "HEAD"]).assert_exit(2, "neither a record nor a git revision");
-    diff(&["absent.json", "HEAD"]).assert_exit(2, "there is no record");
+    diff(&["absent", "HEAD"]).assert_exit(2, "neither a file of saved results nor a git revision");
+    diff(&["absent.json", "HEAD"]).assert_exit(2, "there are no saved");
 
     scratch
         .run(&["audit", "--message-format", "json=old.json"])
@@ -181,7 +179,7 @@ fn without_a_manifest_every_audit_runs_and_the_table_is_kept() {
 
     let run = scratch.run(&["audit", "--record"]);
     run.assert_exit(0, "| `one` |  | 1 VERIFIED | 1 MEDIUM | 1 of 1 |")
-        .assert_exit(0, "the audit remote is left out");
+        .assert_exit(0, "skipped the audit remote");
     let recalled = scratch.run(&["audit", "--recorded"]);
     recalled.assert_exit(0, "| 1 of 1 | recorded on ");
     let readme = scratch.read("audits/README.md");

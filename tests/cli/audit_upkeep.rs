@@ -67,7 +67,7 @@ diff = '''
 '''
 ";
 
-const WHOLLY: &str = "the fix is wholly guarded";
+const WHOLLY: &str = "the audit covers the whole fix";
 
 fn till(name: &str) -> Scratch {
     let scratch = Scratch::new(name);
@@ -116,7 +116,7 @@ fn new_doubts_and_lapsed_controls_fail_only_a_strict_audit() {
         (
             "held.push(coin);",
             "held.push(coin); std::sync::mpsc::channel::<u8>().1.recv();",
-            "that the manifest does not record",
+            "that the manifest does not list",
         ),
         (
             "held.len() < 9",
@@ -203,17 +203,17 @@ fn a_namesake_a_move_and_a_lost_feature_change_no_verdict() {
 fn every_format_says_where_a_fix_is_not_guarded() {
     let scratch = till("upkeep-partly");
     let run = |format: &str| scratch.run(&["audit", "--claim=wakes", "--format", format]);
-    let gap = "the fix is only partly guarded, with gaps in `Till::pay`";
+    let gap = "the audit covers only part of the fix, with gaps in `Till::pay`";
     let markdown = run("markdown");
     markdown
-        .assert_exit(0, "`sample::close` is guarded by `wakes`")
+        .assert_exit(0, "`sample::close` is covered by the claim `wakes`")
         .assert_exit(0, "MEDIUM (pinned events, failing control)");
     assert!(markdown.out.lines().next().unwrap().ends_with(gap));
     assert!(markdown.err.contains(gap));
     for format in ["html", "sarif", "junit", "github-summary"] {
         let text = run(format).out;
-        assert!(text.contains("only partly guarded"), "{text}");
-        assert!(text.contains("not that it is enough"), "{text}");
+        assert!(text.contains("only part of the fix"), "{text}");
+        assert!(text.contains("not that it cures the bug"), "{text}");
     }
     assert_eq!(
         documents(&run("in-toto").out)[0]["predicate"]["result"],
@@ -329,7 +329,7 @@ fn one_similar_line_is_no_rename() {
         scratch
             .package(later)
             .run(&["audit", "rename"])
-            .assert_exit(0, "no rename was found");
+            .assert_exit(0, "no rename was detected");
     }
 }
 

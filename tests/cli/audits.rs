@@ -75,7 +75,7 @@ fn a_report_says_when_the_tree_is_not_the_commit_of_the_manifest() {
     );
 
     let later = scratch.commit();
-    audit().assert_exit(0, &format!("the target is at `{later}`"));
+    audit().assert_exit(0, &format!("the audited code is at `{later}`"));
 }
 
 #[test]

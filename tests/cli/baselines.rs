@@ -121,7 +121,7 @@ fn a_change_shows_its_finding_in_a_file_that_it_has_not_touched() {
         .assert_exit(0, "gone with this change: deny[reentrant-lock]");
     scratch
         .run(&["--in-diff", "change.diff"])
-        .assert_exit(2, "that the tree already has");
+        .assert_exit(2, "already applied to your files");
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn a_revision_that_is_not_there_is_named_with_the_cause() {
     scratch.commit();
     scratch
         .run(&["--since", "nowhere"])
-        .assert_exit(2, "`nowhere` is no revision");
+        .assert_exit(2, "`nowhere` is not a revision");
     add_bug(&scratch);
     scratch.commit();
     scratch.git(&["clone", "-q", "--depth=1", "--no-local", ".", "shallow"]);

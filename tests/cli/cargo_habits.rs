@@ -207,14 +207,14 @@ fn both_spellings_of_the_format_work() {
 fn help_is_grouped_and_lists_every_command() {
     let scratch = Scratch::new("help");
     let (top, man) = (run(&scratch, "--help"), run(&scratch, "man").out);
-    top.assert_exit(0, "Find bugs:\n  check");
+    top.assert_exit(0, "Start with these:\n  check");
     for section in man.split(".SH \"cargo interlock ").skip(1) {
         top.assert_exit(
             0,
             &format!("\n  {} ", section.split([' ', '"']).next().unwrap()),
         );
     }
-    let help = run(&scratch, "check -h").out;
+    let help = run(&scratch, "check --help").out;
     let places = [
         "Output:",
         "Lint levels:",

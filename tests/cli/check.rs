@@ -245,7 +245,7 @@ fn explain_and_lints_know_every_lint() {
         let id = line.split_whitespace().next().unwrap();
         let run = interlock_in(root(), &["explain", id]);
         assert_eq!(run.code, 0, "{id}");
-        assert!(run.out.contains("## Why it matters"), "{id}");
+        assert!(run.out.contains("Why it matters:"), "{id}");
     }
     let run = interlock_in(root(), &["explain", "reentrant-locks"]);
     assert_eq!(run.code, 2);
@@ -394,7 +394,7 @@ fn unknown_arguments_are_usage_errors() {
         2,
         "did you mean `json`?",
     );
-    assert_refused(&scratch, &["--fail-on", "loud"], 2, "is no level");
+    assert_refused(&scratch, &["--fail-on", "loud"], 2, "is not a level");
     assert_eq!(interlock_in(&scratch.0, &["chek"]).code, 2);
 }
 

@@ -88,7 +88,7 @@ fn a_long_story_is_folded_and_keeps_its_acquisitions() {
     );
     scratch
         .run(&[])
-        .assert_exit(1, "steps 3 to 6 lead on")
+        .assert_exit(1, "steps 3 to 6 are not shown")
         .assert_exit(1, "8. .. and waits")
         .assert_exit(1, "9. holds");
     assert!(

@@ -199,7 +199,7 @@ fn the_reports_of_both_detectors_are_read() {
     assert_eq!(hang.waits(), waits);
     for name in ["deloxide-panic", "deloxide-debug"] {
         let hang = Explained::named(name);
-        hang.says(1, &["thread 2 waits for lock 2", "but no places"]);
+        hang.says(1, &["thread 2 waits for lock 2", "but no source locations"]);
         assert_eq!(hang.json["detected"].as_array().unwrap().len(), 1);
     }
 }
@@ -316,7 +316,7 @@ fn a_cut_dump_says_so_and_no_holder_is_certain() {
         assert_eq!(hang.json["verdict"], "probable-deadlock");
     }
     let one = &text[text.find("Thread 3 ").unwrap()..text.find("Thread 2 ").unwrap()];
-    Explained::of(&scratch, one).says(1, &["no stack is known to hold", "only one thread"]);
+    Explained::of(&scratch, one).says(1, &["in the dump is known to hold", "only one thread"]);
 }
 
 #[test]

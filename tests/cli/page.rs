@@ -14,7 +14,7 @@ fn every_drawing_is_the_same_each_time_and_keeps_hostile_text_out() {
     ] {
         let run = scratch.run(&arguments);
         run.assert_exit(code, "6 locks, 5 arrows, 2 cycles")
-            .assert_exit(code, "Not drawn: 1 lock without edges");
+            .assert_exit(code, "Not drawn: 1 lock never held together with another");
         assert_eq!(run.out, scratch.run(&arguments).out);
         for hostile in ["<img", "<!--", "\u{202e}"] {
             assert!(!run.out.contains(hostile), "{arguments:?}: {hostile}");

@@ -84,7 +84,7 @@ fn a_record_is_read_as_people_save_it_or_refused_with_the_cause() {
     check(&scratch, b"\xff\xfec\0\n\0").assert_exit(2, "UTF-8");
     scratch
         .run(&["check", "--record", "src"])
-        .assert_exit(2, "has no record");
+        .assert_exit(2, "contains no recorded run");
 }
 
 #[test]

@@ -214,7 +214,9 @@ fn code_that_needs_a_feature_off_is_left_to_each_feature() {
     );
     let scratch = package("negated", &source);
     assert_eq!(found(&scratch, &[]), ["warn b"]);
-    scratch.run(&[]).assert_exit(0, "--each-feature reads more");
+    scratch
+        .run(&[])
+        .assert_exit(0, "--each-feature is more thorough");
     assert_eq!(found(&scratch, &["--each-feature"]).len(), 2);
 }
 

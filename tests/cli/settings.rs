@@ -198,7 +198,7 @@ fn unreadable_source_is_named_once_with_its_line() {
                 .run(&[])
                 .assert_exit(1, message)
                 .out
-                .contains("no target reaches")
+                .contains("no analysed target includes")
         );
     }
 }

@@ -59,7 +59,7 @@ fn a_finding_is_reported_at_a_line_or_has_it_as_a_step_or_further_place() {
         .says(&format!("merged: {headline}"));
     scratch
         .why("let second", &["recursive_read"])
-        .says("`recursive-read` does not find its pattern here")
+        .says("`recursive-read` does not find its kind of bug here")
         .says("other lint: `reentrant-lock`")
         .says("while `first` holds `sample::twice::n` (exclusive) from src/lib.rs:3:19");
 }
@@ -95,7 +95,7 @@ fn a_level_is_traced_to_its_setting() {
         .says("`blocking-in-async` is `allow` by default");
     scratch
         .why("let first", &["blocking-in-async"])
-        .says("would not find its pattern");
+        .says("would not find its kind of bug");
     scratch
         .why("let second", &["-A", "reentrant-lock"])
         .says("lint is off: [reentrant-lock]")
@@ -206,7 +206,7 @@ fn broken() -> {}
     scratch.write("Cargo.toml", manifest);
     for (code, reason) in [
         ("in_tests", "`cfg(test)` is false"),
-        ("NoCode", "the line is in no function"),
+        ("NoCode", "the line is not inside an analysed function"),
         ("elsewhere", "`cfg(target_os = \"none\")` is false"),
         ("nested", "`cfg(target_os = \"redox\")` is false"),
         ("#name", "`quote!` is not expanded"),
@@ -252,7 +252,7 @@ fn an_unknown_receiver_has_the_cause_that_the_statistics_give() {
     scratch
         .run(&["--stats"])
         .assert_exit(0, &format!("1 {} (src/lib.rs:2", cause.unwrap()));
-    answer.says("unknown: the target of the call at column 16");
+    answer.says("unknown: cannot tell which function the call at column 16");
 }
 
 #[test]
@@ -291,14 +291,14 @@ pub struct S { a: Mutex<u8>, b: Mutex<String>, n: usize, hook: Box<dyn Fn()>, sl
 pub struct Left { list: Arc<Mutex<Vec<u8>>> }
 pub struct Right { items: Arc<Mutex<Vec<u8>>>, other: Arc<Mutex<String>> }
 pub fn alike(l: &Left, r: &Right) {
-    let _l = l.list.lock(); //~ identity: cannot tell that these are one object: `l.list`
-    r.items.lock().unwrap().clear(); //~ but are declared apart
+    let _l = l.list.lock(); //~ identity: cannot tell whether these are the same lock: `l.list`
+    r.items.lock().unwrap().clear(); //~ but are declared separately
     r.other.lock().unwrap().clear();
 }
 pub struct Tree { n: Mutex<u8>, child: Box<Tree> }
 pub fn descend(t: &Tree) {
     let _n = t.n.lock();
-    let _m = t.child.n.lock(); //~ identity: cannot tell that these are one object: `t.n`
+    let _m = t.child.n.lock(); //~ identity: cannot tell whether these are the same lock: `t.n`
 }
 impl S {
     fn bump(&self) { *self.a.lock().unwrap() += 1; } //~ the closure that is stored in the field `run`
@@ -313,21 +313,21 @@ impl S {
     pub fn lost(&self) {
         let me = missing(self);
         let _a = self.a.lock(); //~ `sample::S::bump` has this name
-        me.bump(); //~ type: the receiver's type is lost at `missing`
+        me.bump(); //~ type: the receiver's type is unknown, starting from `missing`
     }
     pub fn ended(&self) {
         let _a = missing(self.a.lock().unwrap()); //~ type: `lock` on `std::Mutex<{scalar}>`
         self.bump(); //~ it is passed to `missing`
     }
     pub async fn waits(&self, mut rx: tokio::sync::mpsc::Receiver<u8>) {
-        let _s = self.slow.lock().await; //~ is held over `recv`
+        let _s = self.slow.lock().await; //~ is held during `recv`
         rx.recv().await; //~ needs a lock that blocks its thread
-        self.size().await; //~ taken never to suspend
+        self.size().await; //~ assumed never to suspend
     }
     async fn size(&self) -> usize { self.n }
     pub fn blocks(&self) {
         let _a = self.a.lock(); //~ which counts as an await only if
-        futures::executor::block_on(ready()); //~ library: under `sample::S::a`
+        futures::executor::block_on(ready()); //~ library: while `sample::S::a`
     }
 }
 async fn ready() -> u8 { 1 }
@@ -335,23 +335,23 @@ pub struct Job { run: Box<dyn Fn()> }
 pub struct G { gate: Mutex<()>, x: RwLock<u8>, y: RwLock<u8> }
 pub fn forth(g: &G) { let _g = g.gate.lock(); let _x = g.x.write(); let _y = g.y.write(); }
 pub fn back(g: &G) { let _g = g.gate.lock(); let _y = g.y.write();
-    let _x = g.x.write(); } //~ but both hold `sample::G::gate`
+    let _x = g.x.write(); } //~ but both first take `sample::G::gate`
 pub fn all(list: &[Mutex<u8>]) {
-    let _all: Vec<_> = list.iter().map(|m| m.lock().unwrap()).collect(); //~ count as one
+    let _all: Vec<_> = list.iter().map(|m| m.lock().unwrap()).collect(); //~ treated as one
     missing();
 }
 pub fn add(set: &mut tokio::task::JoinSet<()>) {
-    set.spawn(ready()); //~ `set`, which may be read by code that is not followed
+    set.spawn(ready()); //~ `set`, whose results may be collected by code that the analysis cannot follow
     tokio::spawn(async { while missing() {} }); //~ has a way out (`while` at
     launch(ready()); //~ is dropped at
     launch(fallible()); //~ seems to serve only one peer or request
     let mut own = tokio::task::JoinSet::new();
-    own.spawn(ready()); //~ counts as read: `join_next` at
+    own.spawn(ready()); //~ results are collected by `join_next` at
     own.join_next();
 }
 async fn fallible() -> anyhow::Result<()> { missing()?; Ok(()) }
 fn launch<T>(work: impl Future<Output = T>) -> tokio::task::JoinHandle<T> {
-    tokio::spawn(work) //~ each caller is judged instead
+    tokio::spawn(work) //~ each caller is checked instead
 }
 pub fn call_back(gate: &std::sync::Mutex<u8>, hook: Option<Box<dyn Fn()>>) {
     let _held = gate.lock().unwrap();
@@ -359,7 +359,7 @@ pub fn call_back(gate: &std::sync::Mutex<u8>, hook: Option<Box<dyn Fn()>>) {
 }
 pub struct Owner { task: tokio::task::JoinHandle<u8> }
 pub fn start() -> Owner {
-    other::spawn(ready()); //~ no library model says that it spawns
+    other::spawn(ready()); //~ it is not a function that the tool knows to spawn
     let task = tokio::spawn(ready()); //~ stored in `task`
     Owner { task }
 }
@@ -400,15 +400,11 @@ fn a_panic_that_aborts_is_noticed() {
 }
 
 /// Returns the first example under a heading of `explain`.
-fn example<'a>(text: &'a str, heading: &str) -> &'a str {
-    let section = text
-        .split("\n## ")
-        .find(|own| own.starts_with(heading))
-        .unwrap();
-    let (_, code) = section
-        .split_once("```rust\n")
-        .unwrap_or_else(|| panic!("{text}"));
-    code.split_once("```").unwrap().0
+fn example(text: &str, heading: &str) -> String {
+    let (_, section) = text.split_once(&format!("\n{heading}:\n")).unwrap();
+    let lines = section.lines().skip_while(|line| !line.starts_with("    "));
+    let code = lines.map_while(|line| line.strip_prefix("    ").or(line.is_empty().then_some("")));
+    code.flat_map(|line| [line, "\n"]).collect()
 }
 
 #[test]
@@ -421,11 +417,11 @@ fn explain_shows_examples_that_behave_as_it_says() {
             !text.contains("```rust,") && !text.contains("//~"),
             "{text}"
         );
-        let (_, fix) = text.split_once("\n## Automatic fix\n").unwrap();
-        fixable.extend((!fix.contains("has no rewrite")).then_some(lint.id));
+        let (_, fix) = text.split_once("\nAutomatic fix:\n").unwrap();
+        fixable.extend((!fix.contains("cannot fix the findings")).then_some(lint.id));
 
-        for (heading, fires) in [("Fires", true), ("Silent", false)] {
-            let code = example(&text, heading);
+        for (heading, fires) in [("Reported", true), ("Not reported", false)] {
+            let code = &example(&text, heading);
             let config = code.lines().map_while(|line| line.strip_prefix("// "));
             let config: Vec<&str> = config.filter(|_| code.starts_with("// [[")).collect();
             assert_eq!(

@@ -36,7 +36,7 @@ fn witnesses_are_counted_and_follow_the_schema() {
     let run = check_fixture("p0-3-buggy", &["--witness", "--message-format", "json"]);
     run.assert_exit(
         1,
-        "witnesses: 3 stuck, 0 cannot get stuck, 0 cut off at 50000 states",
+        "witnesses: 3 stuck, 0 cannot get stuck, 0 stopped at 50000 states",
     );
     validate(closed("check-1.json"), &run.out).unwrap();
 }

@@ -96,7 +96,7 @@ impl SortedDoubts {
                     .filter(|doubt| doubt.bearing == Bearing::Elsewhere);
                 self.remarks.extend(others.map(|doubt| {
                     Remark::new(format!(
-                        "outside the claim, at {}",
+                        "a similar bug, which this claim does not cover, is at {}",
                         doubt.evidence.located()
                     ))
                 }));
@@ -229,7 +229,7 @@ impl<'m> Checked<'m> {
     pub(super) fn recall(&mut self, then: Option<&RecordedClaim>) {
         for (idx, control) in self.claim.controls.iter().enumerate() {
             let recorded = then.map(|then| &then.controls[idx]);
-            let not_run = ControlVerdict::NotRun("the record has no result for it".to_owned());
+            let not_run = ControlVerdict::NotRun("no result was saved for it".to_owned());
             self.controls.push(match recorded {
                 Some(recorded) => recorded.restored(control.title.clone()),
                 None => control::without_edits(control, not_run),
@@ -325,8 +325,10 @@ impl<'m> Checked<'m> {
             let outcome = &mut checks[idx].outcome;
             let doubts = counted(outcome.evidence.len(), "doubt");
             outcome.status = Status::Unresolved(match excused.contains(&idx) {
-                true => format!("{doubts}, which the manifest does not record in full"),
-                false => format!("{doubts}, which the manifest records"),
+                true => format!(
+                    "{doubts} (code that could hide the bug), not all listed in the manifest"
+                ),
+                false => format!("{doubts} (code that could hide the bug), listed in the manifest"),
             });
         }
         let assumes_a_call = |own: &Assume| matches!(own.about, Assumed::Call(_));
@@ -428,8 +430,8 @@ fn accept(
         return Err(None);
     }
     let doubts_are = match new.len() {
-        1 => "a doubt is new, at".to_owned(),
-        n => format!("{n} doubts are new, the first at"),
+        1 => "new code could hide the bug, at".to_owned(),
+        n => format!("new code in {n} places could hide the bug, the first at"),
     };
     outcome.status = Status::Unresolved(format!("{doubts_are} {}", first.evidence.located()));
     Err(Some(recording_block(check, doubts, &new)))

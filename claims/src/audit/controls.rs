@@ -80,7 +80,7 @@ pub(super) fn run(
         // Every control starts as noticed, so one that no half concerns must not stay that way.
         let result = &mut claim.controls[*idx];
         if result.verdict == ControlVerdict::MadeFail && result.failed_checks.is_empty() {
-            let why = "no check that passes without it can notice it";
+            let why = "none of the passing checks can detect the bug that it puts back";
             result.verdict = ControlVerdict::DidNotFail(why.to_owned());
         }
     }
@@ -139,16 +139,16 @@ fn passes(check: &CheckResult) -> bool {
 fn why_not_run(claim: &Checked<'_>, idx: usize, mode: ControlMode) -> Option<ControlVerdict> {
     let checks = &claim.checks;
     let why = if mode == ControlMode::Skip {
-        "the audit was told not to run controls"
+        "`--no-controls` skips putting the bug back"
     } else if checks
         .iter()
         .any(|check| check.outcome.status == Status::Fail)
     {
-        "a check fails without it"
+        "a check already fails before the bug is put back"
     } else if only_awaits_execution(claim, idx) {
         return Some(ControlVerdict::AwaitsExecution);
     } else if !checks.iter().any(passes) {
-        "no check passes without it"
+        "no check passes even before the bug is put back"
     } else {
         return None;
     };
@@ -345,7 +345,7 @@ fn run_commits(
 }
 
 fn no_copy() -> ControlVerdict {
-    ControlVerdict::NotRun("the target cannot be copied".to_owned())
+    ControlVerdict::NotRun("the audited code cannot be copied".to_owned())
 }
 
 /// Runs the halves of a control that need a switch or a whole copy of the target.
@@ -359,7 +359,8 @@ fn run_rest(
     let mut copy = None;
     match &bug.by {
         Restoration::Switch { .. } if halves.analysed.is_some() => {
-            let why = "it names a static check, which cannot see a run-time switch";
+            let why =
+                "it turns the bug on at run time, but names a check that only reads the source";
             return Err(ControlVerdict::CouldNotApply(why.to_owned()));
         }
         Restoration::Edits | Restoration::Patch { .. } => {

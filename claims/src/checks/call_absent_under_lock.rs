@@ -142,7 +142,9 @@ fn within_calls(
 ) -> Option<Evidence> {
     let (name, first) = (matching_callee(call, point)?, reached.chain.first()?);
     let certainty = match reached.is_assumed {
-        true => Certainty::Assumed("this target of a call is the one that runs".to_owned()),
+        true => Certainty::Assumed(
+            "of the functions that the call may run, this is the one that runs".to_owned(),
+        ),
         false => Certainty::Derived,
     };
     let primary = Place::new(workspace, first.span, &first.item);

@@ -111,7 +111,7 @@ fn unresolved(sites: Vec<Site>, doubts: Vec<Evidence>) -> Option<Outcome> {
         primary, message, ..
     } = doubts.first()?;
     let why = format!(
-        "no path surely reaches the call: {}:{}: {message}",
+        "the call is not certain to be reached: {}:{}: {message}",
         primary.file, primary.range.start.line
     );
     Some(Outcome {

@@ -119,12 +119,14 @@ fn in_each(
     let (trees, mut search, mut gone) = (workspace.trees(), Search::default(), None);
     for function in functions {
         if function.is_test {
-            return Outcome::without_sites(Status::Vacuous("test code has no events".to_owned()));
+            return Outcome::without_sites(Status::Vacuous(
+                "operations such as joins and sends are not tracked in test code".to_owned(),
+            ));
         }
         let trace = Trace::of(&trees, function);
         if trace.is_cut {
             let why = format!(
-                "`{}` has more calls than are searched for events",
+                "`{}` makes too many calls to search them all for the operations that the check names",
                 last_two_segments(&function.path)
             );
             search
@@ -132,7 +134,7 @@ fn in_each(
                 .push(doubt(&trace, function, "many calls", why));
         }
         let what = format!(
-            "its events, through {}",
+            "its synchronising operations, through {}",
             counted(trace.functions().skip(1).count(), "call")
         );
         search
@@ -166,7 +168,7 @@ fn absence(
     search: &mut Search,
 ) -> Option<String> {
     let why = format!(
-        "`{}` has no {}, so a rule about it says nothing",
+        "`{}` has no {}, so a rule about it checks nothing",
         last_two_segments(&function.path),
         event.quoted()
     );
@@ -177,7 +179,9 @@ fn absence(
 }
 
 fn doubt(trace: &Trace<'_>, function: &Function, event: &str, why: String) -> Doubt {
-    let certainty = Certainty::Assumed("the event has another form".to_owned());
+    let certainty = Certainty::Assumed(
+        "the operation is written in a form that the analysis does not recognise".to_owned(),
+    );
     Doubt::new(
         event,
         Evidence::new(

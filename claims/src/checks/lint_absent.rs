@@ -87,7 +87,7 @@ pub(super) fn check_with(
                 .is_some_and(|original| !is_about_own_lock(original, finding, functions))
         {
             vacuous = Some(format!(
-                "the control's bug is about `{}`, which the function does not use",
+                "the bug that was put back is about `{}`, which the function does not use",
                 finding.locks.join("`, `")
             ));
             continue;
@@ -186,8 +186,11 @@ pub(super) fn cycle_doubt(
         .flatten()
         .any(|node| graph.nodes[*node].class == *class);
     (is_on_ring && !context.vouches_for(&class.to_string())).then(|| {
-        let certainty = Certainty::Assumed("the parties of that ring meet".to_owned());
-        let message = format!("`{class}` is on a ring of the lock graph, whose parties may meet");
+        let certainty =
+            Certainty::Assumed("the threads of that cycle run at the same time".to_owned());
+        let message = format!(
+            "`{class}` is part of a cycle in the lock order, whose threads may run at the same time"
+        );
         let place = Place::new(context.analysis.workspace, guard.span, &function.path);
         let (name, evidence) = (class.to_string(), Evidence::new(certainty, place, message));
         Doubt::new(&name, evidence, Some(Assumed::Call(name.clone())))

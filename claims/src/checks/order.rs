@@ -62,7 +62,7 @@ fn of_function(
         None => order
             .require
             .is_empty()
-            .then(|| "nothing is required".to_owned()),
+            .then(|| "the check's `require` list is empty".to_owned()),
     };
     if search.counterexamples.is_empty() && vacuous.is_none() {
         let is_followed =
@@ -105,7 +105,8 @@ fn evidence(context: &CheckContext<'_, '_>, breach: &Breach) -> Evidence {
         ));
     };
 
-    let certainty = Certainty::Assumed("what was not followed breaks the order".to_owned());
+    let certainty =
+        Certainty::Assumed("code that could not be followed breaks the order".to_owned());
     with_steps(Evidence::new(
         certainty,
         place(&doubt.at),

@@ -14,7 +14,7 @@ use crate::suggestions::{for_pattern, renamed_in, tokens, with_text};
 use crate::{AppliedEdit, Change, Control, ControlEdit, Excerpt, Place, Undo};
 
 /// The reason why edits with overlapping spans cannot be applied.
-pub(super) const OVERLAP: &str = "it edits a function and one within that";
+pub(super) const OVERLAP: &str = "it edits both a function and another function inside it";
 
 /// The new source text that results from a control, which edits functions to put a bug back.
 #[derive(Debug, Default)]
@@ -62,7 +62,8 @@ impl Plan {
                                 format!("{error}{}", advice().unwrap_or_default())
                             })?;
                             plan.moved = Some(format!(
-                                "{error}, so its text was put under the guard at line {line}"
+                                "{error}, so the buggy code was inserted where the lock is \
+                                 held, at line {line}"
                             ));
                             (text, 1)
                         }

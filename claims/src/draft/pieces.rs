@@ -331,13 +331,15 @@ impl<'c, 'w> Piece<'c, 'w> {
 impl Gap {
     fn reason(self) -> &'static str {
         match self {
-            Gap::Removed => "the fix removes this function, and no check keeps it out",
-            Gap::Unnamed => "no symbol names this function alone",
+            Gap::Removed => {
+                "the fix removes this function, and no check would fail if it came back"
+            }
+            Gap::Unnamed => "the function has no unique name that a check could use",
             Gap::Unfixed => "the function may still have a deadlock",
             Gap::Uncalled => "no changed function calls this new one",
             Gap::OverLimit => "it is over the limit (`--limit`)",
-            Gap::Unnoticed => "no check notices the old code",
-            Gap::Unpinned => "no check keeps this change in place",
+            Gap::Unnoticed => "no check fails when the old code is put back",
+            Gap::Unpinned => "no check would fail if this change were undone",
         }
     }
 }

@@ -94,7 +94,7 @@ pub(super) fn search<'c>(change: &Change<'_, '_>, limit: usize, draft: &mut Draf
 
     // Each claimed suspect comes with the index of its bug.
     let (mut claimed, mut checks) = (Vec::<(Suspect, usize)>::new(), BTreeSet::new());
-    let (mut n_tried, mut n_rejected, mut n_untried) = (0, 0, 0);
+    let (mut n_tried, mut n_untried, mut rejected) = (0, 0, Vec::new());
     for (kind, weight, source) in SOURCES {
         let is_explained = !claimed.is_empty() || !found.unfixed.is_empty();
         for suspect in source(change) {
@@ -152,17 +152,23 @@ pub(super) fn search<'c>(change: &Change<'_, '_>, limit: usize, draft: &mut Draf
                     remarks.insert(format!("a bug that the change may only hide, at {at}"));
                     found.unfixed.insert(suspect.function);
                 }
-                Err(_) => n_rejected += 1,
+                Err(_) => rejected.push(suspect.function),
             }
         }
     }
 
-    draft
-        .remarks
-        .extend(remarks.iter().map(|what| format!("left out: {what}")));
-    draft.left_out(n_untried, "candidate", "over the limit (`--limit`)");
-    let why = "whose check does not tell the commit from its parent";
-    draft.left_out(n_rejected, "candidate", why);
+    draft.remarks.extend(
+        remarks
+            .iter()
+            .map(|what| format!("wrote no claim for {what}")),
+    );
+    draft.left_out(n_untried, "possible claim", "over the limit (`--limit`)");
+    if let Some(first) = rejected.first() {
+        let why = format!(
+            "whose check does not go from failing before the commit to passing after it (the first is about `{first}`)"
+        );
+        draft.left_out(rejected.len(), "possible claim", &why);
+    }
     found.unfixed.extend(hanging);
     found
 }

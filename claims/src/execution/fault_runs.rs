@@ -117,7 +117,7 @@ impl FaultTests {
             if model_runs::fails_with(&found.run, failure, symptom) {
                 (ExecutionResult::Failed, Status::Fail)
             } else {
-                let why = format!("it fails with another symptom: {failure}");
+                let why = format!("it fails, but not in the expected way: {failure}");
                 (ExecutionResult::Failed, Status::Unresolved(why))
             }
         } else if !found.has_passed() {
@@ -130,7 +130,7 @@ impl FaultTests {
             .iter()
             .any(|search| search.n_tried() == 0 && search.n_untried() + search.unjudged > 0)
         {
-            let why = format!("no fault was tried to its end: {summary}");
+            let why = format!("no run with an injected fault finished: {summary}");
             (ExecutionResult::NoResult, Status::Unresolved(why))
         } else {
             (ExecutionResult::Passed, Status::Pass)

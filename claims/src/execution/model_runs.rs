@@ -76,10 +76,10 @@ impl Models {
         let status = match twins.iter().find(|twin| !twin.is_fine()) {
             _ if fails_with(run, failure, symptom) => Status::Fail,
             _ if run.is_failure() => {
-                Status::Unresolved(format!("it fails with another symptom: {failure}"))
+                Status::Unresolved(format!("it fails, but not in the expected way: {failure}"))
             }
             _ if !run.is_fine() => Status::Unresolved(format!(
-                "the model did not explore what it asks for: {}",
+                "the model did not finish its search: {}",
                 execution.summary
             )),
             Some(twin) => Status::Unresolved(format!(
@@ -100,7 +100,7 @@ impl Models {
         let twins = self.runs_of(check).map_or(&[][..], |(_, twins)| twins);
         let is_it = |run: &&ModelRun| run.twin.as_ref().is_some_and(|twin| twin.bug == bug);
         let Some(run) = twins.iter().find(is_it) else {
-            return Observed::nothing(format!("the model has no twin `{bug}`"));
+            return Observed::nothing(format!("the model lists no known bug `{bug}` in `twins`"));
         };
         let status = match run.judgement() {
             Some(Judgement::Caught) => Status::Fail,
@@ -208,8 +208,8 @@ fn summary(run: &ModelRun) -> String {
         _ => text.extend(run.verdict.cause().map(|cause| format!(": {cause}"))),
     }
     match run.judgement() {
-        Some(Judgement::OtherSymptom) => text += ", with another symptom",
-        Some(Judgement::Late { .. }) => text += ", later than it declares",
+        Some(Judgement::OtherSymptom) => text += ", but not in the expected way",
+        Some(Judgement::Late { .. }) => text += ", later than its `found_within` allows",
         _ => {}
     }
     if run.failure.is_none() {

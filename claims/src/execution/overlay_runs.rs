@@ -62,13 +62,13 @@ impl OverlaidTests {
             failure.unwrap_or_default(),
             bug.and_then(|own| own.symptom.as_deref()),
         );
-        let unresolved = || Status::Unresolved(format!("under the overlay: {summary}"));
+        let unresolved = || Status::Unresolved(format!("the search ended with: {summary}"));
         let (result, status) = match &run.verdict {
             _ if model_runs::fails_with(run, failure, symptom) => {
                 (ExecutionResult::Failed, Status::Fail)
             }
             _ if run.is_failure() => {
-                let why = format!("it fails with another symptom: {failure}");
+                let why = format!("it fails, but not in the expected way: {failure}");
                 (ExecutionResult::Failed, Status::Unresolved(why))
             }
             Verdict::Hung(_) if expects_hang(bug, summary) => (ExecutionResult::Hung, Status::Fail),
@@ -87,7 +87,7 @@ impl OverlaidTests {
             kind: ExecutionKind::Test,
             name: test.name.clone(),
             result,
-            summary: format!("{summary}, under the overlay"),
+            summary: format!("{summary}, with `overlay = true`"),
             command: format!(
                 "cargo interlock model run --overlay {}",
                 arguments.join(" ")
@@ -127,14 +127,20 @@ pub(super) fn build(
     site: &Site,
     target: &TestTarget,
 ) -> Result<(Overlay, Vec<FoundModel>), String> {
-    let tools = site.overlay.clone().ok_or("this audit has no overlay")?;
+    let tools = site
+        .overlay
+        .clone()
+        .ok_or("this audit cannot run tests under many schedules")?;
     if !can_instrument(&site.workspace.root) {
-        return Err("a test under the overlay needs x86-64 or aarch64 Linux".to_owned());
+        return Err("a test with `overlay = true` needs x86-64 or aarch64 Linux".to_owned());
     }
     let arguments = site.workspace.test_arguments(target).join(" ");
-    site.say(&format!("building the tests ({arguments}) for the overlay"));
-    let failed =
-        |why: String| format!("failed to build the tests ({arguments}) for the overlay: {why}");
+    site.say(&format!(
+        "building the tests ({arguments}) to run them under many schedules"
+    ));
+    let failed = |why: String| {
+        format!("failed to build the tests ({arguments}) to run them under many schedules: {why}")
+    };
 
     let (target, mut flags) = (
         site.workspace.with_test_features(target),
@@ -154,7 +160,7 @@ pub(super) fn build(
     };
     let manifest = site.workspace.root.join("Cargo.toml");
     let place = (Some(manifest.as_path()), site.test_target.as_deref());
-    let waits = || site.say("waiting for another run, which has the overlay's folder");
+    let waits = || site.say("waiting for another run, which is using the same build directory");
     let overlay = instrument_in(place, (&request, &flags), tools, site.options.build, &waits)
         .map_err(|error| failed(error.to_string()))?;
 

@@ -254,7 +254,7 @@ impl Runner {
             }
             (Method::Model(model), _) => self.models.observed(site, model, symptom),
             (Method::OverlaidTest(_), Some((_, Restoration::Switch { .. }))) => {
-                Observed::nothing("a test under the overlay has no switch for a bug")
+                Observed::nothing("`bug = ..` cannot turn a bug on in a test with `overlay = true`")
             }
             (Method::OverlaidTest(test), _) => self.overlaid.observed(site, test, bug),
             (Method::FaultTest(..), _) => match FaultRequest::of(method, bug) {

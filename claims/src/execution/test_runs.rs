@@ -160,7 +160,7 @@ impl Tests {
                 let said = format!("{message}\n{}", output.replace(name, ""));
                 let status = match symptom.filter(|symptom| !said.contains(symptom)) {
                     Some(symptom) => Status::Unresolved(format!(
-                        "it fails without the symptom `{symptom}`: {message}"
+                        "it fails, but without the expected text `{symptom}`: {message}"
                     )),
                     None => Status::Fail,
                 };
@@ -302,7 +302,9 @@ fn build(site: &Site, target: &TestTarget, kind: BuildKind) -> Result<Built, Str
     let recording = match kind {
         BuildKind::Plain => None,
         BuildKind::Recorded => {
-            let recorder = site.recorder.ok_or("this audit has no recorder")?;
+            let recorder = site
+                .recorder
+                .ok_or("this audit cannot record the locks of a test")?;
             Some(recorder(workspace, target)?)
         }
     };

@@ -190,7 +190,7 @@ fn claims(root: &Table<'_>, defaults: &Defaults) -> Vec<Claim> {
     for table in root.tables("claim", "`[[claim]]`") {
         let claim = claim(&table, defaults);
         if let Some(first) = lines.insert(claim.id.clone(), table.line) {
-            let message = format!("claim `{}` stands on line {first} already", claim.id);
+            let message = format!("claim `{}` is already defined on line {first}", claim.id);
             table.document.problem(table.line, message);
         }
         claims.push(claim);
@@ -272,7 +272,7 @@ fn reject_unknown_checks(table: &Table<'_>, claim: &Claim) {
         {
             let n_checks = claim.checks.len();
             let message = format!(
-                "the control names check {}, the claim has {n_checks}",
+                "`[[claim.control]]` names check {}, but the claim has only {n_checks}",
                 check + 1
             );
             table.document.problem(control.line, message);
@@ -416,7 +416,7 @@ fn lock(table: &Table<'_>, key: &'static str) -> String {
     if lock.value.contains('*') {
         table.document.problem(
             lock.line,
-            format!("`{key}` names one lock class: it may not contain `*`"),
+            format!("`{key}` must name a single lock, so it may not contain `*`"),
         );
     }
     lock.value

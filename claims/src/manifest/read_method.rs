@@ -160,7 +160,7 @@ pub(super) fn restored_bug(table: &Table<'_>, defaults: &Defaults) -> RestoredBu
     let given: Vec<&str> = keys.filter(|key| table.has(key)).collect();
     if by != Restoration::Edits && given.len() > 1 {
         let message = format!(
-            "a control has one of `{}`: write a control for each",
+            "a `[[claim.control]]` may have only one of `{}`: write a separate one for each",
             given.join("`, `")
         );
         table.document.problem(table.line, message);
@@ -177,7 +177,7 @@ fn commit(table: &Table<'_>) -> Restoration {
         return Restoration::Commit { revision, files };
     }
     if !files.is_empty() {
-        let message = "`keep_tests` sets everything but the tests back: remove `files`";
+        let message = "`keep_tests` reverts everything except the tests, so remove `files`";
         table.document.problem(table.line, message);
     }
     Restoration::CommitWithTests { revision }

@@ -77,7 +77,7 @@ impl<'r> Recall<'r> {
             None if self.record.claim(&claim.id).is_some() => {
                 vec!["the manifest defines the claim differently".to_owned()]
             }
-            None => vec!["the record lacks the claim".to_owned()],
+            None => vec!["no result was saved for this claim".to_owned()],
         };
         if !result.changes.is_empty() {
             (result.verdict, result.confidence) = (Verdict::Stale, None);
@@ -134,7 +134,8 @@ pub(crate) fn moved_symbols(
         let file = &workspace.file(function.span.file).path;
         let new = symbol_of(workspace, function);
         Some(format!(
-            "`{symbol}` has the recorded digest of `{path}` in {file}: write `{new}` for it"
+            "`{symbol}` seems to be `{path}` in {file} now, since its code is the same: write \
+             `{new}` for it"
         ))
     };
     lost.into_iter().filter_map(proposal).collect()

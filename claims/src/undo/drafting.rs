@@ -55,8 +55,12 @@ impl Undo {
 
         let mut edits = Vec::new();
         for (path, new, old) in texts {
-            let diff = Diff::between(&new, &old)
-                .ok_or_else(|| format!("the changed lines of {path} cannot be told from others"))?;
+            let diff = Diff::between(&new, &old).ok_or_else(|| {
+                format!(
+                    "the changed lines of {path} look the same as other lines, so they cannot be \
+                 undone safely"
+                )
+            })?;
             edits.extend((!diff.is_empty()).then_some(UndoEdit {
                 function: None,
                 file: Some(path),

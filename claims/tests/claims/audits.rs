@@ -212,7 +212,7 @@ fn a_try_acquisition_passes() {
 fn a_claim_without_a_control_is_inconclusive() {
     assert_inconclusive(
         &claim_of(CLUSTER, &raft_check("run")),
-        "no control made check 1 fail",
+        "check 1 was never seen to fail with the bug put back",
     );
 }
 
@@ -221,7 +221,7 @@ fn a_control_that_changes_nothing_that_matters_is_inconclusive() {
     let claim = raft_check("run") + &replace("run", "guard.tick()", "guard.tick2()");
     assert_inconclusive(
         &claim_of(CLUSTER, &claim),
-        "control 1 did not make the check fail: check 1 is pass with it",
+        "control 1 did not make the check fail: check 1 has the result `pass` with the bug put back",
     );
 }
 
@@ -272,7 +272,7 @@ fn a_control_must_make_the_checks_fail_that_it_names() {
     let named = claim.clone() + "checks = [1, 2]\n";
     assert_inconclusive(
         &claim_of(CLUSTER, &named),
-        "control 1 did not make the check fail: check 2 is pass with it",
+        "control 1 did not make the check fail: check 2 has the result `pass` with the bug put back",
     );
 }
 
@@ -299,7 +299,7 @@ impl Plugin for Loud { fn call(&self) { self.cluster.raft_node.blocking_lock().t
         matches!(result.checks[0].outcome.status, Status::Unresolved(_)),
         "{result:#?}"
     );
-    assert_inconclusive(&result, "rests on an assumption");
+    assert_inconclusive(&result, "depends on an assumption");
 }
 
 #[test]

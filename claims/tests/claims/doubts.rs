@@ -564,7 +564,7 @@ fn a_claim_that_speaks_of_another_lock_than_its_check_is_a_doubt() {
     check_doubt(
         &text,
         &claim("It locked the raft node twice"),
-        "speaks of `example::Peer::raft_node`",
+        "text is about `example::Peer::raft_node`",
     );
     assert_eq!(
         decide(&text, &claim("It locked the log of the raft node twice")).verdict,

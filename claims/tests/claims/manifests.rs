@@ -132,7 +132,7 @@ fn a_claim_needs_a_check() {
 fn claim_ids_are_unique() {
     assert_error(
         &format!("{TARGET}{CLAIM}{CHECK}{CLAIM}{CHECK}"),
-        "audit.toml:10: claim `a` stands on line 3 already",
+        "audit.toml:10: claim `a` is already defined on line 3",
     );
 }
 
@@ -150,7 +150,7 @@ fn a_lock_is_no_pattern() {
         &format!(
             "{TARGET}{CLAIM}[[claim.check]]\nkind = 'lock-not-reachable'\nlock = 'S::*'\nfrom = 'f'\n"
         ),
-        "audit.toml:8: `lock` names one lock class: it may not contain `*`",
+        "audit.toml:8: `lock` must name a single lock, so it may not contain `*`",
     );
 }
 
@@ -173,7 +173,7 @@ fn a_control_names_checks_that_exist() {
     let control = "[[claim.control]]\nedit = 'f'\ninsert_at_end = 'g();'\ncheck = 2\n";
     assert_error(
         &format!("{TARGET}{CLAIM}{CHECK}{control}"),
-        "audit.toml:10: the control names check 2, the claim has 1",
+        "audit.toml:10: `[[claim.control]]` names check 2, but the claim has only 1",
     );
 }
 

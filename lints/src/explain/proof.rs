@@ -116,7 +116,7 @@ impl ProofGoal {
             return Err(format!("findings of `{lint}` cannot be proven"));
         }
         if parties.is_empty() {
-            return Err("the finding names no acquisition".to_owned());
+            return Err("the finding names no line that takes a lock".to_owned());
         }
         parties.extend(opponents.iter().map(|step| (*step, Some(*step))));
 

@@ -164,7 +164,9 @@ impl FindingWitness {
             WitnessVerdict::CannotGetStuck(reason) => {
                 format!("cannot get stuck: {reason} (all {n_states} states searched)")
             }
-            WitnessVerdict::CutOff => format!("cut off at the limit of {n_states} states"),
+            WitnessVerdict::CutOff => {
+                format!("the search stopped at its limit of {n_states} states")
+            }
             WitnessVerdict::NotSearched(reason) => format!("not searched: {reason}"),
         }
     }
@@ -251,7 +253,7 @@ fn ignored_conditions(trees: &Trees<'_>, finding: &Finding) -> Vec<String> {
         conditions.push(assumption.clone());
     }
     if finding.threads().len() > 1 {
-        conditions.push("the parties run at once on the same objects".to_owned());
+        conditions.push("the threads or tasks run at once on the same objects".to_owned());
     }
 
     let nodes = finding
@@ -269,8 +271,8 @@ fn ignored_conditions(trees: &Trees<'_>, finding: &Finding) -> Vec<String> {
         )
     }));
     conditions.extend(lines.first().map(|(file, line)| match lines.len() - 1 {
-        0 => format!("the test at {file}:{line} leads this way"),
-        n_more => format!("the test at {file}:{line} and {n_more} more lead this way"),
+        0 => format!("the condition at {file}:{line} takes this branch"),
+        n_more => format!("the conditions at {file}:{line} and {n_more} more take these branches"),
     }));
     conditions
 }
@@ -289,7 +291,8 @@ fn witness(finding: &Finding, staged: Staged) -> FindingWitness {
     match witness.verdict {
         WitnessVerdict::CannotGetStuck(reason) if finding.steps.iter().any(Step::is_further) => {
             not_searched(format!(
-                "the finding has further places; the first cannot get stuck, because {reason}"
+                "only the first of the finding's locations was tried, and it cannot get stuck, \
+                 because {reason}"
             ))
         }
         _ => witness,
@@ -311,8 +314,9 @@ fn counts(witnesses: &FindingWitnesses, n_findings: usize) -> String {
             .count()
     };
     format!(
-        "witnesses: {} stuck, {} cannot get stuck, {} cut off at {MAX_STATES} states, {} not \
-         searched, {} of lints without witnesses",
+        "witnesses: {} stuck, {} cannot get stuck, {} stopped at \
+         {MAX_STATES} states, {} not searched, {} of lints that the search for a deadlocking schedule \
+         does not support",
         count(|verdict| *verdict == WitnessVerdict::Stuck),
         count(|verdict| matches!(verdict, WitnessVerdict::CannotGetStuck(_))),
         count(|verdict| *verdict == WitnessVerdict::CutOff),

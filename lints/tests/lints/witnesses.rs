@@ -67,7 +67,7 @@ fn two_orders_get_stuck_at_the_call_that_returns_a_guard() {
         pub fn forth(&self) { let _a = self.a.lock(); let _b = self.b(); work(); }
         pub fn back(&self) { let _b = self.b(); let _a = self.a.lock(); } }";
     let expected = [
-        "gets stuck if the parties run at once on the same objects",
+        "gets stuck if the threads or tasks run at once on the same objects",
         "forth 5: locks `S::a`",
         "back 6: locks `S::b`",
         "forth 5: waits to lock `S::b` <- 2",
@@ -83,7 +83,7 @@ fn a_writer_stands_between_two_readers_of_a_cycle() {
         pub fn back(&self) { let _r = self.rw.read(); let _a = self.a.lock(); }
         pub fn set(&self) { let _w = self.rw.write(); } }";
     let expected = [
-        "gets stuck if the parties run at once on the same objects",
+        "gets stuck if the threads or tasks run at once on the same objects",
         "forth 4: locks `S::a`",
         "back 5: read-locks `S::rw`",
         "back 5: waits to lock `S::a` <- 1",
@@ -137,7 +137,7 @@ fn a_second_read_queues_behind_a_writer() {
         fn len(&self) { let _r = self.rw.read(); }
         pub fn set(&self) { let _w = self.rw.write(); } }";
     let expected = [
-        "gets stuck if the parties run at once on the same objects",
+        "gets stuck if the threads or tasks run at once on the same objects",
         "get 4: read-locks `S::rw`",
         "set 6: waits to write-lock `S::rw` <- 1",
         "get 5: waits to read-lock `S::rw` <- 2",
@@ -165,7 +165,7 @@ fn a_suspended_holder_lacks_the_thread_that_its_waiter_blocks() {
             tokio::task::yield_now().await; }
         pub async fn get(&self) { let _a = self.a.lock(); } }";
     let expected = [
-        "gets stuck if both tasks need the same worker thread, and the parties run at once on the same objects",
+        "gets stuck if both tasks need the same worker thread, and the threads or tasks run at once on the same objects",
         "hold 4: locks `S::a`",
         "hold 5: is suspended with the guard",
         "get 6: waits to lock `S::a` <- 1",
@@ -199,9 +199,9 @@ fn a_notification_falls_between_the_check_and_the_wait() {
             self.bell.notified().await; } }
         pub fn open(&self) { self.open.store(true, SeqCst); self.bell.notify_waiters(); } }";
     let expected = [
-        "gets stuck if no later notification follows, and the test at src/lib.rs:3 leads this way",
+        "gets stuck if no later notification follows, and the condition at src/lib.rs:3 takes this branch",
         "wait 3: finds that it has to wait",
-        "open 5: has changed what the waiter tests",
+        "open 5: has changed the condition that the waiter checks",
         "open 5: notifies, but nobody listens",
         "wait 4: waits for a notification <- 3",
     ];
@@ -289,7 +289,7 @@ fn a_helper_that_locks_its_parameter_is_shown_by_its_callers() {
         fn rd<X>(m: &RwLock<X>) -> std::sync::RwLockReadGuard<X> { m.read().unwrap() }
         fn wr<X>(m: &RwLock<X>) -> std::sync::RwLockWriteGuard<X> { m.write().unwrap() }";
     let expected = [
-        "gets stuck if the parties run at once on the same objects",
+        "gets stuck if the threads or tasks run at once on the same objects",
         "get 4: read-locks `S::rw`",
         "set 6: waits to write-lock `S::rw` <- 1",
         "get 5: waits to read-lock `S::rw` <- 2",
@@ -330,9 +330,12 @@ fn a_long_cycle_is_cut_off_or_refused_and_keeps_its_level() {
     };
     assert_eq!(
         verdict(5),
-        "gets stuck if the parties run at once on the same objects"
+        "gets stuck if the threads or tasks run at once on the same objects"
     );
-    assert_eq!(verdict(12), "cut off at the limit of 50000 states");
+    assert_eq!(
+        verdict(12),
+        "the search stopped at its limit of 50000 states"
+    );
     assert_eq!(
         verdict(13),
         "not searched: the cycle has more than 12 tasks"

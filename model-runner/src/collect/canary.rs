@@ -86,7 +86,7 @@ pub(super) fn misfit(subject: &Subject<'_>) -> Option<String> {
             .iter()
             .filter_map(|artifact| Tokio::of(artifact, &subject.workspace.target, &under_test)),
     );
-    let heading = format!("the overlay's canary fails with {}", platform.compiler);
+    let heading = format!("the tool's self-test fails with {}", platform.compiler);
     if builds.is_empty() {
         let error = check(subject, None).err()?;
         return Some(format!("{heading}: {error}"));

@@ -50,7 +50,7 @@ pub fn discover_tests(
         for binary in build_checked(workspace, suite, options)? {
             let mut listed = list_binary(package, suite, &binary);
             if listed.tests.as_ref().is_ok_and(Vec::is_empty) && may_hide_tests(package, &binary) {
-                listed.tests = Err("its harness prints none for `--list`".to_owned());
+                listed.tests = Err("its test harness prints no tests for `--list`".to_owned());
             }
             discovery.add_as(package, suite, &binary.kind.qualify(&binary.name), listed);
         }

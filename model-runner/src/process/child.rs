@@ -343,7 +343,7 @@ impl Lines {
             Ok(line) => on_line(line),
             Err(error) => {
                 self.unreadable
-                    .get_or_insert_with(|| format!("a line of it cannot be read: {error}"));
+                    .get_or_insert_with(|| format!("a line of its output cannot be read: {error}"));
             }
         }
     }
@@ -389,7 +389,7 @@ mod tests {
         assert!(
             ended
                 .unreadable
-                .is_some_and(|what| what.starts_with("a line of it cannot be read"))
+                .is_some_and(|what| what.starts_with("a line of its output cannot be read"))
         );
     }
 

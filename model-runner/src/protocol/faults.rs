@@ -179,7 +179,7 @@ impl FromStr for FaultKind {
 
     fn from_str(name: &str) -> Result<FaultKind, String> {
         let kind = FaultKind::ALL.into_iter().find(|kind| kind.id() == name);
-        kind.ok_or_else(|| format!("`{name}` is no kind of fault: write io, cancel or capacity"))
+        kind.ok_or_else(|| format!("`{name}` is not a kind of fault: write io, cancel or capacity"))
     }
 }
 

@@ -68,7 +68,7 @@ impl FromStr for Shard {
             .and_then(|(index, count)| Some((index.parse().ok()?, count.parse().ok()?)));
         match numbers {
             Some((index, count)) if index < count => Ok(Shard { index, count }),
-            Some((_, 0)) => Err("there are no shards in 0".to_owned()),
+            Some((_, 0)) => Err("the number of shards must be at least 1".to_owned()),
             Some((_, count)) => Err(format!(
                 "shards are counted from 0: the last is {}/{count}",
                 count - 1

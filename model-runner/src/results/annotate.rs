@@ -99,7 +99,7 @@ impl Annotator {
         let facts = match facts {
             Ok(facts) => &*facts,
             Err(why) => {
-                let text = format!("the locks of the failure have no names: {why}");
+                let text = format!("the locks in this failure are shown only by number: {why}");
                 run.notes.push(Note::about("no-analysis", text));
                 &StaticFacts::default()
             }
@@ -179,7 +179,7 @@ impl StaticFacts {
     }
 
     /// Sets the lock class of each step, and adds those of the contended locks to the failure's.
-    fn add_classes(&self, failure: &mut Failure) {
+    pub fn add_classes(&self, failure: &mut Failure) {
         let mut classes_of: BTreeMap<ObjectKey, BTreeSet<String>> = BTreeMap::new();
         for step in failure.steps.iter_mut().filter(|step| step.is_on_lock()) {
             step.class = self.class_at(step).cloned();
@@ -410,7 +410,7 @@ mod tests {
     fn who_waits_for_itself_is_told_by_what_it_holds() {
         let itself = |object: &str, held: &str, lint: &str| {
             let write = format!("write {}", object.split_once(' ').unwrap().1);
-            let because = format!("{lint}: a waits for what it holds; ");
+            let because = format!("{lint}: a waits for a lock that it holds itself; ");
             check(
                 vec![
                     stuck("a", 1, object, Some(("a", held, 1))),

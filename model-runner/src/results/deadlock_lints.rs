@@ -101,7 +101,10 @@ fn cycle_lint(mut tasks: Vec<&str>, edges: &[GraphEdge<'_>]) -> (&'static str, S
         if (edge.blocker == waiter || matches!(edge.reason, BlockReason::QueuedWriter(_)))
             && let Some(lint) = reentry_lint(edge.wait.site)
         {
-            return (lint, format!("{waiter} waits for what it holds"));
+            return (
+                lint,
+                format!("{waiter} waits for a lock that it holds itself"),
+            );
         }
         if edge.reason == BlockReason::Join {
             has_join = true;

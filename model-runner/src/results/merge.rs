@@ -105,7 +105,7 @@ fn problems_of_files(parts: &[ShardResults]) -> Vec<String> {
         }
         if (&part.scale, part.budget_ms) != (&first.scale, first.budget_ms) {
             problems.push(format!(
-                "{} and {} were run with another scale or budget",
+                "{} and {} were run with different values of INTERLOCK_SCALE or --budget",
                 first.file, part.file
             ));
         }
@@ -545,7 +545,7 @@ mod tests {
         others[1].scale = "full".to_owned();
         check_problem(
             &others,
-            "0.jsonl and 1.jsonl were run with another scale or budget",
+            "0.jsonl and 1.jsonl were run with different values of INTERLOCK_SCALE or --budget",
         );
     }
 

@@ -94,8 +94,10 @@ impl ModelRun {
         };
         if pinned != self.executions {
             self.is_off_pin = true;
-            let text =
-                format!("{pinned} executions are pinned: the model or its search has changed");
+            let text = format!(
+                "the model expects {pinned} executions (`pinned`), but ran another number: the \
+                 model or its search has changed"
+            );
             self.notes.push(Note::about("pinned", text));
         }
     }

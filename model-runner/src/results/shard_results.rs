@@ -190,7 +190,7 @@ fn check(start: &Start) -> Result<(), String> {
             start.schema
         )),
         "run" if index < count => Ok(()),
-        "run" => Err(format!("it says to be shard {index} of {count}")),
+        "run" => Err(format!("it claims to be shard {index} of {count}")),
         other => Err(format!(
             "it is the result of `model {other}`, not of `model run`"
         )),

@@ -149,15 +149,17 @@ impl std::fmt::Display for Unexplored {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Unexplored::TimeLimit(limit) => {
-                return write!(f, "stopped by the clock, at --time-limit {limit:?}");
+                return write!(f, "ran out of time, at --time-limit {limit:?}");
             }
             Unexplored::Interrupted => "interrupted",
             Unexplored::NoWholeExecution => "no execution ended within --steps",
-            Unexplored::TooFewExecutions => "too few executions fit the budget",
-            Unexplored::NotRepeatable => "one schedule both passed and failed",
+            Unexplored::TooFewExecutions => "too few executions finished within the limits",
+            Unexplored::NotRepeatable => "the same schedule passed once and failed once",
             Unexplored::DependsOnOtherTests => "it passes only after other tests",
-            Unexplored::FailsOnlyWhenScheduled => "it passes only without the scheduler",
-            Unexplored::Stalled => "it blocks or loops where the scheduler cannot follow",
+            Unexplored::FailsOnlyWhenScheduled => {
+                "it passes only when the tool does not schedule its threads"
+            }
+            Unexplored::Stalled => "it blocks or loops in code that the tool cannot schedule",
             Unexplored::OutOfMemory => "out of memory",
             Unexplored::Other(text) => text,
         })

@@ -152,13 +152,13 @@ impl Transcript {
         let has_no_choice = run.has_note(&NoteKind::NoChoice);
         match (end.verdict.clone().verdict(), &ended.ending) {
             (Verdict::Failed, _) if self.failure.is_none() => {
-                Verdict::Unknown("it says `failed` without a failure".to_owned())
+                Verdict::Unknown("it reported `failed`, but gave no details".to_owned())
             }
             // One shard of a small search may be empty, but the whole search must not be.
             (verdict, _)
                 if verdict.claims_completion() && end.executions == 0 && run.shard.is_whole() =>
             {
-                Verdict::NothingExplored("it says that it is done after no execution".to_owned())
+                Verdict::NothingExplored("it reported success without running anything".to_owned())
             }
             (Verdict::Failed, _) => Verdict::Failed,
             // A process that crashes after its last line did not succeed, and its reported verdict
@@ -166,7 +166,7 @@ impl Transcript {
             (verdict, Termination::Ended(status))
                 if (verdict.claims_completion() || has_no_choice) && !status.success() =>
             {
-                Verdict::Crashed(format!("{status}, after it had said `{verdict}`"))
+                Verdict::Crashed(format!("{status}, after it had reported `{verdict}`"))
             }
             (verdict, _) => verdict,
         }
@@ -197,9 +197,9 @@ fn crash_verdict(status: &std::process::ExitStatus, because: &str, ended: &Ended
         return Verdict::OutOfMemory(format!("{line} ({status})"));
     }
     match status.code() {
-        Some(0) => Verdict::Crashed("it ended well, and said no verdict".to_owned()),
+        Some(0) => Verdict::Crashed("it exited successfully, but reported no result".to_owned()),
         None if status.to_string().contains("SIGKILL") => Verdict::Crashed(format!(
-            "{status}, not by this command; the system kills so where memory runs out"
+            "{status}, not by this command; the system may have run out of memory"
         )),
         // The runtime reports a stack overflow without a panic.
         None if stderr.contains("has overflowed its stack") => {
@@ -213,11 +213,11 @@ fn stopped(stop: Stop, bounds: &[BoundDone]) -> Verdict {
     match stop {
         Stop::Silent { after, cpu_ms } => {
             let doing = match cpu_ms {
-                Some(0..50) => "; it waits: it took no processor time",
-                Some(_) => "; it is busy: it took processor time all along",
+                Some(0..50) => "; it is blocked: it used no processor time",
+                Some(_) => "; it is busy: it used processor time all along",
                 None => "",
             };
-            Verdict::Hung(format!("it said nothing for {after:?}{doing}"))
+            Verdict::Hung(format!("it reported no progress for {after:?}{doing}"))
         }
         Stop::OutOfTime => {
             let reason = "stopped: it did not keep to its budget".to_owned();
@@ -226,14 +226,16 @@ fn stopped(stop: Stop, bounds: &[BoundDone]) -> Verdict {
                 done: bounds.last().map(|done| done.bound),
             }
         }
-        Stop::OutOfMemory { bytes } => Verdict::OutOfMemory(format!("it had {} MiB", bytes >> 20)),
+        Stop::OutOfMemory { bytes } => {
+            Verdict::OutOfMemory(format!("it used {} MiB of memory", bytes >> 20))
+        }
         Stop::Interrupted => Verdict::CutOff {
             reason: CutReason::Interrupted,
             done: bounds.last().map(|done| done.bound),
         },
-        Stop::TooManyLines => {
-            Verdict::Crashed("it was stopped: it wrote more lines than anyone can read".to_owned())
-        }
+        Stop::TooManyLines => Verdict::Crashed(
+            "it was stopped, because it wrote too many lines of results".to_owned(),
+        ),
     }
 }
 
@@ -263,9 +265,9 @@ fn plain_verdict(ended: &Ended, budget_ms: u64) -> Verdict {
                 done: None,
             }
         }
-        Termination::Stopped(Stop::Silent { after, .. }) => {
-            Verdict::Hung(format!("it waits: it took no processor time for {after:?}"))
-        }
+        Termination::Stopped(Stop::Silent { after, .. }) => Verdict::Hung(format!(
+            "it is blocked: it used no processor time for {after:?}"
+        )),
         Termination::Stopped(stop) => stopped(*stop, &[]),
         Termination::Ended(status) => match status.code() {
             Some(0) if ended.stdout_text().contains("test result: ok. 0 passed") => {
@@ -346,7 +348,7 @@ mod tests {
     fn a_success_without_executions_is_nothing_explored() {
         check(
             &[r#"{"line":"end","verdict":{"kind":"complete"},"executions":0}"#],
-            "nothing explored it says that it is done after no execution",
+            "nothing explored it reported success without running anything",
         );
         check(
             &[r#"{"line":"end","verdict":{"kind":"complete"},"executions":1}"#],
@@ -357,7 +359,7 @@ mod tests {
     #[test]
     fn a_failure_has_to_be_shown() {
         let end = r#"{"line":"end","verdict":{"kind":"failed"},"executions":3}"#;
-        check(&[end], "unknown it says `failed` without a failure");
+        check(&[end], "unknown it reported `failed`, but gave no details");
         check(&[r#"{"line":"failure","message":"stuck"}"#, end], "failed");
         let mut run = ModelRun::default();
         let lines = [
@@ -459,7 +461,7 @@ mod tests {
         assert!(
             run.verdict
                 .cause()
-                .is_some_and(|cause| cause.contains("it waits"))
+                .is_some_and(|cause| cause.contains("it is blocked"))
         );
     }
 }

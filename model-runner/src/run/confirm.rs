@@ -9,8 +9,8 @@ use crate::results::model_run::ModelRun;
 
 /// The explanation for a failure that does not recur when its schedule is replayed in a fresh
 /// process.
-const NOT_REPRODUCIBLE: &str = "the failing schedule, run alone in a process, does not fail: something outlives an execution and \
-                     changes the next, as a `static` does";
+const NOT_REPRODUCIBLE: &str = "the failing schedule passes when it runs alone in a process: some state, such as a `static`, \
+ carries over from one execution to the next";
 
 /// The same under the scheduler, whose executions share no memory.
 const DEPENDS_ON_OUTSIDE: &str = "the failing schedule does not fail in a new process: the test depends on something \

@@ -178,12 +178,19 @@ fn advice(result: &TestResult) -> Option<Note> {
             "this result depends on the machine's speed; raise --time-limit".to_owned()
         }
         (Unexplored::NoWholeExecution, Some(n_steps)) => {
-            format!("a pass needs {least} whole executions, and so at least --steps {n_steps}")
+            format!(
+                "to count as passed, the test must run to its end {least} times, which needs at \
+             least --steps {n_steps}"
+            )
         }
         (Unexplored::TooFewExecutions, Some(n_steps)) => {
-            format!("a pass needs {least} whole executions; try --steps {n_steps}")
+            format!(
+                "to count as passed, the test must run to its end {least} times; try --steps {n_steps}"
+            )
         }
-        (Unexplored::TooFewExecutions, None) => format!("a pass needs {least} whole executions"),
+        (Unexplored::TooFewExecutions, None) => {
+            format!("to count as passed, the test must run to its end {least} times")
+        }
         _ => return None,
     };
     Some(Note::about("budget", text))

@@ -144,7 +144,9 @@ pub(super) fn note_turn(run: &mut ModelRun, provisional: &ModelRun) {
     let text = match &provisional.exploration.collision {
         Some(resource) => format!("it ran alone, because another test uses {resource} too"),
         None if is_provisional(run) => return,
-        None => "it ran alone, because it had failed only beside other tests".to_owned(),
+        None => {
+            "it ran alone, because it had failed only while other tests were running".to_owned()
+        }
     };
     run.exploration.ran_in_turn = true;
     run.notes.push(Note::about("ran-alone", text));

@@ -283,7 +283,7 @@ fn verdict(ended: &Ended, options: &RunOptions) -> TestVerdict {
         Termination::Stopped(Stop::Silent { after, .. }) => {
             return TestVerdict::Hung(format!("hung: it took no processor time for {after:?}"));
         }
-        Termination::Ended(_) => "it is ignored, or left before its end".to_owned(),
+        Termination::Ended(_) => "it is ignored, or exited before its end".to_owned(),
         Termination::NotStarted(error) => format!("it did not start: {error}"),
         Termination::Stopped(Stop::OutOfMemory { bytes }) => {
             format!("it was stopped at {} MiB of memory", bytes >> 20)

@@ -212,7 +212,8 @@ impl SharedBudget<'_> {
             {
                 let mut last = last.clone().cut_off(CutReason::Budget);
                 let text = format!(
-                    "there was no time to repeat alone a turn that ended as `{}`",
+                    "the test ended as `{}` while others were running, and there was no time to \
+                     repeat it alone",
                     run.verdict
                 );
                 last.notes.push(Note::about("unconfirmed", text));

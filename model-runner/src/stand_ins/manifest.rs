@@ -118,7 +118,7 @@ impl Overlaid<'_> {
             Some((spec, unknown)) => {
                 let unknown = unknown.iter().map(|feature| {
                     format!(
-                        "{}: {} under the checker has no feature `{feature}`",
+                        "{}: the model checker's replacement for {} has no feature `{feature}`",
                         package.name, dependency.name
                     )
                 });

@@ -74,7 +74,7 @@ pub enum OverlayError {
     #[error(transparent)]
     Suite(#[from] SuiteError),
     /// A file cannot be written or read.
-    #[error("failed to write the overlay's {path}: {error}")]
+    #[error("failed to write the generated file {path}: {error}")]
     File {
         /// The file.
         path: String,
@@ -82,13 +82,11 @@ pub enum OverlayError {
         error: std::io::Error,
     },
     /// The library sources embedded in the command are invalid.
-    #[error("the library that this command carries cannot be read: {0}")]
+    #[error("the tool's built-in replacements for std and tokio cannot be read: {0}")]
     Library(String),
     /// A dependency that was named for rebuilding with the replacement crates does not come from
     /// crates.io.
-    #[error(
-        "`{0}` is no dependency from crates.io: only those can be overlaid with the packages by path"
-    )]
+    #[error("`{0}` is not a dependency from crates.io, so `--also` cannot include it")]
     NoDependency(String),
     /// A test file does not exist.
     #[error("there is no test file {0}")]
@@ -341,18 +339,18 @@ fn asked(
         let name = &package.name;
         if is_macro(package) {
             notes.push(format!(
-                "{name} has macros, which run in the compiler: its tests are not overlaid"
+                "{name} is a proc-macro crate, so its tests are not explored"
             ));
         } else if !has(manifest::is_library) && !has(Target::is_test) {
             notes.push(format!(
-                "{name} has neither a library nor test files: it is not overlaid"
+                "{name} has neither a library nor test files, so it is not explored"
             ));
         } else {
             asked.insert(package.id.clone());
         }
         if has(Target::is_bin) {
             notes.push(format!(
-                "the unit tests of the binaries of {name} are not overlaid"
+                "the unit tests of the binaries of {name} are not explored"
             ));
         }
     }

@@ -7,10 +7,13 @@ use std::path::{Path, PathBuf};
 /// Text patterns of shared-memory accesses at which the model checker cannot switch tasks, each
 /// with the note to print.
 const NO_STEPS: [(&[&str], &str); 3] = [
-    (&["core::sync::atomic"], "atomics of `core` are no steps"),
+    (
+        &["core::sync::atomic"],
+        "threads are not switched at atomics of `core`",
+    ),
     (
         &["core::hint::spin_loop"],
-        "spinning by `core` does not give way",
+        "`core::hint::spin_loop` does not let another thread run",
     ),
     (
         &[
@@ -19,7 +22,7 @@ const NO_STEPS: [(&[&str], &str); 3] = [
             "Arc::into_inner(",
             ".upgrade()",
         ],
-        "the count of an `Arc` is no step",
+        "threads are not switched where the count of an `Arc` changes",
     ),
 ];
 
@@ -67,7 +70,7 @@ pub(super) fn notes(file: &Path, name: &str) -> Vec<String> {
         }
         before = if line.is_empty() { before } else { line };
     }
-    let outlives = "a `static` outlives an execution";
+    let outlives = "a `static` keeps its value from one execution to the next";
     notes.extend(first_static.map(|line| format!("{name}:{line}: {outlives}")));
 
     for (patterns, says) in NO_STEPS {

@@ -42,12 +42,13 @@ pub(super) fn notes(
         let (name, version) = (&package.name, &package.version);
         if !real.is_empty() && !is_one_of_them {
             notes.push(format!(
-                "{name} {version} stays real, with the real {}",
+                "{name} {version} is not explored, and uses the real {}",
                 real.join(", ")
             ));
         } else if is_direct(metadata, overlaid, &id) && !is_one_of_them && blocks(package) {
             notes.push(format!(
-                "{name} {version} stays real, and has threads or blocking locks of its own (--also {name} overlays it)"
+                "{name} {version} is not explored, but has threads or blocking locks of its own \
+                 (--also {name} includes it)"
             ));
         }
     }
@@ -70,7 +71,7 @@ fn wrong_versions(
     let notes: BTreeSet<String> = stays
         .map(|dependency| {
             format!(
-                "{} {} stays real: only other versions of it have a stand-in",
+                "{} {} is not explored: the tool has a replacement only for other versions of it",
                 dependency.name, dependency.req
             )
         })

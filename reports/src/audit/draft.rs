@@ -11,7 +11,7 @@ use crate::text::visible::visible_line;
 
 const LENIENT: &str = "\
 [audit]
-# With `true`, a new doubt or a control that is no longer noticed fails the audit.
+# With `true`, the audit also fails on new code that it cannot follow, or if it no longer catches the old bug.
 strict = false
 ";
 
@@ -209,7 +209,7 @@ fn event_rules(rules: &[EventRule]) -> String {
 }
 
 fn recorded_doubts(doubts: &[String]) -> String {
-    let intro = "Code that the audit could not follow. It reports a doubt that is not listed.";
+    let intro = "Code that the audit could not follow. Any further such code will be reported.";
     let line = |doubt: &String| format!("    \"{}\",\n", escaped(doubt));
     let lines: String = doubts.iter().map(line).collect();
     format!("{}doubts = [\n{lines}]\n", comment(intro))

@@ -8,7 +8,8 @@ use crate::audit::report::AuditPage;
 use crate::text::markdown::{code, prose};
 
 /// The limit of a claim for which [`only_pins`] holds.
-pub const ONLY_PINS: &str = "the checks show that the fix is in place, not that it is enough";
+pub const ONLY_PINS: &str =
+    "the checks show that the fix is still in place, but not that it cures the bug";
 
 /// The number of places that a headline names.
 const N_PLACES_MAX: usize = 3;
@@ -26,7 +27,7 @@ pub fn fix_lines(fix: &FixCoverage) -> Vec<String> {
     let warnings = fix
         .new_warnings
         .iter()
-        .map(|warning| format!("the change brings a warning at {warning}"));
+        .map(|warning| format!("the change introduces a warning at {warning}"));
     warnings.chain([headline(fix)]).chain(entries).collect()
 }
 
@@ -62,11 +63,13 @@ pub(crate) fn headline(fix: &FixCoverage) -> String {
         .join("`, `")
         .replace(char::is_control, " ");
     match gaps.len() {
-        0 if fix.is_whole => "the fix is wholly guarded".to_owned(),
-        0 => "the fix is only partly guarded: a claim is not shown to hold".to_owned(),
-        1..=N_PLACES_MAX => format!("the fix is only partly guarded, with gaps in `{named}`"),
+        0 if fix.is_whole => "the audit covers the whole fix".to_owned(),
+        0 => "the audit covers only part of the fix: a claim is not shown to hold".to_owned(),
+        1..=N_PLACES_MAX => {
+            format!("the audit covers only part of the fix, with gaps in `{named}`")
+        }
         n_gaps => format!(
-            "the fix is only partly guarded, with gaps in `{named}` and {} more",
+            "the audit covers only part of the fix, with gaps in `{named}` and {} more",
             n_gaps - N_PLACES_MAX
         ),
     }
@@ -81,8 +84,8 @@ pub(crate) fn entries(fix: &FixCoverage) -> Vec<String> {
             .and_then(|piece| piece.gap.as_ref())
             .or(listed.first().map(|code| &code.why));
         let mut text = match piece.is_some_and(|piece| !piece.claims.is_empty()) {
-            true => format!("`{place}` is guarded in part"),
-            false => format!("`{place}` is not guarded"),
+            true => format!("`{place}` is covered in part"),
+            false => format!("`{place}` is not covered"),
         };
         text.extend(why.map(|why| format!(": {why}")));
         let shown = listed
@@ -97,7 +100,7 @@ pub(crate) fn entries(fix: &FixCoverage) -> Vec<String> {
     let guarded = fix.pieces.iter().filter(|piece| piece.gap.is_none());
     let guarded = guarded.map(|piece| {
         format!(
-            "`{}` is guarded by `{}`",
+            "`{}` is covered by the claim `{}`",
             piece.function,
             piece.claims.join("`, `")
         )

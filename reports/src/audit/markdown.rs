@@ -109,6 +109,17 @@ pub fn page_markdown(page: &AuditPage<'_>) -> String {
     text.trim_end().to_owned() + "\n"
 }
 
+/// Renders the audit without its folded details, for a terminal.
+#[must_use]
+pub fn page_brief(page: &AuditPage<'_>) -> String {
+    let mut unlinked = *page;
+    unlinked.report.provenance.source_base = None;
+    let shown = parts(&unlinked)
+        .into_iter()
+        .filter(|part| part.kind != PartKind::Folded);
+    String::from_iter(shown.map(|part| part.text)) + "`--format markdown` prints all evidence.\n"
+}
+
 /// Renders the sections of a report. Each ends with an empty line.
 pub(crate) fn parts(page: &AuditPage<'_>) -> Vec<Part> {
     let (audit, provenance) = (page.report.audit, page.report.provenance);
@@ -207,7 +218,7 @@ fn push_provenance(text: &mut String, audit: &Audit, provenance: Provenance<'_>)
             ),
         ),
         (
-            "Models of the target's own",
+            "The project's descriptions of library locks",
             listed(reading.models.iter().cloned()),
         ),
         (
@@ -292,9 +303,9 @@ fn task(audit: &Audit) -> String {
     let claims = counted(audit.claims.len(), "claim");
     match audit.control_mode {
         ControlMode::Run => {
-            format!("decide {claims}, and put each bug back to see the checks fail")
+            format!("check {claims}, and put each bug back to see the checks fail")
         }
-        ControlMode::Skip => format!("decide {claims}, without controls"),
+        ControlMode::Skip => format!("check {claims}, without putting the bugs back"),
     }
 }
 
@@ -426,8 +437,8 @@ mod tests {
             ..sample::audit::audit()
         };
         let expected = [
-            "- **Task**: decide 6 claims, without controls",
-            "The controls were not run: a claim that has or needs one cannot be VERIFIED.",
+            "- **Task**: check 6 claims, without putting the bugs back",
+            "No bug was put back (`--no-controls`), so a claim that needs this cannot be VERIFIED.",
             "3. **Controls**: not run in this audit.",
         ];
         check_says(&audit, PROVENANCE, &expected);
@@ -442,7 +453,7 @@ mod tests {
         };
         let expected = [
             "- **Status**: **NOT RUN** (0 claims)",
-            "No function body of the target was read, so this audit says nothing about it.",
+            "No function of the workspace was read, so this audit says nothing about it.",
         ];
         check_says(&audit, PROVENANCE, &expected);
     }

@@ -84,7 +84,7 @@ pub fn claim_reason(result: &ClaimResult) -> Option<String> {
     match &result.verdict {
         Verdict::Refuted => Some(failures(result).join("; ")),
         Verdict::Stale if result.changes.is_empty() => {
-            Some("a function that the recorded verdict rests on has changed since".to_owned())
+            Some("a function that the saved verdict depends on has changed since".to_owned())
         }
         Verdict::Stale => Some(result.changes.join("; ")),
         verdict => verdict.reason().map(str::to_owned),

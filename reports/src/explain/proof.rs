@@ -9,6 +9,7 @@ use crate::Heading;
 use crate::findings::explanation::short;
 use crate::findings::json::span_object;
 use crate::model::text::table;
+use crate::model::words::declared;
 use crate::text::place::{Files, format_location};
 use crate::text::visible::{json_text, visible, visible_line};
 
@@ -77,7 +78,7 @@ pub fn proof_text(report: &ProofReport, finding: &Finding, files: &dyn Files) ->
     rows.extend(shown(&failure.steps).into_iter().map(row));
     lines.extend(table(&rows, &[0]).iter().map(|own| format!("  {own}")));
     lines.push(format!(
-        "\nproven: {name} hangs at the finding's acquisitions"
+        "\nproven: {name} hangs at the lines that the finding names"
     ));
     visible(&(lines.join("\n") + "\n"))
 }
@@ -149,7 +150,10 @@ fn row(step: &FailureStep) -> [String; 5] {
         step.step.to_string(),
         step.task.clone(),
         place.map_or_else(String::new, |(file, line)| format!("{file}:{line}")),
-        format!("{} {}", step.what, step.object),
+        match &step.class {
+            Some(class) => format!("{} {} ({})", step.what, step.object, declared(class)),
+            None => format!("{} {}", step.what, step.object),
+        },
         step.held_by.clone().unwrap_or_default(),
     ];
     cells.map(|cell| visible_line(cell.trim()))

@@ -95,9 +95,8 @@ pub fn why_text_with(
     if !facts.is_empty() {
         lines.push("facts:".to_owned());
     } else if !is_skipped {
-        lines.push(
-            "facts: no acquisition, call, await or spawn is recorded at this line".to_owned(),
-        );
+        lines
+            .push("facts: the analysis sees no lock, call, await or spawn at this line".to_owned());
     }
     lines.extend(facts.into_iter().flatten());
     lines.iter().map(|line| visible_line(line) + "\n").collect()
@@ -125,7 +124,9 @@ pub fn why_second_pass_text(findings: &[Finding], features: &str, workspace: &Wo
     };
     let mut lines = Vec::from_iter(findings.iter().map(headline));
     lines.extend(findings.is_empty().then(|| {
-        "second pass: the line is behind a feature that is off, and the pass, which reads only the code near it, reports nothing here".to_owned()
+        "second pass: the line is behind a feature that is off, and the quick check of such \
+         code reports nothing here"
+            .to_owned()
     }));
     lines.push(format!("with `--features {features}`:"));
     lines.iter().map(|line| visible_line(line) + "\n").collect()
@@ -148,11 +149,11 @@ fn without_modules(text: &str) -> String {
 
 fn no_finding(question: LineQuestion, levels: &[LevelSetting]) -> String {
     let Some(lint) = question.lint else {
-        return "no finding: no lint finds its pattern here, not even one that is off".to_owned();
+        return "no finding: no lint reports this line, not even one that is off".to_owned();
     };
     let is_off = levels.iter().any(|own| own.level == Level::Allow);
     format!(
-        "no finding: `{}` {} its pattern here ({}); `cargo interlock explain {}` lists its limits",
+        "no finding: `{}` {} its kind of bug here ({}); `cargo interlock explain {}` lists its limits",
         lint.id,
         if is_off {
             "would not find"
@@ -180,7 +181,10 @@ fn fate_lines(finding: &Finding, fate: &Fate, workspace: &Workspace) -> Vec<Stri
         ),
         Fate::Capped => (
             "counted",
-            Some("the report only counts it, because too many functions repeat it".to_owned()),
+            Some(
+                "the report only counts this finding, because too many functions have the same one"
+                    .to_owned(),
+            ),
         ),
         Fate::Suppressed { comment, reason } => {
             let comment = format_location(*comment, workspace);
@@ -239,7 +243,7 @@ fn lowering_text(finding: &Finding, lowering: &Lowering) -> String {
         _ => finding
             .help
             .lowering()
-            .unwrap_or("lowered because the lint rates this form of its pattern as less serious")
+            .unwrap_or("lowered because the lint rates this variant of the bug as less serious")
             .to_owned(),
     }
 }
@@ -247,7 +251,7 @@ fn lowering_text(finding: &Finding, lowering: &Lowering) -> String {
 fn ruled_out_text(conditions: &[Condition]) -> String {
     let texts: Vec<String> = conditions.iter().copied().map(condition_text).collect();
     match texts.is_empty() {
-        true => "by several conditions of a deadlock together".to_owned(),
+        true => "because several conditions for a deadlock are not met".to_owned(),
         false => format!("by {}", texts.join(", and by ")),
     }
 }
@@ -256,12 +260,15 @@ fn condition_text(condition: Condition) -> String {
     let text = match condition {
         Condition::Objects => "the locks must be the same object",
         Condition::Exclusive => "another task or thread must be able to reach the lock",
-        Condition::Threads => "the two parties must be able to run at the same time",
+        Condition::Threads => "the two threads or tasks must be able to run at the same time",
         Condition::Opponents => "another task or thread must wait for the lock",
-        Condition::Paths => "the branches and arguments on the path must agree",
+        Condition::Paths => "the branches that lead there must be possible in one run",
         Condition::Owners => "a dropped value must exist and be the last owner",
     };
-    format!("the condition `{}` ({text})", condition.name())
+    format!(
+        "the condition `{}` (for a deadlock, {text})",
+        condition.name()
+    )
 }
 
 /// Returns `true` if the lints never see a line with this gap.
@@ -283,8 +290,8 @@ fn gap_lines(
             "{SKIPPED}: `cfg({predicate})` is false; see --features, --all-targets and --cfg"
         ),
         LineGap::NoFunction => format!(
-            "{SKIPPED}: the line is in no function that the analysis has; a macro's code counts \
-             at the line that calls it, if the macro is expanded"
+            "{SKIPPED}: the line is not inside an analysed function; for code in a macro, ask \
+             about the line that calls the macro"
         ),
         LineGap::Test => "test code: the lints about waits and tasks skip it".to_owned(),
         LineGap::UnreadMacro(name) => {
@@ -297,7 +304,7 @@ fn gap_lines(
         }
         LineGap::UnknownCall(span, cause) => {
             let column = span.range.start.column;
-            format!("unknown: the target of the call at column {column}: {cause}")
+            format!("unknown: cannot tell which function the call at column {column} runs: {cause}")
         }
         other => format!("{SKIPPED}: {other:?}"),
     });
@@ -351,7 +358,7 @@ fn point_lines(body: &Body, point: &Point, workspace: &Workspace) -> Vec<String>
         point
             .held
             .is_empty()
-            .then(|| "    with no guard of this function held".to_owned()),
+            .then(|| "    while this function holds no lock".to_owned()),
     );
     lines
 }

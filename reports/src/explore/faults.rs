@@ -74,7 +74,7 @@ pub(super) fn test_notes(test: &ExploredTest) -> Vec<String> {
     let mut notes = Vec::from_iter(search.notes.iter().map(note_text));
     if search.more_notes > 0 {
         notes.push(format!(
-            "further notes on faults that are left out: {}",
+            "more notes on injected faults that are not shown: {}",
             search.more_notes
         ));
     }
@@ -109,7 +109,7 @@ pub(super) fn totals(report: &ExploreReport) -> Vec<String> {
         .count();
     if n_partial > 0 {
         notes.push(format!(
-            "{} passed with faults untried; a larger --steps or --executions may reach them",
+            "{} passed before every fault was tried; a larger --steps or --executions may reach the rest",
             counted(n_partial, "test")
         ));
     }
@@ -120,7 +120,7 @@ pub(super) fn totals(report: &ExploreReport) -> Vec<String> {
         .count();
     if n_skipped > 0 {
         notes.push(format!(
-            "{} got no faults, because a test must first pass without them",
+            "no faults were injected into {}, because a test must first pass without them",
             counted(n_skipped, "test")
         ));
     }

@@ -3,6 +3,8 @@
 use interlock_model_runner::Shard;
 use interlock_model_runner::internal::{FaultKinds, TestOutcome, TestResult, Unexplored};
 
+use crate::text::next_command::NextCommand;
+
 /// The results of one run.
 #[derive(Clone, Debug, Default)]
 pub struct ExploreReport {
@@ -45,15 +47,6 @@ pub struct ExploredTest {
     pub is_accepted: bool,
     /// The command that replays the failure.
     pub replay: Option<String>,
-}
-
-/// A command that a report advises.
-#[derive(Clone, Debug)]
-pub struct NextCommand {
-    /// The purpose, as a fragment that starts with "to".
-    pub purpose: &'static str,
-    /// The command, quoted for a shell.
-    pub command: String,
 }
 
 /// The heading under which the summary counts a test.

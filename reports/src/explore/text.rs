@@ -118,7 +118,7 @@ pub fn explore_end(report: &ExploreReport, style: ExploreStyle) -> String {
     let word = painted(suite_word(report.status()), color, style);
     text += &format!("\ntest result: {word}. {}\n", counts(report));
     if let Some(next) = &report.next {
-        text += &format!("\n{}:\n    {}\n", next.purpose, visible_line(&next.command));
+        text += &format!("\n{next}\n");
     }
     text
 }

@@ -118,7 +118,7 @@ fn steps(failure: &Failure) -> Vec<String> {
     rows.extend(step_rows(failure));
     let mut lines = table(&rows, &[0]);
     lines.extend(left_out(failure));
-    lines.extend(labelled("all of them", failure.steps_file.as_slice()));
+    lines.extend(labelled("all steps", failure.steps_file.as_slice()));
     lines.iter().map(|line| format!("  {line}")).collect()
 }
 
@@ -136,7 +136,10 @@ pub(super) fn notes(report: &ExploreReport) -> Vec<String> {
         .count();
     if n_in_turn > 0 {
         let tests = counted(n_in_turn, "test");
-        notes.push(format!("{tests} ran in turn with others, with which they share something such as a port or file"));
+        notes.push(format!(
+            "{tests} could not run in parallel with others, because they share something such as a \
+         port or file"
+        ));
     }
     for (names, state) in [(&report.now_passing, "passing"), (&report.gone, "gone")] {
         if !names.is_empty() {

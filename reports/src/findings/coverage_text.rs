@@ -23,11 +23,14 @@ const KINDS: [(&str, &str); 6] = [
 pub(crate) fn verdict(report: &Report) -> String {
     let coverage = &report.coverage;
     if coverage.n_files == 0 {
-        return "nothing was analysed: no source file was read, so this says nothing".to_owned();
+        return "nothing was analysed: no source file was read, so bugs are not ruled out"
+            .to_owned();
     }
     if coverage.n_bodies == 0 {
         let files = counted(coverage.n_files, "file");
-        return format!("nothing was analysed: no function body in {files}, so this says nothing");
+        return format!(
+            "nothing was analysed: no function body in {files}, so bugs are not ruled out"
+        );
     }
     let mut omitted = suppressed(report);
     if !coverage.unparsed.is_empty() {
@@ -150,13 +153,13 @@ fn unread(coverage: &Coverage) -> Option<String> {
         ),
         (
             coverage.n_effects_cut_off,
-            "function whose effects were cut off",
-            "functions whose effects were cut off",
+            "function too complex to analyse in full",
+            "functions too complex to analyse in full",
         ),
         (
             coverage.n_files_unreached,
-            "file that no target reaches",
-            "files that no target reaches",
+            "file that no analysed target includes",
+            "files that no analysed target includes",
         ),
         (coverage.n_build_scripts, "build script", "build scripts"),
         (
@@ -209,12 +212,12 @@ mod tests {
         let mut report = Report::default();
         check(
             &report,
-            "nothing was analysed: no source file was read, so this says nothing",
+            "nothing was analysed: no source file was read, so bugs are not ruled out",
         );
         report.coverage.n_files = 1;
         check(
             &report,
-            "nothing was analysed: no function body in 1 file, so this says nothing",
+            "nothing was analysed: no function body in 1 file, so bugs are not ruled out",
         );
     }
 

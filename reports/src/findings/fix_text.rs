@@ -34,7 +34,7 @@ pub fn fix_text(fixes: &Fixes, files: &dyn Files, verb: &str) -> String {
         fixes.refused.len()
     );
     if fixes.n_without_fix > 0 {
-        summary += &format!(", of lints without a fix: {}", fixes.n_without_fix);
+        summary += &format!(", with no automatic fix: {}", fixes.n_without_fix);
     }
     lines.push(summary);
     let lines: Vec<String> = lines.iter().map(|line| visible_line(line)).collect();

@@ -45,6 +45,14 @@ pub fn human(report: &Report, files: &dyn Files, style: HumanStyle) -> String {
     text
 }
 
+/// Renders one finding in full.
+#[must_use]
+pub fn finding_text(finding: &Finding, files: &dyn Files, style: HumanStyle) -> String {
+    let mut text = String::new();
+    push_finding(&mut text, finding, files, style, N_STEPS_MAX);
+    text
+}
+
 /// A heading, and labelled locations in one file.
 struct Section {
     code: Option<String>,
@@ -79,7 +87,7 @@ pub(crate) fn push_finding(
             Part::Steps(steps) => push_section(text, later_section(steps), primary, files, style),
             Part::Omitted(steps) => {
                 text.push_str(&format!(
-                    "  .. steps {} to {} lead on\n",
+                    "  .. steps {} to {} are not shown\n",
                     steps.start(),
                     steps.end()
                 ));
@@ -201,7 +209,8 @@ fn severity(level: Level) -> Severity {
 /// Formats a certainty, with its assumption if it has one.
 fn certainty(certainty: &Certainty) -> String {
     match certainty {
-        Certainty::Proven | Certainty::Derived => certainty.word().to_owned(),
+        Certainty::Proven => "proven by a run that hung here".to_owned(),
+        Certainty::Derived => "derived from the code, with no assumption".to_owned(),
         Certainty::Assumed(what) => format!("assumed: {}", short(what)),
     }
 }

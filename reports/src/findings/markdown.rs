@@ -145,7 +145,7 @@ fn push_steps(text: &mut String, finding: &Finding, files: &dyn Files) {
         match part {
             Part::Steps(steps) => steps.iter().for_each(|step| push_step(text, *step, files)),
             Part::Omitted(steps) => text.push_str(&format!(
-                "Steps {} to {} lead on.\n\n",
+                "Steps {} to {} are not shown.\n\n",
                 steps.start(),
                 steps.end()
             )),
@@ -213,12 +213,12 @@ fn push_coverage(text: &mut String, coverage: &Coverage) {
     }
     push_causes(
         text,
-        "Receivers of lock-like calls are unknown for these causes:",
+        "For these reasons, the type that a method such as `lock` is called on is unknown:",
         &coverage.unknown_receivers,
     );
     push_causes(
         text,
-        "Targets of calls are unknown for these causes:",
+        "For these reasons, the function that a call runs is unknown:",
         &coverage.unknown_calls,
     );
 }

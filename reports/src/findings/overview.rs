@@ -43,7 +43,9 @@ pub fn first_screen(
     let mut coverage = coverage_lines(&report.coverage);
     if coverage.len() > N_COVERAGE_MAX {
         let n_more = coverage.split_off(N_COVERAGE_MAX - 1).len();
-        coverage.push(format!("{n_more} more lines of coverage: --format full"));
+        coverage.push(format!(
+            "{n_more} more lines on what was analysed: --format full"
+        ));
     }
     let mut end = String::new();
     if !notes.is_empty() {
@@ -57,8 +59,9 @@ pub fn first_screen(
         push_baseline_advice(&mut end, options, style);
     }
 
-    // The list has a heading and a blank line, and stderr has the line of progress.
-    let mut n_lines = end.lines().count() + listed.len() + 3;
+    // The list has a heading and a blank line, and stderr has the progress, the result and the next
+    // command.
+    let mut n_lines = end.lines().count() + listed.len() + 8;
     let (mut text, mut n_whole) = (String::new(), 0);
     for finding in listed.iter().take_while(|own| own.level >= shown) {
         let mut whole = String::new();
@@ -83,7 +86,7 @@ pub fn first_screen(
             String::new()
         };
         text += &format!(
-            "{}{cut}; see each whole: --format full\n",
+            "{}{cut}; to see their source: --format full\n",
             counted(rest.len(), "more finding")
         );
     }

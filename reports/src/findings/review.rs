@@ -135,7 +135,7 @@ fn head(review: &Review) -> String {
         _ => counts(&tally(review)),
     };
     let cut = if review.is_cut {
-        " The search for siblings was cut short."
+        " The search for similar code elsewhere stopped at its limit."
     } else {
         ""
     };

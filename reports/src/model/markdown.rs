@@ -3,9 +3,10 @@
 use interlock_model_runner::internal::{Diagnosis, ModelReport, ModelRun};
 
 use crate::Heading;
+use crate::model::result::model_result;
 use crate::model::words::{
     STEP_HEADER, asked, diagnosis_lines, found, left_out, lint_lines, message, remarks, seconds,
-    shown, step_rows, summary, twin_expectation,
+    step_rows, summary, twin_expectation,
 };
 use crate::text::markdown::{cell, code, code_cell, prose};
 use crate::text::visible::visible;
@@ -29,7 +30,7 @@ pub fn model_markdown(report: &ModelReport, heading: Heading<'_>) -> String {
     push_gaps(&mut text, report);
 
     text.push_str(
-        "\n| model | asked | verdict | executions | time |\n| --- | --- | --- | --: | --: |\n",
+        "\n| model | search | result | executions | time |\n| --- | --- | --- | --: | --: |\n",
     );
     for run in &report.runs {
         push_row(&mut text, run);
@@ -58,7 +59,7 @@ fn push_gaps(text: &mut String, report: &ModelReport) {
         ));
     }
     for problem in &report.problems {
-        text.push_str(&format!("- **not the whole**: {}\n", prose(problem)));
+        text.push_str(&format!("- **incomplete run**: {}\n", prose(problem)));
     }
 }
 
@@ -78,7 +79,7 @@ fn push_row(text: &mut String, run: &ModelRun) {
         "-".to_owned()
     };
 
-    let verdict = cell(&shown(run));
+    let verdict = cell(&model_result(run));
     let time = seconds(run.elapsed_ms);
     let verdict = if run.needs_attention() {
         format!("**{verdict}**")
@@ -94,7 +95,7 @@ fn push_details(text: &mut String, run: &ModelRun) {
     text.push_str(&format!(
         "\n## {}: {}\n\n",
         code(&run.full_name()),
-        prose(&shown(run))
+        prose(&model_result(run))
     ));
     if let Some(description) = run.description.as_ref().filter(|_| run.failure.is_some()) {
         text.push_str(&format!("- question: {}\n", cell(&description.question)));

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_model_runner::internal::{ModelRun, NoteKind, Verdict};
 
-use crate::model::words::{causes, shown, shown_notes};
+use crate::model::result::model_result;
+use crate::model::words::{causes, shown_notes};
 use crate::text::plural::counted;
 use crate::text::visible::visible_line;
 
@@ -24,9 +25,9 @@ pub(crate) fn verdicts(runs: &[ModelRun]) -> String {
     let mut groups: BTreeMap<(bool, bool, String), Vec<&ModelRun>> = BTreeMap::new();
     for run in runs {
         let verdict = match run.verdict {
-            Verdict::Sampled(1) => "passed after one execution".to_owned(),
-            Verdict::Sampled(_) => "sampled".to_owned(),
-            _ => shown(run),
+            Verdict::Sampled(1) if run.is_fine() => "ok (1 execution)".to_owned(),
+            Verdict::Sampled(_) if run.is_fine() => "ok".to_owned(),
+            _ => model_result(run),
         };
         groups
             .entry((run.is_failure(), run.needs_attention(), verdict))

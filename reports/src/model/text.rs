@@ -4,10 +4,11 @@
 use interlock_model_runner::internal::{Diagnosis, ModelReport, ModelRun, Verdict};
 use interlock_model_runner::{ModelCommand, ModelKind};
 
+use crate::model::result::model_result;
 use crate::model::suite;
 use crate::model::words::{
     STEP_HEADER, all_step_rows, asked, diagnosis_lines, found, left_out, lint_lines, message,
-    remarks, row_name, seconds, shown, step_rows, summary, twin_expectation,
+    remarks, row_name, seconds, step_rows, summary, twin_expectation,
 };
 use crate::text::visible::{visible, visible_line};
 
@@ -31,6 +32,7 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
         && !style.with_twins
         && report.runs.iter().any(is_overlaid);
     let mut text = match report.command {
+        _ if report.runs.is_empty() => String::new(),
         ModelCommand::List => listing(report),
         _ if is_suite => String::new(),
         _ => results(report, style),
@@ -43,7 +45,7 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
         push_failure(&mut text, run, style);
     }
     for run in report.runs.iter().filter(|run| !run.diagnosis.is_empty()) {
-        let headline = format!("{}: {}", run.full_name(), shown(run));
+        let headline = format!("{}: {}", run.full_name(), model_result(run));
         text.push_str(&format!("\n{}\n", painted(&headline, paint(run), style)));
         push_diagnosis(&mut text, &run.diagnosis);
     }
@@ -72,7 +74,7 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
     for problem in &report.problems {
         text.push_str(&format!(
             "\n{}\n",
-            painted(&format!("not the whole: {problem}"), Paint::Bad, style)
+            painted(&format!("incomplete run: {problem}"), Paint::Bad, style)
         ));
     }
     for note in &report.notes {
@@ -123,7 +125,7 @@ fn paint(run: &ModelRun) -> Paint {
 }
 
 fn results(report: &ModelReport, style: ModelTextStyle) -> String {
-    let header = ["model", "engine", "asked", "verdict", "executions", "time"].map(str::to_owned);
+    let header = ["model", "engine", "search", "result", "executions", "time"].map(str::to_owned);
     let mut rows = vec![header];
     rows.extend(report.runs.iter().map(|run| {
         let executions = if run.counts_executions() {
@@ -131,12 +133,15 @@ fn results(report: &ModelReport, style: ModelTextStyle) -> String {
         } else {
             "-".to_owned()
         };
-        let [engine, asked] = about(run);
+        let [engine, mut asked] = about(run);
+        if report.command == ModelCommand::Replay {
+            "replay".clone_into(&mut asked);
+        }
         [
             row_name(run),
             engine,
             asked,
-            shown(run),
+            model_result(run),
             executions,
             seconds(run.elapsed_ms),
         ]
@@ -152,7 +157,7 @@ fn results(report: &ModelReport, style: ModelTextStyle) -> String {
             continue;
         };
 
-        let verdict = shown(run);
+        let verdict = model_result(run);
         text.push_str(&line.replacen(&verdict, &painted(&verdict, paint(run), style), 1));
         text.push('\n');
         if is_overlaid(run) && (run.failure.is_some() || !style.with_twins) {
@@ -177,7 +182,7 @@ fn about(run: &ModelRun) -> [String; 2] {
 }
 
 fn listing(report: &ModelReport) -> String {
-    let header = ["model", "engine", "search", "twins", "question"].map(str::to_owned);
+    let header = ["model", "engine", "search", "known bugs", "question"].map(str::to_owned);
     let mut rows = vec![header];
     for run in &report.runs {
         let [engine, asked] = about(run);
@@ -188,7 +193,7 @@ fn listing(report: &ModelReport) -> String {
             .map(|twin| twin.bug.clone())
             .collect();
         let question = match &run.verdict {
-            Verdict::NotRun if run.set_aside().is_some() => shown(run),
+            Verdict::NotRun if run.set_aside().is_some() => model_result(run),
             Verdict::NotRun => description
                 .question
                 .split_whitespace()
@@ -208,7 +213,7 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
     } else {
         Paint::Good
     };
-    let headline = format!("{}: {}", run.full_name(), shown(run));
+    let headline = format!("{}: {}", run.full_name(), model_result(run));
     text.push_str(&format!("\n{}\n", painted(&headline, paint, style)));
 
     if let Some(description) = &run.description {
@@ -245,7 +250,7 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
             text.push_str(&format!("\n  {left_out}\n"));
         }
         if let Some(file) = &failure.steps_file {
-            text.push_str(&format!("  all of them: {file}\n"));
+            text.push_str(&format!("  all steps: {file}\n"));
         }
     }
 
@@ -276,7 +281,7 @@ pub fn model_steps_text(run: &ModelRun) -> Option<String> {
     let mut rows = vec![STEP_HEADER.map(str::to_owned)];
     rows.extend(all_step_rows(failure));
     let heading = format!(
-        "{}: {} steps, {} of them quiet",
+        "{}: {} steps, {} of them in set-up or clean-up",
         run.full_name(),
         failure.n_steps(),
         failure.steps_quiet
@@ -337,7 +342,10 @@ mod tests {
                 ..ModelTextStyle::default()
             },
         );
-        assert!(!quiet.contains("hand_off+M-02: caught") && told.contains("hand_off+M-02: caught"));
+        assert!(
+            !quiet.contains("hand_off+M-02: ok (bug caught)")
+                && told.contains("hand_off+M-02: ok (bug caught)")
+        );
     }
 
     #[test]
@@ -370,7 +378,7 @@ mod tests {
         }
         let text = model_text(&list, ModelTextStyle::default());
         let line = text.lines().nth(1).unwrap();
-        let expected = "hand_off       shuttle   up to 3 preemptions  M-02   Does the successor of a stopped monitor run?";
+        let expected = "hand_off       shuttle   up to 3 preemptions  M-02        Does the successor of a stopped monitor run?";
         assert_eq!(line, expected, "{text}");
     }
 }

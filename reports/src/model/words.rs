@@ -1,23 +1,26 @@
 //! Text shared by all documents about models: the requested search, the result of a run, and the
 //! step table.
 
+use std::collections::BTreeMap;
+
 use interlock_model_runner::internal::{
     Diagnosis, Failure, FailureStep, ModelReport, ModelRun, Note, NoteKind, RelatedLint, StepKind,
     StepRow,
 };
 use interlock_model_runner::{Bound, ModelCommand, SearchPlan, SetAside, Twin};
 
+use crate::model::result::totals;
 use crate::text::plural::{counted, counted_as};
 
 /// Describes the search that a model requests, such as the number of schedules or the preemption
 /// bound.
 pub(crate) fn asked(search: &SearchPlan) -> String {
     match search {
-        SearchPlan::Portfolio { schedules } => format!("{schedules} schedules"),
+        SearchPlan::Portfolio { schedules } => format!("at least {schedules} schedules"),
         SearchPlan::Loom { preemptions: None } => "all schedules".to_owned(),
         _ => search
             .bound()
-            .map_or("not said".to_owned(), |bound| format!("up to {bound}")),
+            .map_or("not stated".to_owned(), |bound| format!("up to {bound}")),
     }
 }
 
@@ -32,7 +35,7 @@ pub(crate) fn twin_expectation(twin: &Twin, search: &SearchPlan) -> String {
     })
 }
 
-/// Returns the result of a run as text. For a model, this is its verdict. For a rerun with a known
+/// Returns the result of a run for JUnit and GitHub. For a model, this is its verdict. With a known
 /// bug put back, it says if the bug was caught.
 pub(crate) fn shown(run: &ModelRun) -> String {
     match (run.judgement(), run.set_aside()) {
@@ -154,20 +157,37 @@ pub(crate) fn message(failure: &Failure) -> String {
 
 /// Returns the table rows of the most relevant steps.
 pub(crate) fn step_rows(failure: &Failure) -> Vec<[String; 6]> {
+    rows_up_to(failure, STEPS_SHOWN)
+}
+
+/// Returns the table rows of all available steps.
+pub(crate) fn all_step_rows(failure: &Failure) -> Vec<[String; 6]> {
+    rows_up_to(failure, usize::MAX)
+}
+
+fn rows_up_to(failure: &Failure, n_steps: usize) -> Vec<[String; 6]> {
+    let mut failure = failure.clone();
+    give_each_lock_one_name(&mut failure.steps);
     failure
-        .step_rows(STEPS_SHOWN)
+        .step_rows(n_steps)
         .into_iter()
         .map(step_row)
         .collect()
 }
 
-/// Returns the table rows of all available steps.
-pub(crate) fn all_step_rows(failure: &Failure) -> Vec<[String; 6]> {
-    failure
-        .step_rows(usize::MAX)
-        .into_iter()
-        .map(step_row)
-        .collect()
+/// Keeps the first name of a lock that the code reaches by several paths, such as `self.0.items` and
+/// `shared.items`. Another field keeps its name, since a new lock may have the id of a dropped one.
+fn give_each_lock_one_name(steps: &mut [FailureStep]) {
+    let mut names = BTreeMap::new();
+    for step in steps {
+        if let (Some(id), Some(class)) = (step.object_id, &mut step.class) {
+            let field = class.rsplit(['.', ':']).next().map(str::to_owned);
+            *class = names
+                .entry((id, field))
+                .or_insert_with(|| class.clone())
+                .clone();
+        }
+    }
 }
 
 /// Describes which steps the abridged table shows. Returns `None` if it shows all of them.
@@ -182,7 +202,7 @@ pub(crate) fn left_out(failure: &Failure) -> Option<String> {
     }
     let quiet = match failure.steps_quiet {
         0 => String::new(),
-        n => format!(", {n} of them quiet"),
+        n => format!(" ({n} in set-up or clean-up)"),
     };
     let n_steps = failure.n_steps();
     let departs = failure
@@ -195,7 +215,8 @@ pub(crate) fn left_out(failure: &Failure) -> Option<String> {
         ""
     };
     Some(format!(
-        "{n_shown} of {n_steps} steps{quiet}: {around}all that are STUCK, who took what they wait for, and the last ones"
+        "showing {n_shown} of {n_steps} steps{quiet}: {around}the STUCK waits, the steps that \
+         took their locks, and the last ones"
     ))
 }
 
@@ -246,7 +267,7 @@ fn object_cell(step: &FailureStep) -> String {
 }
 
 /// Returns a lock class without its module path.
-fn declared(class: &str) -> &str {
+pub(crate) fn declared(class: &str) -> &str {
     class
         .rmatch_indices("::")
         .nth(1)
@@ -261,7 +282,7 @@ pub(crate) fn lint_lines(failure: &Failure) -> Vec<String> {
 fn lint_line(lint: &RelatedLint) -> String {
     let RelatedLint { id, because, .. } = lint;
     let found = match lint.findings.as_slice() {
-        [] => "check finds nothing here".to_owned(),
+        [] => "`check` does not report this".to_owned(),
         findings => format!("check: {}", findings.join("; ")),
     };
     format!("{id}: {because}; {found} (cargo interlock explain {id})")
@@ -279,28 +300,15 @@ pub(crate) fn summary(report: &ModelReport) -> String {
             .filter_map(|run| run.description.as_ref())
             .map(|d| d.twins.len())
             .sum();
-        let mut parts = vec![format!("{models}, {}", counted(twins, "twin"))];
+        let mut parts = vec![format!("{models}, {}", counted(twins, "known bug"))];
         parts.extend(set_aside(report));
         return parts.join("; ");
     }
 
-    let mut parts = Vec::new();
+    let mut parts = vec![totals(report)];
     if report.explored_nothing() {
         parts.push("no test was explored".to_owned());
     }
-    if counts.models_fine != counts.models {
-        parts.push(format!("{models}, {} as asked", counts.models_fine));
-    } else if counts.models > 0 || !report.explored_nothing() {
-        parts.push(format!("{models} as asked"));
-    }
-    if counts.twins > 0 {
-        parts.push(format!(
-            "{}, {} caught",
-            counted(counts.twins, "twin"),
-            counts.twins_caught
-        ));
-    }
-    parts.extend(set_aside(report));
     parts.push(executions(report));
     if !report.empty.is_empty() {
         parts.push(format!(
@@ -318,7 +326,7 @@ pub(crate) fn summary(report: &ModelReport) -> String {
 /// Returns the numbers of tests that do not count as models, for each reason that occurs.
 fn set_aside(report: &ModelReport) -> impl Iterator<Item = String> {
     let reasons = [
-        (SetAside::NoChoice, "without a choice"),
+        (SetAside::NoChoice, "not concurrent"),
         (SetAside::Ignored, "ignored"),
     ];
     reasons.into_iter().filter_map(|(reason, words)| {
@@ -338,6 +346,34 @@ fn executions(report: &ModelReport) -> String {
     match uncounted.count() {
         0 => known,
         _ if total == 0 => "executions not counted".to_owned(),
-        n_tests => format!("{known}, and those of {}", counted(n_tests, "own test")),
+        n_tests => format!(
+            "{known}, not counting those of {}",
+            counted(n_tests, "loom or shuttle test")
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lock_has_one_name_and_other_locks_keep_theirs() {
+        let locks = [
+            (1, "Pool::items"),
+            (1, "self.0.items"),
+            (2, "other.items"),
+            (1, "Log::lines"),
+        ];
+        let mut steps = locks.map(|(id, class)| FailureStep {
+            object_id: Some(id),
+            class: Some(class.to_owned()),
+            ..FailureStep::default()
+        });
+        give_each_lock_one_name(&mut steps);
+        assert_eq!(
+            steps.map(|step| step.class.unwrap()),
+            ["Pool::items", "Pool::items", "other.items", "Log::lines"]
+        );
     }
 }

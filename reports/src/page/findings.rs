@@ -95,8 +95,8 @@ fn introduction(report: &Report, witnesses: &FindingWitnesses) -> String {
     }
     let mut markup = include_str!("findings_tools.html").to_owned();
     if witnesses.is_empty() && !report.are_witnesses_searched {
-        markup += "<p class=\"remark\">This page has no witnesses. For findings of deadlocks, \
-                   <code>check --witness</code> searches for an interleaving that gets stuck.</p>\n";
+        markup += "<p class=\"remark\">To see step by step how the threads of a deadlock get stuck, write \
+         this page with <code>check --witness</code>.</p>\n";
     }
     markup
 }

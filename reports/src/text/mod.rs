@@ -2,6 +2,7 @@
 
 pub(crate) mod excerpt;
 pub(crate) mod markdown;
+pub(crate) mod next_command;
 pub(crate) mod place;
 pub(crate) mod plural;
 pub(crate) mod visible;

@@ -47,7 +47,7 @@ fn a_renamed_lock_keeps_its_cycle() {
     let moved = format!("pub mod inner {{ {} }}", before.replace(" S ", " T "));
     for after in [fields, both, moved] {
         compared("renamed", &before, &after, &[])
-            .assert_exit(0, "taken as renamed: `sample::S::a`")
+            .assert_exit(0, "assumed to be renamed: `sample::S::a`")
             .assert_exit(0, "0 edges added, 0 removed");
     }
 }
@@ -60,8 +60,8 @@ fn turning_to_another_existing_lock_is_no_rename() {
 #[test]
 fn a_cycle_counts_once_its_threads_can_block() {
     changed("readers", "ad", "ad da").assert_exit(0, "not counted: ");
-    changed("writer", "ad da", "aD da").assert_exit(1, "its edges are old");
-    changed("gate", "cab", "cab cba").assert_exit(0, "share an outer lock");
+    changed("writer", "ad da", "aD da").assert_exit(1, "these lock orders existed before");
+    changed("gate", "cab", "cab cba").assert_exit(0, "hold the same outer lock");
 }
 
 #[test]

@@ -112,7 +112,7 @@ pub(super) fn doubt_free_locks(workspace: &Workspace, dump: &Dump, all: &mut [Ch
         let may_be_held = held.iter().any(is_wanted)
             || (lacks_tasks && !suspensions(workspace, wanted).is_empty());
         if !may_be_held {
-            let doubt = "no stack is known to hold the lock, so the dump may be of another build";
+            let doubt = "no thread in the dump is known to hold the lock, so the dump may come from another build";
             wanted.doubts.push(doubt);
             own.confidence = HangConfidence::Probable;
         }

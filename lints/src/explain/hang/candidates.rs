@@ -183,7 +183,7 @@ fn acquisitions<'w>(
         doubts.push("no frame shows that the lock is contended");
     }
     if blocking.inside.is_some() {
-        doubts.push("the frames show a lock inside the library of this one");
+        doubts.push("the frames show a lock that this lock's library uses internally");
     }
     let Some(frame) = group.frames.first() else {
         let is_whole = group.is_task() || !group.stacks[0].is_cut;
@@ -196,9 +196,15 @@ fn acquisitions<'w>(
         return (below(points, MAX_INLINED), doubts);
     };
     let (doubt, depth) = match frame.own.position {
-        Position::Missing => ("the frame has no line", MAX_INLINED),
-        Position::Moved(_) => ("the lines of this file are those of another build", 0),
-        Position::Cut => ("the dump ends in the number of the frame's line", 0),
+        Position::Missing => ("the frame has no line number", MAX_INLINED),
+        Position::Moved(_) => (
+            "the dump's line numbers for this file come from another build",
+            0,
+        ),
+        Position::Cut => (
+            "the dump is cut off in the middle of the frame's line number",
+            0,
+        ),
         Position::Unusable => ("the frame's line is not in the function's own text", 0),
         Position::At(line) => {
             let on_line = frame.own.points_on_line();
@@ -223,14 +229,15 @@ fn acquisitions<'w>(
                 }
                 doubts.extend(narrow_by_column(code, &mut found, line));
                 doubts.extend(is_merged(code, group, levels).then_some(
-                    "the caller's line calls another function, which may have the same code",
+                    "the caller's line calls another function, which the compiler may have \
+                     merged with this one",
                 ));
                 return (found, doubts);
             }
             if has_unresolved {
                 return (Vec::new(), doubts);
             }
-            ("the line has no such acquisition, but the function has", 0)
+            ("the function takes such a lock, but not on this line", 0)
         }
     };
     doubts.push(doubt);
@@ -395,7 +402,7 @@ fn read<'w>(
         let mut doubts = doubts.to_vec();
         let class = &named.lock().class;
         if named.is_guessed || is_parameter(class) {
-            doubts.push("the function locks a parameter, and no frame decides which lock that is");
+            doubts.push("the function locks a parameter, and no frame shows which lock was passed");
         } else if named.is_selected {
             doubts.push("a branch or an assignment selects the lock, and the analysis names only one choice");
         } else if matches!(class, LockClass::Accessor(_)) {
@@ -404,7 +411,7 @@ fn read<'w>(
         doubts.extend(
             acquisition
                 .assumption()
-                .map(|_| "a trait's method is taken for a lock"),
+                .map(|_| "a trait's method is assumed to take a lock"),
         );
         Candidate {
             acquisition: acquisition.clone(),

@@ -64,7 +64,7 @@ pub(super) fn of_text(groups: &[StackGroup<'_, '_>], dump: &Dump, hang: &Hang) -
     if is_cut(dump, groups) {
         let message = match cut.len() {
             0 if lacks_threads(dump) => "the dump is cut off: it ends before thread 1".to_owned(),
-            0 => "the dump is cut off: it ends in the number of a line".to_owned(),
+            0 => "the dump is cut off in the middle of a line number".to_owned(),
             1 => "the dump is cut off: 1 stack lacks frames".to_owned(),
             n_cut => format!("the dump is cut off: {n_cut} stacks lack frames"),
         };
@@ -87,7 +87,7 @@ pub(super) fn of_text(groups: &[StackGroup<'_, '_>], dump: &Dump, hang: &Hang) -
     if dump.stacks.is_empty() {
         gaps.push(gap(
             "no-stacks",
-            "deloxide's report has numbers of threads and locks, but no places",
+            "deloxide's report has numbers of threads and locks, but no source locations",
             ALL_THREADS,
         ));
     }
@@ -143,7 +143,8 @@ pub(super) fn of_build(groups: &[StackGroup<'_, '_>], dump: &Dump) -> Vec<DumpGa
     } else if rootless.is_some() {
         gaps.push(gap(
             "inlined",
-            "a thread waits for a lock, and the function that wants it is inlined into a library's",
+            "a thread waits for a lock, but the function that asks for it was inlined into a \
+             library's function and has no frame",
             KEEP_LINES,
         ));
     }
@@ -160,7 +161,7 @@ pub(super) fn of_source(workspace: &Workspace, mismatches: &Mismatches) -> Vec<D
         gaps.push(gap(
             "other-build",
             format!(
-                "the dump is of another build: the source does not fit {}",
+                "the dump comes from another build: the source does not match {}",
                 examples(moved)
             ),
             "check out the revision that the program was built from",
@@ -188,7 +189,8 @@ pub(super) fn of_waits(hang: &Hang, dump: &Dump) -> Vec<DumpGap> {
         gaps.push(gap(
             "unknown-lock",
             "a line waits for a lock that the analysis does not know",
-            "`check --stats` says why a receiver is unknown; a library model declares the locks of a library",
+            "`check --stats` says why a type is unknown; you can describe a library's locks in \
+             a `[[model]]` of interlock.toml",
         ));
     }
 

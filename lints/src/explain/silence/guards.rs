@@ -36,7 +36,8 @@ impl<'a> Observer<'a> {
                 .is_some_and(|node| node.name() == "collect")
             {
                 let text = format!(
-                    "the collected guards of `{class}` count as one, so the order among them is not compared with that of other code"
+                    "the guards of `{class}` are collected and treated as one, so the order in \
+                     which they are taken is not checked"
                 );
                 self.say(Topic::Condition, text);
             }
@@ -55,7 +56,7 @@ impl<'a> Observer<'a> {
                     .map(|effect| format!("`{}`", effect.acquisition.lock.class)),
             );
             let text = format!(
-                "the call at {} acquires {locks}, and no guard of it is seen held afterwards{}",
+                "the call at {} acquires {locks}, but seems to hold no guard once it returns{}",
                 self.at(point.span),
                 node_around(self.trees, body.id, point.span)
                     .map(|node| format!("; its result is {}", self.use_of(node)))
@@ -122,7 +123,7 @@ impl<'a> Observer<'a> {
         }));
         if !waits.is_empty() {
             let text = format!(
-                "`{class}` is held over {waits}, but only acquisitions count in a cycle of locks"
+                "`{class}` is held during {waits}, but the lock-order lints consider only waits for locks"
             );
             self.say(Topic::Condition, text);
         }
@@ -157,7 +158,10 @@ impl<'a> Observer<'a> {
         if !calls.is_empty() {
             self.say(
                 Topic::Library,
-                format!("under `{class}`, code of other crates is taken to lock nothing: {calls}"),
+                format!(
+                    "while `{class}` is held, these calls into other crates are assumed to take no \
+                 lock: {calls}"
+                ),
             );
         }
     }
@@ -224,7 +228,7 @@ impl<'a> Observer<'a> {
             };
             if let Some(inner) = lockers.iter().find(is_passed) {
                 let text = format!(
-                    "{} acquires `{wanted}`, and is not taken to run under `{held}`",
+                    "{} acquires `{wanted}`, but is assumed not to run while `{held}` is held",
                     self.code(inner)
                 );
                 self.say(topic, text);
@@ -282,7 +286,8 @@ impl<'a> Observer<'a> {
             };
             let namesake = namesake
                 .map(|other| format!("; `{}` has this name, and acquires `{wanted}`", other.item));
-            self.say(topic, format!("`{name}` at {} runs under `{held}` with an unknown target (1 of {n_unknown}): {cause}{}", self.at(point.span), namesake.unwrap_or_default()));
+            self.say(topic, format!("`{name}` at {} is called while `{held}` is held, but the function that it runs is \
+             unknown (1 of {n_unknown} such calls): {cause}{}", self.at(point.span), namesake.unwrap_or_default()));
         }
     }
 
@@ -302,7 +307,10 @@ impl<'a> Observer<'a> {
         let last = scope(body, at).map(|point| point.span).max();
         let end = match last.filter(|last| last.range.start.line > at.range.end.line) {
             _ if acquisition.momentary => {
-                format!("is taken to end when `{}` returns", acquisition.operation)
+                format!(
+                    "is assumed to be released when `{}` returns",
+                    acquisition.operation
+                )
             }
             Some(last) => format!("is last seen held at {}", self.at(last)),
             None => {
@@ -310,7 +318,7 @@ impl<'a> Observer<'a> {
                     .filter(|_| at == acquisition.span)
                     .map(|node| format!("; it is {}", self.use_of(node)));
                 format!(
-                    "is not seen held at any call or await of a later line{}",
+                    "seems to be released before any call or await on a later line{}",
                     used.unwrap_or_default()
                 )
             }
@@ -363,7 +371,8 @@ impl<'a> Observer<'a> {
         {
             if let ReceiverKind::Unknown(cause) = &receiver.kind {
                 let text = format!(
-                    "`{}` at {} gives no guard, because its receiver's type is unknown: {cause}",
+                    "`{}` at {} is not treated as taking a lock, because its receiver's type is \
+                     unknown: {cause}",
                     receiver.method,
                     self.at(receiver.span)
                 );
@@ -396,7 +405,9 @@ impl<'a> Observer<'a> {
                         .is_empty()
                 {
                     let text = format!(
-                        "the call at {} holds `{}` and leads here, but this acquisition is not counted for it: its arguments or types rule the path out, or a limit cut it off",
+                        "the call at {} holds `{}` and leads to this function, but is not seen \
+                         to reach this lock: its arguments or types rule that out, or the \
+                         search hit a limit",
                         self.at(site.point.span),
                         own.lock.class
                     );
@@ -408,7 +419,7 @@ impl<'a> Observer<'a> {
             self.say(
                 Topic::Guard,
                 format!(
-                    "no guard is seen held when `{}` is acquired, here or in a known caller",
+                    "no other lock seems to be held when `{}` is acquired, here or in a known caller",
                     own.lock.class
                 ),
             );
@@ -421,10 +432,13 @@ impl<'a> Observer<'a> {
                 .next()
                 .is_some();
             if callee.parent.is_some() && !is_run {
-                entries.push(format!("{}, of which no call is seen", self.code(callee)));
+                entries.push(format!(
+                    "{}, which the analysis never sees called",
+                    self.code(callee)
+                ));
             } else if name(callee) == "drop" {
                 entries.push(format!(
-                    "`{}`, which counts only where the drop of such a value is seen",
+                    "`{}`, which is followed only where the analysis sees such a value dropped",
                     callee.item
                 ));
             } else if callee.parent.is_none() {
@@ -435,7 +449,8 @@ impl<'a> Observer<'a> {
                 let under_guard = unknown.find(|site| !site.point.held.is_empty());
                 entries.extend(under_guard.map(|site| {
                     format!(
-                        "`{}`, whose name an unresolved call under a guard has at {}",
+                        "`{}`, which may be called under a lock at {}, where a call of that \
+                         name could not be resolved",
                         callee.item,
                         self.at(site.point.span)
                     )

@@ -187,7 +187,7 @@ impl<'a> Observer<'a> {
     fn type_at(&mut self, node: Node<'a>) {
         if node.kind() == NodeKind::Await && node.point().is_none() {
             let text =
-                "this `.await` is taken never to suspend, so no guard counts as held across it";
+                "this `.await` is assumed never to suspend, so no guard counts as held across it";
             self.say(Topic::Condition, text.to_owned());
         }
         if !matches!(node.kind(), NodeKind::MethodCall | NodeKind::Call) || is_unwrap(node.name()) {
@@ -196,12 +196,12 @@ impl<'a> Observer<'a> {
         let text = match (self.lost_type(node), node.receiver()) {
             (Some(lost), _) => lost,
             (_, Some(receiver)) => format!(
-                "`{}` on `{}` gives `{}`",
+                "`{}` on `{}` returns `{}`",
                 node.name(),
                 self.type_of(receiver),
                 self.type_of(node)
             ),
-            _ => format!("`{}` gives `{}`", node.name(), self.type_of(node)),
+            _ => format!("`{}` returns `{}`", node.name(), self.type_of(node)),
         };
         self.say(Topic::Type, text);
     }
@@ -224,7 +224,7 @@ impl<'a> Observer<'a> {
             format!("`{}`", first.name())
         };
         Some(format!(
-            "the receiver's type is lost at {name} at {}{}: {}",
+            "the receiver's type is unknown, starting from {name} at {}{}: {}",
             self.at(first.span()),
             known.unwrap_or_default(),
             self.type_of(first)

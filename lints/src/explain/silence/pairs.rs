@@ -12,7 +12,7 @@ use interlock_source::{
 use super::observations::{MAX_LISTED, Observer, Topic, listed};
 use crate::findings::context::exclusive_on_either_side;
 
-const UNKNOWN_IDENTITY: &str = "cannot tell that these are one object";
+const UNKNOWN_IDENTITY: &str = "cannot tell whether these are the same lock";
 
 impl Observer<'_> {
     /// Returns `true` if the answer has a finding about exactly these locks.
@@ -45,7 +45,7 @@ impl Observer<'_> {
         if !effect.is_under(held) {
             self.say(
                 Topic::Guard,
-                format!("{both}, but the callee is taken to drop the guard first"),
+                format!("{both}, but the called function seems to drop the guard first"),
             );
         } else if from == to {
             let is_one = (first.lock.path.is_some() && first.lock == second.lock)
@@ -53,15 +53,23 @@ impl Observer<'_> {
             let is_exact = first.lock.path.as_ref().is_some_and(|path| path.is_exact());
             match never_blocks(first, second) {
                 Some(reason) => self.say(Topic::Condition, format!("{both}, but {reason}")),
-                None if !is_one => self.say(Topic::Identity, format!("{UNKNOWN_IDENTITY}: {both}; both are `{from}`, but no path is known to lead from one to the other")),
-                None if !is_exact => self.say(Topic::Identity, format!("{UNKNOWN_IDENTITY}: {both}; they are taken for two elements of `{from}`, and no opposite order of the elements is seen")),
+                None if !is_one => self.say(Topic::Identity, format!("{UNKNOWN_IDENTITY}: {both}; both are `{from}`, but they may belong to \
+                 different instances")),
+                None if !is_exact => self.say(Topic::Identity, format!("{UNKNOWN_IDENTITY}: {both}; they are assumed to be two different elements of \
+                 `{from}`, and no code is seen to lock them in the opposite order")),
                 None if !exclusive_on_either_side(first, second) => self.say(Topic::Condition, format!("{both}, but both only read, and no writer is seen to queue between them")),
-                None if first.family == LockFamily::Cell && (!held.must || effect.assumed.is_some()) => self.say(Topic::Condition, format!("{both}, but a `RefCell` is reported only if that needs no assumption")),
+                None if first.family == LockFamily::Cell && (!held.must || effect.assumed.is_some()) => self.say(Topic::Condition, format!("{both}, but a `RefCell` is reported only if the double borrow is certain")),
 None => {}
             }
         } else {
             if self.are_alike(first, second) {
-                self.say(Topic::Identity, format!("{UNKNOWN_IDENTITY}: {both}; they have one type, but are declared apart, as `{from}` and `{to}`"));
+                self.say(
+                    Topic::Identity,
+                    format!(
+                        "{UNKNOWN_IDENTITY}: {both}; they have the same type, but are declared \
+                 separately, as `{from}` and `{to}`"
+                    ),
+                );
             }
             if first.family != LockFamily::Cell && second.family != LockFamily::Cell {
                 self.nesting(body, first, second);
@@ -112,7 +120,7 @@ None => {}
     fn nesting(&mut self, body: &Body, first: &Acquisition, second: &Acquisition) {
         let (graph, from, to) = (self.graph, &first.lock.class, &second.lock.class);
         let order = format!(
-            "`{to}` is acquired at {} under `{from}`",
+            "`{to}` is acquired at {} while `{from}` is held",
             self.at(second.span)
         );
         if second.wait == Wait::Never || body.is_test {
@@ -123,7 +131,7 @@ None => {}
             };
             return self.say(
                 Topic::Order,
-                format!("{order}, but {reason} is part of no cycle"),
+                format!("{order}, but {reason} is ignored in the search for lock-order cycles"),
             );
         }
         let position = |class: &LockClass| graph.nodes.iter().position(|node| node.class == *class);
@@ -141,7 +149,8 @@ None => {}
             let mut seen = BTreeSet::new();
             for other in of((to, from)) {
                 let reason = own.map_or(
-                    "this order is too many calls deep to count".to_owned(),
+                    "too many calls lie between the two locks for the analysis to follow"
+                        .to_owned(),
                     |own| self.rejection(own, other),
                 );
                 if seen.len() < 2 && seen.insert(reason.clone()) {
@@ -202,7 +211,7 @@ None => {}
     fn rejection(&self, own: &Witness, other: &Witness) -> String {
         let (workspace, mut reasons) = (self.workspace, Vec::new());
         if workspace.runs_concurrently(own.body, other.body) == Overlap::Never {
-            reasons.push("the two are taken never to run at the same time".to_owned());
+            reasons.push("the two are assumed never to run at the same time".to_owned());
         }
         let gates = |witness: &Witness| {
             let around = workspace
@@ -218,7 +227,7 @@ None => {}
         reasons.extend(
             gates(own)
                 .intersection(&gates(other))
-                .map(|gate| format!("both hold `{gate}` around them")),
+                .map(|gate| format!("both first take `{gate}`, which keeps them apart")),
         );
         if [own, other]
             .iter()
@@ -243,7 +252,7 @@ None => {}
                     || workspace.is_during_construction(holds.body, at, &lock.class)
                 {
                     reasons.push(format!(
-                        "`{}` is taken not to share `{}`",
+                        "no other thread seems able to reach `{1}` while `{0}` runs",
                         holds.item, lock.class
                     ));
                 }
@@ -256,7 +265,7 @@ None => {}
             };
             if steps(&held.lock).is_none() || steps(&held.lock) != steps(&wanted.lock) {
                 reasons.push(format!(
-                    "it {UNKNOWN_IDENTITY}: {} and {}",
+                    "the analysis {UNKNOWN_IDENTITY}: {} and {}",
                     self.lock(held),
                     self.lock(wanted)
                 ));
@@ -281,7 +290,7 @@ fn never_blocks(held: &Acquisition, wanted: &Acquisition) -> Option<&'static str
         LockFamily::Cell if are_shared => "both borrows are shared",
         LockFamily::Mutex if wanted.reentrant => "the lock is re-entrant",
         _ if are_shared && wanted.reentrant => {
-            "both only read, and this read is taken not to queue behind a writer"
+            "both only read, and this kind of read does not wait behind a queued writer"
         }
         _ => return None,
     })

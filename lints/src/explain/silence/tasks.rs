@@ -53,7 +53,7 @@ impl<'a> Observer<'a> {
         }
 
         for spawn in spawns {
-            let subject = format!("the task from {}", self.at(spawn.span()));
+            let subject = format!("the task spawned at {}", self.at(spawn.span()));
             let is_reported = self.findings.iter().any(|own| {
                 own.lint.id == LINT.id
                     && own.steps.iter().any(|step| step.place.span == spawn.span())
@@ -64,7 +64,7 @@ impl<'a> Observer<'a> {
                     || is_spared(self.workspace, &place_of(spawn)) =>
                 {
                     vec![format!(
-                        "{subject} is not judged: it serves tests or examples, or no program runs it"
+                        "{subject} is not checked: only tests or examples run it, or nothing does"
                     )]
                 }
                 (_, Some(set)) if in_sets.contains(&spawn) => vec![format!(
@@ -75,12 +75,15 @@ impl<'a> Observer<'a> {
                 (Some(task), _) => {
                     let mut texts = vec![
                         format!("the handle of {subject} {}", self.handle_fate(task)),
-                        format!("{subject} counts as no leak: {}", self.no_leak(task)),
+                        format!(
+                            "{subject} is not reported as leaked: {}",
+                            self.no_leak(task)
+                        ),
                     ];
                     let reason = unwatched_failure(self.trees, task).err();
-                    texts.extend(
-                        reason.map(|own| format!("{subject} counts as hiding no failure: {own}")),
-                    );
+                    texts.extend(reason.map(|own| {
+                        format!("{subject} is not reported as failing silently: {own}")
+                    }));
                     texts
                 }
                 _ => vec![self.no_task(spawn, &tasks)],
@@ -100,14 +103,14 @@ impl<'a> Observer<'a> {
         let inner = listed(inner.map(|task| self.at(task.spawn.span())));
         let reason = match inner.as_str() {
             _ if call.spawned().is_some() => {
-                "it runs a parameter, so each caller is judged instead"
+                "it spawns one of the function's parameters, so each caller is checked instead"
             }
-            _ if callees.is_empty() => "no library model says that it spawns",
-            "" => "no argument is seen to reach a spawn unchanged",
-            _ => &format!("the spawn inside it is judged instead ({inner})"),
+            _ if callees.is_empty() => "it is not a function that the tool knows to spawn",
+            "" => "it does not seem to pass an argument on to a spawn",
+            _ => &format!("the spawn inside it is checked instead ({inner})"),
         };
         format!(
-            "`{}` at {} counts as no task: {reason}; its result is {}",
+            "`{}` at {} is not treated as starting a task: {reason}; its result is {}",
             call.name(),
             self.at(call.span()),
             self.use_of(call)
@@ -117,24 +120,27 @@ impl<'a> Observer<'a> {
     fn set_fate(&self, set: Node<'a>, spawn: Node<'a>) -> String {
         if unread_set(self.trees, set).is_some() {
             let growth = match Recurrence::of(self.trees, spawn) {
-                Recurrence::Often(_) => "is not seen to outlast the loop that fills it",
+                Recurrence::Often(_) => "the set does not seem to outlive the loop that fills it",
                 _ => "no nearby loop fills it without bound",
             };
             return format!(
-                "which is not read before shutdown, but {growth}, and no error is seen to be lost"
+                "whose results are not collected before shutdown, but {growth}, and no error \
+                 seems to be lost"
             );
         }
         let operations = self.trees.operations_on(&self.trees.origins(set));
         match self.operations(operations.into_iter().filter(|own| is_join(own))) {
-            Some(joins) => format!("which counts as read: {joins}"),
-            None => "which may be read by code that is not followed".to_owned(),
+            Some(joins) => format!("whose results are collected by {joins}"),
+            None => {
+                "whose results may be collected by code that the analysis cannot follow".to_owned()
+            }
         }
     }
 
     fn handle_fate(&self, task: &SpawnedTask<'a>) -> String {
         if task.uses.is_empty() {
             return format!(
-                "is not followed: a `{}` is not known to detach its task",
+                "is not tracked: dropping a `{}` is not known to leave its task running",
                 self.type_of(task.spawn)
             );
         }
@@ -142,7 +148,7 @@ impl<'a> Observer<'a> {
             let at = self.at(node.span());
             match kind {
                 HandleUse::Dropped => format!("dropped at {at}"),
-                HandleUse::Raced => format!("raced at {at}"),
+                HandleUse::Raced => format!("raced against another future at {at}"),
                 HandleUse::Stored => {
                     let field = node.descendants().find(|part| {
                         part.kind() == NodeKind::Field && node.kind() != NodeKind::FieldValue
@@ -159,7 +165,7 @@ impl<'a> Observer<'a> {
     fn no_leak(&self, task: &SpawnedTask<'a>) -> String {
         let Some(looping) = LoopingTask::of(self.trees, task) else {
             return match task.facts.body {
-                Some(_) => "no loop is seen in which it stays, so it is taken to end by itself",
+                Some(_) => "it has no long-running loop, so it is assumed to end by itself",
                 None => "its code is not found",
             }
             .to_owned();
@@ -196,11 +202,13 @@ impl<'a> Observer<'a> {
             _ if Recurrence::of(self.trees, task.spawn) == Recurrence::Once => {
                 "it is started once, for the life of the process"
             }
-            _ if !is_dropped => "the receiver of its handle may end it",
+            _ if !is_dropped => "the code that gets its handle may end it",
             _ if task.captures().next().is_none() || serves_static(task) => {
-                "it holds nothing of an owner"
+                "it captures nothing from an object that it could outlive"
             }
-            _ => "no owner is seen to end before it, and no nearby loop starts it again",
+            _ => {
+                "it is not seen to outlive the object that started it, and no nearby loop starts it again"
+            }
         };
         format!("it does not end by itself, but {reason}")
     }

@@ -226,7 +226,7 @@ impl ProgramBuilder {
                 "the wait of `{}` has a time limit",
                 self.task_names()[task_idx]
             ),
-            None => "the locks admit these tasks in every order".to_owned(),
+            None => "these tasks get their locks in every order in which they can run".to_owned(),
         }
     }
 }

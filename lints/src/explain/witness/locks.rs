@@ -100,7 +100,9 @@ pub(super) fn across_await(facts: &Facts<'_>, finding: &Finding) -> Staged {
     let held = facts.guard_at(&held.place, finding).ok_or(NO_FACTS)?;
     let guard = &held.acquisition;
     if guard.reentrant && guard.family == LockFamily::Mutex {
-        return Err("a re-entrant lock admits the other tasks of its thread".to_owned());
+        return Err(
+            "the lock is re-entrant, so other tasks on the same thread can take it".to_owned(),
+        );
     }
     let mut waiter = finding.raised_by.iter();
     if facts.is_on_own_thread(&held.place)

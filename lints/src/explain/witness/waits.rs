@@ -87,7 +87,7 @@ pub(super) fn lost_wakeup(finding: &Finding) -> Staged {
     let at = acts
         .iter()
         .position(|step| step.kind == StepKind::Notification);
-    let at = at.ok_or("no program describes this kind of lost wake-up")?;
+    let at = at.ok_or("the search cannot simulate this kind of lost wake-up")?;
     let notify = &acts[at].place;
 
     let mut builder = ProgramBuilder::default();
@@ -108,7 +108,7 @@ pub(super) fn lost_wakeup(finding: &Finding) -> Staged {
             let caption = Caption::new(&check.place, "finds that it has to wait");
             builder.push(waiter, Op::EndIfSet(0), caption);
             let change = change.first().map_or(notify, |step| &step.place);
-            let caption = Caption::new(change, "has changed what the waiter tests");
+            let caption = Caption::new(change, "has changed the condition that the waiter checks");
             builder.push(notifier, Op::Set(0), caption);
             listen
         }

@@ -138,7 +138,10 @@ pub(super) fn unpatched_notes(built: &[&Package]) -> Vec<String> {
     } in built
     {
         if source.is_none() && !patches::of(Profile::Schedule, &name.replace('-', "_")).is_empty() {
-            notes.push(format!("{name} {version} is given by path, so it is not patched, and fewer orders of tasks are explored"));
+            notes.push(format!(
+                "{name} {version} is a path dependency, which the tool cannot instrument, so fewer \
+             orders of tasks are explored"
+            ));
         }
     }
     notes
@@ -156,7 +159,10 @@ pub(super) fn native_code_notes(metadata: &Metadata, built: &[&Package]) -> Vec<
                 && NATIVE_BUILDERS.contains(&metadata[&dependency.pkg].name.as_str())
         });
         if has_builder {
-            notes.push(format!("{name} {version} may link code in another language, whose locks and atomics are no steps"));
+            notes.push(format!(
+                "{name} {version} may link code in another language; threads are not switched at \
+             that code's locks and atomics"
+            ));
         }
     }
     notes

@@ -37,7 +37,7 @@ pub enum InstrumentError {
     #[error(transparent)]
     Overlay(#[from] OverlayError),
     /// A name after `--also` is not in the dependency graph.
-    #[error("`{0}` is no dependency of these packages, with these features")]
+    #[error("`{0}` is not a dependency of these packages, with these features")]
     NoDependency(String),
 }
 
@@ -159,6 +159,14 @@ pub fn instrument_in(
             .collect(),
         notes,
         lock,
+    })
+}
+
+/// Returns `true` if the workspace's next build must first build the scheduler.
+#[must_use]
+pub fn lacks_scheduler(workspace: &ModelWorkspace) -> bool {
+    workspace.instrumented.as_ref().is_some_and(|build| {
+        !scheduler::is_built(&build.tools.scheduler, &build.platform, workspace)
     })
 }
 
@@ -284,7 +292,7 @@ fn asked(
         }
         if stand_ins::is_macro(package) {
             notes.push(format!(
-                "{} has macros, which run in the compiler: its tests are not overlaid",
+                "{} is a proc-macro crate, so its tests are not explored",
                 package.name
             ));
         } else if package

@@ -31,10 +31,7 @@ pub(super) fn install(
     let shared = shared_folder().filter(|folder| lock(folder).is_ok());
     let cache = shared.unwrap_or_else(|| workspace.target.join("scheduler"));
     let _lock = lock(&cache)?;
-    let built = cache.join(format!(
-        "{}.so",
-        digest((files, &platform.compiler, &platform.triple))
-    ));
+    let built = cache.join(built_name(files, platform));
     if !built.exists() {
         let mut cargo = recent_cargo(&workspace.root, platform)?;
         cargo
@@ -45,6 +42,26 @@ pub(super) fn install(
     replace(
         &workspace.target.join(&platform.triple).join(LIBRARY),
         &std::fs::read(built)?,
+    )
+}
+
+/// Returns `true` if [`install`] will find the library, and need not build it.
+pub(super) fn is_built(
+    files: &[(String, Vec<u8>)],
+    platform: &Platform,
+    workspace: &ModelWorkspace,
+) -> bool {
+    let name = built_name(files, platform);
+    let mut caches = shared_folder()
+        .into_iter()
+        .chain([workspace.target.join("scheduler")]);
+    caches.any(|cache| cache.join(&name).exists())
+}
+
+fn built_name(files: &[(String, Vec<u8>)], platform: &Platform) -> String {
+    format!(
+        "{}.so",
+        digest((files, &platform.compiler, &platform.triple))
     )
 }
 
@@ -98,7 +115,7 @@ fn build(
     let output = cargo.output()?;
     if !output.status.success() {
         return Err(io::Error::other(format!(
-            "the overlay's scheduler does not build with {}:\n{}",
+            "the tool's thread scheduler does not build with {}:\n{}",
             platform.compiler,
             String::from_utf8_lossy(&output.stderr)
         )));
@@ -133,7 +150,8 @@ fn recent_cargo(root: &Path, platform: &Platform) -> io::Result<Command> {
         }
     }
     Err(io::Error::other(format!(
-        "the overlay's scheduler needs Rust {RUST_VERSION}, and the project has {old}: install a newer toolchain with rustup; the project can keep its version"
+        "the tool's thread scheduler needs Rust {RUST_VERSION}, and the project has {old}: \
+         install a newer toolchain with rustup; the project can keep its version"
     )))
 }
 

@@ -101,11 +101,15 @@ impl RecordedBuild {
                 }) => {
                     let entry = format!("name = \"{package}\"\nversion = \"{version}\"");
                     if lock_file.is_empty() || lock_file.contains(&entry) {
-                        notes.push(format!("{package} {version} is not recorded: {problem}"));
+                        notes.push(format!(
+                            "the locks of {package} {version} are not recorded: {problem}"
+                        ));
                     }
                 }
                 Ok(_) => {}
-                Err(error) => notes.push(format!("a library may not be recorded: {error}")),
+                Err(error) => notes.push(format!(
+                    "the locks of a library may not be recorded: {error}"
+                )),
             }
         }
         notes.sort_unstable();

@@ -12,8 +12,8 @@ use crate::build::invocation::{Invocation, flag};
 /// The errors of a missing method, implementation or `const`, and of another type.
 const ITEM_ERRORS: [&str; 4] = ["E0599", "E0277", "E0015", "E0308"];
 
-const DIFFERENCE: &str = "A recorded build has larger locks, channels and handles, which may lack \
-    unstable and very new items of `std`.";
+const DIFFERENCE: &str = "To record locks, the tool replaces the locks, channels and handles of `std` with larger ones, \
+ which may lack unstable and very new methods.";
 
 /// Returns a message if the recorder is to blame for the errors in `stderr`. `plain` is the failed
 /// command without the recorder.
@@ -34,7 +34,7 @@ pub(super) fn blame(
     let name = plain.crate_name();
     if second.status.success() {
         return Ok(Some(format!(
-            "error: the recorder is the cause: `{name}` compiles with the real `std`. {DIFFERENCE}"
+            "error: lock recording causes this error: `{name}` compiles with the real `std`. {DIFFERENCE}"
         )));
     }
 
@@ -44,7 +44,9 @@ pub(super) fn blame(
         && !errors.is_empty()
         && errors.iter().all(|error| is_suspect(error, &remaining));
     Ok(is_open.then(|| {
-        format!("note: if plain cargo compiles `{name}`, the recorder is the cause. {DIFFERENCE}")
+        format!(
+            "note: if plain cargo compiles `{name}`, lock recording causes this error. {DIFFERENCE}"
+        )
     }))
 }
 

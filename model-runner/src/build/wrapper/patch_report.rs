@@ -25,13 +25,15 @@ pub(crate) struct PatchReport {
 /// The reason why a library lacks patches that it should have.
 #[derive(Debug, Deserialize, Serialize, thiserror::Error)]
 pub(crate) enum PatchProblem {
-    #[error("it is given by path, and cargo would not notice its changes in a copy")]
+    #[error("it is a path dependency, which the tool cannot instrument")]
     ByPath,
     #[error("its root is not src/lib.rs")]
     UnknownLayout,
     #[error("{}", .0.join("; "))]
     Misfits(Vec<String>),
-    #[error("it does not compile with its patches, and was built without them; see {log}")]
+    #[error(
+        "it does not compile with the tool's instrumentation, and was built without it; see {log}"
+    )]
     CompileError { log: String },
 }
 

@@ -66,7 +66,7 @@ fn build_runtime(rustc: &OsStr, target: Option<&str>, folder: &Path) -> io::Resu
         .unwrap_or(u32::MAX);
     if minor < OLDEST_MINOR_VERSION {
         let problem = format!(
-            "the recorder needs Rust 1.{OLDEST_MINOR_VERSION}, not {}",
+            "recording locks needs Rust 1.{OLDEST_MINOR_VERSION}, not {}",
             version.trim()
         );
         return Err(io::Error::other(problem));
@@ -96,7 +96,7 @@ fn build_runtime(rustc: &OsStr, target: Option<&str>, folder: &Path) -> io::Resu
         let status = compile_runtime(command)?;
         if !status.success() {
             return Err(io::Error::other(format!(
-                "the build of the recorder ended with {status}"
+                "the build of the tool's lock-recording library ended with {status}"
             )));
         }
         std::fs::rename(unfinished, &built)?;

@@ -114,7 +114,7 @@ impl Section<'_> {
         let told = claim.symptom.as_deref()?.trim();
         let paragraphs: Vec<String> = told.split("\n\n").map(sentence).collect();
         let mut text = match claim.title.starts_with(told.trim_end_matches('.')) {
-            true => "The author gives none beyond the title.".to_owned(),
+            true => "The author describes none beyond the title.".to_owned(),
             false => room.prose(&paragraphs.join(" ")),
         };
         if let Some(run) = self.failed_test() {
@@ -342,7 +342,7 @@ impl Section<'_> {
         let mut lines = Vec::from_iter(result.claim.limits.iter().map(|own| room.prose(own)));
         if let n_calls @ 1.. = unfollowed(result).count() {
             lines.push(format!(
-                "The bug could hide in {} that the analysis could not clear.",
+                "The bug could hide in {} that the analysis could not show to be safe.",
                 counted(n_calls, "place")
             ));
         }
@@ -366,7 +366,8 @@ impl Section<'_> {
         let methods = &result.claim.methods;
         if only_pins(result) {
             lines.push(
-                "The checks only pin events: they show that the fix is in place, not that it is enough."
+                "The checks only require certain operations, such as a join: they show that the \
+                 fix is in place, not that it cures the bug."
                     .to_owned(),
             );
         }
@@ -375,9 +376,11 @@ impl Section<'_> {
                 .push("The root cause: a run shows that the change helps, but not why.".to_owned());
         }
         if result.verdict == Verdict::Verified && !result.grounds.static_proof {
-            lines.push("There is no proof: only the cases that ran are known.".to_owned());
+            lines.push(
+                "There is no proof: the result holds only for the cases that ran.".to_owned(),
+            );
         } else if !methods.iter().any(|own| own.is_executed()) {
-            lines.push("Nothing was run: no test reproduces the bug.".to_owned());
+            lines.push("This claim runs no test: it rests on reading the source.".to_owned());
         }
         lines
     }

@@ -41,7 +41,7 @@ pub(super) fn details(links: &Links, result: &ClaimResult, brief: &str) -> Strin
     if !result.rests_on.is_empty() {
         let functions = counted(result.rests_on.len(), "function");
         text.push_str(&format!(
-            "\n**Rests on** {functions}; the JSON report has their digests.\n"
+            "\n**Depends on** {functions}; the JSON report has their hashes.\n"
         ));
     }
 
@@ -74,8 +74,10 @@ fn verified(result: &ClaimResult) -> String {
     }
     match result.controls.len() {
         0 => checks,
-        1 => format!("{checks}, and the control was noticed"),
-        n_controls => format!("{checks}, and each of {n_controls} controls was noticed"),
+        1 => format!("{checks}, and the bug was caught when it was put back"),
+        n_controls => {
+            format!("{checks}, and the bug was caught in all {n_controls} ways of putting it back")
+        }
     }
 }
 
@@ -223,7 +225,7 @@ fn push_status(text: &mut String, result: &ClaimResult) {
     for assume in &result.assumed {
         let (about, reason) = (code(&assume.about.to_string()), one_line(&assume.reason));
         text.push_str(&format!(
-            "- vouched for on line {} of the manifest: {about}: {reason}\n",
+            "- assumed by the author on line {} of the manifest: {about}: {reason}\n",
             assume.line
         ));
     }
@@ -262,7 +264,7 @@ fn confidence(result: &ClaimResult) -> String {
             ground_names(result).join(", "),
             on_assumptions(result)
         ),
-        None => "none, only a VERIFIED has one".to_owned(),
+        None => "none; only a VERIFIED claim has a confidence".to_owned(),
     }
 }
 

@@ -35,7 +35,7 @@ fn why_none(result: &ClaimResult) -> &'static str {
     if methods().any(|own| !is_presence(own) && !own.is_incomplete()) {
         "Nothing shows that the checks would notice if the bug came back."
     } else if methods().any(is_presence) {
-        "The checks pass by finding something, so none is needed."
+        "The checks only require that a call exists, so no bug needs to be put back."
     } else {
         "No check could be run, so none could be made to fail."
     }
@@ -88,19 +88,22 @@ fn restoration(bug: &RestoredBug) -> Option<String> {
             format!("The patch {} is applied to a copy.", code(file))
         }
         Restoration::Commit { revision, files } if files.is_empty() => {
-            format!("A copy is set back to commit {}.", code(revision))
+            format!(
+                "A copy of the code is reverted to commit {}.",
+                code(revision)
+            )
         }
         Restoration::Commit { revision, files } => {
             let files: Vec<String> = files.iter().map(|file| code(file)).collect();
             format!(
-                "In a copy, {} is set back to commit {}.",
+                "In a copy of the code, {} is reverted to commit {}.",
                 files.join(", "),
                 code(revision)
             )
         }
         Restoration::CommitWithTests { revision } => {
             format!(
-                "A copy is set back to commit {}, but keeps the test.",
+                "A copy of the code is reverted to commit {}, but keeps the new test.",
                 code(revision)
             )
         }
@@ -118,7 +121,7 @@ fn restoration(bug: &RestoredBug) -> Option<String> {
 
 fn push_failures(text: &mut String, result: &ControlResult) {
     if !result.evidence.is_empty() {
-        text.push_str("\nThe lines of what was observed are those of the edited source.\n");
+        text.push_str("\nThe line numbers below are those of the source with the bug put back.\n");
     }
     push_evidence(
         text,
@@ -131,7 +134,7 @@ fn push_failures(text: &mut String, result: &ControlResult) {
 
 fn expected(wanted: Option<&Control>) -> String {
     match wanted.map_or(&[][..], |control| &control.checks) {
-        [] => "one check at least fails".to_owned(),
+        [] => "at least one check fails".to_owned(),
         checks => failing(checks),
     }
 }
@@ -188,7 +191,7 @@ fn push_wanted(text: &mut String, edit: &ControlEdit) {
         Change::InsertAtEnd(with) => ("put last in the body".to_owned(), with),
     };
     text.push_str(&format!(
-        "The manifest asks, in {n_places} of {symbol}: {where_to}\n\n{}\n",
+        "The manifest inserts this code, in {n_places} of {symbol}: {where_to}\n\n{}\n",
         fenced("rust", new)
     ));
 }

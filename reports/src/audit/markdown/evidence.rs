@@ -17,7 +17,7 @@ pub(crate) const N_LISTED_MAX: usize = 8;
 /// Appends the number of code locations that a check examined, and lists the first few.
 pub(crate) fn push_sites(text: &mut String, links: &Links, sites: &[Site]) {
     if sites.is_empty() {
-        text.push_str("\nIt examined no site.\n");
+        text.push_str("\nIt examined no code.\n");
         return;
     }
     text.push_str(&format!(

@@ -66,7 +66,8 @@ fn tried(audit: &Audit) -> Vec<String> {
     let is_noticed =
         |own: &&&interlock_claims::internal::ControlResult| own.verdict == ControlVerdict::MadeFail;
     lines.push(format!(
-        "**Controls** plant a bug on purpose, to show that the checks can fail: {} of {} were noticed.",
+        "**Controls** put the bug back on purpose, to show that the checks can fail: {} of {} \
+         were caught.",
         controls.iter().filter(is_noticed).count(),
         controls.len()
     ));
@@ -134,7 +135,7 @@ fn unknown(audit: &Audit) -> Vec<String> {
             .map(|own| format!("Nothing is shown either way for {own}.")),
         unexecuted.map(|own| format!("No model or test ran for {own}.")),
         unproven.map(|own| {
-            format!("No static check supports {own}: only the cases that ran are known.")
+            format!("No analysis of the source supports {own}: the result holds only for the cases that ran.")
         }),
     ]
     .into_iter()

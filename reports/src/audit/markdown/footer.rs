@@ -13,12 +13,12 @@ const VERDICT_RULES: &str = "\
 | verdict | when |
 | --- | --- |
 | REFUTED | a check fails |
-| INCONCLUSIVE | a check looked at nothing or rests on something unresolved, no control made it fail (only `call-present` needs none), \
-or a control went unnoticed, did not apply or was not run |
-| GUARDED | as VERIFIED, but for calls that were not followed, all of which the manifest records; a new one fails the claim, unless `strict = false`, which also excuses a control |
-| NOT RUN | nothing of the above, and a check was not run |
-| VERIFIED | every check passes, and every control was noticed |
-| STALE | the verdict is a recorded one, and a function or file that it rests on has changed since |
+| STALE | the verdict is a saved one, and a function or file that it depends on has changed since |
+| INCONCLUSIVE | a check examined nothing, met code that it cannot follow, or was not seen to fail with the bug put back \
+(`call-present` need not); or a control was not caught, did not apply or was not run |
+| NOT RUN | a check was not run |
+| GUARDED | as VERIFIED, except that some calls, which the manifest lists, were not followed; `strict = false` also allows new such calls, and controls that no longer work |
+| VERIFIED | every check passes, and every bug that was put back was caught |
 ";
 
 /// Returns the limits that apply to every claim.
@@ -45,7 +45,7 @@ pub(crate) fn push_methodology(text: &mut String, audit: &Audit) {
         Some(_) => "Models and tests are built from that source and run, each in its own process. A model \
             that is complete up to k preemptions or delays ran every schedule in which at most k times a \
             task that could go on is passed over. Bugs that need more are missed.\n",
-        None => "The target is neither built nor run, and nothing in it is written.\n",
+        None => "The audited code is not built, run or changed.\n",
     });
     text.push_str("2. **Checks**: each static check looks at every site within its scope and lists what it looked at. ");
     text.push_str(
@@ -85,7 +85,7 @@ pub(crate) fn push_not_analysed(text: &mut String, audit: &Audit) {
         "\nA REFUTED can be a false alarm where no execution takes the path that its steps show. ",
     );
     text.push_str("A VERIFIED can miss a fault that lies in a blind spot. ");
-    text.push_str("Neither says anything beyond the statements of its checks: a claim's title is its author's.\n");
+    text.push_str("A verdict covers only what the checks state; the claim's title may say more.\n");
 }
 
 fn push_list<'a>(text: &mut String, lines: impl Iterator<Item = &'a String>) {
@@ -107,6 +107,6 @@ pub(crate) fn push_reproduction(text: &mut String, audit: &Audit, provenance: Pr
     text.push_str(&fenced("sh", provenance.command));
     text.push_str(match audit.environment {
         Some(_) => "\nDeterministic models and tests give the same verdicts for the same input.\n",
-        None => "\nThe same input gives the same bytes, but for the date.\n",
+        None => "\nThe same input gives the same report, except for the date.\n",
     });
 }

@@ -25,8 +25,8 @@ const N_PIECES_MAX: usize = 4;
 pub(super) fn pieces(fix: &FixCoverage) -> String {
     let entries = entries(fix);
     let mut text = match fix.is_whole {
-        true => "\n**The fix** is wholly guarded.\n",
-        false => "\n**The fix** is not wholly guarded.\n",
+        true => "\n**The fix** is fully covered by this audit.\n",
+        false => "\n**The fix** is only partly covered by this audit.\n",
     }
     .to_owned();
     text.extend(entries.first().map(|_| "\n"));
@@ -55,7 +55,7 @@ pub(super) fn all_pieces(fix: &FixCoverage) -> String {
     });
     match String::from_iter(entries.chain(lines)) {
         items if items.is_empty() => items,
-        items => format!("\n### The pieces of the fix\n\n{items}"),
+        items => format!("\n### The parts of the fix\n\n{items}"),
     }
 }
 
@@ -89,17 +89,29 @@ fn present(audit: &Audit) -> Vec<(VerdictKind, usize)> {
     counts
 }
 
-fn meaning(verdict: VerdictKind) -> &'static str {
+fn meaning(verdict: VerdictKind, audit: &Audit) -> &'static str {
+    let mut verified = audit
+        .claims
+        .iter()
+        .filter(|own| own.verdict == Verdict::Verified);
+    let lacks_control = verified.any(|own| !own.grounds.failing_control);
     match verdict {
         VerdictKind::Refuted => {
             "a check finds the bug in this code. Correct the code, or withdraw the claim."
         }
-        VerdictKind::Inconclusive => "neither the fix nor the bug is shown.",
-        VerdictKind::Stale => "the recorded verdict is about other source. Run the audit again.",
+        VerdictKind::Inconclusive => {
+            "the audit could show neither that the bug is gone nor that it is there."
+        }
+        VerdictKind::Stale => {
+            "the code has changed since the verdict was saved. Run the audit again."
+        }
         VerdictKind::NotRun => "a check was left out of this run.",
         VerdictKind::Guarded => {
-            "the checks catch the old bug and no longer find it. That is no proof, because this \
-             code was not followed, or could not be cleared:"
+            "the checks catch the old bug and no longer find it. That is no proof, because the \
+             analysis could not show that this code is safe:"
+        }
+        VerdictKind::Verified if lacks_control => {
+            "the checks pass on this code. Not every claim was tried with its bug put back."
         }
         VerdictKind::Verified => "the checks pass on this code, and fail when the bug is put back.",
     }
@@ -117,7 +129,7 @@ pub(super) fn push_meanings(text: &mut String, links: &Links, audit: &Audit) {
             push_lowered(text, links, audit);
             continue;
         }
-        text.push_str(&format!("\n{kind} means that {}\n", meaning(kind)));
+        text.push_str(&format!("\n{kind} means that {}\n", meaning(kind, audit)));
         if kind == VerdictKind::Guarded {
             push_unfollowed(text, links, audit);
         }
@@ -125,12 +137,12 @@ pub(super) fn push_meanings(text: &mut String, links: &Links, audit: &Audit) {
 
     if audit.coverage.n_bodies == 0 {
         text.push_str(
-            "\nNo function body of the target was read, so this audit says nothing about it.\n",
+            "\nNo function of the workspace was read, so this audit says nothing about it.\n",
         );
     }
     if audit.control_mode == ControlMode::Skip {
         text.push_str(
-            "\nThe controls were not run: a claim that has or needs one cannot be VERIFIED.\n",
+            "\nNo bug was put back (`--no-controls`), so a claim that needs this cannot be VERIFIED.\n",
         );
     }
     if let Some(origin) = &audit.recalled {
@@ -155,7 +167,7 @@ fn push_lowered(text: &mut String, links: &Links, audit: &Audit) {
             .find(|(_, own)| own.verdict.has_lapsed());
         let why = match lapsed {
             Some((number, control)) => format!("control {number} {}", control.verdict.predicate()),
-            None => "a doubt is new".to_owned(),
+            None => "there is new code that the audit cannot follow".to_owned(),
         };
         text.push_str(&format!("- claim {position}: {why}\n"));
     }

@@ -23,7 +23,7 @@ pub(crate) fn push_symbols(text: &mut String, links: &Links, result: &ClaimResul
     if result.symbols.is_empty() {
         let mut symbols = result.claim.methods.iter().filter_map(Method::symbol);
         text.push_str(match symbols.next().or(result.claim.scope.first()) {
-            Some(_) => "\nNo function of the target has a name that this claim gives.\n",
+            Some(_) => "\nThe audited code has none of the functions that this claim names.\n",
             None => "\nThe claim names no function.\n",
         });
     }

@@ -75,7 +75,10 @@ impl Text<'_> {
                 true => "deadlock: deloxide reports that",
                 false => "unexplained: deloxide only warns of an order of locks in which",
             };
-            format!("{verdict} {} (its own numbers)", listed(waits.collect()))
+            format!(
+                "{verdict} {} (as numbered by deloxide)",
+                listed(waits.collect())
+            )
         });
         if !self.lines.is_empty() {
             return;
@@ -101,7 +104,8 @@ impl Text<'_> {
 
         let is_in = |state| hang.parties.iter().any(|party| party.state == state);
         self.lines.push(String::from(if !hang.findings.is_empty() {
-            "blocked: no lock is named, but a wait in the dump is at the place of a finding"
+            "blocked: the lock is not identified, but the dump shows a wait at a line that \
+             `check` reports"
         } else if is_in(HangState::Lock) {
             "unexplained: the dump shows a wait for a lock, but not which lock of the workspace"
         } else if is_in(HangState::Unknown) {
@@ -170,7 +174,7 @@ impl Text<'_> {
                 let item = short_path(&suspension.since.item);
                 format!("which a task that is suspended in `{item}` may hold")
             }
-            (None, None) => "which no stack is known to hold".to_owned(),
+            (None, None) => "which no thread or task in the dump is known to hold".to_owned(),
         };
         let (subject, lock) = (subject(party), self.lock(&wait.lock));
         format!(
@@ -320,7 +324,8 @@ impl Text<'_> {
             format!("  perhaps blocked by a suspended task: `{item}` holds the lock from {since} across the await at {awaits}")
         });
         if wait.blockers.is_empty() && wait.suspended.is_empty() {
-            let line = "  no stack is known to hold the lock: its guard may be stored, leaked, or on a stack that the dump lacks";
+            let line = "  no thread or task in the dump is known to hold the lock: its guard may be \
+             stored, leaked, or on a stack that the dump lacks";
             self.lines.push(line.to_owned());
         }
         if wait.can_end {
@@ -476,7 +481,7 @@ fn activity(party: &HangParty) -> String {
         HangState::Parked => "parked",
         HangState::Sleep => "sleeping",
         HangState::Io => "in input or output",
-        HangState::Running => "in no known wait",
+        HangState::Running => "not in a wait that the tool recognises",
         HangState::Unknown => "in functions without names",
         HangState::Idle => "idle in a runtime",
     })

@@ -39,8 +39,8 @@ const N_ARROWS_FEW: usize = 24;
 
 /// The sentences that explain a loop of arrows which are not red.
 const UNCOUNTED_LOOPS: [&str; 2] = [
-    "A loop is not red if its shortest form meets in two reads, or has a common outer lock.",
-    "Two reads can still deadlock behind a writer: the page of `check` shows a reported loop in red.",
+    "A cycle is not red if both sides only read one of its locks, or if both hold the same outer lock.",
+    "Two reads can still deadlock behind a writer: `check --format html` shows such a finding in red.",
 ];
 
 /// The size of the largest drawing in some format.
@@ -127,7 +127,9 @@ impl<'a> Diagram<'a> {
         }
         if n_connected < graph.nodes.len() {
             let unconnected = counted(graph.nodes.len() - n_connected, "lock");
-            omissions.push(format!("Not drawn: {unconnected} without edges."));
+            omissions.push(format!(
+                "Not drawn: {unconnected} never held together with another."
+            ));
         }
 
         Diagram {
@@ -337,7 +339,10 @@ mod tests {
         assert_eq!(Vec::from_iter(ends(&diagram.arrows)), [0, 1, 2, 25, 26]);
         assert_eq!(diagram.size(), "5 locks, 4 arrows, 1 cycle");
         assert!(diagram.omissions[0].ends_with(": 19 locks, 18 arrows, 0 cycles."));
-        assert_eq!(diagram.omissions[2], "Not drawn: 6 locks without edges.");
+        assert_eq!(
+            diagram.omissions[2],
+            "Not drawn: 6 locks never held together with another."
+        );
     }
 
     #[test]

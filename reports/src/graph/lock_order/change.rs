@@ -71,7 +71,7 @@ pub fn graph_change_text(report: &GraphChangeReport<'_>) -> String {
         push_line(
             &mut text,
             0,
-            &format!("taken as renamed: `{from}` to `{to}`"),
+            &format!("assumed to be renamed: `{from}` to `{to}`"),
         );
     }
     text.extend((!change.renamed.is_empty()).then_some("\n"));
@@ -179,11 +179,13 @@ fn push_new_cycle(text: &mut String, cycle: &ChangedCycle, report: &GraphChangeR
             "`lock-order-inversion` finds it, but is off or suppressed".to_owned()
         }
         Some(level) => format!("`lock-order-inversion` reports it, in a `{level}` finding"),
-        None if cycle.can_block => "`lock-order-inversion` does not report it, so it may be no \
-                                    deadlock: the places may never run at once on the same objects"
-            .to_owned(),
-        None => "its places share an outer lock, or meet at a lock that both only read; \
-                 `lock-order-inversion` does not report it"
+        None if cycle.can_block => {
+            "`lock-order-inversion` does not report it, so it may be harmless: the code may never \
+         run at once on the same objects"
+                .to_owned()
+        }
+        None => "both sides hold the same outer lock, or only read one of the locks, so \
+         `lock-order-inversion` does not report it"
             .to_owned(),
     };
     push_line(text, 1, &verdict);
@@ -191,7 +193,7 @@ fn push_new_cycle(text: &mut String, cycle: &ChangedCycle, report: &GraphChangeR
         push_line(
             text,
             1,
-            "its edges are old, but could not block each other before",
+            "these lock orders existed before, but could not block each other",
         );
     } else if cycle.is_in_known_tangle {
         push_line(text, 1, "other cycles already connected these locks");

@@ -160,7 +160,10 @@ fn answer_text(answer: &HeldAt, workspace: &Workspace) -> String {
 
     let summary = match (answer.n_calls, answer.by_callers.len()) {
         (0, _) => format!(" no call of the {subject} is known"),
-        (n_calls, 0) => format!(" nothing, at {} and above", counted(n_calls, "known call")),
+        (n_calls, 0) => format!(
+            " nothing, at {} or further up the call chain",
+            counted(n_calls, "known call")
+        ),
         _ => String::new(),
     };
     text += &format!("\nheld by callers:{summary}\n");
@@ -224,14 +227,18 @@ fn paths(held: &Held) -> &'static str {
 
 fn notes(answer: &HeldAt) -> impl Iterator<Item = (Span, &'static str)> {
     answer.gaps.iter().map(|gap| match gap {
-        HeldAtGap::Unread(span) => (*span, "this code was not read: the answer is for its start"),
+        HeldAtGap::Unread(span) => (
+            *span,
+            "this code could not be read: the answer is for the line where it starts",
+        ),
         HeldAtGap::CutOff => (
             answer.span,
             "too many values to track: guards may be missing",
         ),
         HeldAtGap::UnknownCall(span) => (
             *span,
-            "an unresolved call under a guard has the function's name, and was not followed",
+            "a call under a lock has this function's name, but the analysis cannot tell whether \
+             it runs this function",
         ),
         HeldAtGap::Spawned(span) => (
             *span,
