@@ -95,8 +95,21 @@ fn a_long_story_is_folded_and_keeps_its_acquisitions() {
         !scratch
             .run(&["--message-format", "full"])
             .out
-            .contains("lead on")
+            .contains("are not shown")
     );
+}
+
+#[test]
+fn an_uncertain_place_is_not_passed_off_as_deny() {
+    let sometimes = CLEAR.replace(
+        "self.items.lock().unwrap()",
+        "if lib::test() { Some(self.items.lock()) } else { None }",
+    );
+    let mark = "also: src/lib.rs:13 (not deny on their own)";
+    let scratch = package("weaker", &[STORE, &sometimes].concat());
+    scratch.run(&[]).assert_exit(1, mark);
+    scratch.package(&[STORE, CLEAR].concat());
+    assert!(!scratch.run(&[]).out.contains(mark));
 }
 
 #[test]

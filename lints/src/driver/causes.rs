@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::Span;
 
+use crate::Level;
 use crate::findings::finding::{Finding, Place};
 use crate::findings::levels::sort_by_harm;
 use crate::findings::step::Step;
@@ -280,11 +281,21 @@ fn joined(mut members: Vec<Finding>) -> Finding {
 /// Adds the locks and locations of `members` to a finding.
 fn with_places_of(mut finding: Finding, members: Vec<Finding>) -> Finding {
     let mut known: BTreeSet<Span> = finding.steps.iter().map(|step| step.place.span).collect();
+    let denied = members.iter().filter(|member| member.level == Level::Deny);
+    let denied: BTreeSet<Span> = denied
+        .flat_map(|member| &member.steps)
+        .map(|step| step.place.span)
+        .collect();
     for member in members {
         let first_call = member.steps.iter().position(Step::calls);
         for (at, step) in member.steps.into_iter().enumerate() {
             if (!step.calls() || Some(at) == first_call) && known.insert(step.place.span) {
-                finding.steps.push(step.further());
+                let is_weaker = finding.level == Level::Deny && !denied.contains(&step.place.span);
+                finding.steps.push(if is_weaker {
+                    step.further_below_deny()
+                } else {
+                    step.further()
+                });
             }
         }
         finding.locks.extend(member.locks);

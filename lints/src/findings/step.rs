@@ -44,6 +44,8 @@ pub enum StepKind {
     Primary,
     /// An additional location with the same cause, which is no part of the explanation.
     Further,
+    /// An additional location of a `deny` finding, which alone would get a lower level.
+    FurtherBelowDeny,
     /// An additional location that holds this lock of a cycle.
     FurtherHold(String),
 }
@@ -87,7 +89,10 @@ impl Step {
     /// of the explanation.
     #[must_use]
     pub fn is_further(&self) -> bool {
-        matches!(self.kind, StepKind::Further | StepKind::FurtherHold(_))
+        matches!(
+            self.kind,
+            StepKind::Further | StepKind::FurtherBelowDeny | StepKind::FurtherHold(_)
+        )
     }
 
     /// Returns `true` if the step is a call in a call chain.
@@ -148,6 +153,17 @@ impl Step {
             self.kind = StepKind::Further;
         }
         self
+    }
+
+    /// Like [`Self::further`], for a step of a weaker finding that is merged into a `deny` one.
+    pub(crate) fn further_below_deny(self) -> Step {
+        let mut step = self.further();
+        step.description.push_str(" (not `deny` on its own)");
+        // Merging and baselines still need the lock of a further holder.
+        if step.kind == StepKind::Further {
+            step.kind = StepKind::FurtherBelowDeny;
+        }
+        step
     }
 
     /// Returns the words that join a wait to the step of its thread's guard.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use interlock_lints::Certainty;
-use interlock_lints::internal::{Finding, Step};
+use interlock_lints::internal::{Finding, Step, StepKind};
 
 use crate::text::place::{Files, format_location};
 use crate::text::visible::visible_line;
@@ -115,7 +115,16 @@ pub(crate) fn short_path(path: &str) -> &str {
 /// Lists the other locations with the same cause, as
 /// `src/a.rs:3, 9, src/b.rs:4 and 12 more places`. Returns `None` if there are none.
 pub(crate) fn further(finding: &Finding, files: &dyn Files) -> Option<String> {
-    let further = finding.story().1;
+    let further = finding.story().1.into_iter();
+    let (weaker, alike): (Vec<&Step>, Vec<&Step>) =
+        further.partition(|step| step.kind == StepKind::FurtherBelowDeny);
+    let weaker = places(&weaker, files).map(|places| format!("{places} (not deny on their own)"));
+    let parts = Vec::from_iter(places(&alike, files).into_iter().chain(weaker));
+    (!parts.is_empty()).then(|| parts.join("; "))
+}
+
+/// Lists the lines of the first steps by file, and counts the others.
+fn places(further: &[&Step], files: &dyn Files) -> Option<String> {
     let mut lines: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for step in further.iter().take(N_FURTHER_MAX) {
         let span = step.place.span;
