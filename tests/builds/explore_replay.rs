@@ -192,7 +192,7 @@ fn after_a_fix_the_failure_is_gone_or_another() {
             &["model", "replay", "--overlay", &subject.token("joins")],
             &[],
         )
-        .assert_exit(1, "another failure than the token's");
+        .assert_exit(1, "another failure than the one that you replay");
 }
 
 #[test]

@@ -199,7 +199,7 @@ fn a_stress_test_runs_whole_and_a_spent_budget_is_no_pass() {
         (4, true),
         "{out}"
     );
-    assert!(!out.contains("cut at a limit"), "{out}");
+    assert!(!out.contains("reached the limit on steps"), "{out}");
     assert_eq!(line_of("a_stress_test")["verdict"]["reason"], "steps");
     let (code, out, _) = run(&["work_that_never_ends", "--suite-budget=3s"]);
     assert_eq!(

@@ -227,7 +227,7 @@ fn a_run_keeps_the_users_settings_and_is_used_until_the_source_changes() {
         .assert_exit(1, r#"Some("a") [Ok("b"), Ok("c")]"#);
     package
         .run(&["check"])
-        .assert_exit(1, "the recorded run made 4 of 5");
+        .assert_exit(1, "the run reached 4 of the 5");
     package.write("src/main.rs", format!("\n{PROGRAM}"));
     package
         .run(&["check"])

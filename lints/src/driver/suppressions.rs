@@ -199,7 +199,7 @@ fn report_faults(suppression: &Suppression<'_>, config: &Config, findings: &mut 
         push(
             &suppression_without_reason::LINT,
             None,
-            "this suppression gives no reason".to_owned(),
+            "this suppression gives no reason after a colon".to_owned(),
         );
     } else if !suppression.used
         && suppression

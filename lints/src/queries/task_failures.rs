@@ -20,7 +20,7 @@ pub(crate) fn unwatched_failure<'t>(
     let failure = match returned_error(trees, task) {
         Some(error) => (error, "an error"),
         None => {
-            let none = "no error or panic is seen to end it, except by a closed channel or with a line in the log";
+            let none = "no way was found for it to fail, other than a closed channel or an error that it logs";
             let panic = service_panic(trees, task).ok_or(none)?;
             let workspace = trees.workspace();
             let mut hooks = CallGraph::of(workspace).external_calls("set_hook");

@@ -133,7 +133,7 @@ fn suspension(located: &Located<'_>, test: &str) -> Observed {
     .with_help("drop the guard before the task awaits")
     .capped(
         Level::Warn,
-        "no waiter is seen to block a thread that the holder needs",
+        "the run does not show another task that waits for the lock on the same thread",
     );
     Observed {
         finding,

@@ -87,12 +87,20 @@ impl<'a> Joined<'a> {
         let (n_nestings, missing) = self.nestings();
         let cut = match self.record.n_cut {
             0 => String::new(),
-            n_cut => format!("; lists of objects or joins that were cut: {n_cut}"),
+            n_cut => {
+                format!("; lists of locks or threads that were too long to record in full: {n_cut}")
+            }
+        };
+        let nested = match n_nestings {
+            0 => "it never held two locks at once".to_owned(),
+            _ => format!(
+                "places where it held two locks at once: {n_nestings}, of which `check` alone sees {}",
+                n_nestings - missing.len()
+            ),
         };
         format!(
-            "the recorded run made {n_ran} of {} acquisitions outside tests; the source has {} of its {n_nestings} nestings{cut}",
+            "the run reached {n_ran} of the {} places outside tests that take a lock; {nested}{cut}",
             all.len(),
-            n_nestings - missing.len()
         )
     }
 

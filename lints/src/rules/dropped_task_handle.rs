@@ -44,9 +44,10 @@ declare_lint! {
     /// - a `JoinSet` or list of handles grows without bound, or hides its tasks' failures;
     /// - a `stop` does not wait for a task's last writes, or waits only for the other tasks.
     ///
-    /// If you set a level for the lint, it lists every other dropped handle too, as it does in
+    /// If you set a level for the lint, it also lists the other handles that are never used, as in
     /// audits. Those are notes, unless the task may lose an error, a panic or queued writes, or
-    /// never ends although its owner keeps handles or its channel's sender.
+    /// never ends although its owner keeps handles or its channel's sender. To find every handle that
+    /// is not awaited, use `unawaited-task-handle`.
     ///
     /// ## Why it matters
     /// Dropping a handle does not stop its task, and discards the task's result.

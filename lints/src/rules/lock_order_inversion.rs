@@ -387,7 +387,7 @@ fn further(mut found: Finding, cycles: &[DeadlockCycle]) -> Finding {
     match found.steps.last_mut() {
         Some(last) if n_more > 0 => last
             .description
-            .push_str(&format!("; {n_more} more places close a ring")),
+            .push_str(&format!("; {n_more} more places are part of such a cycle")),
         _ => {}
     }
     found

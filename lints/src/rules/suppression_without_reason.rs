@@ -13,7 +13,7 @@ declare_lint! {
     /// ## Fires
     /// ```rust,fires
     /// fn f() {} // interlock: allow(reentrant-lock)
-    ///         //^ this suppression gives no reason
+    ///         //^ this suppression gives no reason after a colon
     /// ```
     ///
     /// ## Silent
