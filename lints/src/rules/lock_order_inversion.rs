@@ -289,9 +289,10 @@ pub(crate) fn finding(cycles: &[DeadlockCycle]) -> Finding {
             Level::Note,
             "it needs coincidences that the source does not show",
         ),
-        _ if needs_writer(cycle) && !cycle.is_seen => {
-            found.capped(Level::Warn, "it needs a waiting writer, and the three are not seen to run at once")
-        }
+        _ if needs_writer(cycle) && !cycle.is_seen => found.capped(
+            Level::Warn,
+            "it needs a waiting writer, and the three are not seen to run at once",
+        ),
         _ => found,
     }
 }

@@ -2,24 +2,24 @@
 
 mod collections;
 mod fates;
-mod implicit_waits;
-mod replacements;
-mod state_tests;
 mod fields;
 mod holders;
+mod implicit_waits;
 mod overwrites;
 mod ownership;
 mod paths;
 mod patterns;
+mod replacements;
+mod state_tests;
 
 use std::collections::BTreeMap;
 
 use interlock_source::internal::{Behaviour, call_does};
 use interlock_source::{Node, NodeKind, PointKind};
 
-use self::ownership::Ownership;
 use self::fates::{Cause, Loss};
 use self::implicit_waits::is_in_awaited_local_set;
+use self::ownership::Ownership;
 use crate::findings::finding::{Finding, place_of};
 use crate::findings::step::StepKind;
 use crate::queries::handle_moves::has_type;
@@ -110,9 +110,9 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let spawns = context
         .production_points()
         .filter(|(_, point)| match &point.kind {
-PointKind::Call(call) => call_does(context.workspace, call, Behaviour::SpawnsOn),
-kind => matches!(kind, PointKind::Spawn(_)),
-})
+            PointKind::Call(call) => call_does(context.workspace, call, Behaviour::SpawnsOn),
+            kind => matches!(kind, PointKind::Spawn(_)),
+        })
         .filter_map(|(body, point)| trees.at(body.id, point))
         .filter(|spawn| has_type(*spawn, "JoinHandle"))
         .chain(into_sets);

@@ -62,7 +62,10 @@ impl<'t> Fate<'t> {
     }
 
     pub(super) fn lost(cause: Cause, at: Node<'t>) -> Fate<'t> {
-        let names_itself = matches!(cause, Cause::Raced | Cause::Aborted | Cause::AwaitedLate | Cause::Overwritten);
+        let names_itself = matches!(
+            cause,
+            Cause::Raced | Cause::Aborted | Cause::AwaitedLate | Cause::Overwritten
+        );
         let place = Some(at).filter(|_| names_itself);
         Fate {
             losses: vec![Loss { cause, at, place }],
@@ -79,7 +82,8 @@ impl<'t> Fate<'t> {
         self.overwrites.sort_by_key(|node| node.id());
         self.overwrites.dedup();
         self.awaited_aborts.extend(other.awaited_aborts);
-        self.awaited_aborts.sort_by_key(|(abort, wait)| (abort.id(), wait.id()));
+        self.awaited_aborts
+            .sort_by_key(|(abort, wait)| (abort.id(), wait.id()));
         self.awaited_aborts.dedup();
         self.losses.extend(other.losses);
         self.losses
@@ -110,13 +114,15 @@ impl<'t> Fate<'t> {
         let end = match (self.abort, self.race) {
             _ if self.is_released => Fate::released(),
             (Some(abort), _) => Fate::lost(Cause::Aborted, abort),
-            (None, Some(race)) if cause == Cause::UnjoinedField => Fate::lost(Cause::RacedField, race),
+            (None, Some(race)) if cause == Cause::UnjoinedField => {
+                Fate::lost(Cause::RacedField, race)
+            }
             (None, Some(race)) => Fate::lost(Cause::Skipped, race),
             (None, None) => Fate::lost(cause, holder),
         };
         end.and(Fate {
             losses: self.losses,
- awaited_aborts: self.awaited_aborts,
+            awaited_aborts: self.awaited_aborts,
             ..Fate::default()
         })
     }
@@ -142,4 +148,3 @@ impl<'t> Fate<'t> {
 fn is_select(race: Node<'_>) -> bool {
     race.kind() == NodeKind::Select
 }
-

@@ -7,8 +7,8 @@ use std::rc::Rc;
 use interlock_source::internal::{NodeFacts, is_public_field};
 use interlock_source::{LockClass, Node, NodeId, NodeKind, Trees};
 
-use super::ownership::{Handle, Ownership};
 use super::fates::{Cause, Fate};
+use super::ownership::{Handle, Ownership};
 use super::paths::Start;
 use super::patterns::Position;
 use crate::queries::calls::owner_and_name;
@@ -87,9 +87,7 @@ impl Field {
                 Some(owner) => owner == self.owner,
                 // The type of the base is unknown, so only the name is left to go by.
                 None => {
-                    self.idx().is_none()
-                        && (has_handle(node) || node.ty().has_unknown())
-                        && is_near
+                    self.idx().is_none() && (has_handle(node) || node.ty().has_unknown()) && is_near
                 }
             },
             _ => false,
@@ -183,14 +181,16 @@ impl<'t> Ownership<'t> {
             self.field_fates
                 .insert(field.clone(), FieldFate { all, uses });
             let entered = std::mem::take(&mut self.entered);
-let fate = self.follow_field(field);
-self.entered = entered;
+            let fate = self.follow_field(field);
+            self.entered = entered;
             self.field_fates.insert(field.clone(), fate);
         }
 
         let FieldFate { all, uses } = self.field_fates[field].clone();
         let late = self.awaited_after_replacement(&all, store);
-        let mut fate = all.and(late).and(self.lost_before_replacement(&uses, store));
+        let mut fate = all
+            .and(late)
+            .and(self.lost_before_replacement(&uses, store));
         let workspace = self.trees.workspace();
         let is_exported = || {
             workspace.owner_of(store.span().file).kind == "lib"
@@ -227,7 +227,10 @@ self.entered = entered;
                 _ => self.follow(&Handle::borrowed(used)),
             };
             // A race in a loop may be repeated until the task ends.
-            match fate.race.is_some_and(|race| race.enclosing().any(|outer| matches!(outer.kind(), NodeKind::Loop | NodeKind::While))) {
+            match fate.race.is_some_and(|race| {
+                race.enclosing()
+                    .any(|outer| matches!(outer.kind(), NodeKind::Loop | NodeKind::While))
+            }) {
                 true => (used, fate.and(Fate::released())),
                 false => (used, fate),
             }

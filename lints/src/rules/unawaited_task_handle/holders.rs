@@ -107,7 +107,6 @@ pub(super) fn root_of(value: Node<'_>) -> Node<'_> {
     }
 }
 
-
 /// Returns the value that an assignment or call stores.
 pub(super) fn stored_value(store: Node<'_>) -> Option<Node<'_>> {
     match store.kind() {

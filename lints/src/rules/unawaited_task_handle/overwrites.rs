@@ -3,10 +3,10 @@
 use interlock_source::internal::{CallBudget, NodeFacts, derivation};
 use interlock_source::{BodyId, Node, NodeKind};
 
-use super::holders::{root_of, stored_value};
 use super::fates::{Cause, Fate, Use};
-use super::state_tests::{is_guarded_by_state, is_test_without_effect};
+use super::holders::{root_of, stored_value};
 use super::ownership::{Ownership, is_in_drop};
+use super::state_tests::{is_guarded_by_state, is_test_without_effect};
 use crate::queries::calls::{function_of, run_by};
 use crate::queries::handle_moves::{has_handle, has_type};
 use crate::queries::recurrence::Recurrence;
@@ -58,7 +58,10 @@ impl<'t> Ownership<'t> {
         };
         // The one `start` of a typestate cannot be called again.
         let stores = uses.iter().flat_map(|(_, fate)| &fate.overwrites);
-        if root.is_consumed_receiver() && stores.map(|store| is_fill(*store)).eq([true]) && !at.ancestors().any(Node::is_loop) {
+        if root.is_consumed_receiver()
+            && stores.map(|store| is_fill(*store)).eq([true])
+            && !at.ancestors().any(Node::is_loop)
+        {
             return false;
         }
         // A local object may be new.
@@ -86,7 +89,9 @@ impl<'t> Ownership<'t> {
     /// Returns `true` if the code before `at` looks at the field, itself or in a callee.
     fn is_prepared(&self, uses: &[Use<'t>], object: Node<'t>, at: Node<'t>) -> bool {
         let looks = uses.iter().filter(|(used, fate)| {
-            *used != object && (fate.is_released || fate.overwrites.is_empty() && !is_test_without_effect(*used, at))
+            *used != object
+                && (fate.is_released
+                    || fate.overwrites.is_empty() && !is_test_without_effect(*used, at))
         });
         let looks = Vec::from_iter(looks.map(|(used, _)| *used));
         let does_look = |callee: BodyId| {
@@ -127,5 +132,6 @@ fn may_repeat_key(overwrite: Node<'_>) -> bool {
 
 /// Returns `true` for an overwrite that puts a new handle in place of the old one.
 fn is_fill(overwrite: Node<'_>) -> bool {
-    stored_value(overwrite).is_some_and(|value| value.descendants().any(has_handle) && value.name() != "None")
+    stored_value(overwrite)
+        .is_some_and(|value| value.descendants().any(has_handle) && value.name() != "None")
 }

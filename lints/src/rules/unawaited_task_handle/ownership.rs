@@ -12,12 +12,12 @@ use interlock_source::{BodyId, Node, NodeId, NodeKind, Trees};
 
 use super::collections::{is_never_consumed, lost_after_one_removal};
 use super::fates::{Cause, Fate, Loss};
-use super::implicit_waits::is_polled_to_the_end;
-use super::replacements::awaited_aborts;
 use super::fields::{Field, FieldFate, FieldUses};
 use super::holders::{Holder, holder_of, place_behind};
+use super::implicit_waits::is_polled_to_the_end;
 use super::paths::{Start, is_waited_for_again, lost_on_a_path, lost_with_the_rest};
 use super::patterns::{Position, receivers};
+use super::replacements::awaited_aborts;
 use crate::queries::calls::{N_NEAR_CALLS, function_of, owner_and_name};
 use crate::queries::handle_moves::{Move, has_handle, has_type, move_of, parameters_for};
 
@@ -98,7 +98,8 @@ impl<'t> Ownership<'t> {
             field_uses: FieldUses::new(trees),
             field_fates: BTreeMap::new(),
             fates: BTreeMap::new(),
-entered: Vec::new(), n_moves: 0,
+            entered: Vec::new(),
+            n_moves: 0,
         }
     }
 
@@ -119,7 +120,12 @@ entered: Vec::new(), n_moves: 0,
             is_owned: handle.is_owned && !value.is_borrowed(),
             ..handle.clone()
         };
-        let key = (value.id(), handle.is_owned, handle.positions.clone(), self.entered.clone());
+        let key = (
+            value.id(),
+            handle.is_owned,
+            handle.positions.clone(),
+            self.entered.clone(),
+        );
         if let Some(known) = self.fates.get(&key) {
             return known.clone();
         }
@@ -180,8 +186,10 @@ entered: Vec::new(), n_moves: 0,
         let is_itself = value.primitive().is_some() || value.kind() == NodeKind::Field;
         match effect {
             HandleEffect::Joins => Fate::released(),
-HandleEffect::JoinsOne => self.joined_one(handle, call),
-HandleEffect::Inspects | HandleEffect::TestsEmpty(_) if is_polled_to_the_end(call) => Fate::released(),
+            HandleEffect::JoinsOne => self.joined_one(handle, call),
+            HandleEffect::Inspects | HandleEffect::TestsEmpty(_) if is_polled_to_the_end(call) => {
+                Fate::released()
+            }
             // To drop a guard or a reference says nothing about the handles behind it.
             HandleEffect::Detaches if handle.is_owned || is_itself => Fate::released(),
             HandleEffect::Races if handle.is_owned => Fate::lost(Cause::Raced, call),
@@ -201,9 +209,11 @@ HandleEffect::Inspects | HandleEffect::TestsEmpty(_) if is_polled_to_the_end(cal
             HandleEffect::Lends => self.follow(&Handle::borrowed(call)),
             HandleEffect::Takes => self.received(&Handle::owned(call)),
             HandleEffect::Passes => self.follow(&handle.moved_to(call)),
-            HandleEffect::Collects if call.does(Behaviour::Reshapes) => self.follow(&handle.somewhere_in(call)),
-HandleEffect::Collects => self.follow(&handle.in_elements_of(call)),
-HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
+            HandleEffect::Collects if call.does(Behaviour::Reshapes) => {
+                self.follow(&handle.somewhere_in(call))
+            }
+            HandleEffect::Collects => self.follow(&handle.in_elements_of(call)),
+            HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
             HandleEffect::Applies => self.applied(handle, call),
             HandleEffect::Stores => self.stored(handle, call.child(0).unwrap_or(call), call),
             HandleEffect::Clears => overwritten_by(call),
@@ -227,7 +237,11 @@ HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
             Move::Library(HandleEffect::Joins, result) | Move::Yielded(result)
                 if result.kind() == NodeKind::Await =>
             {
-                self.follow(&Handle { value: result, is_owned, positions: vec![Position::LAST_OF_THREE] })
+                self.follow(&Handle {
+                    value: result,
+                    is_owned,
+                    positions: vec![Position::LAST_OF_THREE],
+                })
             }
             Move::Library(HandleEffect::Races, race) if is_owned => Fate::lost(Cause::Raced, race),
             _ => Fate::lost(Cause::Unfollowed, call),
@@ -242,7 +256,10 @@ HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
         let mut positions = handle.positions.clone();
         let is_handle = match (positions.pop(), part.name().parse::<usize>()) {
             (Some(position), Ok(idx)) => position.idx == idx,
-            _ => { positions.clear(); has_handle(part) || part.ty().has_unknown() }
+            _ => {
+                positions.clear();
+                has_handle(part) || part.ty().has_unknown()
+            }
         };
         match is_handle {
             true => self.follow(&Handle {
@@ -313,7 +330,10 @@ HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
 
         // An argument that is returned goes back only to the call that passed it.
         let trees = self.trees;
-        if let Some(call) = self.entered.pop_if(|call| trees.node(*call).targets().contains(&id)) {
+        if let Some(call) = self
+            .entered
+            .pop_if(|call| trees.node(*call).targets().contains(&id))
+        {
             let fate = self.in_results(handle, body, vec![trees.node(call)]);
             self.entered.push(call);
             return fate;
@@ -328,7 +348,12 @@ HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
     }
 
     /// Returns the fate of a handle that the function `body` returns to these calls.
-    fn in_results(&mut self, handle: &Handle<'t>, body: Node<'t>, calls: Vec<Node<'t>>) -> Fate<'t> {
+    fn in_results(
+        &mut self,
+        handle: &Handle<'t>,
+        body: Node<'t>,
+        calls: Vec<Node<'t>>,
+    ) -> Fate<'t> {
         calls.into_iter().fold(Fate::default(), |fate, call| {
             // The future of an `async fn` may be spawned or raced before it yields the handle.
             let result = match call.parent().filter(|user| user.kind() == NodeKind::Await) {
@@ -355,7 +380,9 @@ HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
             .unresolved_sites(id)
             .filter(|site| !workspace.is_non_production(site.caller))
             .filter_map(|site| self.trees.at(site.caller.id, site.point))
-            .find(|call| call.children().count() == n_parameters && call.receiver().is_some() == is_method)
+            .find(|call| {
+                call.children().count() == n_parameters && call.receiver().is_some() == is_method
+            })
             .or_else(|| graph.is_stored(id).then_some(function))
     }
 
@@ -373,7 +400,9 @@ HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
     /// Returns `true` if only a `Drop` runs a node, or a call that has passed the handle down to it.
     fn is_reached_from_drop(&self, node: Node<'t>) -> bool {
         let calls = self.entered.iter().map(|call| self.trees.node(*call));
-        calls.chain([node]).any(|own| self.only_drop_runs(own, N_NEAR_CALLS))
+        calls
+            .chain([node])
+            .any(|own| self.only_drop_runs(own, N_NEAR_CALLS))
     }
 
     /// Returns `true` if a node is in a `Drop`, or in a function that only these call.
@@ -434,7 +463,12 @@ HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
         let function = parameter.scope();
         let position = function.children().position(|own| own == parameter);
         let calls = self.calls_of(parameter.body().id);
-        let key = (store.id(), handle.is_owned, vec![Position::NONE], Vec::new());
+        let key = (
+            store.id(),
+            handle.is_owned,
+            vec![Position::NONE],
+            Vec::new(),
+        );
         if own.is_released || calls.is_empty() {
             return Fate::released().and(own);
         }
@@ -509,7 +543,7 @@ HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
         if has_wait && !is_set && !is_lost {
             all = Fate::released().and(all);
             all = all.and(lost_on_a_path(binding, start, &fates));
- all = all.and(lost_after_one_removal(binding, &fates));
+            all = all.and(lost_after_one_removal(binding, &fates));
         }
         all.ended(Cause::UnjoinedVariable, binding)
     }

@@ -21,10 +21,15 @@ impl Position {
     /// A position that no tuple has.
     pub(super) const NONE: Position = Position {
         idx: 0,
-        n_elements: 0, is_in_tuple: false,
+        n_elements: 0,
+        is_in_tuple: false,
     };
 
-    pub(super) const LAST_OF_THREE: Position = Position { idx: 2, n_elements: 3, is_in_tuple: true };
+    pub(super) const LAST_OF_THREE: Position = Position {
+        idx: 2,
+        n_elements: 3,
+        is_in_tuple: true,
+    };
 
     pub(super) fn of(element: Node<'_>, tuple: Node<'_>) -> Position {
         Position {
@@ -32,7 +37,8 @@ impl Position {
                 .children()
                 .take_while(|own| own.id() != element.id())
                 .count(),
-            n_elements: tuple.children().count(), is_in_tuple: tuple.ty().is_tuple(),
+            n_elements: tuple.children().count(),
+            is_in_tuple: tuple.ty().is_tuple(),
         }
     }
 }

@@ -18,10 +18,17 @@ impl<'t> Ownership<'t> {
         let aborts = others.iter().filter_map(|(_, fate)| fate.abort);
         let unawaited = aborts.filter(|abort| {
             let between = gaps(self.trees, *abort, store);
-            between.iter().any(|gap| !joins.iter().any(|(join, _)| gap.runs(*join)))
+            between
+                .iter()
+                .any(|gap| !joins.iter().any(|(join, _)| gap.runs(*join)))
         });
-        let returns_old = matches!(move_of(store), Move::Library(HandleEffect::Replaces | HandleEffect::Takes, _));
-        let is_lost = uses.iter().any(|(_, fate)| fate.overwrites.iter().any(|own| own.contains(store)));
+        let returns_old = matches!(
+            move_of(store),
+            Move::Library(HandleEffect::Replaces | HandleEffect::Takes, _)
+        );
+        let is_lost = uses
+            .iter()
+            .any(|(_, fate)| fate.overwrites.iter().any(|own| own.contains(store)));
         match returns_old && !is_lost {
             true => losses_at(Cause::AwaitedLate, unawaited),
             false => losses_at(Cause::Aborted, unawaited),
@@ -32,32 +39,48 @@ impl<'t> Ownership<'t> {
     /// follows their abort. `store` is an assignment, a call, or the target of one.
     pub(super) fn awaited_after_replacement(&self, holder: &Fate<'t>, store: Node<'t>) -> Fate<'t> {
         let value = stored_value(store).or_else(|| stored_value(store.parent()?));
-        let sources = value.filter(|_| !holder.awaited_aborts.is_empty()).map(inputs);
+        let sources = value
+            .filter(|_| !holder.awaited_aborts.is_empty())
+            .map(inputs);
         let spawns = sources.into_iter().flatten().filter(|source| {
-            has_type(*source, "JoinHandle") && (source.spawned().is_some() || !source.targets().is_empty())
+            has_type(*source, "JoinHandle")
+                && (source.spawned().is_some() || !source.targets().is_empty())
         });
-        let starts = Vec::from_iter(spawns.flat_map(|spawn| direct_chains(self.trees, spawn)).flatten());
+        let starts = Vec::from_iter(
+            spawns
+                .flat_map(|spawn| direct_chains(self.trees, spawn))
+                .flatten(),
+        );
         let late = holder.awaited_aborts.iter().filter(|(abort, wait)| {
             // A call such as `replace` needs the new handle before it returns the old one.
             let is_exchanged = inputs(*wait).contains(&store);
-            starts.iter().any(|start| (is_exchanged || abort.precedes(*start)) && start.precedes(*wait))
+            starts
+                .iter()
+                .any(|start| (is_exchanged || abort.precedes(*start)) && start.precedes(*wait))
         });
         losses_at(Cause::AwaitedLate, late.map(|(abort, _)| *abort))
     }
 
     /// Returns a use that empties a field, if the assignment to `target` follows each such use. The
     /// field then holds a handle when its owner is dropped.
-    pub(super) fn join_that_only_makes_room(&self, uses: &[Use<'t>], target: Node<'t>) -> Option<Node<'t>> {
+    pub(super) fn join_that_only_makes_room(
+        &self,
+        uses: &[Use<'t>],
+        target: Node<'t>,
+    ) -> Option<Node<'t>> {
         // An `Option` that is not written as `Some` may leave the field empty.
         let fills = |value: &Node<'t>| value.name() == "Some" || value.primitive().is_some();
         let store = target.parent().filter(|own| own.receiver().is_none())?;
         stored_value(store).filter(fills)?;
 
-        let waits = uses.iter().filter(|(_, fate)| fate.is_released || fate.is_raced());
+        let waits = uses
+            .iter()
+            .filter(|(_, fate)| fate.is_released || fate.is_raced());
         let mut joins = waits.map(|(used, _)| *used);
         let budget = CallBudget::new(self.trees.workspace(), "callers", target.span());
         // An owner that drops each earlier handle detaches its tasks on purpose.
-        let makes_room = |join: Node<'t>| !is_detached(join) && self.always_leads_to(join, target, &budget);
+        let makes_room =
+            |join: Node<'t>| !is_detached(join) && self.always_leads_to(join, target, &budget);
         joins.clone().next().filter(|_| joins.all(makes_room))
     }
 
@@ -65,7 +88,8 @@ impl<'t> Ownership<'t> {
     fn always_leads_to(&self, object: Node<'t>, target: Node<'t>, budget: &CallBudget<'_>) -> bool {
         let root = root_of(object);
         if object.scope() == target.scope() {
-            return root.binding() == root_of(target).binding() && (object == target || always_follows(object, target));
+            return root.binding() == root_of(target).binding()
+                && (object == target || always_follows(object, target));
         }
         let function = function_of(object.body().id);
         let calls = self.calls_of(function);
@@ -73,7 +97,10 @@ impl<'t> Ownership<'t> {
             && !calls.is_empty()
             && CallGraph::of(self.trees.workspace()).are_all_callers_known(function)
             && budget.enter(function).is_some_and(|budget| {
-                calls.iter().all(|call| call.receiver().is_some_and(|own| self.always_leads_to(own, target, &budget)))
+                calls.iter().all(|call| {
+                    call.receiver()
+                        .is_some_and(|own| self.always_leads_to(own, target, &budget))
+                })
             })
     }
 }
@@ -105,15 +132,27 @@ fn is_detached(value: Node<'_>) -> bool {
 
 /// Returns `true` if each path from `first` reaches `last`, unless it panics.
 fn always_follows<'t>(first: Node<'t>, last: Node<'t>) -> bool {
-    let is_plain = |outer: Node<'t>| matches!(outer.kind(), NodeKind::Assign | NodeKind::Block | NodeKind::Statement);
+    let is_plain = |outer: Node<'t>| {
+        matches!(
+            outer.kind(),
+            NodeKind::Assign | NodeKind::Block | NodeKind::Statement
+        )
+    };
     let Some(common) = last.ancestors().find(|outer| outer.contains(first)) else {
         return false;
     };
-    let skips = common.own_descendants().filter(|node| node.kind() == NodeKind::Continue);
+    let skips = common
+        .own_descendants()
+        .filter(|node| node.kind() == NodeKind::Continue);
     first.precedes(last)
         && is_plain(common)
-        && last.ancestors().take_while(|outer| *outer != common).all(is_plain)
-        && !exits(common).chain(skips).any(|exit| first.precedes(exit) && !last.precedes(exit))
+        && last
+            .ancestors()
+            .take_while(|outer| *outer != common)
+            .all(is_plain)
+        && !exits(common)
+            .chain(skips)
+            .any(|exit| first.precedes(exit) && !last.precedes(exit))
 }
 
 /// Returns losses that do not release their holder.
