@@ -24,7 +24,13 @@ pub(crate) struct ProveOptions(Option<String>);
 
 impl ProveOptions {
     pub(crate) fn of(sources: &Sources, check: &CheckArgs) -> ProveOptions {
-        if check.extent.each_feature || !check.workspace.build.cfgs().is_empty() {
+        // A file that is checked alone has no manifest to build.
+        let is_built = sources
+            .project
+            .packages
+            .iter()
+            .any(|package| package.manifest.is_file());
+        if !is_built || check.extent.each_feature || !check.workspace.build.cfgs().is_empty() {
             return ProveOptions(None);
         }
 

@@ -102,6 +102,16 @@ fn printed_command(run: &Run) -> Option<&str> {
 }
 
 #[test]
+fn a_file_of_no_package_gets_no_command() {
+    let scratch = Scratch::new("prove-lone-file");
+    scratch.package("");
+    scratch.write("lone.rs", IN_TURN);
+    let run = scratch.run(&["check", "lone.rs", "--cfg=counting"]);
+    run.assert_exit(0, "warn[lock-order-inversion]");
+    assert_eq!(printed_command(&run), None);
+}
+
+#[test]
 fn an_undecided_warning_prints_the_command_that_selects_it() {
     let scratch = Scratch::new("prove-command");
     scratch.package(IN_TURN);
