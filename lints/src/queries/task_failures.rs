@@ -131,11 +131,31 @@ pub(crate) fn ignores_result(join: Node<'_>) -> bool {
         .peekable();
     let unwrap =
         users.next_if(|user| user.kind() == NodeKind::Try || user.does(Behaviour::Unwraps));
-    users.next().is_some_and(|user| match user.kind() {
-        NodeKind::Statement => true,
-        NodeKind::Let | NodeKind::Matches => is_pattern(user, unwrap.is_none().then_some("Err")),
+    let Some(user) = users.next() else {
+        return false;
+    };
+    let is_discarded = match user.kind() {
+        NodeKind::Let | NodeKind::Matches => is_pattern(user, None),
+        kind => kind == NodeKind::Statement,
+    };
+    let reads_outer_result = match user.kind() {
+        _ if is_discarded => unwrap.is_some(),
+        NodeKind::Let | NodeKind::Matches => unwrap.is_none() && is_pattern(user, Some("Err")),
         _ => user.does(Behaviour::TestsSome),
-    })
+    };
+    // The handles of these libraries yield the task's own result, with none around it for a panic.
+    let handle = join
+        .child(0)
+        .and_then(Node::content_type)
+        .unwrap_or_default();
+    let is_bare = ["async_std::", "smol::"]
+        .iter()
+        .any(|library| handle.starts_with(library));
+    if reads_outer_result {
+        !is_bare
+    } else {
+        is_discarded
+    }
 }
 
 /// Returns the place where a service panics on an error that a correct program can meet.

@@ -37,12 +37,16 @@ fn code_behind_a_false_constant_does_not_run() {
 #[test]
 fn a_comparison_of_constants_is_a_constant() {
     let items = "mod log { pub const LEVEL: u8 = HOLE; pub const IS_LOUD: bool = LEVEL > 2; }
+        fn is_loud() -> bool { log::LEVEL > 2 }
         struct Log; impl Log { const LEVEL: u8 = log::LEVEL; const NEXT: u8 = Self::LEVEL + 1; }";
     for condition in [
         "log::LEVEL > 2",
         "3 <= log::LEVEL",
         "log::LEVEL & 1 != 0",
         "log::IS_LOUD",
+        "is_loud()",
+        "1 << log::LEVEL == 8",
+        "-(log::LEVEL as i32) < -2",
         "log::IS_LOUD == true",
         "Log::NEXT == 4",
     ] {
@@ -53,6 +57,15 @@ fn a_comparison_of_constants_is_a_constant() {
         );
         check_filled("reentrant-lock", &text, ["3", "2"]);
     }
+}
+
+#[test]
+fn a_type_parameter_hides_a_type_of_its_name() {
+    let text = "struct Log; impl Log { const ON: bool = false; }
+        pub fn twice<HOLE: other::Switch>(m: &parking_lot::Mutex<u8>) {
+            let _first = m.lock(); if Log::ON { m.lock(); }
+        }";
+    check_filled("reentrant-lock", text, ["Log", "T"]);
 }
 
 #[test]

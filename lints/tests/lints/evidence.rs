@@ -122,6 +122,10 @@ fn a_thread_for_each_element_is_no_evidence() {
         for desk in desks { HOLE { let own = desk.clone(); spawn(move || { one(&own); other(&own) }); } }
     }";
     check_denied(text, ["for _ in 0..2", ""]);
+    let text = "pub fn open(desks: &'static [Desk]) {
+        HOLE { for (_, desk) in desks.iter().enumerate() { spawn(move || { one(desk); other(desk) }); } }
+    }";
+    check_denied(text, ["loop", ""]);
 }
 
 #[test]
@@ -173,6 +177,88 @@ fn a_constructor_shares_its_object_after_a_loop_that_spawns() {
             &format!("other(&desk); {spawns}"),
         ],
     );
+}
+
+#[test]
+fn any_wait_that_the_handle_reaches_may_be_its_join() {
+    let (thread, task) = (
+        "spawn(move || one(desk))",
+        "spawn(async move { one(desk) })",
+    );
+    let pushed = format!("let mut all = vec![]; let own = {thread}; all.push(own);");
+    for (first, join) in [
+        (pushed.clone(), "for own in all { own.join(); }"),
+        (
+            pushed.clone(),
+            "all.into_iter().for_each(|own| own.join().unwrap());",
+        ),
+        (pushed, "join_all(all);"),
+        (
+            format!("let own = Some({thread});"),
+            "if let Some(own) = own { own.join(); }",
+        ),
+        (
+            format!("let own = tokio::{task};"),
+            "tokio::try_join!(own);",
+        ),
+        (
+            format!("let mut set = tokio::task::JoinSet::new(); set.{task};"),
+            "set.shutdown().await;",
+        ),
+    ] {
+        let text = format!(
+            "fn join_all(all: Vec<std::thread::JoinHandle<()>>) {{ for own in all {{ own.join(); }} }}
+            pub async fn open(desk: &'static Desk) {{ {first} HOLE }}"
+        );
+        check_denied(
+            &text,
+            [
+                &format!("other(desk); {join}"),
+                &format!("{join} other(desk);"),
+            ],
+        );
+    }
+}
+
+#[test]
+fn a_later_loop_or_another_branch_does_not_meet_a_thread() {
+    let loops = "pub fn open(desk: &'static Desk) {
+        let mut all = Vec::new();
+        for _ in 0..2 { all.push(spawn(move || one(desk))); }
+        HOLE
+        for _ in 0..2 { spawn(move || other(desk)); }
+    }";
+    check_denied(loops, ["", "for thread in all { thread.join(); }"]);
+    let branches = "pub fn open(desk: &'static Desk) {
+        HOLE { if lib::test() { spawn(move || one(desk)); } else { spawn(move || other(desk)); } }
+    }";
+    check_denied(branches, ["loop", ""]);
+}
+
+#[test]
+fn helpers_that_await_their_tasks_meet_in_a_join() {
+    let text =
+        "async fn first(desk: &'static Desk) { tokio::spawn(async move { one(desk) }).await; }
+    async fn last(desk: &'static Desk) { tokio::spawn(async move { other(desk) }).await; }
+    pub async fn open(desk: &'static Desk) { HOLE; }";
+    check_denied(
+        text,
+        [
+            "tokio::join!(first(desk), last(desk))",
+            "first(desk).await; last(desk).await",
+        ],
+    );
+}
+
+#[test]
+fn a_thread_shares_the_object_that_it_wraps() {
+    let text = "struct Clerk { desk: Arc<Desk> }
+    impl Clerk { fn new(desk: Arc<Desk>) -> Clerk { Clerk { desk } } }
+    pub fn open(desk: Arc<Desk>) { loop {
+        let desk = desk.clone();
+        spawn(move || { let clerk = Clerk::new(HOLE); one(&clerk.desk); other(&clerk.desk) });
+    } }";
+    check_denied(text, ["desk", "Arc::default()"]);
 }
 
 #[test]

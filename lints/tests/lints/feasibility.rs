@@ -48,6 +48,36 @@ fn a_variant_is_followed_into_the_function_that_makes_it() {
 }
 
 #[test]
+fn a_lazy_accessor_is_not_known_to_fill_its_cache_twice() {
+    let text = "use std::cell::{Ref, RefCell};
+    pub struct Book { index: RefCell<Option<u8>> }
+    impl Book {
+        fn index(&self) -> Ref<'_, Option<u8>> {
+            if self.index.borrow().is_none() { *self.index.borrow_mut() = Some(1); }
+            self.index.borrow()
+        }
+        pub fn compare(&self) { let first = FIRST; self.index(); }
+    }";
+    assert_eq!(
+        levels(&text.replace("FIRST", "self.index()")),
+        [Level::Warn]
+    );
+    assert_eq!(
+        levels(&text.replace("FIRST", "self.index.borrow()")),
+        [Level::Deny]
+    );
+}
+
+#[test]
+fn a_test_of_a_value_that_the_caller_builds_is_undecided() {
+    let grant = "let is_free = wish.is_free(); if is_free { self.seats.write(); }";
+    let test = "impl Wish { fn is_free(&self) -> bool { matches!(self, Wish::Free) } }";
+    assert_eq!(levels(&(hall(grant, "keep()") + test)), [Level::Warn]);
+    let given = hall(grant, "wish").replace("touch(&self", "touch(&self, wish: Wish");
+    assert_eq!(levels(&(given + test)), [Level::Deny]);
+}
+
+#[test]
 fn an_undecided_condition_is_named() {
     for wish in ["either(*seats)", "other::wish()"] {
         let found = findings(&hall(IF_FREE, wish));

@@ -398,6 +398,16 @@ fn a_join_reads_only_the_panic() {
 }
 
 #[test]
+fn a_join_of_async_std_reads_the_result() {
+    check(
+        "pub async fn run() {
+            tokio::spawn(follow(Db)).await.unwrap(); //~ warn never read
+        }",
+        &[("tokio::spawn(follow", "async_std::task::spawn(follow")],
+    );
+}
+
+#[test]
 fn a_harmless_handle_is_listed_only_for_a_level_or_a_suppression() {
     let counts = |comment: &str, level: Option<Level>| {
         let text = format!("pub fn run() {{\n{comment}\ntokio::spawn(async {{}}); }}");

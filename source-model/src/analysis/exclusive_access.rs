@@ -138,7 +138,7 @@ impl Workspace {
         }
     }
 
-    fn is_inline_path(&self, way: &[Projection]) -> bool {
+    pub(crate) fn is_inline_path(&self, way: &[Projection]) -> bool {
         way.iter().all(|step| matches!(step, Projection::Field(field) if !self.threads.declared().may_point(*field)))
     }
 

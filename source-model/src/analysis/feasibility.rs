@@ -7,6 +7,7 @@
 mod conditions;
 mod identity;
 mod keys;
+mod known_state;
 mod unbuilt;
 mod variants;
 
@@ -15,7 +16,7 @@ use std::sync::Arc;
 
 use self::conditions::is_variant;
 pub use self::conditions::{PathCondition, path_conditions};
-use self::variants::{Variants, fixed_source};
+use self::variants::{Variants, first_source};
 use crate::analysis::cuts::may_go_on;
 use crate::analysis::typed::{Node, NodeKind, Trees, node_around};
 use crate::analysis::value_flow::Object;
@@ -130,6 +131,11 @@ pub fn feasibility(
             let special = keys::lookup_can_miss(trees, held, &condition, calls)
                 .or_else(|| identity::test_of_identity(trees, held, &condition, calls));
             verdict = verdict.min(special.unwrap_or_else(|| decide(trees, &condition, calls)));
+            if verdict == Feasibility::Possible {
+                verdict = known_state::test_of_lent_data(held, &condition)
+                    .or_else(|| known_state::test_of_new_value(trees, &condition, calls))
+                    .unwrap_or(verdict);
+            }
         }
     }
 
@@ -350,12 +356,7 @@ fn test_of_constants<'t>(
     condition: &PathCondition<'t>,
     calls: &[Node<'t>],
 ) -> Feasibility {
-    let source = |value: Node<'t>| {
-        let sources = std::iter::successors(Some((value, calls)), |(value, calls)| {
-            fixed_source(trees, *value, calls)
-        });
-        sources.last().unwrap_or((value, calls))
-    };
+    let source = |value: Node<'t>| first_source(trees, value, calls);
     let is_constant = |variable: &Node<'t>| {
         let (value, outer) = source(*variable);
         outer.len() < calls.len()

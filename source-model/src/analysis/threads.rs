@@ -18,6 +18,7 @@ mod one_run;
 mod own_objects;
 mod parts;
 mod phases;
+mod possible_joins;
 pub(crate) mod processes;
 mod roots;
 
@@ -37,7 +38,7 @@ use construction::ConstructionIndex;
 pub(crate) use declared::Declared;
 use evidence::Side;
 pub use evidence::are_seen_together;
-use lifetimes::Join;
+use lifetimes::{Join, Surroundings};
 pub use one_run::share_one_run;
 use own_objects::OwnObject;
 use roots::{Roots, ThreadRoot};
@@ -59,6 +60,8 @@ pub(crate) struct Threads {
     dominators: Memo<BodyId, Arc<[BodyId]>>,
     /// The join of each spawned thread, by the spawn's body and point.
     joins: Memo<(BodyId, usize), Option<Join>>,
+    /// The code around each point that starts a thread.
+    surroundings: Memo<(BodyId, usize), Arc<Surroundings>>,
     /// The new objects in which a thread's start finds a lock.
     own_objects: Memo<(BodyId, LockClass), Option<Arc<[OwnObject]>>>,
     sides: Memo<(BodyId, LockClass), Arc<Side>>,

@@ -45,13 +45,11 @@ fn read_body<'a>(index: &Index, data: &'a FnData, depth: u32) -> Option<&'a Code
     data.def.body.as_ref().filter(|_| depth <= MAX_DEPTH)
 }
 
-/// Returns the result of a function whose whole body is `true` or `false`.
-pub(crate) fn constant_result(index: &Index, function: FnId) -> Option<bool> {
+/// Returns the expression that is a function's whole body.
+pub(crate) fn only_result(index: &Index, function: FnId) -> Option<Expr> {
     let data = Some(index.fn_data(function)).filter(|data| !data.is_model)?;
-    match read_body(index, data, 0)?.value_and_scope()?.0.kind {
-        ExprKind::Literal(crate::syntax::ir::Literal::Bool(value)) => Some(value),
-        _ => None,
-    }
+    let (value, items) = read_body(index, data, 0)?.value_and_scope()?;
+    items.is_none().then_some(value)
 }
 
 /// Returns the place that a call's result refers to. If the function's body does not show which

@@ -257,7 +257,7 @@ impl HasRange for Expr {
             ExprKind::Literal(Literal::Bool(_) | Literal::One | Literal::Integer(_))
             | ExprKind::Path(_) => true,
             ExprKind::Macro(call) => matches!(call.args, MacroArgs::Cfg(_)),
-            ExprKind::Unary { base, .. } => base.is_shown(),
+            ExprKind::Unary { base, .. } | ExprKind::Cast { expr: base, .. } => base.is_shown(),
             ExprKind::Binary { left, right, .. } => left.is_shown() && right.is_shown(),
             _ => false,
         }

@@ -166,6 +166,18 @@ pub(super) fn fixed_source<'t, 'c>(
     Some((argument(variable, call)?, &calls[..depth]))
 }
 
+/// Repeats [`fixed_source`] as often as possible.
+pub(super) fn first_source<'t, 'c>(
+    trees: &Trees<'_>,
+    value: Node<'t>,
+    calls: &'c [Node<'t>],
+) -> (Node<'t>, &'c [Node<'t>]) {
+    let sources = std::iter::successors(Some((value, calls)), |(value, calls)| {
+        fixed_source(trees, *value, calls)
+    });
+    sources.last().unwrap_or((value, calls))
+}
+
 /// Returns `true` if a variable is neither mutable nor seen to be a mutable reference.
 pub(super) fn is_fixed(trees: &Trees<'_>, binding: Node<'_>) -> bool {
     let Some(function) = binding

@@ -201,6 +201,8 @@ impl Workspace {
             LockClass::Static(_) | LockClass::Local { .. } | LockClass::Param { .. }
         );
         let mut locks = self.summaries.locks_of(start);
-        is_named || locks.any(|lock| lock.class == *class && self.is_outside(start, lock))
+        is_named
+            || locks.any(|lock| lock.class == *class && self.is_outside(start, lock))
+            || self.wraps_given_object(start, class)
     }
 }

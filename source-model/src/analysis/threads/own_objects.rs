@@ -1,8 +1,9 @@
-//! Finds threads that run the same code on different objects, which their spawner has made.
+//! Tells the objects that are made for one thread from those that it shares.
 
 use std::sync::Arc;
 
 use crate::analysis::call_graph::Follow;
+use crate::analysis::typed::facts::{NodeFacts, Type};
 use crate::analysis::typed::{Node, NodeId, NodeKind};
 use crate::analysis::value_flow::{Object, derivation};
 use crate::analysis::workspace::Workspace;
@@ -41,6 +42,37 @@ impl Workspace {
             own.iter()
                 .all(|one| others.iter().all(|other| differ(one, other)))
         })
+    }
+
+    /// Returns `true` if `start` reaches a lock of `class` through a pointer in an object that it
+    /// builds from a parameter or capture, as in `Handler::new(shared)`.
+    pub(super) fn wraps_given_object(&self, start: BodyId, class: &LockClass) -> bool {
+        let is_wrapped = |lock: &LockRef| {
+            let path = lock.path.as_ref().filter(|path| path.is_exact())?;
+            let Root::Local { name, .. } = path.root else {
+                return None;
+            };
+            let (_, to_owner) = path.projections.split_last()?;
+            let tree = (!self.is_inline_path(to_owner)).then(|| self.tree(start))??;
+            let code = tree.code(start)?;
+            let is_root = |node: &Node<'_>| {
+                node.kind() == NodeKind::Binding && name.as_written() == node.name()
+            };
+            let value = code.descendants().find(is_root)?.definition()?;
+            let has_owner = |ty: Type<'_>| matches!(class, LockClass::Field { owner, .. } if ty.path() == Some(owner));
+            let is_given = |node: Node<'_>| {
+                node.binding()
+                    .is_some_and(|binding| !code.contains(binding))
+                    && node.ty().walk().any(has_owner)
+            };
+            Some(self.is_new_object(value) && value.descendants().any(is_given))
+        };
+        let body = self.body(start);
+        let effects = |point| self.effects_where(body, point, |own, _| own.lock.class == *class);
+        body.points
+            .iter()
+            .flat_map(effects)
+            .any(|effect| is_wrapped(&effect.acquisition.lock) == Some(true))
     }
 
     /// Returns the objects whose lock of `class` the thread of `start` acquires, or `None` if one of
@@ -121,11 +153,17 @@ impl Workspace {
             None => value,
         };
         let declaration = origin
-            .parent()
+            .ancestors()
+            .find(|outer| outer.kind() != NodeKind::Pattern)
             .filter(|_| origin.kind() == NodeKind::Binding);
         let is_new = match declaration.map(Node::kind) {
-            Some(NodeKind::For) => false,
-            Some(NodeKind::Let) if self.is_new_object(origin.definition()?) => true,
+            // An outer loop may visit each element again.
+            Some(NodeKind::For) if !declaration?.ancestors().any(Node::is_loop) => false,
+            Some(NodeKind::Let)
+                if origin.parent() == declaration && self.is_new_object(origin.definition()?) =>
+            {
+                true
+            }
             None if self.is_new_object(origin) => true,
             _ => return None,
         };

@@ -1,10 +1,9 @@
 //! Evaluates the conditions that are the same in every run, so that the code behind them is left out.
 
 use crate::base::ids::position;
-use crate::body::accessors::constant_result;
 use crate::body::flow::blocks::conditional_value;
 use crate::body::flow::build::Builder;
-use crate::body::flow::formulas::{Constant, constant_item, evaluate, value_at};
+use crate::body::flow::formulas::{Constant, constant_item, constant_result, evaluate, value_at};
 use crate::body::flow::graph::{Op, SlotId};
 use crate::syntax::ir::{Arm, Block, Expr, ExprKind, Literal, Name, Pat, PathRef, Stmt, StmtKind};
 use crate::syntax::lower::literals::hash;
@@ -73,13 +72,14 @@ impl Builder<'_> {
             ExprKind::Literal(literal) => Constant::of(*literal),
             ExprKind::Path(path) => match self.variable_constant(path, variables) {
                 Some(value) => value.map(Constant::Bool),
+                None if self.types.generic(&path.segments.first()?.name).is_some() => None,
                 None => constant_item(self.index, module, self.types.self_ty.as_ref(), path),
             },
             ExprKind::Call { callee, args } if args.is_empty() => {
                 let path = callee.path()?;
                 match value_at(self.index, module, path)? {
                     Def::Fn(id) if self.variable_constant(path, variables).is_none() => {
-                        constant_result(self.index, id).map(Constant::Bool)
+                        constant_result(self.index, id)
                     }
                     _ => None,
                 }

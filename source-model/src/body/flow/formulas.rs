@@ -3,7 +3,8 @@
 use std::cell::Cell;
 
 use crate::base::cfg::CfgExpr;
-use crate::base::ids::TypeId;
+use crate::base::ids::{FnId, TypeId};
+use crate::body::accessors::only_result;
 use crate::body::flow::conditional::is_chosen;
 use crate::syntax::ir::{
     BinaryOp, Expr, ExprKind, Literal, MacroArgs, MacroCall, PathRef, StaticDef, UnaryOp,
@@ -16,11 +17,14 @@ use crate::types::resolve::Namespace;
 /// The most `const` items behind one name. Past that the value is unknown, so no code is left out.
 const MAX_ITEMS: u32 = 16;
 
+/// The bits whose value is negative in some type of integers.
+const SIGN_BITS: [i64; 3] = [7, 15, 31];
+
 /// A value that is the same in every run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd)]
 pub(super) enum Constant {
     Bool(bool),
-    Integer(u64),
+    Integer(i64),
 }
 
 /// The place from which a path is resolved.
@@ -82,6 +86,14 @@ pub(super) fn evaluate(
             let second = value(right);
             second.filter(|_| first.is_some() || second == deciding && !binds(left))
         }
+        ExprKind::Unary {
+            op: UnaryOp::Neg,
+            base,
+        } => apply(BinaryOp::Sub, Constant::Integer(0), value(base)?),
+        // Every type of numbers has these values.
+        ExprKind::Cast { expr, .. } => {
+            value(expr).filter(|value| matches!(value, Constant::Integer(0..=127)))
+        }
         ExprKind::Binary { op, left, right } => apply(*op, value(left)?, value(right)?),
         _ => operand(expr),
     }
@@ -101,6 +113,19 @@ pub(super) fn constant_item(
         n_items_left: &Cell::new(MAX_ITEMS),
     };
     scope.item(path)
+}
+
+/// Returns the result of a function without parameters whose whole body is a formula.
+pub(super) fn constant_result(index: &Index, function: FnId) -> Option<Constant> {
+    let data = index.fn_data(function);
+    let scope = Scope {
+        index,
+        module: data.module,
+        self_type: None,
+        n_items_left: &Cell::new(MAX_ITEMS),
+    };
+    let is_plain = data.def.generics.params.is_empty();
+    scope.formula(&only_result(index, function).filter(|_| is_plain)?)
 }
 
 /// Returns the function, constant or static that the whole of `path` names.
@@ -168,17 +193,16 @@ impl Scope<'_> {
         if !def.is_const || cfg.is_some_and(is_chosen) {
             return None;
         }
+        self.formula(&def.init.as_ref()?.formula()?)
+    }
+
+    fn formula(self, formula: &Expr) -> Option<Constant> {
         let operand = |expr: &Expr| match &expr.kind {
             ExprKind::Literal(literal) => Constant::of(*literal),
             ExprKind::Path(path) => self.item(path),
             _ => None,
         };
-        evaluate(
-            self.index,
-            self.module,
-            &def.init.as_ref()?.formula()?,
-            &operand,
-        )
+        evaluate(self.index, self.module, formula, &operand)
     }
 }
 
@@ -195,6 +219,9 @@ fn apply(op: BinaryOp, left: Constant, right: Constant) -> Option<Constant> {
         (BinaryOp::Add, Integer(left), Integer(right)) => Integer(left.checked_add(right)?),
         (BinaryOp::Sub, Integer(left), Integer(right)) => Integer(left.checked_sub(right)?),
         (BinaryOp::Mul, Integer(left), Integer(right)) => Integer(left.checked_mul(right)?),
+        (BinaryOp::Shl, Integer(1), Integer(n_bits @ 0..63)) if !SIGN_BITS.contains(&n_bits) => {
+            Integer(1 << n_bits)
+        }
         (BinaryOp::BitAnd, Integer(left), Integer(right)) => Integer(left & right),
         (BinaryOp::BitOr, Integer(left), Integer(right)) => Integer(left | right),
         _ => return None,
