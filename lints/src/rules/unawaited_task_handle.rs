@@ -1,5 +1,6 @@
 //! `unawaited-task-handle`: on some path, a task's handle is lost without a wait for the task.
 
+mod calls;
 mod collections;
 mod fates;
 mod fields;
@@ -143,14 +144,23 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 fn report(loss: Loss<'_>, spawns: &[Node<'_>]) -> Finding {
     let (message, step, help) = wording(loss);
     let primary = loss.place.unwrap_or(spawns[0]);
+    // The spawns may be alternatives, of which one run takes only one.
+    let start = match spawns {
+        [_] => "the task starts here",
+        _ => "the handle can come from here",
+    };
     let mut finding = Finding::new(&LINT, Certainty::Derived, place_of(primary), message)
-        .because(place_of(spawns[0]), "the task starts here")
+        .because(place_of(spawns[0]), start)
         .with_help(help);
     if loss.at != primary {
         finding = finding.because(place_of(loss.at), step);
     }
     for spawn in &spawns[1..] {
-        finding = finding.with_step(StepKind::Further, place_of(*spawn), "also this task");
+        finding = finding.with_step(
+            StepKind::Further,
+            place_of(*spawn),
+            "it can also come from here",
+        );
     }
     match loss.cause {
         Cause::Unfollowed => finding.capped(Level::Note, "that code may join the task"),

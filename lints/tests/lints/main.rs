@@ -28,6 +28,7 @@ mod gates;
 mod guard_held_over_blocking_wait;
 mod guard_held_over_io;
 mod guard_owners;
+mod handle_paths;
 mod handler_after_shutdown;
 mod harmful_handles;
 mod hidden_calls;

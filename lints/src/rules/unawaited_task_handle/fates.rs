@@ -2,6 +2,8 @@
 
 use interlock_source::{Node, NodeKind};
 
+use super::ownership::Handle;
+
 /// A use of a variable or field, with its result.
 pub(super) type Use<'t> = (Node<'t>, Fate<'t>);
 
@@ -50,6 +52,8 @@ pub(super) struct Fate<'t> {
     pub(super) overwrites: Vec<Node<'t>>,
     /// The aborts that a wait follows, each with that wait.
     pub(super) awaited_aborts: Vec<(Node<'t>, Node<'t>)>,
+    /// The forms in which a callee returns its argument. Each call follows them on its own.
+    pub(super) returned: Vec<Handle<'t>>,
     pub(super) losses: Vec<Loss<'t>>,
 }
 
@@ -85,6 +89,11 @@ impl<'t> Fate<'t> {
         self.awaited_aborts
             .sort_by_key(|(abort, wait)| (abort.id(), wait.id()));
         self.awaited_aborts.dedup();
+        for result in other.returned {
+            if !self.returned.contains(&result) {
+                self.returned.push(result);
+            }
+        }
         self.losses.extend(other.losses);
         self.losses
             .sort_by_key(|loss| (loss.cause, loss.at.id(), loss.place.map(Node::id)));
@@ -112,7 +121,7 @@ impl<'t> Fate<'t> {
     /// lost at `holder`, or at the abort or race that should have been followed by a wait.
     pub(super) fn ended(self, cause: Cause, holder: Node<'t>) -> Fate<'t> {
         let end = match (self.abort, self.race) {
-            _ if self.is_released => Fate::released(),
+            _ if self.is_released || !self.returned.is_empty() => Fate::released(),
             (Some(abort), _) => Fate::lost(Cause::Aborted, abort),
             (None, Some(race)) if cause == Cause::UnjoinedField => {
                 Fate::lost(Cause::RacedField, race)
@@ -122,6 +131,7 @@ impl<'t> Fate<'t> {
         };
         end.and(Fate {
             losses: self.losses,
+            returned: self.returned,
             awaited_aborts: self.awaited_aborts,
             ..Fate::default()
         })

@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
+use std::mem::take;
 use std::rc::Rc;
 
 use interlock_source::internal::{NodeFacts, is_public_field};
@@ -180,9 +181,9 @@ impl<'t> Ownership<'t> {
             let (all, uses) = (Fate::released(), Rc::default());
             self.field_fates
                 .insert(field.clone(), FieldFate { all, uses });
-            let entered = std::mem::take(&mut self.entered);
+            let outer = (take(&mut self.entry), take(&mut self.entered));
             let fate = self.follow_field(field);
-            self.entered = entered;
+            (self.entry, self.entered) = outer;
             self.field_fates.insert(field.clone(), fate);
         }
 

@@ -5,11 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use interlock_source::internal::{
-    Behaviour, CallGraph, Follow, HandleEffect, LibraryCall, NodeFacts, may_go_on,
-};
-use interlock_source::{BodyId, Node, NodeId, NodeKind, Trees};
+use interlock_source::internal::{Behaviour, HandleEffect, LibraryCall, NodeFacts, may_go_on};
+use interlock_source::{Node, NodeId, NodeKind, Trees};
 
+use super::calls::Entry;
 use super::collections::{is_never_consumed, lost_after_one_removal};
 use super::fates::{Cause, Fate, Loss};
 use super::fields::{Field, FieldFate, FieldUses};
@@ -18,14 +17,17 @@ use super::implicit_waits::is_polled_to_the_end;
 use super::paths::{Start, is_waited_for_again, lost_on_a_path, lost_with_the_rest};
 use super::patterns::{Position, receivers};
 use super::replacements::awaited_aborts;
-use crate::queries::calls::{N_NEAR_CALLS, function_of, owner_and_name};
-use crate::queries::handle_moves::{Move, has_handle, has_type, move_of, parameters_for};
+use crate::queries::calls::owner_and_name;
+use crate::queries::handle_moves::{Move, has_handle, has_type, move_of};
 
 /// The most moves in a row through which a handle is followed.
 const MAX_MOVES: usize = 128;
 
+/// The most moves that are followed from one spawn, on all its ways together.
+const MAX_MOVES_IN_ALL: usize = 16_384;
+
 /// An expression whose value is a handle, or contains some.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Handle<'t> {
     pub(super) value: Node<'t>,
     /// `false` if the value only refers to handles that stay with another holder.
@@ -34,8 +36,8 @@ pub(super) struct Handle<'t> {
     pub(super) positions: Vec<Position>,
 }
 
-/// The parts of a [`Handle`], and the calls that have passed it down.
-type Key = (NodeId, bool, Vec<Position>, Vec<NodeId>);
+/// The parts of a [`Handle`], and the way in which it came into its function.
+type Key = (NodeId, bool, Vec<Position>, Entry);
 
 /// The search through one workspace, with the results that it has so far.
 pub(super) struct Ownership<'t> {
@@ -43,11 +45,15 @@ pub(super) struct Ownership<'t> {
     pub(super) field_uses: FieldUses<'t>,
     pub(super) field_fates: BTreeMap<Field, FieldFate<'t>>,
     fates: BTreeMap<Key, Fate<'t>>,
-    /// The calls that have passed the handle down to the current function, innermost last.
-    pub(super) entered: Vec<NodeId>,
+    pub(super) entry: Entry,
+    /// The parameters through which the handle has been passed down, innermost last.
+    pub(super) entered: Vec<Node<'t>>,
     /// The calls that spawn a task into a `JoinSet`.
     sets: Vec<Node<'t>>,
+    /// The spawn whose handle is followed.
+    spawn: Option<Node<'t>>,
     n_moves: usize,
+    n_moves_in_all: usize,
 }
 
 impl<'t> Handle<'t> {
@@ -66,7 +72,7 @@ impl<'t> Handle<'t> {
         }
     }
 
-    fn moved_to(&self, value: Node<'t>) -> Handle<'t> {
+    pub(super) fn moved_to(&self, value: Node<'t>) -> Handle<'t> {
         Handle {
             value,
             ..self.clone()
@@ -99,12 +105,16 @@ impl<'t> Ownership<'t> {
             field_fates: BTreeMap::new(),
             fates: BTreeMap::new(),
             entered: Vec::new(),
+            entry: Entry::default(),
+            spawn: None,
             n_moves: 0,
+            n_moves_in_all: 0,
         }
     }
 
     /// Returns the losses of the handle that a library's spawn returns, or adds to a `JoinSet`.
     pub(super) fn losses(&mut self, spawn: Node<'t>) -> Vec<Loss<'t>> {
+        (self.spawn, self.n_moves_in_all) = (Some(spawn), 0);
         let handle = Handle::owned(spawn);
         let fate = match spawn.receiver() {
             Some(set) if !has_type(spawn, "JoinHandle") => self.stored(&handle, set, spawn),
@@ -120,24 +130,37 @@ impl<'t> Ownership<'t> {
             is_owned: handle.is_owned && !value.is_borrowed(),
             ..handle.clone()
         };
+        self.remembered(&handle, |search| search.step(&handle))
+    }
+
+    /// Returns the fate of a handle, which `find` computes once, if the budget allows it.
+    pub(super) fn remembered(
+        &mut self,
+        handle: &Handle<'t>,
+        find: impl FnOnce(&mut Self) -> Fate<'t>,
+    ) -> Fate<'t> {
+        let value = handle.value;
         let key = (
             value.id(),
             handle.is_owned,
             handle.positions.clone(),
-            self.entered.clone(),
+            self.entry,
         );
         if let Some(known) = self.fates.get(&key) {
             return known.clone();
         }
-        let (workspace, spent) = (self.trees.workspace(), (self.n_moves, MAX_MOVES));
-        if !may_go_on(workspace, spent, "owners of handles", value.span()) {
-            return Fate::lost(Cause::Unfollowed, value);
+        let (workspace, spawn) = (self.trees.workspace(), self.spawn.unwrap_or(value));
+        let fits = |spent| may_go_on(workspace, spent, "owners of handles", spawn.span());
+        if !fits((self.n_moves, MAX_MOVES)) || !fits((self.n_moves_in_all, MAX_MOVES_IN_ALL)) {
+            // With a place, the note stays even if another branch joins the task.
+            return Fate::lost(Cause::Unfollowed, value).reported_at(spawn);
         }
 
         // A handle that comes back here has no new fate.
         self.fates.insert(key.clone(), Fate::released());
+        self.n_moves_in_all += 1;
         self.n_moves += 1;
-        let fate = self.step(&handle);
+        let fate = find(self);
         self.n_moves -= 1;
         self.fates.insert(key, fate.clone());
         fate
@@ -316,128 +339,13 @@ impl<'t> Ownership<'t> {
         }
     }
 
-    fn returned(&mut self, handle: &Handle<'t>, body: Node<'t>) -> Fate<'t> {
-        let Some(id) = body.starts().filter(|_| body.kind() == NodeKind::Function) else {
-            let awaited = body.parent().filter(|user| user.kind() == NodeKind::Await);
-            return match (awaited, move_of(body)) {
-                (Some(result), _) => self.follow(&handle.moved_to(result)),
-                (None, Move::Library(HandleEffect::Collects | HandleEffect::Stores, _)) => {
-                    self.follow(&handle.moved_to(body))
-                }
-                _ => Fate::lost(Cause::Unfollowed, handle.value),
-            };
-        };
-
-        // An argument that is returned goes back only to the call that passed it.
-        let trees = self.trees;
-        if let Some(call) = self
-            .entered
-            .pop_if(|call| trees.node(*call).targets().contains(&id))
-        {
-            let fate = self.in_results(handle, body, vec![trees.node(call)]);
-            self.entered.push(call);
-            return fate;
-        }
-
-        let calls = self.calls_of(id);
-        if calls.is_empty() {
-            let unknown = self.unknown_caller(body);
-            return unknown.map_or_else(Fate::released, |at| Fate::lost(Cause::Unfollowed, at));
-        }
-        self.in_results(handle, body, calls)
-    }
-
-    /// Returns the fate of a handle that the function `body` returns to these calls.
-    fn in_results(
+    /// Returns the fate of a handle that `store` puts into `target`.
+    pub(super) fn stored(
         &mut self,
         handle: &Handle<'t>,
-        body: Node<'t>,
-        calls: Vec<Node<'t>>,
+        target: Node<'t>,
+        store: Node<'t>,
     ) -> Fate<'t> {
-        calls.into_iter().fold(Fate::default(), |fate, call| {
-            // The future of an `async fn` may be spawned or raced before it yields the handle.
-            let result = match call.parent().filter(|user| user.kind() == NodeKind::Await) {
-                Some(result) if body.is_in_async_function() => result,
-                _ if call.is_future() => return fate.and(Fate::lost(Cause::Unfollowed, call)),
-                _ => call,
-            };
-            let own = self.follow(&handle.moved_to(result));
-            fate.and(match handle.is_owned {
-                true => own.ended(Cause::Discarded, call).reported_at(call),
-                false => own,
-            })
-        })
-    }
-
-    /// Returns an unresolved call that may run a function, or the function if it is used as a value.
-    fn unknown_caller(&self, function: Node<'t>) -> Option<Node<'t>> {
-        let workspace = self.trees.workspace();
-        let (graph, id) = (CallGraph::of(workspace), function.starts()?);
-        // The function's last child is its block.
-        let n_parameters = function.children().count() - 1;
-        let is_method = function.child(0)?.name() == "self";
-        graph
-            .unresolved_sites(id)
-            .filter(|site| !workspace.is_non_production(site.caller))
-            .filter_map(|site| self.trees.at(site.caller.id, site.point))
-            .find(|call| {
-                call.children().count() == n_parameters && call.receiver().is_some() == is_method
-            })
-            .or_else(|| graph.is_stored(id).then_some(function))
-    }
-
-    /// Returns the calls outside tests and examples that may run a function.
-    pub(super) fn calls_of(&self, function: BodyId) -> Vec<Node<'t>> {
-        let workspace = self.trees.workspace();
-        let sites = CallGraph::of(workspace).sites(function, Follow::Possible);
-        sites
-            .filter(|site| !workspace.is_non_production(site.caller))
-            .filter_map(|site| self.trees.at(site.caller.id, site.point))
-            .filter(|call| call.targets().contains(&function))
-            .collect()
-    }
-
-    /// Returns `true` if only a `Drop` runs a node, or a call that has passed the handle down to it.
-    fn is_reached_from_drop(&self, node: Node<'t>) -> bool {
-        let calls = self.entered.iter().map(|call| self.trees.node(*call));
-        calls
-            .chain([node])
-            .any(|own| self.only_drop_runs(own, N_NEAR_CALLS))
-    }
-
-    /// Returns `true` if a node is in a `Drop`, or in a function that only these call.
-    fn only_drop_runs(&self, node: Node<'t>, n_calls: usize) -> bool {
-        is_in_drop(node)
-            || n_calls.checked_sub(1).is_some_and(|n_calls| {
-                let calls = self.calls_of(function_of(node.body().id));
-                !calls.is_empty() && calls.iter().all(|call| self.only_drop_runs(*call, n_calls))
-            })
-    }
-
-    fn given(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Fate<'t> {
-        let Some(parameters) = parameters_for(self.trees, call, handle.value) else {
-            return Fate::lost(Cause::Unfollowed, call);
-        };
-        if self.entered.contains(&call.id()) {
-            return Fate::released();
-        }
-
-        self.entered.push(call.id());
-        let mut fate = Fate::default();
-        for parameter in parameters {
-            let passed = Handle {
-                // A receiver may be borrowed without a `&`.
-                is_owned: handle.is_owned && call.receiver() != Some(handle.value),
-                ..handle.moved_to(parameter)
-            };
-            fate = fate.and(self.in_variable(&passed, Start::Bound));
-        }
-        self.entered.pop();
-        fate
-    }
-
-    /// Returns the fate of a handle that `store` puts into `target`.
-    fn stored(&mut self, handle: &Handle<'t>, target: Node<'t>, store: Node<'t>) -> Fate<'t> {
         match holder_of(target) {
             Holder::Field(field) => self.in_field(handle, field, target),
             Holder::Variable(binding) => {
@@ -447,47 +355,9 @@ impl<'t> Ownership<'t> {
                 };
                 self.in_variable(&handle.somewhere_in(binding), start)
             }
-            Holder::Parameter(binding) => self.in_callers(handle, binding, store),
+            Holder::Parameter(binding) => self.in_callers(handle, binding),
             Holder::Unknown => Fate::lost(Cause::Unfollowed, store),
         }
-    }
-
-    /// Returns the fate of a handle that is stored in a parameter, which may be the caller's.
-    fn in_callers(
-        &mut self,
-        handle: &Handle<'t>,
-        parameter: Node<'t>,
-        store: Node<'t>,
-    ) -> Fate<'t> {
-        let own = self.in_variable(&Handle::borrowed(parameter), Start::Shared);
-        let function = parameter.scope();
-        let position = function.children().position(|own| own == parameter);
-        let calls = self.calls_of(parameter.body().id);
-        let key = (
-            store.id(),
-            handle.is_owned,
-            vec![Position::NONE],
-            Vec::new(),
-        );
-        if own.is_released || calls.is_empty() {
-            return Fate::released().and(own);
-        }
-        if let Some(known) = self.fates.get(&key) {
-            return known.clone();
-        }
-
-        self.fates.insert(key.clone(), Fate::released());
-        let fate = calls.into_iter().fold(Fate::default(), |fate, call| {
-            match position.and_then(|position| call.child(position)) {
-                Some(argument) => {
-                    let own = self.stored(handle, argument, once_successful(call));
-                    fate.and(own.reported_at(call))
-                }
-                None => fate.and(Fate::lost(Cause::Unfollowed, call)),
-            }
-        });
-        self.fates.insert(key, fate.clone());
-        fate
     }
 
     fn in_field(&mut self, handle: &Handle<'t>, field: Field, store: Node<'t>) -> Fate<'t> {
@@ -547,16 +417,6 @@ impl<'t> Ownership<'t> {
         }
         all.ended(Cause::UnjoinedVariable, binding)
     }
-}
-
-/// Returns the `?` on the result of a call, or else the call. A callee that fails is taken to have
-/// stored nothing.
-fn once_successful(call: Node<'_>) -> Node<'_> {
-    let passes = |user: &Node<'_>| match user.kind() {
-        NodeKind::MethodCall => user.does(Behaviour::Unwraps),
-        kind => matches!(kind, NodeKind::Await | NodeKind::Try),
-    };
-    call.ancestors().take_while(passes).last().unwrap_or(call)
 }
 
 /// Returns `true` if a value is or refers to the handle of one task.

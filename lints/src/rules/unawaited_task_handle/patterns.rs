@@ -18,13 +18,6 @@ pub(super) struct Position {
 type Receiver<'t> = (Node<'t>, Vec<Position>);
 
 impl Position {
-    /// A position that no tuple has.
-    pub(super) const NONE: Position = Position {
-        idx: 0,
-        n_elements: 0,
-        is_in_tuple: false,
-    };
-
     pub(super) const LAST_OF_THREE: Position = Position {
         idx: 2,
         n_elements: 3,
