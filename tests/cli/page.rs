@@ -47,12 +47,12 @@ fn a_reported_loop_of_readers_is_a_cycle_on_the_page() {
     scratch
         .package(READERS)
         .run(&["check", "--witness", "--message-format", "html"])
-        .assert_exit(0, "4 locks, 4 arrows, 2 cycles")
+        .assert_exit(1, "4 locks, 4 arrows, 2 cycles")
         .assert_exit(
-            0,
-            r#""id":"finding-1","level":"warn","has_other_locks":false"#,
+            1,
+            r#""id":"finding-1","level":"deny","has_other_locks":false"#,
         )
-        .assert_exit(0, r#""id":"suppressed","level":"suppressed""#);
+        .assert_exit(1, r#""id":"suppressed","level":"suppressed""#);
     scratch
         .run(&["graph", "--format", "svg"])
         .assert_exit(0, "Two reads can still deadlock behind a writer");
