@@ -6,10 +6,14 @@ mod fates;
 mod fields;
 mod holders;
 mod implicit_waits;
+mod objects;
+mod outcomes;
 mod overwrites;
 mod ownership;
+mod panics;
 mod paths;
 mod patterns;
+mod races;
 mod replacements;
 mod state_tests;
 
@@ -35,7 +39,7 @@ declare_lint! {
     ///
     /// - a handle that is discarded, or kept in a variable, collection or field that nothing joins;
     /// - a `?`, `return` or `break` that skips the join;
-    /// - a handle that a `select!` or timeout drops when it gives up;
+    /// - a handle that a `select!`, timeout or `try_join!` drops when it gives up;
     /// - a field that is awaited only in such a race, or only to make room for the next handle;
     /// - the other handles of a collection, after a `select_all` or a single `pop`;
     /// - an `Option` or map entry that is overwritten or cleared while it may hold a handle;
@@ -75,15 +79,19 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Tests, examples and benchmarks are not checked. A panic, a `?` that passes on a task's panic,
-    /// and the cancellation of the waiting future are not paths.
+    /// Tests, examples and benchmarks are not checked. A panic and a `?` that passes on a task's
+    /// panic are not paths. Nor is the cancellation of a function that both starts and joins a task.
+    /// A join is assumed to run if it depends on a flag that the function changes, on a `match`
+    /// guard or tuple pattern, or on an adapter such as `Result::map`.
     ///
     /// A field counts as joined if any function joins it, even if its owner can be dropped without a
     /// call of that function. A race in a loop counts as a join of a field.
     ///
     /// An overwrite is accepted under a key that no caller chooses, in a method that consumes its
     /// object and alone assigns the field, and after a test that may prevent it: one of the field,
-    /// of a method's result, or of another field that nearby code changes.
+    /// of a method's result, or of another field that nearby code changes. So is an insertion
+    /// into a local map. A key that is a parameter is assumed to repeat. A struct that has a handle
+    /// is reported when a new one overwrites it, but not when it is only removed or dropped.
     ///
     /// Code that joins some handles of a collection counts as joining all if it does so in a
     /// closure, with several `pop`s, or in a field. A collection that a loop fills, or that goes to
@@ -92,7 +100,7 @@ declare_lint! {
     ///
     /// A `JoinSet` aborts its tasks when it is dropped, so it must be read somewhere, but not on
     /// every path. Scoped threads and the tasks of a `TaskTracker` need no handle. A spawn of a
-    /// library without a model is not seen.
+    /// library without a model is not seen, nor one that is only named, as in `.map(tokio::spawn)`.
     pub(crate) static LINT = {
         id: "unawaited-task-handle",
         level: Level::Allow,
@@ -129,7 +137,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         for loss in losses {
             let place = loss.place.unwrap_or(spawn);
             let (first, spawns) = by_place.entry(place.id()).or_insert((loss, Vec::new()));
-            if first.cause == Cause::Unfollowed {
+            if first.cause.is_undecided() && loss.cause < first.cause {
                 (*first, *spawns) = (loss, Vec::new());
             }
             if first.cause == loss.cause && !spawns.contains(&spawn) {
@@ -164,6 +172,9 @@ fn report(loss: Loss<'_>, spawns: &[Node<'_>]) -> Finding {
     }
     match loss.cause {
         Cause::Unfollowed => finding.capped(Level::Note, "that code may join the task"),
+        cause if cause.is_undecided() => {
+            finding.capped(Level::Note, "it depends on values that are not known")
+        }
         _ => finding,
     }
 }
@@ -214,6 +225,11 @@ fn wording(loss: Loss<'_>) -> (&'static str, &'static str, &'static str) {
                 _ => "this leaves without the wait",
             },
             "wait for the task on that path too, or `drop` its handle there",
+        ),
+        Cause::MaybeSkipped => (
+            "this task may not be awaited on every path",
+            "the task may still need a wait here",
+            "check that the task is joined on that path too",
         ),
         Cause::Raced => (
             "this drops a task's handle when it gives up the wait",

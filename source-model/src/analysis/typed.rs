@@ -25,7 +25,6 @@ use crate::body::facts::Point;
 use crate::body::typed::{Parameter, parameters};
 use crate::project::expansions::Expansions;
 use crate::syntax::ir::{Block, Code, Name};
-use crate::types::Ty;
 use crate::types::index::Index;
 
 pub use crate::body::typed::NodeKind;
@@ -60,8 +59,8 @@ pub(crate) struct TreeSources {
     flows: OnceLock<Flows>,
     /// The node at each step of a path that was read, by function and span.
     pub(crate) steps: Memo<(Name, Span), Option<NodeId>>,
-    /// The types of the expressions of each function that was asked for one.
-    types: Memo<u32, Arc<[Ty]>>,
+    /// The type and the constant value of each expression, in the functions that were asked for one.
+    types: Memo<u32, Arc<[facts::Inferred]>>,
 }
 
 /// The data from which the tree of one function is built.

@@ -207,6 +207,14 @@ behaviours! {
     Retains,
     /// Makes its receiver the context of later spawns.
     Enters,
+    /// Returns `true` for `Err`.
+    TestsErr,
+    /// As a macro, returns an error from the function around it.
+    Fails,
+    /// As a macro, returns an error from the function around it if its first argument is false.
+    FailsUnless,
+    /// Drops its other futures or elements at the first error.
+    StopsAtError,
 }
 
 /// The names of the functions with each behaviour, in the order of `ROWS`.

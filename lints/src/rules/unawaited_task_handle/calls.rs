@@ -3,7 +3,7 @@
 use interlock_source::internal::{
     Behaviour, CallGraph, Follow, HandleEffect, LibraryCall, NodeFacts,
 };
-use interlock_source::{BodyId, Node, NodeKind};
+use interlock_source::{BodyId, Node, NodeId, NodeKind};
 
 use super::fates::{Cause, Fate};
 use super::ownership::{Handle, Ownership, is_in_drop};
@@ -19,6 +19,15 @@ pub(super) struct Entry {
     function: Option<BodyId>,
     /// `true` if only a `Drop` runs one of the calls that have passed the handle down.
     is_from_drop: bool,
+    /// The race that can drop the function's future.
+    race: Option<NodeId>,
+}
+
+impl Entry {
+    /// Returns the race that can cancel `code`, if that is the function that got the handle.
+    pub(super) fn race_of(self, code: Node<'_>) -> Option<NodeId> {
+        self.race.filter(|_| self.function == code.starts())
+    }
 }
 
 impl<'t> Ownership<'t> {
@@ -57,6 +66,7 @@ impl<'t> Ownership<'t> {
         let entry = Entry {
             function: function.starts(),
             is_from_drop: self.is_reached_from_drop(call),
+            race: self.race_of(call).map(Node::id),
         };
         let outer = std::mem::replace(&mut self.entry, entry);
         self.entered.push(handle.value);

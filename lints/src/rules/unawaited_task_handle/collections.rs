@@ -1,9 +1,11 @@
 //! Finds code that seems to join a collection of handles, but leaves some or all of them.
 
-use interlock_source::internal::{Behaviour, HandleEffect, LibraryCall, NodeFacts};
-use interlock_source::{Node, NodeKind};
+use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts};
+use interlock_source::{Node, NodeKind, Trees};
 
 use super::fates::{Cause, Fate, Use};
+use super::holders::{place_behind, root_of};
+use super::panics::{has_other_errors, is_join_result};
 use crate::queries::handle_moves::{Move, move_of};
 
 /// Returns `true` for an iterator's adapter whose closure never runs.
@@ -23,13 +25,13 @@ pub(super) fn lost_after_one_removal<'t>(binding: Node<'t>, uses: &[Use<'t>]) ->
             .take_while(|outer| !outer.contains(binding));
         around.any(|outer| outer.is_loop() || outer.kind() == NodeKind::Closure)
     };
-    let removal = match move_of(*only) {
-        Move::Library(HandleEffect::Takes, call)
-            if call.does(Behaviour::RemovesOne) && !is_repeated(call) =>
-        {
-            call
-        }
-        _ => return Fate::default(),
+    let takes_one =
+        |call: &Node<'t>| call.does(Behaviour::RemovesOne) || call.does(Behaviour::PollsNext);
+    let user = only
+        .ancestors()
+        .find(|call| !call.does(Behaviour::Iterates));
+    let Some(removal) = user.filter(|call| takes_one(call) && !is_repeated(*call)) else {
+        return Fate::default();
     };
 
     let calls = uses.iter().filter_map(|(used, _)| used.parent());
@@ -47,6 +49,87 @@ pub(super) fn lost_after_one_removal<'t>(binding: Node<'t>, uses: &[Use<'t>]) ->
         true => Fate::lost(Cause::Rest, removal),
         false => Fate::default(),
     }
+}
+
+/// Returns the loss of the handles that a loop of joins leaves in their variable.
+pub(super) fn left_in_variable<'t>(binding: Node<'t>, uses: &[Use<'t>]) -> Fate<'t> {
+    let loss = |(used, fate): &Use<'t>| {
+        let exit = fate.exit?;
+        let ends_scope = exit.scope() == binding.scope()
+            && matches!(
+                exit.kind(),
+                NodeKind::Macro | NodeKind::Return | NodeKind::Try
+            );
+        let is_joined_later = uses.iter().any(|(wait, fate)| {
+            fate.is_released && used.precedes(*wait) && (!ends_scope || wait.precedes(exit))
+        });
+        let may_resume = !ends_scope
+            && used.ancestors().any(|outer| {
+                outer.is_loop()
+                    && !outer.contains(binding)
+                    && outer.last_child().is_some_and(|body| body.contains(*used))
+            });
+        let cause = if may_resume {
+            Cause::MaybeSkipped
+        } else {
+            Cause::Skipped
+        };
+        (!is_joined_later).then(|| Fate::lost(cause, exit))
+    };
+    uses.iter().find_map(loss).unwrap_or_default()
+}
+
+/// Returns the loss of the handles that a loop of joins leaves in a field. If their owner lives on,
+/// it may join them later.
+pub(super) fn left_in_field<'t>(uses: &[Use<'t>]) -> Fate<'t> {
+    let has_full_join = uses
+        .iter()
+        .any(|(_, fate)| fate.is_released && fate.exit.is_none());
+    let loss = |(used, fate): &Use<'t>| {
+        let exit = fate.exit?;
+        let is_moved = !used.is_borrowed()
+            && used
+                .parent()
+                .is_some_and(|user| user.kind() == NodeKind::For || user.does(Behaviour::Regroups));
+        let owner = root_of(used.definition().unwrap_or(*used));
+        match is_moved || !has_full_join && owner.is_consumed_receiver() {
+            true => Some(Fate::lost(Cause::Skipped, exit)),
+            false => (!has_full_join).then(|| Fate::lost(Cause::MaybeSkipped, exit)),
+        }
+    };
+    uses.iter()
+        .filter_map(loss)
+        .fold(Fate::default(), Fate::and)
+}
+
+/// Returns the call that ends an iteration at the first error, if the closure of `adapter` joins
+/// a task and may then fail.
+pub(super) fn stop_at_error<'t>(trees: &'t Trees<'_>, adapter: Node<'t>) -> Option<Node<'t>> {
+    let gathers_results = |call: &Node<'t>| {
+        call.does(Behaviour::Exhausts)
+            && (call.ty().name() == "Result"
+                || call.parent().map(Node::kind) == Some(NodeKind::Try))
+    };
+    let stop = Some(adapter)
+        .filter(|own| own.does(Behaviour::StopsAtError))
+        .or_else(|| adapter.parent().filter(gathers_results))?;
+    let closure = adapter.last_child()?;
+    let joins = closure
+        .last_child()?
+        .own_descendants()
+        .any(|value| is_join_result(trees, value));
+    (joins && has_other_errors(trees, closure)).then_some(stop)
+}
+
+/// Returns `true` if a call removes the handle that a `select_all` of its collection has joined.
+pub(super) fn is_winner(removal: Node<'_>) -> bool {
+    let result = removal.args().next().and_then(Node::definition);
+    let race = result
+        .and_then(|own| own.child(0))
+        .filter(|call| call.does(Behaviour::ReturnsRest));
+    race.and_then(|call| call.child(0))
+        .zip(removal.receiver())
+        .is_some_and(|(raced, own)| place_behind(raced).is_same_expression(place_behind(own)))
 }
 
 fn is_iterator(value: Node<'_>) -> bool {

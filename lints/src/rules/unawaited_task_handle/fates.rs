@@ -26,6 +26,8 @@ pub(super) enum Cause {
     Rest,
     /// Some path does not reach the join.
     Skipped,
+    /// A path does not reach the join, but the task may have been joined, or be joined later.
+    MaybeSkipped,
     /// The handle goes to unknown code, which may or may not join it.
     Unfollowed,
 }
@@ -48,6 +50,8 @@ pub(super) struct Fate<'t> {
     pub(super) abort: Option<Node<'t>>,
     /// A wait that borrows the handle, and may be given up.
     pub(super) race: Option<Node<'t>>,
+    /// A node that leaves a loop of joins, whose other handles stay with their holder.
+    pub(super) exit: Option<Node<'t>>,
     /// The assignments and calls that drop handles which the holder has.
     pub(super) overwrites: Vec<Node<'t>>,
     /// The aborts that a wait follows, each with that wait.
@@ -55,6 +59,13 @@ pub(super) struct Fate<'t> {
     /// The forms in which a callee returns its argument. Each call follows them on its own.
     pub(super) returned: Vec<Handle<'t>>,
     pub(super) losses: Vec<Loss<'t>>,
+}
+
+impl Cause {
+    /// Returns `true` if the source does not tell whether the handle is lost. These causes sort last.
+    pub(super) fn is_undecided(self) -> bool {
+        self >= Cause::MaybeSkipped
+    }
 }
 
 impl<'t> Fate<'t> {
@@ -82,6 +93,7 @@ impl<'t> Fate<'t> {
         self.is_released |= other.is_released;
         self.abort = self.abort.or(other.abort);
         self.race = self.race.or(other.race);
+        self.exit = self.exit.or(other.exit);
         self.overwrites.extend(other.overwrites);
         self.overwrites.sort_by_key(|node| node.id());
         self.overwrites.dedup();
@@ -135,6 +147,13 @@ impl<'t> Fate<'t> {
             awaited_aborts: self.awaited_aborts,
             ..Fate::default()
         })
+    }
+
+    /// Returns `true` if the use gives the handles to unknown code.
+    pub(super) fn is_unfollowed(&self) -> bool {
+        self.losses
+            .iter()
+            .any(|loss| loss.cause == Cause::Unfollowed)
     }
 
     /// Returns `true` if the use is a wait that may be given up.

@@ -8,6 +8,7 @@ use std::rc::Rc;
 use interlock_source::internal::{NodeFacts, is_public_field};
 use interlock_source::{LockClass, Node, NodeId, NodeKind, Trees};
 
+use super::collections::left_in_field;
 use super::fates::{Cause, Fate};
 use super::ownership::{Handle, Ownership};
 use super::paths::Start;
@@ -123,7 +124,7 @@ impl<'t> FieldUses<'t> {
     }
 
     /// Returns the expressions that may be the field, and the bindings of its patterns.
-    fn of(&self, field: &Field) -> Vec<Node<'t>> {
+    pub(super) fn of(&self, field: &Field) -> Vec<Node<'t>> {
         let accesses = self.named(&field.name);
         let mut found = Vec::from_iter(accesses.filter(|node| field.is_read_by(*node)));
         let in_impl = |pattern: &Node<'t>| pattern.body().item.starts_with(field.owner);
@@ -214,11 +215,13 @@ impl<'t> Ownership<'t> {
     pub(super) fn is_wrapper(&self, field: &Field) -> bool {
         let uses = self.field_uses.of(field);
         let is_polled = |used: &Node<'t>| owner_and_name(used.body()) == (field.owner, "poll");
-        let dropping = self
-            .trees
-            .workspace()
-            .find_functions(&format!("{}::drop", field.owner));
-        uses.iter().any(is_polled) && dropping.is_empty()
+        uses.iter().any(is_polled) && !self.has_drop(field)
+    }
+
+    /// Returns `true` if the field's owner implements `Drop`.
+    pub(super) fn has_drop(&self, field: &Field) -> bool {
+        let path = format!("{}::drop", field.owner);
+        !self.trees.workspace().find_functions(&path).is_empty()
     }
 
     fn follow_field(&mut self, field: &Field) -> FieldFate<'t> {
@@ -237,7 +240,7 @@ impl<'t> Ownership<'t> {
             }
         }));
 
-        let mut all = self.lost_by_overwrites(&uses);
+        let mut all = self.lost_by_overwrites(&uses).and(left_in_field(&uses));
         if let Some(unread) = self.field_uses.unread_use(field) {
             all = all.and(Fate::lost(Cause::Unfollowed, unread));
         }

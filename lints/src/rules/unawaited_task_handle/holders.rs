@@ -115,3 +115,11 @@ pub(super) fn stored_value(store: Node<'_>) -> Option<Node<'_>> {
         _ => None,
     }
 }
+
+/// Returns the use that can move a value on, if its only pattern is a variable.
+pub(super) fn last_use<'t>(patterns: &[Node<'t>]) -> Option<Node<'t>> {
+    match patterns {
+        [binding] if binding.kind() == NodeKind::Binding => binding.uses().last(),
+        _ => None,
+    }
+}

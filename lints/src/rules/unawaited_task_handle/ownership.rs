@@ -5,15 +5,20 @@
 
 use std::collections::BTreeMap;
 
-use interlock_source::internal::{Behaviour, HandleEffect, LibraryCall, NodeFacts, may_go_on};
+use interlock_source::internal::{
+    Behaviour, CallBudget, HandleEffect, LibraryCall, NodeFacts, may_go_on,
+};
 use interlock_source::{Node, NodeId, NodeKind, Trees};
 
 use super::calls::Entry;
-use super::collections::{is_never_consumed, lost_after_one_removal};
+use super::collections::{
+    is_never_consumed, is_winner, left_in_variable, lost_after_one_removal, stop_at_error,
+};
 use super::fates::{Cause, Fate, Loss};
 use super::fields::{Field, FieldFate, FieldUses};
 use super::holders::{Holder, holder_of, place_behind};
 use super::implicit_waits::is_polled_to_the_end;
+use super::objects::is_shared;
 use super::paths::{Start, is_waited_for_again, lost_on_a_path, lost_with_the_rest};
 use super::patterns::{Position, receivers};
 use super::replacements::awaited_aborts;
@@ -190,7 +195,7 @@ impl<'t> Ownership<'t> {
             Move::Overwritten(assignment) => overwritten_by(assignment),
             Move::Built(object) => match Field::built(object, value) {
                 Some(field) if self.is_wrapper(&field) => self.follow(&handle.somewhere_in(object)),
-                Some(field) => self.in_field(handle, field, value),
+                Some(field) => self.built(handle, field, object),
                 None => Fate::lost(Cause::Unfollowed, object),
             },
             Move::Given(call) => self.given(handle, call),
@@ -208,11 +213,12 @@ impl<'t> Ownership<'t> {
         let value = handle.value;
         let is_itself = value.primitive().is_some() || value.kind() == NodeKind::Field;
         match effect {
-            HandleEffect::Joins => Fate::released(),
+            HandleEffect::Joins => self.joined(handle, call),
             HandleEffect::JoinsOne => self.joined_one(handle, call),
             HandleEffect::Inspects | HandleEffect::TestsEmpty(_) if is_polled_to_the_end(call) => {
                 Fate::released()
             }
+            HandleEffect::Inspects if call.does(Behaviour::Retains) => self.retained(call),
             // To drop a guard or a reference says nothing about the handles behind it.
             HandleEffect::Detaches if handle.is_owned || is_itself => Fate::released(),
             HandleEffect::Races if handle.is_owned => Fate::lost(Cause::Raced, call),
@@ -230,6 +236,7 @@ impl<'t> Ownership<'t> {
                 Fate::default()
             }
             HandleEffect::Lends => self.follow(&Handle::borrowed(call)),
+            HandleEffect::Takes if is_winner(call) => Fate::default(),
             HandleEffect::Takes => self.received(&Handle::owned(call)),
             HandleEffect::Passes => self.follow(&handle.moved_to(call)),
             HandleEffect::Collects if call.does(Behaviour::Reshapes) => {
@@ -249,6 +256,37 @@ impl<'t> Ownership<'t> {
                 },
                 _ => overwritten_by(call),
             },
+        }
+    }
+
+    /// Returns the fate of a handle that becomes a field of the new struct `object`.
+    fn built(&mut self, handle: &Handle<'t>, field: Field, object: Node<'t>) -> Fate<'t> {
+        let is_lost_with_object = !self.has_drop(&field)
+            && has_type(handle.value, "JoinHandle")
+            && !is_shared(handle.value);
+        let fate = self.in_field(handle, field, handle.value);
+        if !handle.is_owned || !is_lost_with_object || !fate.losses.is_empty() {
+            return fate;
+        }
+        let budget = CallBudget::new(self.trees.workspace(), "callers", object.span());
+        fate.and(self.lost_with_object(object, &budget))
+    }
+
+    /// Returns the fate of the handles that `retain` rejects, if its test aborts or ignores them.
+    fn retained(&self, call: Node<'t>) -> Fate<'t> {
+        let test = Vec::from_iter(call.last_child().into_iter().flat_map(Node::children));
+        let [.., element, body] = test[..] else {
+            return Fate::default();
+        };
+        let mut handles = body.descendants().filter(|own| has_handle(*own));
+        let abort = handles.find_map(|own| match move_of(own) {
+            Move::Library(HandleEffect::Aborts, abort) => Some(abort),
+            _ => None,
+        });
+        match abort {
+            Some(abort) if !self.is_reached_from_drop(abort) => Fate::lost(Cause::Aborted, abort),
+            None if element.kind() == NodeKind::Wildcard => overwritten_by(call),
+            _ => Fate::default(),
         }
     }
 
@@ -313,14 +351,11 @@ impl<'t> Ownership<'t> {
     fn iterated(&mut self, handle: &Handle<'t>, pattern: Node<'t>) -> Fate<'t> {
         let fate = self.matched(handle, &[pattern]);
         let repeat = pattern.parent().filter(|_| fate.is_released);
-        // The elements that are left are dropped with the iterator.
-        match repeat
-            .filter(|_| handle.is_owned)
-            .and_then(lost_with_the_rest)
-        {
-            Some(exit) => fate.and(Fate::lost(Cause::Skipped, exit)),
-            None => fate,
-        }
+        left_at(
+            handle,
+            fate,
+            repeat.and_then(|repeat| lost_with_the_rest(self.trees, repeat)),
+        )
     }
 
     /// Returns the fate of handles that an adapter such as `map` passes to its closure.
@@ -334,7 +369,10 @@ impl<'t> Ownership<'t> {
                 || parameter.descendants().flat_map(Node::uses).any(has_handle)
         };
         match parameter.filter(gets_handle) {
-            Some(parameter) => self.matched(&handle.somewhere_in(handle.value), &[parameter]),
+            Some(parameter) => {
+                let fate = self.matched(&handle.somewhere_in(handle.value), &[parameter]);
+                left_at(handle, fate, stop_at_error(self.trees, call))
+            }
             None => Fate::lost(Cause::Unfollowed, call),
         }
     }
@@ -363,6 +401,7 @@ impl<'t> Ownership<'t> {
     fn in_field(&mut self, handle: &Handle<'t>, field: Field, store: Node<'t>) -> Fate<'t> {
         let fate = Fate {
             overwrites: Vec::new(),
+            exit: None,
             ..self.fate_of_field(&field, store)
         };
         match handle.is_owned {
@@ -412,10 +451,21 @@ impl<'t> Ownership<'t> {
         });
         if has_wait && !is_set && !is_lost {
             all = Fate::released().and(all);
-            all = all.and(lost_on_a_path(binding, start, &fates));
+            all = all.and(lost_on_a_path(self.trees, binding, start, &fates));
+            all = all.and(left_in_variable(binding, &fates));
             all = all.and(lost_after_one_removal(binding, &fates));
         }
         all.ended(Cause::UnjoinedVariable, binding)
+    }
+}
+
+/// Returns the fate of a collection whose elements each have `fate`, until `exit` ends the iteration.
+fn left_at<'t>(handle: &Handle<'t>, fate: Fate<'t>, exit: Option<Node<'t>>) -> Fate<'t> {
+    match exit {
+        // The elements that are left are dropped with the iterator.
+        Some(exit) if handle.is_owned => fate.and(Fate::lost(Cause::Skipped, exit)),
+        Some(_) if !fate.is_unfollowed() => Fate { exit, ..fate },
+        _ => fate,
     }
 }
 
@@ -430,7 +480,7 @@ pub(super) fn is_in_drop(node: Node<'_>) -> bool {
     owner_and_name(node.body()).1 == "drop"
 }
 
-fn overwritten_by(node: Node<'_>) -> Fate<'_> {
+pub(super) fn overwritten_by(node: Node<'_>) -> Fate<'_> {
     Fate {
         overwrites: vec![node],
         ..Fate::default()

@@ -15,6 +15,9 @@ use crate::types::Ty;
 use crate::types::index::Index;
 use crate::types::infer::TypeScope;
 
+/// The type of an expression, and its value if that is a constant `bool`.
+pub(super) type Inferred = (Ty, Option<bool>);
+
 /// A resolved type. Aliases, imports and references make no difference to it.
 #[derive(Clone)]
 pub struct Type<'w> {
@@ -29,6 +32,8 @@ pub trait NodeFacts<'t>: Copy {
     /// The first call builds the workspace's index again, and each function is inferred again once.
     /// A lint that is on by default asks this last.
     fn ty(self) -> Type<'t>;
+    /// Returns the value of a `bool` that is the same in every run. It costs as much as [`Self::ty`].
+    fn constant(self) -> Option<bool>;
     /// Returns the value of an integer literal that fits 32 bits.
     fn integer(self) -> Option<u32>;
     /// Returns `true` for `+` and `+=`.
@@ -173,19 +178,14 @@ impl<'t> NodeFacts<'t> for Node<'t> {
                 let data = index.fn_data(function);
                 Some(index.lower(&data.def.ret, &TypeScope::of_module(data.module)))
             }
-            _ => {
-                let types = self.tree.workspace.trees.types.get(function.0, || {
-                    let (body, _) = in_pool(|| infer_function(index, function, Purpose::Proof));
-                    body.root()
-                        .descendants()
-                        .map(|expr| expr.ty().clone())
-                        .collect()
-                });
-                types.get(self.expr().id as usize).cloned()
-            }
+            _ => inferred(self).map(|(ty, _)| ty),
         };
         let ty = ty.map_or(Ty::Unknown("no expression"), |ty| ty.peeled().clone());
         Type { index, ty }
+    }
+
+    fn constant(self) -> Option<bool> {
+        inferred(self)?.1
     }
 
     fn integer(self) -> Option<u32> {
@@ -357,6 +357,19 @@ pub fn is_public_field(workspace: &Workspace, owner: &str, field: &str) -> bool 
         .filter(|data| data.path == *owner)
         .flat_map(|data| data.fields())
         .any(|own| *own.name == *field && own.visibility == Visibility::Public)
+}
+
+fn inferred(node: Node<'_>) -> Option<Inferred> {
+    let (workspace, function) = (node.tree.workspace, FnId(node.tree.source.id));
+    let index = workspace.definitions();
+    let all = workspace.trees.types.get(function.0, || {
+        let (body, _) = in_pool(|| infer_function(index, function, Purpose::Proof));
+        body.root()
+            .descendants()
+            .map(|expr| (expr.ty().clone(), expr.constant))
+            .collect()
+    });
+    all.get(node.expr().id as usize).cloned()
 }
 
 /// Returns the references, dereferences and casts around a node, innermost first.

@@ -1,0 +1,54 @@
+//! Finds the race that can drop a future, and with it the handles that the future owns.
+
+use interlock_source::internal::{Behaviour, HandleEffect, LibraryCall, NodeFacts};
+use interlock_source::{Node, NodeKind};
+
+use super::fates::{Cause, Fate};
+use super::holders::last_use;
+use super::ownership::{Handle, Ownership};
+use super::panics::has_other_errors;
+use crate::queries::handle_moves::{Move, move_of};
+
+impl<'t> Ownership<'t> {
+    /// Returns the fate of the handles that `wait` joins.
+    pub(super) fn joined(&self, handle: &Handle<'t>, wait: Node<'t>) -> Fate<'t> {
+        // A method blocks, or leaves the handles in their collection.
+        let takes_handles = handle.is_owned
+            && wait.kind() != NodeKind::MethodCall
+            && !wait.does(Behaviour::Blocks)
+            && !handle.value.does(Behaviour::PollsNext);
+        match takes_handles.then(|| self.race_around(wait)).flatten() {
+            Some(race) => Fate::lost(Cause::Raced, race),
+            None => Fate::released(),
+        }
+    }
+
+    /// Returns the race that can drop a future before its end.
+    pub(super) fn race_of(&self, future: Node<'t>) -> Option<Node<'t>> {
+        if future.is_borrowed() {
+            return None;
+        }
+        match move_of(future) {
+            Move::Matched(patterns) => {
+                let used = last_use(&patterns)?;
+                // Another use may pin the future, which then outlives the race.
+                (used.binding()?.uses().count() == 1).then(|| self.race_of(used))?
+            }
+            Move::Library(HandleEffect::Races, race) => Some(race),
+            Move::Library(_, group) if group.does(Behaviour::StopsAtError) => group
+                .children()
+                .any(|other| other != future && has_other_errors(self.trees, other))
+                .then_some(group),
+            Move::Library(HandleEffect::Joins, wait) => self.race_around(wait),
+            _ => None,
+        }
+    }
+
+    fn race_around(&self, wait: Node<'t>) -> Option<Node<'t>> {
+        let code = wait.scope();
+        match code.kind() {
+            NodeKind::Async => self.race_of(code),
+            _ => self.entry.race_of(code).map(|race| self.trees.node(race)),
+        }
+    }
+}
