@@ -15,7 +15,7 @@ use std::time::Instant;
 
 use anyhow::Context;
 use interlock_model_runner::internal::{
-    ExploreEvent, ExploreOptions, catch_interrupt, explore, is_interrupted,
+    ExploreEvent, ExploreOptions, catch_interrupt, explore, has_faults, is_interrupted,
 };
 use interlock_model_runner::{FoundModel, ModelId};
 use interlock_reports::internal::{
@@ -127,6 +127,10 @@ fn search(
         tolerating: tolerating_tests(request, &built.discovery.models, &mut notes)?,
         ..ExploreOptions::default()
     };
+    let mut saved = search.first.values().flatten();
+    if search.faults.is_empty() && saved.any(|token| has_faults(token)) {
+        notes.push("saved failures that need a fault are retried only with --faults".to_owned());
+    }
     let mut report = ExploreReport {
         workspace: built.workspace.name(),
         seed: search.seed,

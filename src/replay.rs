@@ -27,7 +27,7 @@ pub(crate) struct ReplayRequest<'a> {
 /// A replay whose test has been built.
 pub(crate) struct Replay<'a> {
     request: ReplayRequest<'a>,
-    token: ReplayToken,
+    pub(crate) token: ReplayToken,
     is_scheduled: bool,
     debugger: Option<Debugger>,
     /// The requested options, with those that the token implies.

@@ -1,6 +1,6 @@
 //! `test --explore --replay`: runs the one execution of a failure again.
 
-use interlock_model_runner::internal::{Replayed, TestResult, Verdict};
+use interlock_model_runner::internal::{Replayed, TestResult, Verdict, has_faults};
 use interlock_reports::internal::{ExploreReport, ExploredTest, NextCommand, SuiteStatus};
 
 use super::printer::Printer;
@@ -30,13 +30,19 @@ pub(super) fn run(request: &Request, token: &str) -> anyhow::Result<Outcome> {
         ..ExploreReport::default()
     };
     let path = interlock_claims::shell_word(&replay.test.id.path);
+    // Without faults, the search would pass with the bug still there.
+    let needs_faults = has_faults(&replay.token.token);
+    let faults = if needs_faults { " --faults" } else { "" };
     report.next = Some(NextCommand {
         purpose: if run.is_failure() {
             "once you have fixed this"
         } else {
             "to run the search again"
         },
-        command: format!("{} -- --exact {path}", request.target_command(&replay.test)),
+        command: format!(
+            "{}{faults} -- --exact {path}",
+            request.target_command(&replay.test)
+        ),
     });
     report.tests.push(ExploredTest {
         label: replay.test.id.path.clone(),

@@ -76,7 +76,9 @@ fn faults_are_reported_and_accepted_apart_from_other_failures() {
     scratch.package(&(log + TESTS)).write("target/made", "");
     check_formats(&scratch);
 
-    explore(&scratch, &["appends"]).assert_exit(0, "ok (not concurrent)\n");
+    explore(&scratch, &["appends"])
+        .assert_exit(0, "ok (not concurrent)\n")
+        .assert_exit(0, "retried only with --faults");
     explore(&scratch, &["--faults", "appends", "--accept"]).assert_exit(0, "1 accepted");
     let accepted = scratch.read(ACCEPTED);
     let saved = scratch.read(REGRESSIONS);
@@ -119,6 +121,14 @@ fn check_formats(scratch: &Scratch) {
         .assert_exit(1, "::error file=src/lib.rs,line=10,")
         .assert_exit(1, "::notice file=src/lib.rs,line=15,");
     assert_eq!(run.out.matches("::notice").count(), 1);
+    let mut words = run
+        .out
+        .split_whitespace()
+        .skip_while(|word| *word != "--replay");
+    let token = words.nth(1).unwrap().trim_matches('\'');
+    scratch
+        .run(&["test", "--explore", "--replay", token])
+        .assert_exit(1, " --faults -- --exact appends\n");
     for file in ["out.md", "out/explore.xml"] {
         let text = scratch.read(file);
         assert!(text.contains("1 fault tried"), "{text}");
