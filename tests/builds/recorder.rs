@@ -286,12 +286,16 @@ fn a_library_that_cannot_be_edited_is_named() {
     let manifest = package.read("Cargo.toml") + "[dependencies]\nlock_api.path = 'api'\n";
     package
         .write("Cargo.toml", manifest)
+        .write("src/bin/tokio.rs", "fn main() {}")
         .write("api/src/lib.rs", "");
     package.write(
         "api/Cargo.toml",
         "[package]\nname = 'lock_api'\nversion = '9.0.0'\n",
     );
-    interlock(&package.0, "build").assert_exit(0, "lock_api 9.0.0 are not recorded");
+    let run = interlock(&package.0, "build");
+    run.assert_exit(0, "lock_api 9.0.0 are not recorded");
+    let all = run.out + &run.err;
+    assert_eq!(all.matches("are not recorded").count(), 1, "{all}");
 }
 
 #[test]

@@ -71,6 +71,11 @@ impl Invocation {
         self.value_of("--crate-name").unwrap_or_default()
     }
 
+    /// Returns `true` for a binary, example or test. A test has no crate type.
+    pub(crate) fn is_program(&self) -> bool {
+        self.values_of("--crate-type").all(|kind| kind == "bin")
+    }
+
     pub(crate) fn has(&self, word: &str) -> bool {
         self.arguments.iter().any(|argument| argument == word)
     }

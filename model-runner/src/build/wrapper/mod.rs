@@ -164,7 +164,11 @@ fn compile(profile: Profile, folder: &Path, given: &[OsString]) -> io::Result<Ex
         Profile::Record => record::instrument(folder, rustc)?,
         Profile::Schedule => schedule::instrument(folder, rustc)?,
     };
-    if compilation.patches.is_empty() {
+    // A program such as `examples/tokio.rs` only shares a library's name.
+    let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
+    let is_namesake = compilation.rustc.is_program()
+        && package.replace('-', "_") != compilation.rustc.crate_name();
+    if compilation.patches.is_empty() || is_namesake {
         return compile_original(folder, compilation);
     }
 
