@@ -127,10 +127,9 @@ impl Verdict {
             Verdict::Guarded => Some(
                 "the checks pass, and fail when the bug is put back, but some calls could not be followed",
             ),
-            Verdict::Lowered => Some(
-                "no check fails, but new code could hide the bug, or putting the bug back no \
-                 longer makes a check fail",
-            ),
+            Verdict::Lowered => {
+                Some("no check finds the bug, but that is no proof; the report's remarks say why")
+            }
             Verdict::Verified | Verdict::Refuted | Verdict::Stale => None,
         }
     }

@@ -72,7 +72,7 @@ fn fix_advice(args: &CheckArgs, report: &Report, workspace: &Workspace) -> Optio
         n_findings => format!("{n_findings} findings"),
     };
     Some(format!(
-        "preview automatic fixes for {findings}: --fix --dry-run"
+        "see whether {findings} can be fixed automatically: --fix --dry-run"
     ))
 }
 

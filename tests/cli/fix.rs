@@ -38,7 +38,7 @@ impl Scratch {
 fn a_clean_tree_is_edited_and_the_rest_is_reported() {
     let scratch = Scratch::new("fix-clean");
     scratch.package(BROKEN).commit();
-    let advice = "preview automatic fixes for 1 finding: --fix --dry-run";
+    let advice = "see whether 1 finding can be fixed automatically: --fix --dry-run";
     scratch.run(&[]).assert_exit(1, advice);
     scratch.run(&["--fix"]).assert_exit(
         0,

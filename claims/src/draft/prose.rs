@@ -29,7 +29,8 @@ pub(super) fn told(change: &Change<'_, '_>, trial: &Trial) -> DraftClaim {
     let why = why_it_works(change, claim.check.unguarded(), found);
     claim.fix = match &trial.remaining {
         Some(Evidence { primary, .. }) => Some(format!(
-            "This is not shown. The old path is gone, but {}:{} can still lead to the lock under the guard: read that code.",
+            "This is not shown. The old path is gone, but the bug may remain in {}:{}, or in a \
+             function that this line calls: read that code.",
             primary.file, primary.range.start.line
         )),
         None if trial.is_proof => why,

@@ -305,7 +305,7 @@ impl Baseline {
 
         let names: BTreeSet<&str> = new.iter().map(|step| step.item()).collect();
         let message = format!(
-            "{}; new in this ring or one beside it: `{}`",
+            "{}; functions that are new in this cycle or a connected one: `{}`",
             finding.message,
             Vec::from_iter(names).join("`, `")
         );

@@ -45,7 +45,7 @@ pub(crate) fn cut(mut findings: Vec<Finding>) -> (Vec<Finding>, Vec<String>) {
     let notes = cut.map(|((lint, locks), holders)| {
         let (n_told, n_others) = (holders.reported.len(), holders.others.len());
         format!(
-            "`{lint}` tells of {n_told} functions that hold `{}`, and not of {n_others} others",
+            "`{lint}` reports {n_told} functions that hold `{}`, and leaves out {n_others} others",
             locks.join("`, `")
         )
     });

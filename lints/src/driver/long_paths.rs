@@ -31,7 +31,10 @@ pub(super) fn cap_if_long(trees: &Trees<'_>, config: &Config, finding: Finding) 
             && inner.any(|code| !path_conditions(code).is_empty())
     });
     if is_long {
-        finding.capped(Level::Warn, "its path is long, and depends on branches")
+        finding.capped(
+            Level::Warn,
+            "it needs a long chain of calls, and certain branches on the way",
+        )
     } else {
         finding
     }

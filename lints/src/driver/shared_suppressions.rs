@@ -77,8 +77,8 @@ impl AcceptedHolders {
 
         let mut ats = 0..;
         let is_later = |_: &mut _| ats.next().is_some_and(|at| later.contains(&at));
-        let help = "the suppression in the callee is older than this holder; fix the holder, or \
-                    accept it with a comment at its own line";
+        let help = "the called function's `allow` comment is older than this caller; fix the \
+             caller, or give it its own comment";
         let later = report.suppressed.extract_if(.., is_later);
         report
             .findings

@@ -56,8 +56,8 @@ pub(crate) fn apply(workspace: &Workspace, config: &Config, findings: Vec<Findin
                 .push((finding, suppressions[at].reason.clone())),
             None if own.ambiguous.is_empty() => report.findings.push(finding),
             None => report.findings.push(finding.with_help(
-                "the suppression at this holder could mean another bug; to accept this one, put a \
-                 comment at its own call or acquisition",
+                "the `allow` comment at this guard could mean another bug; to accept this \
+                 one, put a comment at its call or second lock",
             )),
         }
     }

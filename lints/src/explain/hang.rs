@@ -74,7 +74,7 @@ pub fn explain_hang(workspace: &Workspace, dump: &Dump) -> Result<Hang, DumpErro
             if group.stacks.iter().all(has_moved) {
                 candidate
                     .doubts
-                    .push("it was somewhere else in the previous dump, so it may not be stuck");
+                    .push("its stack differs in the previous dump, so it spins or is not stuck");
             }
         }
     }

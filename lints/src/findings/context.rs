@@ -177,8 +177,12 @@ impl LintContext<'_> {
         match is_only_doubt.then(|| sameness(self.workspace, held, effect))? {
             Sameness::Different => None,
             // The lints on maps show a finding with any number of doubts.
-            Sameness::Doubtful => (guard.family != LockFamily::Map)
-                .then(|| vec![doubt, "the code does not mean a second object".to_owned()]),
+            Sameness::Doubtful => (guard.family != LockFamily::Map).then(|| {
+                vec![
+                    doubt,
+                    "the second lock does not belong to another object of that type".to_owned(),
+                ]
+            }),
             Sameness::Likely => Some(vec![doubt]),
         }
     }
@@ -460,10 +464,9 @@ impl<'a> Reentry<'a> {
                 format!("spawn `{future}`, or drop it first: nothing polls it meanwhile")
             }
             Some(variable) => format!("use the guard already held, `{variable}`, or drop it first"),
-            None => {
-                "the first guard is a temporary: bind what it yields, so that it is dropped earlier"
-                    .to_owned()
-            }
+            None => "the first guard is a temporary: store the value in a `let` first, so that \
+                 the guard is dropped earlier"
+                .to_owned(),
         }
     }
 }

@@ -41,7 +41,8 @@ pub(crate) fn edge_finding(
     if is_far || is_dropped_by_callee(acquired) {
         found.capped(
             Level::Note,
-            "the second lock is taken in a callee's `Drop`, or far behind an assumed call",
+            "the second lock is taken in a callee's `Drop`, or deep inside a call whose \
+             target is only guessed",
         )
     } else {
         found

@@ -466,7 +466,7 @@ impl Finding {
             Opponent::OtherObject(party) => (
                 Some(party),
                 Level::Note,
-                "the other party seems to use another object",
+                "the other thread or task seems to lock another object",
             ),
             Opponent::Perhaps(party) => (
                 party,

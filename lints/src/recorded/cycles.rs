@@ -347,7 +347,10 @@ impl<'j> Search<'j> {
         if has_same_objects(cycle) {
             Certainty::Derived
         } else if !cycle.iter().all(is_held) {
-            Certainty::Assumed("code that never ran holds the lock that the run took".to_owned())
+            Certainty::Assumed(
+                "the code that did not run uses the same lock object as the code that ran"
+                    .to_owned(),
+            )
         } else if witnesses.all(has_one_owner) {
             Certainty::Derived
         } else {

@@ -53,7 +53,7 @@ pub struct Record {
 #[non_exhaustive]
 pub enum RecordError {
     /// The heading is missing.
-    #[error("it is no record, or is not in UTF-8")]
+    #[error("the file is not a recorded run, or is not in UTF-8")]
     NoRecord,
     /// A later release wrote the file.
     #[error("it has version {0}, and this release reads version 1")]

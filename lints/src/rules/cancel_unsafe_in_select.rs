@@ -238,7 +238,7 @@ fn lost_progress<'t>(trees: &'t Trees<'_>, cancellation: &Cancellation<'t>) -> O
             message,
             subject: name.to_owned(),
             pause,
-            help: "keep the future across turns, or race only a step that is cancel safe",
+            help: "create the future before the loop, or race only a step that is cancel safe",
         })
     })
 }

@@ -145,8 +145,10 @@ fn race<'t>(
         neighbours(act.site)
             .find(|node| spawns(trees.workspace(), *node) && controls(look.site, *node))?;
         let is_start = has(Primitive::Task) || act.values().any(|value| value.name() == "true");
-        second_call()
-            .zip(is_start.then_some("a second call starts a task too, and the state records one"))
+        second_call().zip(
+            is_start
+                .then_some("a second call starts a task too, but only one task is kept track of"),
+        )
     } else if is_decided
         && !is_same_data
         && (has(Primitive::Sender)

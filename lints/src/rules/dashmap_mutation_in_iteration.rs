@@ -70,7 +70,7 @@ pub(crate) fn finding(reentry: &Reentry<'_>) -> Finding {
     let primary = place(wanted.span, &reentry.effect.item);
     let message = format!("`{}` on `{class}` while it is iterated", wanted.operation);
     let waits = format!(
-        "`{}` waits here for the shard in which the iterator stands",
+        "`{}` waits here for the shard that the iterator has locked",
         wanted.operation
     );
     Finding::new(&LINT, reentry.certainty.clone(), primary.clone(), message)

@@ -320,7 +320,7 @@ fn endless<'t>(
         return Some(with_step(
             message,
             place_of(call),
-            "each turn of a loop adds one here",
+            "each turn of this loop starts another task",
         ));
     }
 
@@ -560,7 +560,7 @@ fn unawaited<'t>(
     let finding = report(
         task.spawn,
         message,
-        "keep the handle, and join the task after the request",
+        "keep the handle, and join the task after asking it to stop",
     )
     .because(
         place_of(trees.node(request.node)),

@@ -454,7 +454,9 @@ fn finding(body: &Body, held: &Held, parked: &Parked) -> Finding {
         Some(variable) => found.with_help(format!(
             "drop `{variable}` before the await, or end its block"
         )),
-        None => found.with_help("the guard is a temporary: bind what it yields before the await"),
+        None => {
+            found.with_help("the guard is a temporary: store the value in a `let` before the await")
+        }
     }
 }
 

@@ -162,7 +162,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 }
                 true => found.capped(
                     Level::Note,
-                    "other code keeps its permits, so this may only wait for one",
+                    "other code keeps its permits, so this may be meant only to wait for one",
                 ),
                 false if body.is_test || is_contended(&opponents, body, point, guard) => found,
                 false => found.capped(Level::Warn, "no other code is seen to compete for the lock"),
@@ -256,7 +256,9 @@ fn certainty(guard: &Held, body: &Body) -> Certainty {
         );
     }
     if body.is_to_panic {
-        return Certainty::Assumed("the call returns, in a test that is to panic".to_owned());
+        return Certainty::Assumed(
+            "the call returns, although the test is `#[should_panic]`".to_owned(),
+        );
     }
     Certainty::Derived
 }

@@ -287,11 +287,11 @@ pub(crate) fn finding(cycles: &[DeadlockCycle]) -> Finding {
     match cycle {
         _ if cycle.is_unlikely => found.capped(
             Level::Note,
-            "it needs coincidences that the source does not show",
+            "the deadlock needs several conditions that the source does not confirm",
         ),
         _ if needs_writer(cycle) && !cycle.is_seen => found.capped(
             Level::Warn,
-            "it needs a waiting writer, and the three are not seen to run at once",
+            "it also needs a waiting writer, which is not seen to run beside both readers",
         ),
         _ => found,
     }

@@ -274,7 +274,10 @@ fn renewed_listener(listen: Node<'_>, notifier: Node<'_>) -> Option<Finding> {
         listen,
         "a notification between two turns of the loop is lost",
     )
-    .because(place_of(listen), "the waiter is made anew in each turn")
+    .because(
+        place_of(listen),
+        "each turn of the loop creates a new future to wait with",
+    )
     .because(place_of(pause), "nothing listens during this await")
     .with_step(StepKind::Notification, place_of(notifier), ONLY_LISTENERS);
     Some(finding.with_help("create the future before the loop, or use a `watch` channel or token"))

@@ -112,7 +112,7 @@ fn second_permit(certainty: Certainty, primary: Place, held: &Held, second: &Eff
             "waits for a second",
         )
         .about([class])
-        .with_help("pass on the one that is held, or release it first")
+        .with_help("pass on the permit or connection that is held, or release it first")
 }
 
 /// Reports a job that waits for something that only other jobs of its pool provide.

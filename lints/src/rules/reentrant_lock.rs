@@ -165,7 +165,7 @@ pub(crate) fn finding(reentry: &Reentry<'_>) -> Finding {
             } else {
                 Level::Deny
             },
-            "the first call has made the value that the second would write",
+            "the first call has already stored the value, so the second need not write it",
         )
 }
 

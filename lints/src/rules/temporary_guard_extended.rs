@@ -433,14 +433,17 @@ fn kept(construct: Construct) -> &'static str {
         Construct::Argument | Construct::Receiver => {
             "to the end of this statement, though what is taken out of it borrows nothing"
         }
-        Construct::Tail => "to the end of this block, though what it yields borrows nothing of it",
+        Construct::Tail => {
+            "to the end of this block, though the block's value does not borrow from it"
+        }
     }
 }
 
 fn help(construct: Construct) -> &'static str {
     match construct {
         Construct::Else => {
-            "bind what is needed with `let` first; from edition 2024 on, `else` is free of it"
+            "bind what is needed with `let` first; from edition 2024 on, the guard is \
+             dropped before `else`"
         }
         Construct::Tail => {
             "bind the value with `let` first; from edition 2024 on, a tail's temporaries are dropped before the variables"

@@ -61,7 +61,9 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
         }
         let message = format!("the future of `{callee}` is dropped and never polled");
         let certainty = match body.is_to_panic {
-            true => Certainty::Assumed("the call returns, in a test that is to panic".to_owned()),
+            true => Certainty::Assumed(
+                "the call returns, although the test is `#[should_panic]`".to_owned(),
+            ),
             false => Certainty::Derived,
         };
         let finding = Finding::new(&LINT, certainty, place(*made, &body.item), message)

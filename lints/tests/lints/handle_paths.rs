@@ -296,8 +296,8 @@ fn a_race_drops_the_handles_that_its_future_owns() {
 fn an_error_in_try_join_drops_the_other_futures() {
     check_one(
         "warn gives up",
-        "tokio::try_join!(async { task.await; Ok(()) }, async { step() })?;",
-        ("{ step() }", "{ Ok(()) }"),
+        "tokio::try_join!(async { task.await; Ok(()) }, async { other::step() })?;",
+        ("other::step()", "Ok(())"),
     );
 }
 

@@ -206,7 +206,7 @@ fn a_channel_that_its_reader_keeps_open_never_ends_it() {
     };
     assert_warns(
         &line("tx, rx", "drop(n);"),
-        ", and it keeps the channel open that it reads until that is closed",
+        ", and it waits for a channel to close while it holds a sender of that channel",
     );
     assert_note(&line("tx: peer, rx", "drop(n);"));
     // The owner sends a message that stops the task.

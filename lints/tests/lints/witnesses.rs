@@ -121,7 +121,7 @@ fn two_objects_are_locked_by_two_callers() {
         pub fn pay(from: &Account, to: &Account) { let _f = from.sum.lock();
             let _t = to.sum.lock(); }";
     let expected = [
-        "gets stuck if two callers name the objects x and y in opposite orders",
+        "gets stuck if two callers pass the same two objects in opposite orders",
         "pay 2: locks `Account::sum of x`",
         "pay (2) 2: locks `Account::sum of y`",
         "pay 3: waits to lock `Account::sum of y` <- 2",

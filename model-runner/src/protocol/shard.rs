@@ -104,7 +104,7 @@ pub enum ShardGap {
 impl std::fmt::Display for ShardGap {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            ShardGap::Absent => f.write_str("it is in none of the shards"),
+            ShardGap::Absent => f.write_str("none of the shards has a result for it"),
             ShardGap::Missing(shards) if shards.len() == 1 => {
                 write!(f, "shard {} is missing", shards[0])
             }
@@ -112,7 +112,7 @@ impl std::fmt::Display for ShardGap {
                 let names = Vec::from_iter(shards.iter().map(Shard::to_string));
                 write!(f, "shards {} are missing", names.join(", "))
             }
-            ShardGap::Duplicate => f.write_str("a shard of it is there more than once"),
+            ShardGap::Duplicate => f.write_str("the results of one of its shards were given twice"),
             ShardGap::DifferentSources => {
                 f.write_str("its shards were built from different sources")
             }

@@ -489,7 +489,10 @@ mod tests {
     fn a_shard_that_is_missing_is_named() {
         check_problem(&parts()[..1], "shard 1/2 is missing");
         check_problem(&parts()[..1], "slot: shard 1/2 is missing");
-        check_problem(&parts()[..1], "slot+M-02: it is in none of the shards");
+        check_problem(
+            &parts()[..1],
+            "slot+M-02: none of the shards has a result for it",
+        );
         check_problem(&parts()[1..], "shard 0/2 is missing");
         let mut parts = parts();
         parts[1].runs.remove(0);
@@ -500,9 +503,9 @@ mod tests {
     fn a_twin_in_no_shard_is_named() {
         let mut parts = parts();
         parts[1].runs.pop();
-        check_problem(&parts, "slot+M-02: it is in none of the shards");
+        check_problem(&parts, "slot+M-02: none of the shards has a result for it");
         parts[0].elsewhere.clear();
-        check_problem(&parts, "slot+M-02: it is in none of the shards");
+        check_problem(&parts, "slot+M-02: none of the shards has a result for it");
     }
 
     #[test]
@@ -510,7 +513,10 @@ mod tests {
         let mut parts = parts();
         parts.push(parts[0].clone());
         check_problem(&parts, "shard 0/2 is there 2 times: 0.jsonl, 0.jsonl");
-        check_problem(&parts, "slot: a shard of it is there more than once");
+        check_problem(
+            &parts,
+            "slot: the results of one of its shards were given twice",
+        );
     }
 
     #[test]

@@ -143,7 +143,9 @@ impl ShardResults {
         if is_started {
             Ok(part)
         } else {
-            Err(bad("it has no line with the reason `start`".to_owned()))
+            Err(bad(
+                "its first JSON line, with the reason `start`, is missing".to_owned(),
+            ))
         }
     }
 

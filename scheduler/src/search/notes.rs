@@ -155,7 +155,7 @@ impl OrderChange {
                 "tasks ran in parallel, though the test asks for a current-thread runtime"
             }
             OrderChange::Yield => {
-                "a task yielded at an `await`, as it does when its budget is spent"
+                "a task yielded at an `await`, as tokio makes it do after much work"
             }
             OrderChange::Polls => {
                 "the tasks of one thread were polled in another order than tokio's usual one"

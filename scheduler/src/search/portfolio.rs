@@ -118,7 +118,7 @@ impl Search<'_> {
         }
         if self.runs.places.hints.only_aimed && run.ending == Ending::Passed && !self.runs.aim() {
             return Err(Halt::PassedOnce(
-                "the test takes no lock in the aimed lines",
+                "the test takes no lock in the lines of the finding",
             ));
         }
         if self.runs.settings.turn.is_some() && self.is_order_irrelevant(&run)? {

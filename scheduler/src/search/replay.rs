@@ -23,7 +23,7 @@ const BACKTRACE_EXECUTIONS: u64 = 40;
 /// Replays a token, and writes the verdict.
 pub(super) fn answer(runs: &mut Runs<'_>, token: &str) {
     let Some((schedule, signature)) = parse(token) else {
-        let reason = "this is no token of an overlay, or it is damaged";
+        let reason = "this replay token is damaged, or is not that of an explored test";
         return protocol::write(runs.settings, &json!({"line": "refused", "reason": reason}));
     };
     runs.n_executions = 1;

@@ -21,10 +21,11 @@ impl Workspace {
         let lock = &effect.acquisition.span;
         let is_second_run = !effect.chain.is_empty() && effect.item == body.item;
         if is_second_run && self.summaries.conditional_acquisitions.contains(lock) {
-            return Some("the second run takes the same branch to its lock");
+            return Some("the recursive call also takes the branch that locks");
         }
         let is_behind_flag = !effect.chain.is_empty() && self.summaries.behind_flags.contains(lock);
-        is_behind_flag.then_some("the flag that is asked for and set on the way lets it through")
+        is_behind_flag
+            .then_some("a flag that is tested and set on the way does not prevent the second lock")
     }
 }
 

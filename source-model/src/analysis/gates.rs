@@ -268,8 +268,9 @@ impl Workspace {
             is_owned(last)
         };
 
-        let assumed =
-            || Aliasing::Assumed("the lock that both places hold besides is one object".to_owned());
+        let assumed = || {
+            Aliasing::Assumed("both places hold the same instance of their outer lock".to_owned())
+        };
         Some(if ends_within && way.iter().all(is_owned) {
             Aliasing::Certain
         } else {

@@ -249,7 +249,7 @@ impl Pack {
             start += u64::from(length);
         }
         if start != metadata.len() {
-            return Err("its length is not what its table says".to_owned());
+            return Err("the file's length does not match its index".to_owned());
         }
 
         Ok(Some(Pack {

@@ -312,9 +312,10 @@ impl Assumption {
         match self {
             Assumption::TraitDispatch => "this implementation of the trait is the one that runs",
             Assumption::Dropped => {
-                "the value dropped leads to the same object, and is its last reference if it is shared"
+                "the dropped value refers to the same lock, and no other `Arc` or `Rc` keeps \
+                 it alive"
             }
-            Assumption::TraitLock => "what implements the trait is a lock",
+            Assumption::TraitLock => "the type that implements the trait is a lock",
         }
     }
 }

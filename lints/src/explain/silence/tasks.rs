@@ -120,8 +120,11 @@ impl<'a> Observer<'a> {
     fn set_fate(&self, set: Node<'a>, spawn: Node<'a>) -> String {
         if unread_set(self.trees, set).is_some() {
             let growth = match Recurrence::of(self.trees, spawn) {
-                Recurrence::Often(_) => "the set does not seem to outlive the loop that fills it",
-                _ => "no nearby loop fills it without bound",
+                Recurrence::Often(_) => {
+                    "the set of tasks seems to be dropped after the loop, so they do not \
+                     pile up"
+                }
+                _ => "no nearby loop adds tasks to it without limit",
             };
             return format!(
                 "whose results are not collected before shutdown, but {growth}, and no error \

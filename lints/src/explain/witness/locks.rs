@@ -108,7 +108,10 @@ pub(super) fn across_await(facts: &Facts<'_>, finding: &Finding) -> Staged {
     if facts.is_on_own_thread(&held.place)
         || waiter.any(|step| step.kind == StepKind::DelayedWaiter)
     {
-        return Err("the holder or its waiter has a thread of its own".to_owned());
+        return Err(
+            "the task with the guard, or the one that waits for it, has a thread of its own"
+                .to_owned(),
+        );
     }
 
     let mut builder = ProgramBuilder::default();
@@ -164,7 +167,7 @@ fn two_objects(finding: &Finding, acquisitions: [&Taken; 2]) -> ProgramBuilder {
             builder.acquire(task, lock, &taken.acquisition, &taken.place);
         }
     }
-    builder.assume("two callers name the objects x and y in opposite orders");
+    builder.assume("two callers pass the same two objects in opposite orders");
     builder
 }
 

@@ -58,9 +58,9 @@ pub(super) enum CycleAssumption {
 impl Premise {
     pub(crate) fn certainty(self) -> Certainty {
         let text = match self {
-            Premise::SameObjects => "both places mean the same objects",
+            Premise::SameObjects => "both places lock the same objects",
             Premise::RunConcurrently => "both places run at the same time",
-            Premise::TwoGates => "the lock that both places hold besides is two objects",
+            Premise::TwoGates => "the two places hold different instances of their outer lock",
             Premise::TwoRuns => "the one function that leads to both places runs twice at once",
             Premise::TwoOwners => "two objects of one type share these locks",
         };

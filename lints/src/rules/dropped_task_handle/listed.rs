@@ -86,7 +86,7 @@ fn consequence(unnoticed_problem: Option<UnnoticedProblem>) -> &'static str {
         Some(UnnoticedProblem::Endless) => ", and it never ends",
         Some(UnnoticedProblem::Panic) => ", and nobody hears of it when it panics",
         Some(UnnoticedProblem::OwnChannel) => {
-            ", and it keeps the channel open that it reads until that is closed"
+            ", and it waits for a channel to close while it holds a sender of that channel"
         }
         None => "",
     }

@@ -15,7 +15,7 @@ use crate::findings::step::StepKind;
 use crate::rules::lock_order_inversion::LINT;
 use crate::{Certainty, Level, LintContext};
 
-const ASSUMED: &str = "two callers name the same two objects, in different orders";
+const ASSUMED: &str = "two callers pass the same two objects in different orders";
 
 /// The two objects that one call passes to a function that locks them in argument order.
 struct PassedPair<'a> {
@@ -227,7 +227,8 @@ fn finding(body: &Body, held: &Held, wanted: &Acquisition) -> Finding {
         format!("`{class}` of two objects is locked in the order in which each caller names them");
     let hold = format!("holds `{first}` ..");
     let wait = format!(
-        "waits here for `{second}`: who names them the other way round holds that, and waits for `{first}`"
+        "waits here for `{second}`: a caller that swaps the arguments holds that, and waits \
+         for `{first}`"
     );
     Finding::new(
         &LINT,

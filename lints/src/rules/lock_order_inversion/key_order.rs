@@ -12,7 +12,7 @@ use crate::findings::finding::{Finding, place};
 use crate::rules::lock_order_inversion::LINT;
 use crate::{Certainty, LintContext};
 
-const ASSUMED: &str = "two callers give keys that both have, in different orders";
+const ASSUMED: &str = "two callers pass some of the same keys, in different orders";
 
 /// Returns one finding per acquisition whose guards accumulate across loop iterations.
 pub(crate) fn findings(context: &LintContext<'_>) -> Vec<Finding> {
@@ -144,7 +144,8 @@ fn finding(body: &Body, point: &Point, effect: &Effect, keys: &Keys) -> Finding 
     .through(&effect.chain)
     .because(
         place(effect.acquisition.span, &effect.item),
-        "waits here with the guards of earlier turns: two callers can wait for each other for ever",
+        "waits here while it holds the locks of earlier keys: two callers can wait for each \
+         other for ever",
     )
     .about([class])
     .with_help(format!(

@@ -60,7 +60,7 @@ pub(super) fn test_of_identity<'t>(
     Some(
         if test.name() != "ptr_eq" && (is_clone(left) || is_clone(right)) {
             Feasibility::Undecided(format!(
-                "the test in `{}` tells a clone from its original",
+                "the comparison in `{}` finds a clone different from its original",
                 test.body().item
             ))
         } else {

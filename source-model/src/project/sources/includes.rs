@@ -63,7 +63,9 @@ impl Sources {
                             found.generated.insert((file.path.clone(), line));
                             continue;
                         }
-                        Err(Refusal::LeavesPackage) => "leads out of the package, to no `.rs` file",
+                        Err(Refusal::LeavesPackage) => {
+                            "is outside the package, and is not a `.rs` file"
+                        }
                         Err(Refusal::IncludesItself) => "names its own file",
                     };
                     found.refused.insert(Unread {

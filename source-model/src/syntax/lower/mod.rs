@@ -117,7 +117,13 @@ fn lower_text(text: &str, macros: FileMacros) -> FileIr {
         }
         Err(error) => {
             let line = u32::try_from(error.span().start().line).unwrap_or(1).max(1);
-            whole_gap(text, line, "a bracket, string or comment does not match here, or a character is no token; the whole file is left out".to_owned())
+            whole_gap(
+                text,
+                line,
+                "a bracket, string or comment does not match here, or a character is not \
+                 valid in Rust; the whole file is left out"
+                    .to_owned(),
+            )
         }
     }
 }

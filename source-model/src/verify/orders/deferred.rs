@@ -232,7 +232,8 @@ impl Machine<'_> {
         let is_new = |exit: &State| exit.open.is_some_and(|open| Some(open.origin) != origin);
         let mut states: Vec<State> = exits.into_iter().filter(is_new).collect();
 
-        let why = "this code starts the obligation, and may not have fulfilled it yet";
+        let why = "this code has the rule's first event, and the required ones may not have \
+             followed yet";
         if let Some(doubt) = self.doubt(id, why).filter(|_| n_opened != self.n_opened) {
             let mut midway = state.clone();
             self.reopen(id, &mut midway);

@@ -42,7 +42,8 @@ impl Traces<'_, '_, '_> {
                 Err(Excuse::Test) => {}
                 Err(Excuse::Doubt) => {
                     let origin = self.evidence.origin_of_site(wait.site);
-                    let text = "a send waits for ever, but the real capacity may always suffice";
+                    let text = "a send waits for ever once the channel is made smaller, but its \
+                         real capacity may always suffice";
                     blame = unclear(origin.map(|origin| origin.place), text);
                 }
             }
