@@ -420,7 +420,8 @@ impl Search<'_> {
 
         let certainty = match certainty {
             Certainty::Derived if chosen.len() > MAX_NEIGHBOURS + 1 => Certainty::Assumed(format!(
-                "places more than {MAX_NEIGHBOURS} locks apart run at the same time"
+                "all parts of this long cycle run at once; only those within {MAX_NEIGHBOURS} locks \
+                 of each other were compared"
             )),
             _ => certainty,
         };

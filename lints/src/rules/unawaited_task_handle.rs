@@ -82,7 +82,8 @@ declare_lint! {
     /// Tests, examples and benchmarks are not checked. A panic and a `?` that passes on a task's
     /// panic are not paths. Nor is the cancellation of a function that both starts and joins a task.
     /// A join is assumed to run if it depends on a flag that the function changes, on a `match`
-    /// guard or tuple pattern, or on an adapter such as `Result::map`.
+    /// guard or tuple pattern, or on an adapter such as `Result::map`. A test for an empty list is
+    /// understood as `is_empty()` or `len() == 0`, but not as a `match` on the length.
     ///
     /// A field counts as joined if any function joins it, even if its owner can be dropped without a
     /// call of that function. A race in a loop counts as a join of a field.
@@ -167,7 +168,7 @@ fn report(loss: Loss<'_>, spawns: &[Node<'_>]) -> Finding {
         finding = finding.with_step(
             StepKind::Further,
             place_of(*spawn),
-            "it can also come from here",
+            "also a possible source of the handle",
         );
     }
     match loss.cause {

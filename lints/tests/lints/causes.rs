@@ -161,7 +161,7 @@ fn a_mistake_of_a_thousand_functions_is_told_of_some_and_counted() {
     assert_eq!(lines(&report, "reentrant-lock").len(), 64);
     let notes = &report.coverage.notes;
     assert!(
-        notes[0].ends_with("64 functions that hold `t::S::a`, and not of 236 others"),
+        notes[0].ends_with("64 functions that hold `t::S::a`, and leaves out 236 others"),
         "{notes:?}"
     );
 }

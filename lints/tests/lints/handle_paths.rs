@@ -107,7 +107,7 @@ fn start(is_quick: bool) -> JoinHandle<()> {
     if is_quick { spawn(work()) } else { tokio::task::spawn_blocking(|| ()) }
 }
 pub async fn f() {
-    start(true); //~ warn can also come from here
+    start(true); //~ warn also a possible source
 }",
         ("start(true);", "start(true).await;"),
     );
@@ -350,5 +350,34 @@ fn retain_drops_the_handles_that_it_rejects() {
     ] {
         let code = format!("all.retain({test}); finish(all).await;");
         check_all(mark, &code, (test, "|own| !own.is_finished()"));
+    }
+}
+
+#[test]
+fn an_aborted_handle_that_retain_keeps_can_be_joined() {
+    for keeps in ["true", "!own.is_finished()"] {
+        let code = "all.retain(|own| { own.abort(); false }); finish(all).await;";
+        check_all("warn aborted", code, ("false", keeps));
+    }
+}
+
+#[test]
+fn a_race_that_cannot_be_lost_is_a_wait() {
+    for (code, edit) in [
+        ("timeout(limit, task).await.ok();", ("ok()", "unwrap()")),
+        (
+            "timeout(limit, async { task.await }).await.ok();",
+            ("ok()", "unwrap()"),
+        ),
+        (
+            "if timeout(limit, task).await.is_err() { step(); }",
+            ("step();", "std::process::exit(1);"),
+        ),
+        (
+            "select! { _ = task => {} _ = async { loop { work().await; break; } } => {} }",
+            ("break;", ""),
+        ),
+    ] {
+        check_one("warn gives up", code, edit);
     }
 }

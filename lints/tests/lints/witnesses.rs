@@ -218,7 +218,7 @@ fn a_holder_on_a_thread_of_its_own_is_neither_shown_stuck_nor_lowered() {
     assert!(
         witness
             .summary()
-            .starts_with("not searched: the holder or its waiter has")
+            .starts_with("not searched: the task with the guard, or")
     );
     assert_eq!(before, after);
 }

@@ -6,7 +6,8 @@ use interlock_source::{Node, NodeKind, Trees};
 use super::fates::{Cause, Fate, Use};
 use super::holders::{place_behind, root_of};
 use super::panics::{has_other_errors, is_join_result};
-use crate::queries::handle_moves::{Move, move_of};
+use crate::queries::handle_moves::{Move, has_handle, move_of};
+use crate::queries::looping_tasks::exits;
 
 /// Returns `true` for an iterator's adapter whose closure never runs.
 pub(super) fn is_never_consumed(adapter: Node<'_>) -> bool {
@@ -130,6 +131,15 @@ pub(super) fn is_winner(removal: Node<'_>) -> bool {
     race.and_then(|call| call.child(0))
         .zip(removal.receiver())
         .is_some_and(|(raced, own)| place_behind(raced).is_same_expression(place_behind(own)))
+}
+
+/// Returns `true` for a test of `retain` that rejects no handle, or only those of finished tasks.
+pub(super) fn keeps_running_tasks(test: Node<'_>) -> bool {
+    let is_true_while_running = |result: Node<'_>| match result.child(0).and_then(Node::receiver) {
+        Some(tested) => result.name() == "!" && has_handle(tested),
+        None => result.boolean() == Some(true),
+    };
+    exits(test).next().is_none() && test.last_child().is_some_and(is_true_while_running)
 }
 
 fn is_iterator(value: Node<'_>) -> bool {

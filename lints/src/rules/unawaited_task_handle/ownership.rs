@@ -12,7 +12,8 @@ use interlock_source::{Node, NodeId, NodeKind, Trees};
 
 use super::calls::Entry;
 use super::collections::{
-    is_never_consumed, is_winner, left_in_variable, lost_after_one_removal, stop_at_error,
+    is_never_consumed, is_winner, keeps_running_tasks, left_in_variable, lost_after_one_removal,
+    stop_at_error,
 };
 use super::fates::{Cause, Fate, Loss};
 use super::fields::{Field, FieldFate, FieldUses};
@@ -21,6 +22,7 @@ use super::implicit_waits::is_polled_to_the_end;
 use super::objects::is_shared;
 use super::paths::{Start, is_waited_for_again, lost_on_a_path, lost_with_the_rest};
 use super::patterns::{Position, receivers};
+use super::races::can_lose;
 use super::replacements::awaited_aborts;
 use crate::queries::calls::owner_and_name;
 use crate::queries::handle_moves::{Move, has_handle, has_type, move_of};
@@ -221,6 +223,7 @@ impl<'t> Ownership<'t> {
             HandleEffect::Inspects if call.does(Behaviour::Retains) => self.retained(call),
             // To drop a guard or a reference says nothing about the handles behind it.
             HandleEffect::Detaches if handle.is_owned || is_itself => Fate::released(),
+            HandleEffect::Races if !can_lose(value, call) => Fate::released(),
             HandleEffect::Races if handle.is_owned => Fate::lost(Cause::Raced, call),
             HandleEffect::Races if is_one_handle(value) => Fate {
                 race: Some(call),
@@ -284,7 +287,8 @@ impl<'t> Ownership<'t> {
             _ => None,
         });
         match abort {
-            Some(abort) if !self.is_reached_from_drop(abort) => Fate::lost(Cause::Aborted, abort),
+            Some(abort) if self.is_reached_from_drop(abort) => Fate::default(),
+            Some(abort) if !keeps_running_tasks(body) => Fate::lost(Cause::Aborted, abort),
             None if element.kind() == NodeKind::Wildcard => overwritten_by(call),
             _ => Fate::default(),
         }

@@ -10,6 +10,7 @@ use interlock_source::{Node, NodeId, NodeKind, Trees};
 use super::fates::{Cause, Fate, Use};
 use super::outcomes::{Outcome, is_changed};
 use super::panics::is_join_result;
+use super::races::never_ends;
 use crate::queries::handle_moves::{Move, move_of};
 use crate::queries::spawned_tasks::ends_process;
 
@@ -207,6 +208,7 @@ impl<'a, 't> Walk<'a, 't> {
                 let is_drained = futures.any(|future| self.is_released_in(future, |_| true));
                 let ends = node
                     .children()
+                    .filter(|arm| !(is_wait(arm) && arm.child(0).is_some_and(never_ends)))
                     .map(|arm| self.node(arm, held.only_if(is_wait(&arm) || !is_drained)));
                 ends.fold(Held::No, Held::max)
             }
@@ -506,7 +508,7 @@ pub(super) fn is_waited_for_again<'t>(race: Node<'t>, uses: &[(Node<'t>, Fate<'t
     race.enclosing().any(is_repeated) || waits.any(|(wait, _)| race.precedes(*wait))
 }
 
-fn never_returns(node: Node<'_>) -> bool {
+pub(super) fn never_returns(node: Node<'_>) -> bool {
     node.is_diverging_macro()
         || ends_process(node)
         || calls_own_function(node) && node.ty().is_never()
