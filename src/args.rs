@@ -40,13 +40,13 @@ pub(crate) use self::short_help::with_short_help;
 const EXIT_CODES: &str = "\
 Exit codes:
     0  ok
-    1  FAILED: a bug was found, or a test failed
+    1  FAILED: a bug was found, or an explored test or a model failed
     2  the arguments or the configuration are wrong
     3  FAILED: an audit found that a claim is false
     4  incomplete: the command could not reach an answer
     5  there was no code to read, or no test to run
    70  the tool has a bug
-  101  the command could not finish, for example because a build failed";
+  101  the command could not finish, or a build or a test of plain `test` failed";
 
 /// Finds deadlocks, races and hangs in Rust workspaces. Only `test`, `run`, `build`, `model`,
 /// `prove`, and audits with tests compile and run your code.

@@ -45,6 +45,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
     let fail_on = threshold(fail_on, args, &settings);
     fix::check_version_control(&sources, &args.fix)?;
     let baseline_options = crate::baseline::options_for(&sources, args, fail_on);
+    let has_manifest = crate::run::has_manifest(&sources);
     let prove_options = ProveOptions::of(&sources, args);
     let mut builds = Builds::of(sources, &args.workspace, &args.extent)?;
     builds.lists_nestings = args.stats;
@@ -112,7 +113,7 @@ pub(crate) fn run(args: &CheckArgs, paths: &[PathBuf]) -> anyhow::Result<Outcome
         _ => outcome(&report, fail_on, args),
     };
     // A run that has hung fails whatever the baseline says.
-    let can_accept = known.is_empty() && !(has_hung && args.only_recorded);
+    let can_accept = has_manifest && known.is_empty() && !(has_hung && args.only_recorded);
     let fails = report.findings.iter().any(|found| found.level >= fail_on);
     let cargo_lines = compiled.map(|compiled| compiled.lines).unwrap_or_default();
     let checked = Checked {

@@ -78,12 +78,19 @@ pub(crate) fn after_error(error: &anyhow::Error, mut matches: &ArgMatches) -> Ne
 
 /// Returns the advice for a run that found no function to read.
 pub(crate) fn after_no_code() -> NextCommand {
-    let mut command = "cargo interlock check --all-targets --all-features --verbose".to_owned();
-    command.extend(
-        typed_value("--manifest-path")
-            .map(|path| format!(" --manifest-path {}", shell_word(&path))),
-    );
-    NextCommand::new("to look for code in every target", command)
+    let words = ["check", "--all-targets", "--all-features", "--verbose"];
+    NextCommand::new(
+        "to look for code in every target",
+        in_typed_workspace(&words),
+    )
+}
+
+/// Returns another command for the workspace that the running one names.
+pub(crate) fn in_typed_workspace(words: &[&str]) -> String {
+    match typed_value("--manifest-path") {
+        Some(path) => command_line(&[words, &["--manifest-path", &path]].concat()),
+        None => command_line(words),
+    }
 }
 
 /// Returns the advice for a problem that the user must correct outside the command line.
@@ -114,6 +121,21 @@ pub(crate) fn typed_with(options: &[&str]) -> String {
 pub(crate) fn typed_without(flags: &[&str]) -> String {
     let mut words = typed_words();
     words.retain(|word| !flags.contains(&word.as_str()));
+    command_line(&words)
+}
+
+/// Returns the running command with another value for an option, and without some flags.
+pub(crate) fn typed_with_value(option: &str, value: &str, without: &[&str]) -> String {
+    let mut words = typed_words();
+    words.retain(|word| !without.contains(&word.as_str()));
+    let is_option = |word: &String| word.split('=').next() == Some(option);
+    if let Some(start) = words.iter().position(is_option) {
+        let end = start + if words[start] == option { 2 } else { 1 };
+        words.splice(
+            start..end.min(words.len()),
+            [option, value].map(str::to_owned),
+        );
+    }
     command_line(&words)
 }
 

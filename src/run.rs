@@ -148,3 +148,9 @@ fn note_targets(project: &Project) {
         }
     }
 }
+
+/// Returns `false` for files that are checked alone, which no other command can read.
+pub(crate) fn has_manifest(sources: &Sources) -> bool {
+    let mut packages = sources.project.packages.iter();
+    packages.any(|package| package.manifest.is_file())
+}

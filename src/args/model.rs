@@ -234,7 +234,7 @@ pub(crate) struct ModelLimitArgs {
     /// Stop a process that shows no sign of life for this long, as hung
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = duration)]
     pub(crate) hang_after: Duration,
-    /// Stop a process that uses more memory than this (monitored on Linux only)
+    /// Stop a process that uses more memory than this
     #[arg(long, value_name = "SIZE", default_value = "4GiB", value_parser = size)]
     pub(crate) memory: u64,
 }

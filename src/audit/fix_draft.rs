@@ -22,7 +22,7 @@ use super::reaching_tests::{may_meet_fault, reaching_tests};
 use super::tree_copy::{Origin, Snapshot, TreeCopy};
 use super::tree_files::{Extent, normalised, relative};
 use crate::args::PackageArgs;
-use crate::ending::{command_line, print_next};
+use crate::ending::{print_next, typed_with_value};
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::{print_stderr, progress};
 
@@ -395,7 +395,7 @@ impl FixDraft {
             let range = format!("{:.12}..HEAD", self.change.parent);
             NextCommand::new(
                 "once you have committed such a test",
-                command_line(&["audit", "--from-fix", &range]),
+                typed_with_value("--from-fix", &range, &["--no-run"]),
             )
         });
         Some(Outcome::Undecided)

@@ -7,7 +7,7 @@ use interlock_source::Workspace;
 
 use super::formats::{Checked, asks_for_review};
 use crate::args::CheckArgs;
-use crate::ending::{explain, print_next, print_result, retry};
+use crate::ending::{explain, in_typed_workspace, print_next, print_result, retry};
 use crate::exit_code::Outcome;
 
 /// Prints the result and, after a failure, the next command.
@@ -31,7 +31,7 @@ pub(super) fn print_ending(checked: &Checked<'_>, args: &CheckArgs) {
         (Outcome::Findings, Some(finding)) => explain(finding.lint.id),
         (Outcome::Findings, None) => NextCommand::new(
             "to look for the cause of the hang in the source",
-            "cargo interlock check --all-targets -W wait-cycle",
+            in_typed_workspace(&["check", "--all-targets", "-W", "wait-cycle"]),
         ),
         (Outcome::Undecided | Outcome::Incomplete, _) => retry(),
         _ => return,

@@ -30,19 +30,14 @@ pub(super) fn run(request: &Request, token: &str) -> anyhow::Result<Outcome> {
         ..ExploreReport::default()
     };
     let path = interlock_claims::shell_word(&replay.test.id.path);
-    // Without faults, the search would pass with the bug still there.
-    let needs_faults = has_faults(&replay.token.token);
-    let faults = if needs_faults { " --faults" } else { "" };
+    let search = request.target_command(&replay.test, has_faults(&replay.token.token));
     report.next = Some(NextCommand {
         purpose: if run.is_failure() {
             "once you have fixed this"
         } else {
             "to run the search again"
         },
-        command: format!(
-            "{}{faults} -- --exact {path}",
-            request.target_command(&replay.test)
-        ),
+        command: format!("{search} -- --exact {path}"),
     });
     report.tests.push(ExploredTest {
         label: replay.test.id.path.clone(),

@@ -184,11 +184,15 @@ impl Request {
     /// Returns the command that replays the failure of `run`, if it has a token.
     pub(super) fn replay_command(&self, test: &FoundModel, run: &ModelRun) -> Option<String> {
         let token = shell_word(&run.replay_argument()?);
-        Some(format!("{} --replay {token}", self.target_command(test)))
+        Some(format!(
+            "{} --replay {token}",
+            self.target_command(test, false)
+        ))
     }
 
-    /// Returns the start of a command that builds no more than `test` needs.
-    pub(super) fn target_command(&self, test: &FoundModel) -> String {
+    /// Returns the start of a command that builds no more than `test` needs. It keeps the options
+    /// that widen a search, because without them the test may pass with its bug.
+    pub(super) fn target_command(&self, test: &FoundModel, needs_faults: bool) -> String {
         let mut build = self.typed_build();
         build.targets = vec![test.target_filter()];
         // The meaning of a feature depends on the selected packages.
@@ -201,7 +205,19 @@ impl Request {
                 ..PackageArgs::default()
             };
         }
-        format!("{COMMAND} {}", build.to_shell_words().join(" "))
+        let mut words = build.to_shell_words();
+        if self.explore.tolerate_faults {
+            words.push("--faults --tolerate-faults".to_owned());
+        } else if needs_faults {
+            words.push("--faults".to_owned());
+        }
+        words.extend(self.delay_option());
+        format!("{COMMAND} {}", words.join(" "))
+    }
+
+    fn delay_option(&self) -> Option<String> {
+        let delay = format_duration(self.explore.max_delay?).to_string();
+        Some(format!("--max-delay {}", shell_word(&delay)))
     }
 
     fn typed_build(&self) -> ModelBuildArgs {
@@ -235,10 +251,7 @@ impl Request {
                 _ => format!("{option} {}ms", time.as_millis()),
             }));
         }
-        if let Some(delay) = explore.max_delay {
-            let delay = shell_word(&format_duration(delay).to_string());
-            words.push(format!("--max-delay {delay}"));
-        }
+        words.extend(self.delay_option());
         words.extend(
             explore
                 .memory

@@ -24,13 +24,10 @@ pub(crate) struct ProveOptions(Option<String>);
 
 impl ProveOptions {
     pub(crate) fn of(sources: &Sources, check: &CheckArgs) -> ProveOptions {
-        // A file that is checked alone has no manifest to build.
-        let is_built = sources
-            .project
-            .packages
-            .iter()
-            .any(|package| package.manifest.is_file());
-        if !is_built || check.extent.each_feature || !check.workspace.build.cfgs().is_empty() {
+        if !crate::run::has_manifest(sources)
+            || check.extent.each_feature
+            || !check.workspace.build.cfgs().is_empty()
+        {
             return ProveOptions(None);
         }
 

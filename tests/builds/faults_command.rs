@@ -89,6 +89,11 @@ fn faults_are_reported_and_accepted_apart_from_other_failures() {
     explore(&scratch, &["--faults", "appends", "-v"]).assert_exit(0, "so it was tried first");
 
     scratch.write(ACCEPTED, accepted.replace(" with io", ""));
+    explore(
+        &scratch,
+        &["appends", "--faults", "--tolerate-faults", "--max-delay=1s"],
+    )
+    .assert_exit(1, "--faults --tolerate-faults --max-delay 1s --replay ");
     explore(&scratch, &["--faults", "appends"]).assert_exit(1, "but now it hangs with io");
     scratch.write(ACCEPTED, &accepted).write("stuck", "");
     explore(&scratch, &["--faults", "appends"])

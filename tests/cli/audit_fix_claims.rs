@@ -96,6 +96,9 @@ fn a_change_that_adds_or_keeps_a_deadlock_gets_no_claim_about_its_calls() {
     let noting = DEPOT.replace("let mut", "note(); let mut") + "fn note() {}";
     commit_as(scratch.package(&noting), "Fix a hang");
     one_command(&scratch, "HEAD", &[]).assert_exit(4, "no audit was written");
+    scratch
+        .run(&["audit", "--from-fix=HEAD", "--no-run", "-p", "sample"])
+        .assert_exit(4, "..HEAD -p sample\n");
 }
 
 #[test]

@@ -185,7 +185,7 @@ fn without_a_manifest_every_audit_runs_and_the_table_is_kept() {
     let readme = scratch.read("audits/README.md");
     assert!(readme.starts_with("Above.") && readme.ends_with("Below.\n"));
     assert!(
-        readme.contains("1 VERIFIED") && !readme.contains("old"),
+        readme.contains("1 VERIFIED") && !readme.lines().any(|line| line == "old"),
         "{readme}"
     );
 

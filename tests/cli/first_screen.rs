@@ -213,7 +213,7 @@ fn a_suppression_in_a_callee_hides_no_later_bug_of_another_lock() {
         scratch
             .package(&(source + new))
             .run(&["--since", "HEAD"])
-            .assert_exit(1, "older than this holder");
+            .assert_exit(1, "older than this caller");
     }
 }
 

@@ -109,6 +109,8 @@ fn a_file_of_no_package_gets_no_command() {
     let run = scratch.run(&["check", "lone.rs", "--cfg=counting"]);
     run.assert_exit(0, "warn[lock-order-inversion]");
     assert_eq!(printed_command(&run), None);
+    let failed = scratch.run(&["check", "lone.rs", "--cfg=counting", "--fail-on=warn"]);
+    assert!(!failed.assert_exit(1, "1 warn").out.contains("baseline"));
 }
 
 #[test]

@@ -134,7 +134,10 @@ fn an_audit_leaves_its_report() {
         "audit",
         &command(&recipe),
         3,
-        &[(value(&recipe, "path:"), "**REFUTED**")],
+        &[(
+            &format!("{}/report.md", value(&recipe, "path:")),
+            "**REFUTED**",
+        )],
     );
 }
 

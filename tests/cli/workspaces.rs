@@ -370,7 +370,7 @@ fn an_include_that_is_not_followed_is_named() {
         .write("app/src/ring.rs", "include!(\"lib.rs\");");
     check(&scratch, "app", &[], &[])
         .assert_exit(0, "`lib.rs` names its own file")
-        .assert_exit(0, "`../../outside.txt` leads out of the package")
+        .assert_exit(0, "`../../outside.txt` is outside the package")
         .assert_exit(0, "is not read: src/lib.rs:4")
         .assert_exit(0, "src/gone.rs")
         .assert_exit(0, "part of itself");

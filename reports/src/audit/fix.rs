@@ -1,7 +1,7 @@
 //! Says how much of a fix an audit guards, in the words that all formats share.
 
 use interlock_claims::Method;
-use interlock_claims::internal::{ClaimResult, FixCoverage, Piece, Unguarded};
+use interlock_claims::internal::{ClaimResult, FixCoverage, Piece, Unguarded, Verdict};
 use serde_json::{Value, json};
 
 use crate::audit::report::AuditPage;
@@ -35,7 +35,10 @@ pub fn fix_lines(fix: &FixCoverage) -> Vec<String> {
 #[must_use]
 pub fn fixes_markdown(pages: &[AuditPage<'_>]) -> String {
     let paragraph = |page: &AuditPage<'_>| {
-        let fix = page.fix.filter(|fix| !fix.is_whole)?;
+        // A bug that has returned is no gap in the audit.
+        let mut claims = page.report.audit.claims.iter();
+        let is_refuted = claims.any(|result| result.verdict == Verdict::Refuted);
+        let fix = page.fix.filter(|fix| !fix.is_whole && !is_refuted)?;
         Some(format!(
             "\nIn {}, {}.\n",
             code(page.report.name),

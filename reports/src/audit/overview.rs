@@ -13,7 +13,7 @@ use crate::text::visible::json_text;
 /// instead.
 #[must_use]
 pub fn audit_overview(audits: &[(String, Result<Record, String>)]) -> String {
-    let mut text = "| audit | subject | verdicts | confidence | controls noticed | decided |\n"
+    let mut text = "| audit | subject | verdicts | confidence | old bugs caught | decided |\n"
         .to_owned()
         + "| --- | --- | --- | --- | --- | --- |\n";
     for (name, record) in audits {
