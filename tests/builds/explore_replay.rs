@@ -242,9 +242,15 @@ fn a_search_that_uses_up_its_budget_marks_no_step() {
     let subject = subject(SOURCE);
     let costly = subject.result("costly").to_string();
     assert!(
-        costly.contains("the search for it used up its budget"),
+        costly.contains("made the test fail used up its budget"),
         "{costly}"
     );
-    assert!(!costly.contains("OVERTAKEN"), "{costly}");
-    assert!(subject.failure("race").to_string().contains("OVERTAKEN"));
+    // The note about the budget is the only mention.
+    assert_eq!(costly.matches("OVERTAKEN").count(), 1, "{costly}");
+    assert!(
+        subject
+            .failure("race")
+            .to_string()
+            .contains("\"OVERTAKEN\"")
+    );
 }

@@ -49,7 +49,7 @@ fn tasks_on_one_thread_overtake_each_other() {
 #[test]
 fn a_task_yields_at_a_lock_that_is_free() {
     check_found("an_entry_across_a_free_lock", "deadlock!", &[]);
-    check_note("an_entry_across_a_free_lock", "its budget is spent");
+    check_note("an_entry_across_a_free_lock", "after much work");
     check_passes(&["polls_that_must_be_ready"]);
 }
 
@@ -90,7 +90,7 @@ fn the_printed_line_settles_only_the_test_that_assumes_the_order() {
 fn a_cycle_counts_with_any_delay_and_names_its_wrapped_locks() {
     let name = "an_inversion_after_a_timer";
     check_found(name, "deadlock!", &[]);
-    check_note(name, "by 50.0ms");
+    check_note(name, "for 50.0ms");
     let stuck = steps(name, "STUCK").map(|step| {
         (
             step["line"].as_u64().unwrap(),
