@@ -18,6 +18,7 @@ mod new_tests;
 mod next_command;
 mod offered_tests;
 mod other_changes;
+mod own_reports;
 mod provenance;
 mod reaching_tests;
 mod rename;
@@ -55,6 +56,8 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
     }
     let selection = Selection::of(args.manifest.as_deref())?;
     let (audits, skipped) = selection.load(&args.decide)?;
+    let names = Vec::from_iter(audits.iter().map(|loaded| loaded.name.as_str()));
+    outputs.check_folder(selection.folder.as_ref().map(|_| names))?;
     skipped.iter().for_each(|(name, why)| {
         print_stderr(&format!("note: skipped the audit {name}: {why}"));
     });

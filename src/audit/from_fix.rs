@@ -12,7 +12,7 @@ use super::decide::{Decided, Start, finish};
 use super::fix_draft::{FixDraft, Request};
 use super::fix_tests::Trial;
 use super::given_build::given_build;
-use super::manifests::{Loaded, MANIFEST, Selection, name_of};
+use super::manifests::{Loaded, MANIFEST, Selection, name_of, read_record, record_file};
 use super::new::path_to;
 use super::provenance::Checkout;
 use super::write::Outputs;
@@ -43,6 +43,10 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
     let (start, change) = (Start::now(), request.change(revision)?);
     let out = args.out.as_deref();
     out.map_or(Ok(()), |folder| refuse_foreign(folder, &change))?;
+    outputs.check_folder(None)?;
+    if let Some(folder) = out.filter(|_| args.record) {
+        refuse_foreign_record(folder)?;
+    }
 
     let mut trial = Trial::of(FixDraft::of(&request, change)?, &args.decide)?;
     match args.decide.no_run {
@@ -104,6 +108,19 @@ fn refuse_foreign(folder: &Path, change: &Change) -> anyhow::Result<()> {
         shell_word(&folder.to_string_lossy())
     ))
     .into())
+}
+
+/// Refuses a directory in which the name of a new audit's record is taken by another file.
+fn refuse_foreign_record(folder: &Path) -> Result<(), UsageError> {
+    let manifest = folder.join(MANIFEST);
+    let file = record_file(&manifest);
+    if manifest.exists() || read_record(&file).is_ok() {
+        return Ok(());
+    }
+    Err(UsageError(format!(
+        "{} was not written by this command: move or remove it, or choose another --out",
+        file.display()
+    )))
 }
 
 /// Renders the manifest, and writes it to the directory `out` if there is one.

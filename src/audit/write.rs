@@ -14,6 +14,7 @@ use interlock_source::internal::RealPath;
 
 use super::decide::Decided;
 use super::manifests::{AUDITS, Selection, Skipped, name_of, read_record, record_file};
+use super::own_reports::{refuse_foreign, reports_in, write_own};
 use super::provenance::link_base;
 use crate::args::AuditArgs;
 use crate::documents::{Target, targets};
@@ -23,6 +24,9 @@ use crate::output::{print_stderr, write_file};
 
 /// The lines of a directory's `README.md` between which `--record` keeps the table.
 const MARKS: [&str; 2] = ["<!-- verdicts -->\n", "<!-- /verdicts -->"];
+
+/// The table of several audits, in the directory of `--out`.
+const OVERVIEW: &str = "verdicts.md";
 
 /// A renderer of several audits.
 #[derive(Clone, Copy)]
@@ -65,6 +69,18 @@ impl Outputs {
         })
     }
 
+    /// Fails if `--out` would replace a file of the user's. `names` are those of several audits.
+    pub(super) fn check_folder(&self, names: Option<Vec<&str>>) -> Result<(), UsageError> {
+        let Some(out) = &self.folder else {
+            return Ok(());
+        };
+        let mut files = Vec::from_iter(names.as_ref().map(|_| out.join(OVERVIEW)));
+        for name in names.unwrap_or_else(|| vec![""]) {
+            files.extend(reports_in(&out.join(name)));
+        }
+        files.iter().try_for_each(|file| refuse_foreign(file))
+    }
+
     pub(super) fn write(
         &self,
         selection: &Selection,
@@ -94,13 +110,13 @@ impl Outputs {
         };
         for own in decided {
             let folder = out.join(selection.folder.as_ref().map_or("", |_| &own.name));
-            let file = folder.join("report.md");
-            write_file(&file, &markdown(own, Some(&file)))?;
-            write_file(&folder.join("report.html"), &pages_html(&[page(own)]))?;
+            let [file, html] = reports_in(&folder);
+            write_own(&file, &markdown(own, Some(&file)))?;
+            write_own(&html, &pages_html(&[page(own)]))?;
             crate::output::print_stderr(&format!("wrote {} and report.html", file.display()));
         }
         match selection.folder {
-            Some(_) => write_file(&out.join("verdicts.md"), &overview(&pages, skipped)),
+            Some(_) => write_own(&out.join(OVERVIEW), &overview(&pages, skipped)),
             None => Ok(()),
         }
     }

@@ -203,6 +203,35 @@ fn a_short_report_shows_the_fixed_line_and_the_scope_of_the_guard() {
 }
 
 #[test]
+fn out_replaces_only_its_own_unedited_reports() {
+    let (scratch, [_, fix]) = fixed_in_callee("audit-foreign");
+    let audit = || scratch.run(&["audit", "--out", "notes"]);
+    scratch.write("notes/report.md", "# My findings\n");
+    audit().assert_exit(2, "report.md was not written by this command");
+    scratch
+        .run(&["audit", "--from-fix", &fix, "--out", "notes"])
+        .assert_exit(2, "report.md was not written by this command");
+    assert_eq!(scratch.0.join("notes").read_dir().unwrap().count(), 1);
+    assert_eq!(scratch.read("notes/report.md"), "# My findings\n");
+
+    // Earlier releases wrote what the command prints.
+    scratch.write("notes/report.md", scratch.run(&["audit"]).out);
+    audit().assert_exit(0, "wrote");
+    let report = scratch.read("notes/report.md");
+    scratch.write("notes/report.md", report.replace('\n', "\r\n"));
+    audit().assert_exit(0, "wrote");
+
+    for edited in [
+        format!("My remark.\n{report}"),
+        format!("{report}My remark.\n"),
+    ] {
+        scratch.write("notes/report.md", &edited);
+        audit().assert_exit(2, "report.md was edited");
+        assert_eq!(scratch.read("notes/report.md"), edited);
+    }
+}
+
+#[test]
 fn links_lead_to_the_commits_or_else_from_the_report_to_the_source() {
     let (scratch, [parent, fix]) = fixed_in_callee("audit-links");
     let report = |out: &str| {
