@@ -25,6 +25,7 @@ fn main() -> io::Result<()> {
         "loom-models",
         "scheduler",
         "recorder/src",
+        "undo/src",
         "waits/src",
     ] {
         println!("cargo::rerun-if-changed={}", library.join(part).display());

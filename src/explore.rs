@@ -171,6 +171,7 @@ fn search(
         &selection.unsharded,
         &search,
         &request.run_options(built),
+        Some(&|test| request.ordinary_build().build(test)),
         &mut on_event,
     );
 

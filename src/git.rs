@@ -6,10 +6,20 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, ensure};
+use interlock_source::internal::RealPath;
 
 /// Returns the nearest directory at or above `folder` that is the root of a checkout.
 pub(crate) fn repository_root(folder: &Path) -> Option<&Path> {
     folder.ancestors().find(|above| above.join(".git").exists())
+}
+
+/// Returns the path from the root of the checkout, as code hosts want it, of a file that is given from
+/// the root of its workspace. Returns `None` if the checkout has no such file.
+pub(crate) fn path_in_repository(workspace: &Path, file: &str) -> Option<String> {
+    let workspace = workspace.real_path().ok()?;
+    let file = workspace.join(file).real_path().ok()?;
+    let path = file.strip_prefix(repository_root(&workspace).unwrap_or(&workspace));
+    Some((path.ok()?.to_str()?).replace(std::path::MAIN_SEPARATOR, "/"))
 }
 
 /// Creates a git command that runs in `folder`. Only [`output`] may start it.

@@ -12,6 +12,7 @@ mod ending;
 mod exit_code;
 mod explain;
 mod explore;
+mod file_notices;
 mod git;
 mod graph;
 mod hang;
@@ -80,6 +81,7 @@ fn run(arguments: &[std::ffi::OsString]) -> ExitCode {
         }
     };
 
+    interlock_model_runner::internal::on_file_notice(file_notices::print);
     let result = match process::configure(&matches) {
         Some(restarted) => restarted,
         None => run_command(cli).map(ExitCode::from),

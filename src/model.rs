@@ -28,6 +28,7 @@ use crate::config::{self, Settings, suggestion};
 use crate::documents::{Target, targets};
 use crate::ending::print_next;
 use crate::exit_code::{Outcome, UsageError};
+use crate::git::path_in_repository;
 use crate::model_advice::next_command;
 use crate::model_failures::Failures;
 use crate::model_guidance::guidance;
@@ -116,6 +117,9 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
         with_twins: args.verbose,
         ..Documents::of(&args.output)?
     };
+    if args.ends_with_input {
+        crate::process::end_with_input();
+    }
     let mut built = build(&args.build)?;
     built.discovery.models = match chosen(&built.discovery, &args.names) {
         Err(_) if args.may_be_missing => return Ok(Outcome::NothingAnalysed),
@@ -256,7 +260,7 @@ fn join(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
         parts.push(part.map_err(|error| UsageError(error.to_string()))?);
     }
     let report = merge(&parts);
-    write(&report, &documents)?;
+    write(&report, &documents, &args.build)?;
     Ok(conclude(&report, &args.build))
 }
 
@@ -513,11 +517,15 @@ fn finish(
     if models.is_empty() && empty.is_empty() {
         explain_no_models(*n_binaries, built.kind);
     }
-    write(report, documents)?;
+    write(report, documents, build)?;
     Ok(conclude(report, build))
 }
 
-fn write(report: &ModelReport, documents: &Documents) -> anyhow::Result<()> {
+fn write(
+    report: &ModelReport,
+    documents: &Documents,
+    build: &ModelBuildArgs,
+) -> anyhow::Result<()> {
     let heading = Heading {
         workspace: &report.workspace,
         version: env!("CARGO_PKG_VERSION"),
@@ -533,7 +541,14 @@ fn write(report: &ModelReport, documents: &Documents) -> anyhow::Result<()> {
                 },
             ),
             Format::Json => model_json(report, heading.version),
-            Format::Github => model_github(report),
+            Format::Github => {
+                // The results of shards can be merged without their workspace.
+                let workspace = ModelWorkspace::load(build.manifest_path.as_deref());
+                model_github(report, &|file| match &workspace {
+                    Ok(workspace) => path_in_repository(&workspace.root, file),
+                    Err(_) => Some(file.to_owned()),
+                })
+            }
             Format::Junit => model_junit(report),
             Format::Markdown => model_markdown(report, heading),
         };

@@ -25,8 +25,9 @@ include!(concat!(env!("OUT_DIR"), "/overlay_library.rs"));
 const SCHEDULER: &str = "scheduler/";
 /// The directory of the recorder.
 pub(crate) const RECORDER: &str = "recorder/";
-/// The directory of the sources that both include.
+/// The directories of the sources that both include, and that only the scheduler does.
 const WAITS: &str = "waits/";
+const UNDO: &str = "undo/";
 
 /// The default of `--max-delay`. It stays below the 10 ms for which tests commonly sleep in order to
 /// let another thread go first.
@@ -173,7 +174,7 @@ pub(crate) fn runtime_sources(folder: &str) -> Vec<(String, Vec<u8>)> {
     for (path, bytes) in FILES {
         if let Some(path) = path.strip_prefix(folder) {
             sources.push((path.to_owned(), bytes.to_vec()));
-        } else if path.starts_with(WAITS) {
+        } else if path.starts_with(WAITS) || (path.starts_with(UNDO) && folder == SCHEDULER) {
             sources.push((format!("../{path}"), bytes.to_vec()));
         }
     }
@@ -197,7 +198,7 @@ fn library() -> OverlayLibrary {
     let files = FILES
         .iter()
         .filter(|(path, _)| {
-            ![SCHEDULER, RECORDER, WAITS]
+            ![SCHEDULER, RECORDER, WAITS, UNDO]
                 .iter()
                 .any(|folder| path.starts_with(folder))
         })

@@ -1,4 +1,4 @@
-//! Applies the options that hold for the whole process: `--jobs` and `--target-dir`.
+//! Applies the options that hold for the whole process, such as `--jobs` and `--target-dir`.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
@@ -24,6 +24,15 @@ pub(crate) fn configure(mut matches: &ArgMatches) -> Option<anyhow::Result<ExitC
     let folder = std::path::absolute(given).unwrap_or_else(|_| given.clone());
     let is_set = std::env::var_os(TARGET_DIR).is_some_and(|own| folder == own);
     (!is_set).then(|| restart(&folder).context("failed to apply --target-dir"))
+}
+
+/// Ends the process, and so its searches, when its standard input ends.
+pub(crate) fn end_with_input() {
+    drop(std::thread::spawn(|| {
+        // An error ends the input too.
+        let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+        std::process::exit(1)
+    }));
 }
 
 fn restart(folder: &Path) -> std::io::Result<ExitCode> {

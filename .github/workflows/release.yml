@@ -48,7 +48,7 @@ jobs:
       - name: Test the libraries
         run: >-
           cargo test --locked --no-fail-fast
-          -p interlock-waits -p interlock-source -p interlock-lockgraph -p interlock-lints -p interlock-model-runner -p interlock-claims -p interlock-reports
+          -p interlock-undo -p interlock-waits -p interlock-source -p interlock-lockgraph -p interlock-lints -p interlock-model-runner -p interlock-claims -p interlock-reports
       - name: Test the command
         run: cargo test --locked --no-fail-fast -p cargo-interlock --bins --test cli --test repository
       # These need the scheduler. The page is the same on every platform, and ci.yml opens it in a browser.

@@ -48,6 +48,7 @@ fn virtual_time() {
 fn roll_call() {
     drop(Condvar::new().wait_timeout(LOCK.lock().unwrap(), Duration::from_millis(1)));
     drop(RwLock::new(()).read());
+    drop(std::sync::Arc::new(()));
     drop(std::io::stdout().lock());
     std::thread::scope(|_| ());
     std::collections::hash_map::RandomState::new();

@@ -73,6 +73,7 @@ pub mod internal {
     pub use crate::collect::programs::OrdinaryBuild;
     pub use crate::discover::guidance::Guidance;
     pub use crate::process::interrupt::{catch_interrupt, is_interrupted};
+    pub use crate::process::notice::{FileNotice, on_file_notice};
     pub use crate::protocol::abridge::StepRow;
     pub use crate::protocol::exploration::Exploration;
     pub use crate::protocol::failure::{Diagnosis, Failure, FailureKind, RelatedLint};

@@ -35,7 +35,7 @@ impl Settings {
         let is_deployed = beside.exists()
             || !beside
                 .ancestors()
-                .any(|path| path.join("runtime/src/lock").exists());
+                .any(|path| path.join("interlock-runtime").exists());
         let folder =
             env::var_os("INTERLOCK_RECORD").or(is_deployed.then(|| "interlock-record".into()));
         let is_build_script = env::var_os("CARGO_CFG_TARGET_OS").is_some();

@@ -337,12 +337,21 @@ fn owner_of(path: &str, tested: &[String]) -> Owner {
 }
 
 fn standard_owner(path: &str) -> Owner {
-    let is_sync = STANDARD_SYNC.iter().any(|module| path.starts_with(module));
+    let is_sync = STANDARD_SYNC.iter().any(|module| path.starts_with(module)) || is_of_arc(path);
     if is_sync && !path.contains("::LocalKey::") {
         Owner::Library
     } else {
         Owner::Caller
     }
+}
+
+/// Returns `true` for a function of `Arc`, in whichever module of `alloc` that is defined.
+fn is_of_arc(path: &str) -> bool {
+    let has = |name: &str| path.split("::").any(|segment| segment == name);
+    let is_counted = ["arc", "Arc", "ArcInner", "UniqueArc", "Weak"]
+        .into_iter()
+        .any(has);
+    path.starts_with("alloc::") && is_counted && !has("rc")
 }
 
 #[cfg(test)]
@@ -416,6 +425,9 @@ mod tests {
             Role::Composite,
         );
         check(&drop("alloc::sync::Arc"), Owner::Library, Role::None);
+        check(&drop("alloc::rcs::arc::Arc"), Owner::Library, Role::None);
+        check(&drop("alloc::rcs::arc::Weak"), Owner::Library, Role::None);
+        check(&drop("alloc::rcs::rc::Weak"), Owner::Caller, Role::None);
         check("lock_api::Mutex<R,T>::get_mut", Owner::Library, Role::None);
     }
 

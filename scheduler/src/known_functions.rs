@@ -3,8 +3,9 @@
 //!
 //! `docs/private-names.md` lists the names here that are no public interface.
 
-use crate::class::{Class, Role};
+use crate::class::{Class, Owner, Role};
 use crate::lock_methods::LockRole;
+use crate::trace_roles::TraceRole;
 use crate::waits::internal::{Action, LockKind, Mode};
 
 /// A function that has a role.
@@ -63,10 +64,13 @@ const LOCKS: [(&str, &str, LockKind, Mode); 3] = [
     ("sync", "tokio::sync::Mutex::lock", LockKind::Async, Mode::Write),
 ];
 
+/// The function by which the roll call knows that an operation of `Arc` is one step.
+const ARC: (&str, &str) = ("std", "std::sync::Arc::new");
+
 /// The known functions that the executions so far have entered. Zero bytes are a valid value.
 pub(crate) struct RollCall {
     pub(crate) is_on: bool,
-    is_present: [bool; STD.len() + TOKIO.len() + LOCKS.len()],
+    is_present: [bool; STD.len() + TOKIO.len() + LOCKS.len() + 1],
 }
 
 impl RollCall {
@@ -76,10 +80,16 @@ impl RollCall {
             .iter()
             .chain(&TOKIO)
             .map(|function| function.role == class.role);
-        let locks = LOCKS.map(|(_, _, kind, mode)| {
-matches!(class.lock, LockRole::Operation(method) if (method.kind, method.action) == (kind, Action::Acquire(mode)))
-});
-        for (is_entered, is_present) in roles.chain(locks).zip(&mut self.is_present) {
+        let locks = LOCKS.map(|(_, _, kind, mode)| match class.lock {
+            LockRole::Operation(method) => {
+                (method.kind, method.action) == (kind, Action::Acquire(mode))
+            }
+            _ => false,
+        });
+        let is_arc = (class.owner, class.role, class.trace)
+            == (Owner::Library, Role::None, TraceRole::Allocates);
+        for (is_entered, is_present) in roles.chain(locks).chain([is_arc]).zip(&mut self.is_present)
+        {
             *is_present |= is_entered;
         }
     }
@@ -92,7 +102,7 @@ matches!(class.lock, LockRole::Operation(method) if (method.kind, method.action)
             .map(|function| (function.part, function.paths[0]));
         let locks = LOCKS.map(|(part, path, ..)| (part, path));
         let mut absent = Vec::new();
-        for ((part, path), is_present) in roles.chain(locks).zip(self.is_present) {
+        for ((part, path), is_present) in roles.chain(locks).chain([ARC]).zip(self.is_present) {
             if !is_present && parts.iter().any(|wanted| wanted == part) {
                 absent.push(path);
             }

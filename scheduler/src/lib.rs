@@ -78,6 +78,15 @@ mod trace_roles;
 #[allow(
     dead_code,
     unreachable_pub,
+    unused_imports,
+    reason = "the runner uses other parts"
+)]
+#[path = "../../undo/src/lib.rs"]
+mod undo;
+#[forbid(unsafe_code)]
+#[allow(
+    dead_code,
+    unreachable_pub,
     reason = "the other runtimes use other parts"
 )]
 #[path = "../../waits/src/lib.rs"]

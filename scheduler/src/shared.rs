@@ -35,6 +35,8 @@ pub(crate) struct Shared {
     pub(crate) default_day: u16,
     /// `true` once the test has dealt with another process.
     pub(crate) has_real_date: bool,
+    /// The seed of an execution's new random numbers (`execution/entropy.rs`).
+    pub(crate) salt: u64,
     pub(crate) ports: Ports,
     /// The decisions to make instead of the default ones, sorted by key.
     pub(crate) given: [Deviation; DECISIONS_MAX],
@@ -206,6 +208,7 @@ pub(crate) struct Plan {
     pub(crate) n_given: usize,
     pub(crate) recording: Recording,
     pub(crate) imitations: Imitations,
+    pub(crate) numbers: Numbers,
     /// The day on which the execution starts, counted from 1970, or 0 for the default, or [`REAL_DAY`].
     pub(crate) day: u16,
     pub(crate) faults: FaultPlan,
@@ -221,6 +224,19 @@ pub(crate) enum Imitations {
     Any,
     Extended,
     Basic,
+}
+
+/// The random numbers that the code under test gets.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum Numbers {
+    /// `Seeded` until the test has met another process, and then `Fresh`.
+    #[default]
+    Any,
+    Seeded,
+    Fresh,
+    /// Those that `Fresh` gave to the execution with this salt.
+    Salted(u64),
 }
 
 /// The treatment of events. A stack trace is slow, so only the last events are recorded, and an
@@ -392,6 +408,9 @@ pub(crate) struct Outcome {
     pub(crate) day: u16,
     /// `true` if the test used the virtual date, and then met a process that has the real one.
     pub(crate) has_wrong_date: bool,
+    pub(crate) has_salted_numbers: bool,
+    /// `true` if the execution was ended, so that it can run with new random numbers.
+    pub(crate) starts_again: bool,
 }
 
 /// The certainty that only the threads and tasks of a cycle could end its waits.

@@ -275,6 +275,9 @@ pub(crate) struct ModelRunArgs {
     /// For `prove`: an unknown name means that there is nothing to run, and is no usage error
     #[arg(long, hide = true)]
     pub(crate) may_be_missing: bool,
+    /// For `prove`: end when the standard input does, as it will when `prove` is killed
+    #[arg(long, hide = true)]
+    pub(crate) ends_with_input: bool,
     /// Run all models (the default if no name is given)
     #[arg(long, conflicts_with = "names")]
     pub(crate) all: bool,

@@ -1,6 +1,7 @@
 //! Prints a line for each test as it ends, and writes the documents after the last.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 use interlock_reports::internal::{
     ExploreReport, ExploreStyle, ExploredTest, explore_end, explore_github, explore_json,
@@ -10,6 +11,7 @@ use interlock_reports::internal::{
 use super::request::Request;
 use crate::documents::{Target, targets};
 use crate::exit_code::UsageError;
+use crate::git::path_in_repository;
 use crate::model::{FORMATS, Format};
 use crate::output::{print, print_stderr_lines};
 
@@ -21,6 +23,8 @@ pub(super) struct Printer {
     /// The documents other than that text.
     documents: Vec<Target<Format>>,
     uses_stdout: bool,
+    /// The root of the workspace.
+    root: PathBuf,
     style: ExploreStyle,
     slow_tests: BTreeSet<String>,
     /// The first failure to print.
@@ -37,6 +41,7 @@ impl Printer {
         Ok(Printer {
             documents,
             uses_stdout,
+            root: request.workspace.root.clone(),
             style: ExploreStyle {
                 color: request.style.color && uses_stdout,
                 // A replay shows its output even if it passes.
@@ -78,7 +83,9 @@ impl Printer {
         for target in &self.documents {
             let text = match target.format {
                 Format::Human => explore_text(report, plain),
-                Format::Github => explore_github(report),
+                Format::Github => {
+                    explore_github(report, &|file| path_in_repository(&self.root, file))
+                }
                 Format::Json => explore_json(report, version),
                 Format::Junit => explore_junit(report),
                 Format::Markdown => explore_markdown(report, version),

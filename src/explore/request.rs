@@ -148,16 +148,20 @@ impl Request {
 
     /// Builds the programs that `cargo test` would, if these tests may start them.
     pub(super) fn build_programs(&self, tests: &[FoundModel]) -> anyhow::Result<()> {
+        self.ordinary_build()
+            .build_programs(tests)
+            .context("failed to build the programs that the tests may start")
+    }
+
+    /// Returns the build that `cargo test` would make.
+    pub(super) fn ordinary_build(&self) -> OrdinaryBuild<'_> {
         let cargo = &self.build.cargo;
-        let ordinary = OrdinaryBuild {
+        OrdinaryBuild {
             workspace: &self.workspace,
             features: cargo.feature_names(),
             no_default_features: cargo.no_default_features,
             options: cargo.build_options(self.build.quiet),
-        };
-        ordinary
-            .build_programs(tests)
-            .context("failed to build the programs that the tests may start")
+        }
     }
 
     /// Returns the command that explores the same tests with `seed` and further `flags`.

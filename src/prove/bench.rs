@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use anyhow::{Context, anyhow, bail};
 use interlock_claims::internal::Build;
@@ -179,6 +179,7 @@ impl<'a> Bench<'a> {
             "run",
             "--overlay",
             "--may-be-missing",
+            "--ends-with-input",
             "--quiet",
             "--message-format",
             "json",
@@ -192,7 +193,8 @@ impl<'a> Bench<'a> {
         command.args(self.aims.iter().map(|lines| format!("--aim={lines}")));
         command.args(selection);
 
-        command.current_dir(root).stdin(Stdio::null());
+        let (input, _open_until_the_end) = std::io::pipe().context("failed to create a pipe")?;
+        command.current_dir(root).stdin(input);
         command.env("CARGO_TARGET_DIR", &self.target);
         let jobs = self.args.workspace.build.n_threads;
         command.envs(jobs.map(|n_jobs| ("CARGO_BUILD_JOBS", n_jobs.to_string())));

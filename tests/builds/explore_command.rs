@@ -69,7 +69,9 @@ fn replay(scratch: &Scratch, report: &str) -> Run {
 
 #[test]
 fn it_takes_the_arguments_of_cargo_test_and_reads_like_it() {
-    let scratch = Scratch::new("explore-command");
+    let repository = Scratch::new("explore-command");
+    repository.git(&["init", "-q"]);
+    let scratch = Scratch(repository.0.join("backend"));
     let harnesses = "[[test]]\nname = 'odd'\nharness = false\ntest = false\n\
         [[test]]\nname = 'script'\nharness = false\ntest = false\n";
     scratch
@@ -99,7 +101,7 @@ fn it_takes_the_arguments_of_cargo_test_and_reads_like_it() {
 fn check_text(scratch: &Scratch) {
     let run = explore(
         scratch,
-        "--no-fail-fast -j1 --format json=out.json --format junit=out.xml",
+        "--no-fail-fast -j1 --format json=out.json --format junit=out.xml --format github=out.github",
     );
     for line in [
         "test till/lib::opens ... ok (not concurrent)\n",
@@ -154,6 +156,12 @@ fn check_documents(scratch: &Scratch) {
     for field in ["name", "whole_executions", "cut_executions"] {
         assert_eq!(alone[1][field], lines[3][field], "{field}");
     }
+
+    let github = scratch.read("out.github");
+    assert!(
+        github.contains("::error file=backend/src/lib.rs,line="),
+        "{github}"
+    );
 
     let junit = scratch.read("out.xml");
     assert!(

@@ -11,12 +11,13 @@ use super::harness::{Scratch, interlock_with};
 type Results = BTreeMap<String, Value>;
 
 /// The files that exist before a run.
-const USERS_FILES: [&str; 7] = [
+const USERS_FILES: [&str; 8] = [
     "precious",
     "hidden",
     "original",
     "settings",
     "counter",
+    "tally",
     "meeting",
     "store/old",
 ];
@@ -39,7 +40,9 @@ fn only_its_schedule_makes_a_test_fail() {
     check_users_files(&scratch);
     check_causes(&scratch);
     check_backup(&scratch);
+    check_random_numbers(&scratch);
     check_programs(&scratch);
+    check_optimised_profile(&scratch);
 }
 
 fn check_collisions(scratch: &Scratch) {
@@ -108,11 +111,13 @@ fn check_users_files(scratch: &Scratch) {
         "failed",
         "an update is lost",
     );
+    check(&results, "older::wears_out", "ok", "");
+    assert_eq!(scratch.read("counter"), "xx");
     check(
         &results,
-        "older::wears_out",
+        "older::wears_out_through_a_program",
         "not-repeatable",
-        "counter, which it did not create",
+        "",
     );
 }
 
@@ -122,7 +127,7 @@ fn check_causes(scratch: &Scratch) {
         &results,
         "causes::broken",
         "failed",
-        "fails without the scheduler too",
+        "plain `cargo test` should show it",
     );
     check(
         &results,
@@ -159,14 +164,48 @@ fn check_backup(scratch: &Scratch) {
     interlock_with(&scratch.0, &[("TMPDIR", &temporary)], &arguments)
         .assert_exit(1, "an update is lost");
 
-    assert_eq!(scratch.read("ledger"), "scribbled");
-    let mut backups = Vec::new();
-    for kept in temporary.read_dir().unwrap() {
-        backups.extend(std::fs::read_to_string(
-            kept.unwrap().path().join("1/ledger"),
-        ));
+    assert_eq!(scratch.read("ledger"), "x");
+    assert_eq!(temporary.read_dir().unwrap().count(), 0);
+}
+
+fn check_random_numbers(scratch: &Scratch) {
+    for _ in 0..2 {
+        let results = explore(scratch, "random::", 2);
+        check(&results, "random::name_alone", "ok", "");
+        check(&results, "random::name_beside_a_thread", "ok", "");
+        for path in ["random::name_and_a_race", "random::number_that_fails"] {
+            check(&results, path, "failed", "the real failure");
+            let token = results[path]["replay"].as_str().unwrap();
+            scratch
+                .run(&["test", "--explore", "--replay", token])
+                .assert_exit(1, "the real failure");
+        }
     }
-    assert!(backups.contains(&"x".to_owned()), "{backups:?}");
+}
+
+fn check_optimised_profile(scratch: &Scratch) {
+    let manifest = scratch.read("Cargo.toml");
+    scratch.write("Cargo.toml", manifest + "[profile.dev]\nopt-level = 1\n");
+    scratch.write(
+        "tests/optimised.rs",
+        r#"
+        struct Table([u64; 60_000]);
+        fn empty() -> Table { Table([0; 60_000]) }
+        fn boxed() -> Option<Box<Table>> { Some(empty()).map(Box::new) }
+        #[test]
+        fn large_value() { std::thread::spawn(|| boxed().unwrap().0[0]).join().unwrap(); }
+        fn down(n: u64) -> u64 { if n == 0 { 0 } else { down(n - 1) } }
+        #[test]
+        fn tail_calls() { assert_eq!(down(std::hint::black_box(2_000_000)), 0); }
+        "#,
+    );
+    scratch
+        .run(&["test", "--explore", "--test=optimised", "--executions=6"])
+        .assert_exit(4, "test large_value ... ok")
+        .assert_exit(
+            4,
+            "tail_calls ... not explored (it passes only with its profile's optimisation)",
+        );
 }
 
 fn check_programs(scratch: &Scratch) {

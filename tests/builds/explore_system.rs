@@ -10,11 +10,13 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::harness::{Scratch, interlock_with, root};
+use super::lasting_file::lasting_file;
 
 #[test]
 fn only_wrong_use_of_the_system_fails() {
     let scratch = Scratch::new("explore-system");
-    scratch.package("").write("ports", "");
+    scratch.package("");
+    let _ports = lasting_file(&scratch.0.join("ports"));
     for entry in root().join("fixtures/system-use/src").read_dir().unwrap() {
         let entry = entry.unwrap();
         std::fs::copy(entry.path(), scratch.0.join("src").join(entry.file_name())).unwrap();

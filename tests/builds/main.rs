@@ -18,6 +18,8 @@ mod explore_adopt;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_command;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_files;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_isolation;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_replay;
@@ -40,6 +42,8 @@ mod faults_search;
 mod guide;
 #[cfg(unix)]
 mod in_browser;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod lasting_file;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod lock_table;
 mod model;

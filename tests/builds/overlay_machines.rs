@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::harness::{Run, Scratch, interlock_with, root};
+use super::lasting_file::lasting_file;
 use super::model_command::lines;
 
 const RACE: &str = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
@@ -141,11 +142,14 @@ fn stops() {
 fn a_failure_stands_if_there_is_no_time_to_repeat_it() {
     let source = r#"#[test]
 fn slows_down() {
-    assert!(std::fs::remove_file("mark").is_err(), "the first run");
+    let mark = std::fs::read("mark").unwrap();
+    std::fs::write("mark", "x").unwrap();
+    assert!(!mark.is_empty(), "the first run");
     loop { std::hint::black_box(String::new()); }
 }"#;
     let scratch = package("machine-slow", source, "");
-    overlay(scratch.write("mark", ""), &["--budget=2s"])
+    let _mark = lasting_file(&scratch.0.join("mark"));
+    overlay(&scratch, &["--budget=2s"])
         .assert_exit(1, "the first run")
         .assert_exit(1, "no time to record the steps");
 }
@@ -217,7 +221,12 @@ fn the_scheduler_builds_without_a_registry_and_in_spite_of_a_new_lint() {
         RACE,
         "net.offline = true\nbuild.rustc = './stricter'",
     );
-    script(&scratch, "stricter", r#"exec rustc "$@" -Dunsafe_code"#);
+    // To optimise the scheduler a second time would take a minute.
+    script(
+        &scratch,
+        "stricter",
+        r#"exec rustc "$@" -Dunsafe_code -Copt-level=0"#,
+    );
     let home = scratch.0.join("home");
     let variables = ["CARGO_HOME", "INTERLOCK_SCHEDULER_DIR"].map(|name| (name, &*home));
     interlock_with(&scratch.0, &variables, &OVERLAY).assert_exit(1, "lost update");

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::harness::{Scratch, interlock_with, root};
+use super::lasting_file::lasting_file;
 
 /// The prefixes of the hooks that replace nothing of the system.
 const INSTRUMENTATION: [&str; 4] = ["__interlock_", "__sanitizer_", "__tsan_", "interlock_"];
@@ -16,6 +17,7 @@ fn every_imitated_call_gives_the_result_of_the_real_one() {
     let fixture = root().join("fixtures/system-calls");
     let target = scratch.0.join("target");
     let transcript = scratch.0.join("transcript");
+    let _transcript = lasting_file(&transcript);
     let variables = [("CARGO_TARGET_DIR", &*target), ("TRANSCRIPT", &transcript)];
 
     // One test's signals must not reach another's calls.

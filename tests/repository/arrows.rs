@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 
 /// The tool crates in order. Each may depend only on the workspace crates listed after it.
-const LINE: [&str; 8] = [
+const LINE: [&str; 9] = [
     "cargo-interlock",
     "interlock-reports",
     "interlock-claims",
@@ -14,6 +14,7 @@ const LINE: [&str; 8] = [
     "interlock-lockgraph",
     "interlock-source",
     "interlock-waits",
+    "interlock-undo",
 ];
 
 /// The engine and its dependencies, in order. Neither they nor the tool crates may depend on each
@@ -221,9 +222,10 @@ fn packages_inherit_edition_toolchain_and_licence() {
     for package in &metadata().packages {
         let manifest =
             std::fs::read_to_string(Path::new(&package.manifest_path)).expect("cargo has read it");
-        // The recorder includes these sources, and builds with older compilers.
+        // The recorder or the scheduler includes these sources, and builds with older compilers.
         let own: &[&str] = match package.name.as_str() {
             "interlock-waits" => &["edition", "rust-version"],
+            "interlock-undo" => &["rust-version"],
             _ => &[],
         };
         assert_eq!(not_inherited(&manifest), own, "{}", package.name);

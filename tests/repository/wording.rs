@@ -11,7 +11,7 @@ use syn::{Item, Visibility};
 use crate::house_rules::{File, assert_none, own_files};
 
 /// The tool's source folders, each with the name of its crate.
-const CRATES: [(&str, &str); 10] = [
+const CRATES: [(&str, &str); 11] = [
     ("src/", "cargo_interlock"),
     ("claims/src/", "interlock_claims"),
     ("lints/src/", "interlock_lints"),
@@ -21,6 +21,7 @@ const CRATES: [(&str, &str); 10] = [
     ("reports/src/", "interlock_reports"),
     ("scheduler/src/", "interlock_scheduler"),
     ("source-model/src/", "interlock_source"),
+    ("undo/src/", "interlock_undo"),
     ("waits/src/", "interlock_waits"),
 ];
 

@@ -198,7 +198,7 @@ fn search(site: &Site, batch: &[&FaultRequest]) -> Result<Vec<TestResult>, Strin
         }
         ExploreEvent::Progress { .. } => {}
     };
-    Ok(explore(&tests, &search, &site.run, &mut on_event))
+    Ok(explore(&tests, &search, &site.run, None, &mut on_event))
 }
 
 fn summary(result: &TestResult) -> String {

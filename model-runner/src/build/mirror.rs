@@ -1,13 +1,15 @@
 //! A mirror of the workspace, made of symbolic links, in which some manifests differ: they have the
 //! added tests, and lack the dependencies that only benchmarks and examples use.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use cargo_metadata::{DependencyKind, Metadata, Package};
 use toml::{Table, Value};
 
+use crate::build::files::replace;
 use crate::stand_ins::{OverlayError, test_name};
 use crate::suite::{dependency_key, folder};
 
@@ -53,9 +55,6 @@ pub(super) fn create(
         .ancestors()
         .find(|folder| folder.join(".git").exists())
         .unwrap_or(top);
-    if mirror.exists() {
-        std::fs::remove_dir_all(mirror).map_err(failed)?;
-    }
     link(top, mirror, &files, metadata.target_directory.as_std_path()).map_err(failed)?;
     Ok(Some(
         mirror
@@ -71,33 +70,60 @@ pub(super) fn original(folder: &Path) -> Option<PathBuf> {
         .map(PathBuf::from)
 }
 
-/// Mirrors the directory `from`, with the content of `files` replaced and without `target`.
+/// Mirrors the directory `from`, with the content of `files` replaced and without `target`. All that is
+/// right already stays, because a build script is run again if a file of its package is newer.
 fn link(
     from: &Path,
     to: &Path,
     files: &BTreeMap<PathBuf, Vec<u8>>,
     target: &Path,
 ) -> io::Result<()> {
-    std::fs::create_dir_all(to)?;
-    std::fs::write(to.join(ORIGINAL), from.display().to_string())?;
+    // A write must not reach the original through a link of an earlier mirror.
+    if to.is_symlink() || !to.is_dir() {
+        remove(to)?;
+        std::fs::create_dir_all(to)?;
+    }
+    replace(&to.join(ORIGINAL), from.display().to_string().as_bytes())?;
+    let mut names = BTreeSet::from([OsString::from(ORIGINAL)]);
     for entry in std::fs::read_dir(from)? {
-        let entry = entry?;
-        let from = entry.path();
-        let to = to.join(entry.file_name());
+        let name = entry?.file_name();
+        let (from, to) = (from.join(&name), to.join(&name));
         if let Some(bytes) = files.get(&from) {
-            std::fs::write(&to, bytes)?;
-            // A build script is run again if a file of its package is newer.
+            if to.is_symlink() || !std::fs::read(&to).is_ok_and(|old| old == *bytes) {
+                remove(&to)?;
+                std::fs::write(&to, bytes)?;
+            }
             std::fs::File::options()
                 .write(true)
                 .open(to)?
                 .set_modified(std::fs::metadata(from)?.modified()?)?;
         } else if files.keys().any(|file| file.starts_with(&from)) {
             link(&from, &to, files, target)?;
-        } else if from != target {
+        } else if from == target {
+            continue;
+        } else if !to.read_link().is_ok_and(|old| old == from) {
+            remove(&to)?;
             symlink(&from, &to)?;
+        }
+        names.insert(name);
+    }
+
+    for entry in std::fs::read_dir(to)? {
+        let entry = entry?;
+        if !names.contains(&entry.file_name()) {
+            remove(&entry.path())?;
         }
     }
     Ok(())
+}
+
+/// Removes a file, a link or a directory, if there is one.
+fn remove(path: &Path) -> io::Result<()> {
+    match path.symlink_metadata() {
+        Ok(old) if old.is_dir() => std::fs::remove_dir_all(path),
+        Ok(_) => std::fs::remove_file(path),
+        Err(_) => Ok(()),
+    }
 }
 
 #[cfg(unix)]

@@ -79,6 +79,11 @@ pub(crate) struct TestBinary {
     pub(crate) runner: Vec<String>,
     /// The reason why a pass means nothing, if the overlay's canary has failed.
     pub(crate) misfit: Option<String>,
+    /// The directory for the journals of its tests, and the scheduler's library, if it is instrumented.
+    pub(crate) journals: Option<PathBuf>,
+    pub(crate) scheduler: PathBuf,
+    /// `true` if the user's profile optimises the binary or one of its libraries.
+    pub(crate) is_optimised: bool,
 }
 
 impl TestBinary {
@@ -117,9 +122,15 @@ pub(crate) fn build(
 
     let mut binaries = Vec::new();
     let mut libraries = Vec::new();
+    let mut is_optimised = false;
     if let Some(stdout) = child.stdout.take() {
         for message in Message::parse_stream(BufReader::new(stdout)) {
-            match message? {
+            let message = message?;
+            if let Message::CompilerArtifact(artifact) = &message {
+                is_optimised |=
+                    artifact.profile.opt_level != "0" && is_under_test(artifact, workspace);
+            }
+            match message {
                 Message::CompilerArtifact(artifact) if artifact.executable.is_none() => {
                     libraries.push(artifact)
                 }
@@ -157,11 +168,19 @@ pub(crate) fn build(
 
     binaries.sort_by(|a, b| (&a.name, &a.executable).cmp(&(&b.name, &b.executable)));
     if let Some(instrumented) = &workspace.instrumented {
-        instrumented.finish(&mut binaries)?;
+        instrumented.finish(&mut binaries, &workspace.target, is_optimised)?;
     }
     Ok(BuiltSuite {
         binaries,
         libraries,
+    })
+}
+
+/// Returns `true` for a crate that is instrumented, unlike macros and build scripts.
+fn is_under_test(artifact: &Artifact, workspace: &ModelWorkspace) -> bool {
+    workspace.instrumented.as_ref().is_some_and(|instrumented| {
+        let folder = workspace.target.join(&instrumented.platform.triple);
+        (artifact.filenames.iter()).any(|file| file.starts_with(&folder))
     })
 }
 

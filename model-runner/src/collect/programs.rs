@@ -1,13 +1,15 @@
-//! The programs that `cargo test` builds for a package's integration tests.
+//! The build that `cargo test` makes, beside the instrumented one.
 //!
 //! An instrumented build has its own target directory, where `CARGO_BIN_EXE_<name>` points. A test
-//! that spells out `target/debug/<name>` needs the ordinary build as well.
+//! that spells out `target/debug/<name>` needs the ordinary build as well. So does a test that never
+//! passes, to tell whether it fails for the user too.
 
 use std::collections::BTreeSet;
-use std::path::Path;
-use std::process::Stdio;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 
-use cargo_metadata::Target;
+use cargo_metadata::{Message, Target};
 
 use crate::build::{TestBinary, cargo};
 use crate::discover::FoundModel;
@@ -34,7 +36,7 @@ impl OrdinaryBuild<'_> {
     ///
     /// # Errors
     /// Cargo cannot be started, or the build fails.
-    pub fn build_programs(&self, tests: &[FoundModel]) -> std::io::Result<()> {
+    pub fn build_programs(&self, tests: &[FoundModel]) -> io::Result<()> {
         let mut examined = BTreeSet::new();
         let mut built = BTreeSet::new();
         for test in tests {
@@ -43,10 +45,36 @@ impl OrdinaryBuild<'_> {
                 && self.may_be_needed(package, &test.binary)
                 && built.insert(package)
             {
-                self.build(package, &test.binary)?;
+                self.build(test)?;
             }
         }
         Ok(())
+    }
+
+    /// Builds the binary of a test, and returns its path. Cargo's progress goes straight to stderr.
+    ///
+    /// # Errors
+    /// Cargo cannot be started, or the build fails.
+    pub fn build(&self, test: &FoundModel) -> io::Result<PathBuf> {
+        let output = self.command(test).stderr(Stdio::inherit()).output()?;
+        if !output.status.success() {
+            return Err(io::Error::other(format!(
+                "cargo ended with {}",
+                output.status
+            )));
+        }
+        let binary = &test.binary;
+        for message in Message::parse_stream(output.stdout.as_slice()) {
+            if let Message::CompilerArtifact(artifact) = message?
+                && artifact.profile.test
+                && artifact.target.name == binary.name
+                && TargetKind::of(&artifact.target) == binary.kind
+                && let Some(executable) = artifact.executable
+            {
+                return Ok(executable.into());
+            }
+        }
+        Err(io::Error::other("cargo has built no such test"))
     }
 
     /// Returns `true` if `cargo test` builds programs before it runs this binary, which may start them.
@@ -57,29 +85,36 @@ impl OrdinaryBuild<'_> {
             && starts_processes(&binary.executable)
     }
 
-    /// Builds an integration test, and with it the programs. Cargo's diagnostics go straight to stderr.
-    fn build(&self, package: &str, binary: &TestBinary) -> std::io::Result<()> {
+    fn command(&self, test: &FoundModel) -> Command {
+        let filter = test.target_filter();
         let target = TestTarget {
-            package: Some(package.to_owned()),
-            name: Some(binary.name.clone()),
+            package: Some(test.id.package.clone()),
+            name: (test.binary.kind == TargetKind::Test).then(|| test.binary.name.clone()),
             features: self.features.clone(),
             no_default_features: self.no_default_features,
         };
+        let mut arguments = self.workspace.test_arguments(&target);
+        // A `TestTarget` can name only an integration test or the library.
+        if let Some(all) = arguments.iter_mut().find(|word| *word == "--tests") {
+            *all = filter.to_string();
+        }
+
         let flags = &self.workspace.flags;
-        let status = cargo(&self.workspace.root)
-            .args(["test", "--no-run"])
-            .args(self.workspace.test_arguments(&target))
+        let mut command = cargo(&self.workspace.root);
+        command
+            .args([
+                "test",
+                "--no-run",
+                "--message-format=json-render-diagnostics",
+            ])
+            .args(arguments)
             .args(flags.target.iter().flat_map(|triple| ["--target", triple]))
             .args(&flags.passed_on)
             .args(self.options.locked.then_some("--locked"))
             .args(self.options.offline.then_some("--offline"))
             .args(self.options.quiet.then_some("--quiet"))
-            .stdin(Stdio::null())
-            .status()?;
-        if !status.success() {
-            return Err(std::io::Error::other(format!("cargo ended with {status}")));
-        }
-        Ok(())
+            .stdin(Stdio::null());
+        command
     }
 }
 

@@ -1,8 +1,11 @@
-//! Reads the memory use and CPU time of a running process.
+//! Child processes: their output, their limits, and the files that they change.
 
 pub(crate) mod capture;
 pub(crate) mod child;
 pub(crate) mod interrupt;
+#[cfg_attr(not(unix), path = "no_journal.rs")]
+pub(crate) mod journal;
+pub(crate) mod notice;
 mod silence;
 
 #[cfg(not(any(windows, target_os = "macos")))]

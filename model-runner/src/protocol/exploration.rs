@@ -3,7 +3,9 @@
 //! | `line` | fields | written |
 //! | --- | --- | --- |
 //! | `collision` | `resource` | when another test is using a port or path; the process ends without `end` |
-//! | `changed` | `path` | when an execution first changes a file that it did not create |
+//! | `unsaved` | `path too_large` | when a file cannot be copied before its change; the process ends likewise |
+//! | `journal` | `error` | when an execution cannot be undone; the process ends likewise |
+//! | `spawning` | | before an execution starts its first process |
 //! | `control` | `token tried` | after the `end` of a failure: a schedule that passed, or null |
 //!
 //! The `end` of a counted search has the field `explore`, which is a [`CountedSearch`].
@@ -20,8 +22,6 @@ pub struct Exploration {
     pub(crate) unsupported: Option<String>,
     /// The port or path at which the search stopped, because another test was using it.
     pub(crate) collision: Option<String>,
-    /// An older file that the test changes, so that its executions are not cleaned up.
-    pub(crate) changed: Option<String>,
     pub(crate) control: Option<Control>,
     /// The processor time of the process and its descendants.
     pub(crate) cpu_ms: u64,

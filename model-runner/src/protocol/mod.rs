@@ -190,9 +190,14 @@ pub(crate) enum Line {
     Collision {
         resource: String,
     },
-    Changed {
+    Unsaved {
         path: String,
+        too_large: bool,
     },
+    Journal {
+        error: String,
+    },
+    Spawning,
     Control(Control),
     #[serde(other)]
     Unknown,

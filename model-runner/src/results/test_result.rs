@@ -68,6 +68,11 @@ pub enum Unexplored {
     DependsOnOtherTests,
     /// The test passes without the scheduler, and failed under every schedule that was tried.
     FailsOnlyWhenScheduled,
+    /// The test passes in the user's own build, and fails in the tool's even without the scheduler.
+    FailsOnlyWhenInstrumented {
+        /// `true` if the user's build is optimised, which the tool's never is.
+        is_optimised: bool,
+    },
     /// A thread blocks or loops where the scheduler does not see it.
     Stalled,
     /// The test exceeded its limit on memory.
@@ -138,6 +143,7 @@ impl Unexplored {
             Unexplored::NotRepeatable => "not-repeatable",
             Unexplored::DependsOnOtherTests => "depends-on-other-tests",
             Unexplored::FailsOnlyWhenScheduled => "fails-only-when-scheduled",
+            Unexplored::FailsOnlyWhenInstrumented { .. } => "fails-only-when-instrumented",
             Unexplored::Stalled => "stalled",
             Unexplored::OutOfMemory => "out-of-memory",
             Unexplored::Other(_) => "other",
@@ -158,6 +164,12 @@ impl std::fmt::Display for Unexplored {
             Unexplored::DependsOnOtherTests => "it passes only after other tests",
             Unexplored::FailsOnlyWhenScheduled => {
                 "it passes only when the tool does not schedule its threads"
+            }
+            Unexplored::FailsOnlyWhenInstrumented { is_optimised: true } => {
+                "it passes only with its profile's optimisation"
+            }
+            Unexplored::FailsOnlyWhenInstrumented { .. } => {
+                "it passes only in the build of `cargo test`"
             }
             Unexplored::Stalled => "it blocks or loops in code that the tool cannot schedule",
             Unexplored::OutOfMemory => "out of memory",

@@ -40,6 +40,8 @@ pub(crate) struct Transcript {
     refused: Option<String>,
     end: Option<End>,
     exploration: Exploration,
+    /// The reason why the search has ended for the sake of the user's files.
+    halt: Option<String>,
 }
 
 impl Transcript {
@@ -56,9 +58,18 @@ impl Transcript {
             Line::Refused { reason } => self.refused = Some(reason.clone().unwrap_or_default()),
             Line::End(end) => self.end = Some(end.clone()),
             Line::Collision { resource } => self.exploration.collision = Some(resource.clone()),
-            Line::Changed { path } => self.exploration.changed = Some(path.clone()),
+            Line::Unsaved { path, too_large } => {
+                let fault = match too_large {
+                    true => "is too large to copy for every execution",
+                    false => "cannot be copied first",
+                };
+                self.halt = Some(format!("it would change {path}, which {fault}"));
+            }
+            Line::Journal { error } => {
+                self.halt = Some(format!("its changes to files cannot be undone: {error}"));
+            }
             Line::Control(control) => self.exploration.control = Some(control.clone()),
-            Line::Unknown => {}
+            Line::Spawning | Line::Unknown => {}
         }
     }
 
@@ -106,17 +117,6 @@ impl Transcript {
             ModelKind::OwnTest => plain_verdict(ended, budget_ms),
         };
 
-        if let Some(path) = &self.exploration.changed
-            && matches!(run.verdict, Verdict::Failed | Verdict::NotDeterministic(_))
-        {
-            let text = format!(
-                "the test changes {path}, which it did not create, so each execution found the files of the last. \
-                 If it made a backup in TMPDIR, that is in the oldest folder {}",
-                std::env::temp_dir().join("interlock-*.kept/1").display()
-            );
-            run.notes.push(Note::about("changed-file", text));
-        }
-
         run.failure = self.failure.or_else(|| plain_failure(run, ended));
         run.checked = self.checked;
         run.bounds = self.bounds;
@@ -146,7 +146,13 @@ impl Transcript {
         }
 
         let Some(end) = &self.end else {
-            return self.verdict_without_end(ended);
+            return match self.halt.clone() {
+                Some(reason) => Verdict::CutOff {
+                    reason: CutReason::Other(reason),
+                    done: None,
+                },
+                None => self.verdict_without_end(ended),
+            };
         };
 
         let has_no_choice = run.has_note(&NoteKind::NoChoice);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
-use super::plain::{PlainRuns, n_tried_in_vain};
+use super::plain::{BuildOrdinary, PlainRuns, n_tried_in_vain};
 use super::{RunEvent, RunOptions, is_wanted, isolation, job};
 use crate::build::instrument::OPTIONS_VARIABLE;
 use crate::discover::{FoundModel, ModelId};
@@ -56,11 +56,13 @@ pub enum ExploreEvent<'a> {
 }
 
 /// Explores the tests of `options.shard`, and returns their results in the order of `tests`.
-/// `options.budget` is the outer limit on the time of each search.
+/// `options.budget` is the outer limit on the time of each search. A test that never passes is also
+/// tried in the user's own build, if `ordinary` makes that.
 pub fn explore(
     tests: &[FoundModel],
     search: &ExploreOptions,
     options: &RunOptions,
+    ordinary: Option<BuildOrdinary<'_>>,
     on_event: &mut dyn FnMut(ExploreEvent<'_>),
 ) -> Vec<TestResult> {
     let mut results = BTreeMap::new();
@@ -113,15 +115,8 @@ pub fn explore(
         }
     });
 
-    // One change of an older file would keep a common run from removing the files of all its tests.
-    let mut companions = Vec::new();
-    for test in tests {
-        let result = results.get(&test.id);
-        if is_wanted(test) && result.is_none_or(|result| result.run.exploration.changed.is_none()) {
-            companions.push(test);
-        }
-    }
-    let mut plain_runs = PlainRuns::new(&companions, options);
+    let selected = Vec::from_iter(tests.iter().filter(|test| is_wanted(test)));
+    let mut plain_runs = PlainRuns::new(&selected, options, ordinary);
     let mut ordered = Vec::new();
     for test in tests {
         if let Some((mut result, n_tried)) = never_passed.remove(&test.id) {

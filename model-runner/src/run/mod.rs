@@ -7,22 +7,24 @@ pub(crate) mod test_run;
 
 mod confirm;
 mod isolation;
-mod journal;
 mod plain;
 mod turns;
 
+use std::io;
 use std::path::PathBuf;
+use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 use std::time::Duration;
 
 use self::isolation::perform;
-use self::journal::Journal;
 use crate::build::BUILD_VARIABLE;
 use crate::build::instrument::OPTIONS_VARIABLE;
 use crate::discover::{FoundModel, ModelId};
 use crate::process::child::{self, Limits, Liveness};
 use crate::process::interrupt::is_interrupted;
+use crate::process::journal::Journal;
+use crate::process::notice::FileNotice;
 use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
 use crate::protocol::verdict::{CutReason, Verdict};
@@ -158,6 +160,21 @@ fn is_wanted(model: &FoundModel) -> bool {
 /// Returns `true` if the test is linked with the scheduler of an instrumented overlay.
 fn is_scheduled(model: &FoundModel) -> bool {
     model.binary.environment.contains_key(OPTIONS_VARIABLE)
+}
+
+/// Gives a journal to the command of a test under the scheduler. Such a test must not run without.
+fn attach_journal(command: &mut Command, test: &FoundModel) -> io::Result<Option<Journal>> {
+    let Some(journals) = &test.binary.journals else {
+        return Ok(None);
+    };
+    Journal::attach(command, journals)
+        .map(Some)
+        .map_err(|error| {
+            let folder = journals.display();
+            io::Error::other(format!(
+                "no copies of files can be kept in {folder}: {error}"
+            ))
+        })
 }
 
 /// Returns the path of a temporary file of this process.
@@ -409,7 +426,10 @@ fn run_one(
         command.env(TRACE_FILE_VARIABLE, &trace_file);
     }
 
-    let journal = is_scheduled(job.model).then(|| Journal::attach(&mut command, options, at));
+    let journal = match attach_journal(&mut command, job.model) {
+        Ok(journal) => journal,
+        Err(error) => return run.cut_off(CutReason::Other(error.to_string())),
+    };
 
     let mut transcript = Transcript::default();
     let liveness = if uses_protocol {
@@ -424,6 +444,9 @@ fn run_one(
         liveness,
         &mut |line| {
             transcript.add_line(&line);
+            if line == Line::Spawning {
+                FileNotice::StartsProgram(job.model.id.path.clone()).tell();
+            }
             if let Line::Progress {
                 bound,
                 executions,
@@ -440,7 +463,8 @@ fn run_one(
         },
     );
     if let Some(journal) = journal {
-        run.notes.extend(journal.clean_up(job.model));
+        let notices = journal.settle(false).notices;
+        run.notes.extend(notices.iter().map(FileNotice::to_note));
     }
     for file in [&file, &trace_file] {
         let _ = std::fs::remove_file(file);

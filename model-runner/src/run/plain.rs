@@ -1,23 +1,48 @@
 //! Runs a test without the scheduler, after it has failed under every schedule. That tells a broken
-//! test from one that needs other tests, and from a fault of the scheduler.
+//! test from one that needs other tests or the user's own build, and from a fault of the scheduler.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::RunOptions;
-use super::journal::Journal;
+use object::{Object, ReadCache};
+
+use super::{RunOptions, attach_journal};
+use crate::build::instrument::OPTIONS_VARIABLE;
 use crate::discover::{FoundModel, LIST_LIMITS};
 use crate::process::child::{self, Ended, Limits, Stop, Termination};
+use crate::process::interrupt::is_interrupted;
+use crate::process::notice::FileNotice;
 use crate::protocol::note::{Note, NoteKind};
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
+
+/// The variable that marks the process of a plain run. Its value is the user's `LD_PRELOAD`
+/// (`scheduler/src/sys/footprint/mod.rs`).
+const PLAIN_VARIABLE: &str = "INTERLOCK_OVERLAY_PLAIN";
+
+/// A function that builds a test's binary as `cargo test` would, and returns its path.
+pub(super) type BuildOrdinary<'a> = &'a dyn Fn(&FoundModel) -> io::Result<PathBuf>;
 
 /// The plain runs of the selected tests. No other test may run beside them.
 pub(super) struct PlainRuns<'a> {
     selected: &'a [&'a FoundModel],
     options: &'a RunOptions,
+    build_ordinary: Option<BuildOrdinary<'a>>,
     /// For each binary, the harness's output for all its selected tests.
     outputs: BTreeMap<PathBuf, String>,
+    /// For each binary, that of the user's own build, if it can be run with a journal.
+    ordinary: BTreeMap<PathBuf, Option<PathBuf>>,
+}
+
+/// The end of a plain run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Plain {
+    Passes,
+    Fails,
+    Hangs,
+    Unknown,
 }
 
 /// Returns the number of schedules that were tried, if the test failed and none passed. A plain
@@ -30,45 +55,122 @@ pub(super) fn n_tried_in_vain(result: &TestResult) -> Option<u64> {
 }
 
 impl<'a> PlainRuns<'a> {
-    pub(super) fn new(selected: &'a [&'a FoundModel], options: &'a RunOptions) -> PlainRuns<'a> {
+    pub(super) fn new(
+        selected: &'a [&'a FoundModel],
+        options: &'a RunOptions,
+        build_ordinary: Option<BuildOrdinary<'a>>,
+    ) -> PlainRuns<'a> {
         PlainRuns {
             selected,
             options,
+            build_ordinary,
             outputs: BTreeMap::new(),
+            ordinary: BTreeMap::new(),
         }
     }
 
     /// Corrects the result of a test that passed under none of `n_tried` schedules.
     pub(super) fn judge(&mut self, test: &FoundModel, result: &mut TestResult, n_tried: u64) {
-        let text = match self.run(test, test.command(), result).ending {
-            Termination::Ended(status) if status.success() => {
-                result.outcome = TestOutcome::NotExplored(Unexplored::FailsOnlyWhenScheduled);
+        let (reason, text) = match self.run_alone(test, result) {
+            Plain::Passes => (
+                Some(Unexplored::FailsOnlyWhenScheduled),
                 format!(
                     "the test passes without the scheduler, but under none of {n_tried} schedules. The cause may be \
-                     the scheduler: its clock is virtual, one thread runs at a time, and the test sees four processors"
-                )
-            }
-            Termination::Ended(_) if self.needs_other_tests(test, result) => {
-                result.outcome = TestOutcome::NotExplored(Unexplored::DependsOnOtherTests);
+                     the scheduler: its clock is virtual, one thread runs at a time, the test sees four processors, \
+                     and its random numbers may be those of an earlier run"
+                ),
+            ),
+            Plain::Fails if self.needs_other_tests(test, result) => (
+                Some(Unexplored::DependsOnOtherTests),
                 "without the scheduler, the test fails by itself and passes after the others of its binary. \
                  Exploring gives each test its own process, so it must do its own set-up"
-                    .to_owned()
-            }
-            Termination::Ended(_) => {
-                "the test fails without the scheduler too, so plain `cargo test` should show it"
-                    .to_owned()
-            }
-            Termination::Stopped(Stop::Silent { after, .. }) => format!(
-                "none of {n_tried} schedules passed, and without the scheduler the test did not end within {after:?}"
+                    .to_owned(),
             ),
-            _ => format!(
-                "none of {n_tried} schedules passed, and a run without the scheduler gave no result"
+            Plain::Unknown => (
+                None,
+                format!("none of {n_tried} schedules passed, and a run without the scheduler gave no result"),
             ),
+            instrumented => self.judge_by_ordinary_build(test, result, instrumented, n_tried),
         };
+        if let Some(reason) = reason {
+            result.outcome = TestOutcome::NotExplored(reason);
+        }
         // That note only guesses the result of a plain run.
         let notes = &mut result.run.notes;
         notes.retain(|note| note.kind != NoteKind::FirstExecution);
         notes.insert(0, Note::about("plain-run", text));
+    }
+
+    /// Returns the note on a test that fails or hangs without the scheduler, and the reason why it is not
+    /// explored if it passes in the user's own build.
+    fn judge_by_ordinary_build(
+        &mut self,
+        test: &FoundModel,
+        result: &mut TestResult,
+        instrumented: Plain,
+        n_tried: u64,
+    ) -> (Option<Unexplored>, String) {
+        let is_optimised = test.binary.is_optimised;
+        let ordinary = self.in_ordinary_build(test);
+        let text = match (
+            ordinary.map(|test| self.run_alone(&test, result)),
+            instrumented,
+        ) {
+            (Some(Plain::Passes), _) => {
+                let difference = match is_optimised {
+                    true => "which is never optimised, whatever the profile says",
+                    false => "which is instrumented and has its own target directory",
+                };
+                let text = format!(
+                    "the test passes in the build of `cargo test`, but not in the tool's, {difference}"
+                );
+                return (
+                    Some(Unexplored::FailsOnlyWhenInstrumented { is_optimised }),
+                    text,
+                );
+            }
+            (Some(Plain::Fails), _) => {
+                "the test fails without the scheduler too, so plain `cargo test` should show it"
+                    .to_owned()
+            }
+            (_, Plain::Fails) => "the test fails without the scheduler too".to_owned(),
+            _ => format!(
+                "none of {n_tried} schedules passed, and without the scheduler the test did not end within {:?}",
+                self.options.silence
+            ),
+        };
+        (None, text)
+    }
+
+    /// Returns a test as it is in the user's own build, with the scheduler's library for the journal.
+    fn in_ordinary_build(&mut self, test: &FoundModel) -> Option<FoundModel> {
+        let build = self.build_ordinary.filter(|_| !is_interrupted())?;
+        // The library must be loaded first, by a name without spaces. An emulator would load it itself.
+        let library = &test.binary.scheduler;
+        let name = library
+            .file_name()?
+            .to_str()
+            .filter(|_| test.binary.runner.is_empty())?;
+        let executable = (self.ordinary.entry(test.binary.executable.clone()))
+            .or_insert_with(|| build(test).ok().filter(|binary| is_dynamic(binary)))
+            .clone()?;
+
+        let mut test = test.clone();
+        let inherited = |name: &str| {
+            let value = test.binary.environment.get(name).cloned();
+            value.or_else(|| std::env::var(name).ok()).into_iter()
+        };
+        let folders = inherited("LD_LIBRARY_PATH").chain([library.parent()?.to_str()?.to_owned()]);
+        let libraries = std::iter::once(name.to_owned()).chain(inherited("LD_PRELOAD"));
+        let variables = [
+            ("LD_LIBRARY_PATH", Vec::from_iter(folders).join(":")),
+            ("LD_PRELOAD", Vec::from_iter(libraries).join(":")),
+        ];
+        test.environment
+            .extend(variables.map(|(name, value)| (name.to_owned(), value)));
+        test.binary.environment.remove(OPTIONS_VARIABLE);
+        test.binary.executable = executable;
+        Some(test)
     }
 
     /// Returns `true` if a test that has failed by itself passes among the selected tests of its
@@ -92,31 +194,67 @@ impl<'a> PlainRuns<'a> {
                 .current_dir(&test.folder)
                 .env("CARGO_MANIFEST_DIR", &test.folder)
                 .env_remove("RUST_TEST_NOCAPTURE");
-            let output = self.run(test, command, result).stdout_text();
-            self.outputs.insert(binary.clone(), output);
+            let output = self
+                .run(test, command, result)
+                .map(|ended| ended.stdout_text());
+            self.outputs
+                .insert(binary.clone(), output.unwrap_or_default());
         }
         if !has_passed(&self.outputs[binary], &test.id.path) {
             return false;
         }
         // A test that is only flaky may pass by itself as well.
-        let again = self.run(test, test.command(), result);
-        matches!(again.ending, Termination::Ended(status) if !status.success())
+        self.run_alone(test, result) == Plain::Fails
     }
 
-    fn run(&self, test: &FoundModel, mut command: Command, result: &mut TestResult) -> Ended {
+    fn run_alone(&self, test: &FoundModel, result: &mut TestResult) -> Plain {
+        match self
+            .run(test, test.command(), result)
+            .map(|ended| ended.ending)
+        {
+            Some(Termination::Ended(status)) if status.success() => Plain::Passes,
+            Some(Termination::Ended(_)) => Plain::Fails,
+            Some(Termination::Stopped(Stop::Silent { .. })) => Plain::Hangs,
+            _ => Plain::Unknown,
+        }
+    }
+
+    /// Runs a command of a test's binary, and undoes its changes. Returns `None` if it could not run to
+    /// its end without a change that cannot be undone.
+    fn run(
+        &self,
+        test: &FoundModel,
+        mut command: Command,
+        result: &mut TestResult,
+    ) -> Option<Ended> {
         let limits = Limits {
             time: self.options.budget,
             silence: self.options.silence,
             memory_bytes: self.options.memory_bytes,
             ..LIST_LIMITS
         };
-        command.env("RUST_BACKTRACE", "0");
-        let journal = Journal::attach(&mut command, self.options, 0);
+        let preload = test.binary.environment.get("LD_PRELOAD").cloned();
+        let preload = preload.or_else(|| std::env::var("LD_PRELOAD").ok());
+        command
+            .env("RUST_BACKTRACE", "0")
+            .env(PLAIN_VARIABLE, preload.unwrap_or_default());
+
+        let journal = attach_journal(&mut command, test).ok()??;
         let ended = child::run_as_group(&mut command, limits);
-        result.run.notes.extend(journal.clean_up(test));
+        let has_passed = matches!(ended.ending, Termination::Ended(status) if status.success());
+        let settled = journal.settle(has_passed);
+        (result.run.notes).extend(settled.notices.iter().map(FileNotice::to_note));
         result.cpu_ms += ended.cpu_ms;
-        ended
+        (!settled.was_stopped).then_some(ended)
     }
+}
+
+/// Returns `true` if a binary is started by the dynamic loader, which can add a library to it.
+fn is_dynamic(binary: &Path) -> bool {
+    let Ok(data) = File::open(binary).map(ReadCache::new) else {
+        return false;
+    };
+    object::File::parse(&data).is_ok_and(|file| file.section_by_name(".interp").is_some())
 }
 
 /// Returns `true` if libtest's output says that a test has passed. A logger may write between the

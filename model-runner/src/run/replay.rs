@@ -16,8 +16,7 @@ use crate::protocol::verdict::{CutReason, Verdict};
 use crate::protocol::{OUT_VARIABLE, REQUEST_VARIABLE, Request, RequestKind};
 use crate::results::model_run::ModelRun;
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
-use crate::run::journal::Journal;
-use crate::run::{RunOptions, replay, scratch_file};
+use crate::run::{RunOptions, attach_journal, replay, scratch_file};
 
 /// The environment variables with a replay's options (`scheduler/src/settings.rs`), and for a run under
 /// a debugger (`scheduler/src/sys/linux/replay.rs`).
@@ -167,14 +166,15 @@ impl Debugger {
 
         // Ctrl-C at gdb's prompt reaches this process too.
         signal_hook::flag::register(SIGINT, Arc::default())?;
-        let journal = Journal::attach(&mut gdb, options, 0);
+        let journal = attach_journal(&mut gdb, test)?;
         let status = gdb.status();
-        let problem = journal.clean_up(test);
+        if let Some(journal) = journal {
+            journal.settle(false);
+        }
         for file in [commands, frames, lines] {
             let _ = std::fs::remove_file(file);
         }
-        status?;
-        problem.map_or(Ok(()), |note| Err(io::Error::other(note.text)))
+        status.map(drop)
     }
 }
 

@@ -35,4 +35,6 @@ pub(crate) struct Instrumented {
     pub(crate) options: String,
     /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
     pub(crate) is_mirrored: bool,
+    /// The directory for the journals of the tests' changes to files. All builds share it.
+    pub(crate) journals: PathBuf,
 }

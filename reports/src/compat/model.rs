@@ -8,7 +8,7 @@ use crate::{Heading, ModelTextStyle, internal};
 /// annotation points to the last step of the failure.
 #[must_use]
 pub fn model_github(report: &ModelReport) -> String {
-    internal::model_github(&report.to_internal())
+    internal::model_github(&report.to_internal(), &|file| Some(file.to_owned()))
 }
 
 /// Renders model results as JSON lines.

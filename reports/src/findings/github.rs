@@ -8,14 +8,9 @@ use crate::findings::coverage_text::{LEVELS, verdict};
 use crate::findings::explanation::plain_explanation;
 use crate::model::junit::details;
 use crate::model::words::{shown, summary};
+use crate::text::annotation::{Annotation, RepositoryPath, annotations, first_place, property};
 use crate::text::place::{Files, format_location};
 use crate::text::visible::visible_line;
-
-/// The maximum number of annotations of one kind per workflow step. GitHub silently drops any more.
-const N_OF_KIND_MAX: usize = 10;
-
-/// The maximum size of a message. GitHub cuts one off after this many characters.
-const N_BYTES_MAX: usize = 4096;
 
 /// Renders findings as annotations, most severe first. If a level has too many, its last annotation
 /// lists the rest.
@@ -23,76 +18,42 @@ const N_BYTES_MAX: usize = 4096;
 pub fn github(report: &Report, files: &dyn Files) -> String {
     let mut text = String::new();
     for (level, kind) in LEVELS.into_iter().zip(["error", "warning", "notice"]) {
-        let all: Vec<&Finding> = report
-            .findings
-            .iter()
-            .filter(|finding| finding.level == level)
-            .collect();
-        let (shown, more) = all.split_at(if all.len() > N_OF_KIND_MAX {
-            N_OF_KIND_MAX - 1
-        } else {
-            all.len()
-        });
-        text.extend(shown.iter().map(|finding| annotation(kind, finding, files)));
-        if !more.is_empty() {
-            let places: Vec<String> = more
-                .iter()
-                .map(|own| {
-                    format!(
-                        "{}: {}",
-                        format_location(own.primary.span, files),
-                        own.lint.id
-                    )
-                })
-                .collect();
-            text += &format!(
-                "::{kind} title={} more {level} findings::{}\n",
-                more.len(),
-                data(&places.join("\n"))
-            );
-        }
+        let findings = report.findings.iter().filter(|own| own.level == level);
+        let all = Vec::from_iter(findings.map(|finding| annotation(finding, files)));
+        text += &annotations(kind, &format!("{level} findings"), &all);
     }
 
     text + &verdict(report) + "\n"
 }
 
 /// Renders an error annotation for each model-checker test with an unexpected result. The
-/// annotation points to the last step of the failure.
+/// annotation points to the failure's last step in the repository.
 #[must_use]
-pub fn model_github(report: &ModelReport) -> String {
-    let mut text = String::new();
+pub fn model_github(report: &ModelReport, path: RepositoryPath<'_>) -> String {
+    let mut all = Vec::new();
     for run in report.runs.iter().filter(|run| run.needs_attention()) {
-        let mut steps = run
-            .failure
-            .iter()
-            .flat_map(|failure| failure.steps.iter().rev());
-        let place = steps.find_map(|step| {
-            Some(format!(
-                "file={},line={},",
-                property(step.file.as_ref()?),
-                step.line?
-            ))
+        let steps = run.failure.iter().flat_map(|failure| &failure.steps);
+        all.push(Annotation {
+            place: first_place(steps.rev().map(|step| (&step.file, step.line)), path),
+            title: run.full_name(),
+            message: format!("{}\n{}", shown(run), details(run)),
+            brief: format!("{}: {}", run.full_name(), shown(run)),
         });
-        let message = data(&format!("{}\n{}", shown(run), details(run)));
-        text += &format!(
-            "::error {}title={}::{message}\n",
-            place.unwrap_or_default(),
-            property(&run.full_name())
-        );
     }
 
-    let problems = report
-        .problems
-        .iter()
-        .chain(report.empty.iter().map(|empty| &empty.cause));
-    text.extend(problems.map(|problem| format!("::error title=models::{}\n", data(problem))));
-    if report.explored_nothing() {
-        text += "::error title=models::no test was explored\n";
-    }
-    text + &visible_line(&summary(report)) + "\n"
+    let causes = report.empty.iter().map(|empty| &empty.cause);
+    let problems = report.problems.iter().chain(causes).map(String::as_str);
+    let nothing = report.explored_nothing().then_some("no test was explored");
+    all.extend(problems.chain(nothing).map(|problem| Annotation {
+        place: String::new(),
+        title: "models".to_owned(),
+        message: problem.to_owned(),
+        brief: problem.to_owned(),
+    }));
+    annotations("error", "errors", &all) + &visible_line(&summary(report)) + "\n"
 }
 
-fn annotation(kind: &str, finding: &Finding, files: &dyn Files) -> String {
+fn annotation(finding: &Finding, files: &dyn Files) -> Annotation {
     let span = finding.primary.span;
     let (file, start, end) = (
         property(files.path(span.file)),
@@ -105,36 +66,13 @@ fn annotation(kind: &str, finding: &Finding, files: &dyn Files) -> String {
     } else {
         String::new()
     };
-    format!(
-        "::{kind} file={file},line={},endLine={}{columns},title={}::{}\n",
-        start.line,
-        end.line,
-        finding.lint.id,
-        data(&plain_explanation(finding, files))
-    )
-}
-
-/// Escapes a message. A long one loses its middle, because the end has the bug and the help.
-pub(crate) fn data(text: &str) -> String {
-    const GAP: &str = "%0A.. shortened to fit an annotation ..%0A";
-    let pieces = Vec::from_iter(text.chars().map(|char| match char {
-        '%' | '\r' | '\n' => format!("%{:02X}", u32::from(char)),
-        _ => visible_line(&char.to_string()),
-    }));
-    let whole = pieces.concat();
-    if whole.len() <= N_BYTES_MAX {
-        return whole;
+    Annotation {
+        place: format!(
+            "file={file},line={},endLine={}{columns},",
+            start.line, end.line
+        ),
+        title: finding.lint.id.to_owned(),
+        message: plain_explanation(finding, files),
+        brief: format!("{}: {}", format_location(span, files), finding.lint.id),
     }
-
-    let fits = |n_bytes: &mut usize, piece: &String| {
-        *n_bytes += piece.len();
-        (*n_bytes <= (N_BYTES_MAX - GAP.len()) / 2).then_some(piece.len())
-    };
-    let n_first: usize = pieces.iter().scan(0, fits).sum();
-    let n_last: usize = pieces.iter().rev().scan(0, fits).sum();
-    [&whole[..n_first], GAP, &whole[whole.len() - n_last..]].concat()
-}
-
-pub(crate) fn property(text: &str) -> String {
-    data(text).replace(':', "%3A").replace(',', "%2C")
 }

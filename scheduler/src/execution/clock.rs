@@ -103,6 +103,12 @@ impl Clock {
         self.timers.push(timer);
     }
 
+    /// Returns the timer of a descriptor, if it is armed.
+    pub(crate) fn timer(&self, descriptor: i32) -> Option<Timer> {
+        let mut timers = self.timers.iter().copied();
+        timers.find(|timer| timer.descriptor == descriptor)
+    }
+
     /// Removes and returns the timer of a descriptor.
     pub(crate) fn disarm(&mut self, descriptor: i32) -> Option<Timer> {
         let index = self

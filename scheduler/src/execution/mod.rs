@@ -9,6 +9,7 @@ mod clock;
 mod cycles;
 mod decisions;
 mod deferred;
+mod entropy;
 mod events;
 mod faults;
 mod frames;
@@ -40,7 +41,6 @@ pub(crate) use threads::{CHOICES_MAX, LONG_CHOICES, Wait, step_if_due, step_outs
 use threads::{Pause, Thread};
 pub(crate) use wall_clock::default_day;
 
-use crate::random::{Random, mix};
 use crate::shared::{Actor, CallName, EventKind, Recording, Seen, Shared, Site, Stop};
 use crate::symbols::Symbols;
 use crate::sys;
@@ -94,8 +94,7 @@ pub(crate) struct Execution {
     pub(crate) clock: Clock,
     run_stack: policy::RunStack,
     sampler: Sampler,
-    /// The random numbers that the test gets from the system.
-    pub(crate) entropy: Random,
+    entropy: entropy::Entropy,
 }
 
 /// Lets the scheduler pick the next thread. Returns when it is the calling thread's turn again.
@@ -131,6 +130,7 @@ impl Execution {
             io_errors: io_errors::IoErrors::default(),
             spawners: spawners::Spawners::default(),
             wall_clock: wall_clock::WallClock::new(shared),
+            entropy: entropy::Entropy::new(shared),
             shared,
             symbols,
             threads: Vec::new(),
@@ -156,7 +156,6 @@ impl Execution {
             clock: Clock::new(plan.seed),
             run_stack: policy::RunStack::new(&plan),
             sampler: Sampler::new(&plan),
-            entropy: Random(mix(plan.seed, 1)),
         };
         execution.choose_code();
         execution.add_thread();

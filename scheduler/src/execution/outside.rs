@@ -127,6 +127,7 @@ impl Execution {
     pub(crate) fn meet_other_process(&mut self) {
         self.saw(Seen::PROCESS);
         self.use_real_date();
+        self.withhold_repeated_numbers();
         self.outside.offset_ns = sys::monotonic_ns().wrapping_sub(self.clock.now_ns);
     }
 

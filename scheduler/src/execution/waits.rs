@@ -100,6 +100,12 @@ impl Execution {
         }
     }
 
+    /// Returns the threads that have ended.
+    pub(crate) fn ended_threads(&self) -> impl Iterator<Item = usize> {
+        (0..self.threads.len())
+            .filter(|thread| matches!(self.threads[*thread].state, State::Finished))
+    }
+
     /// Wakes at most `n` waiters of a futex, and returns their number. The kernel promises no order
     /// (`FUTEX_WAKE` in futex(2)), so the choice among waiters in the code under test is a decision.
     pub(crate) fn wake_futex(&mut self, me: usize, address: usize, n: usize) -> usize {

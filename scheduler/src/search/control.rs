@@ -2,33 +2,15 @@
 //! (`model-runner/src/protocol/exploration.rs`). The *control* of a failure is a schedule that passes.
 
 use super::budget::Budget;
-use super::runs::{Ending, Run, Runs};
+use super::runs::{Ending, Run};
 use super::token::Schedule;
 use super::{Search, failure, protocol};
 use crate::json::json;
 use crate::settings::Explore;
 use crate::shared::Seen;
-use crate::sys;
 
 /// The number of samples in which a control is sought, if the search has seen none.
 const N_SAMPLES: u64 = 31;
-
-impl Runs<'_> {
-    /// Removes the files of the last execution. Ends the process if that has met another test.
-    pub(super) fn clean_up(&mut self) {
-        let aftermath = sys::clean_up();
-        if let Some(resource) = aftermath.collision {
-            let line = json!({"line": "collision", "resource": resource});
-            protocol::write(self.settings, &line);
-            sys::exit(0);
-        }
-        if let Some(path) = aftermath.changed
-            && !std::mem::replace(&mut self.has_changed_files, true)
-        {
-            protocol::write(self.settings, &json!({"line": "changed", "path": path}));
-        }
-    }
-}
 
 impl Search<'_> {
     /// Reports a failure, and then its control.
@@ -43,8 +25,10 @@ impl Search<'_> {
             Some(explore) if !failed.has_cycle() => self.seek_control(explore, failed),
             _ => None,
         };
-        let line = match (&self.runs.control, n_tried) {
-            (Some(control), _) => json!({"line": "control", "token": control.token()}),
+        let line = match (self.runs.control.take(), n_tried) {
+            (Some(control), _) => {
+                json!({"line": "control", "token": self.runs.passing_schedule(&control).token()})
+            }
             (None, Some(n_tried)) => json!({"line": "control", "tried": n_tried}),
             (None, None) => return,
         };

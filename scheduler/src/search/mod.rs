@@ -8,12 +8,14 @@ mod counted;
 mod departure;
 mod failure;
 mod faults;
+mod files;
 mod hang;
 mod hints;
 mod history;
 mod judge;
 mod nearby;
 mod notes;
+mod numbers;
 mod output;
 mod places;
 mod plans;
@@ -56,10 +58,10 @@ enum Halt {
 }
 
 impl Halt {
-    /// Returns the halt of a schedule that has passed before.
+    /// Returns the halt of a schedule that has passed before. With other random numbers, it may truly fail.
     fn after_pass(self) -> Halt {
         match self {
-            Halt::Failed(run) => Halt::FailedAgain(run),
+            Halt::Failed(run) if !run.outcome.has_salted_numbers => Halt::FailedAgain(run),
             other => other,
         }
     }
@@ -137,6 +139,9 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
         None => search.explore(),
     };
     search.runs.totals.work = search.runs.work;
+    if matches!(result, Ok(()) | Err(Halt::Saturated | Halt::PassedOnce(_))) {
+        search.runs.leave_changes();
+    }
     match result {
         Ok(()) | Err(Halt::Saturated) => verdict::passed(&mut search.runs, &search.coverage),
         Err(Halt::PassedOnce(reason)) => verdict::passed_once(&mut search.runs, reason),

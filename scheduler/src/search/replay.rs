@@ -90,11 +90,8 @@ fn parse(token: &str) -> Option<(Schedule, Option<Signature>)> {
 /// Runs the schedule and no other, for a runner that asks whether a failure recurs.
 fn run_exactly(runs: &mut Runs<'_>, schedule: &Schedule) {
     match runs.run(schedule) {
-        None => {
-            // A debugged execution ends here too, and the user may start it again.
-            runs.clean_up();
-            protocol::end(runs, &out_of_time(), &[]);
-        }
+        // A debugged execution ends here too.
+        None => protocol::end(runs, &out_of_time(), &[]),
         Some(run) if run.ending == Ending::Unsupported => unsupported(runs, &run),
         Some(run) if Kind::of(&run).is_none() => {
             protocol::end(runs, &did_not_fail(schedule, &run), &[])

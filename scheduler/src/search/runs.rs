@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::allowance::SOCKET_WAIT_WORK;
 use super::faults::{self, Account, Verdict};
+use super::numbers;
 use super::places::Places;
 use super::protocol;
 use super::steps::Rows;
@@ -12,8 +13,8 @@ use super::verdict::Totals;
 use crate::faults::{FaultPlan, Strike};
 use crate::settings::Settings;
 use crate::shared::{
-    Certainty, DECISIONS_MAX, Decision, Deviation, Imitations, Outcome, Plan, REAL_DAY, Recording,
-    Seen, Stop, Strategy, Tally,
+    Certainty, DECISIONS_MAX, Decision, Deviation, Imitations, Numbers, Outcome, Plan, REAL_DAY,
+    Recording, Seen, Shared, Stop, Strategy, Tally,
 };
 use crate::sys::{ForkServer, Ports, Signal};
 
@@ -36,11 +37,15 @@ pub(super) struct Runs<'a> {
     pub(super) stream: Option<Rows>,
     /// `true` if the test takes locks through more calls than the search can aim at.
     pub(super) has_missed_aims: bool,
-    /// The first schedule that passed without a delay. A delay also helps a test whose only trouble is
+    /// The first execution that passed without a delay. A delay also helps a test whose only trouble is
     /// the virtual clock.
-    pub(super) control: Option<Schedule>,
-    /// `true` once an execution has changed a file that it did not create.
-    pub(super) has_changed_files: bool,
+    pub(super) control: Option<Run>,
+    /// The first schedule that passed, and whose change of an older file was undone.
+    pub(super) changing: Option<Schedule>,
+    /// `true` if the changes of a passing execution stay.
+    pub(super) keeps_changes: bool,
+    /// `true` once the test has failed in another way when it got the same random numbers again.
+    pub(super) has_lasting_names: bool,
     pub(super) faults: Account,
 }
 
@@ -53,6 +58,8 @@ pub(super) struct Run {
     pub(super) ending: Ending,
     pub(super) decisions: Vec<Decision>,
     pub(super) strikes: Vec<Strike>,
+    /// The seed of the new random numbers, if the test got any.
+    pub(super) salt: u64,
     /// The meaning of the ending, if a fault has struck. A recording has none.
     pub(super) verdict: Option<Verdict>,
 }
@@ -93,21 +100,24 @@ impl<'a> Runs<'a> {
             stream: None,
             has_missed_aims: false,
             control: None,
-            has_changed_files: false,
+            changing: None,
+            keeps_changes: false,
+            has_lasting_names: false,
             faults: Account::default(),
         }
     }
 
     /// Runs a schedule. Returns `None` if the budget is spent.
     pub(super) fn run(&mut self, schedule: &Schedule) -> Option<Run> {
-        let mut run = self.execute(schedule, Recording::Off)?;
+        let run = self.execute(schedule, Recording::Off)?;
+        let mut run = self.fix_numbers(run)?;
         if !run.strikes.is_empty() {
             run.verdict = Some(faults::judge(self, &run)?);
         } else if run.ending == Ending::Passed
             && run.outcome.delay_ns == 0
             && self.control.is_none()
         {
-            self.control = Some(run.schedule.clone());
+            self.control = Some(run.clone());
         }
         Some(run)
     }
@@ -182,6 +192,7 @@ impl<'a> Runs<'a> {
         shared.outcome = Outcome::default();
         shared.tally = Tally::ZERO;
         shared.faults.clear();
+        shared.salt = numbers::new_salt();
 
         // An execution that calls no function writes no lines, so that the runner sees it hang.
         let mut n_calls_before = 0;
@@ -196,13 +207,20 @@ impl<'a> Runs<'a> {
             }
             !is_alive || Instant::now() < self.deadline
         })?;
-        self.clean_up();
+        let shared = self.server.shared();
+        let is_whole = status.success() && shared.outcome.stop == Stop::None;
+        let has_passed = ending(&shared.outcome, status) == Ending::Passed;
+        let has_passed = has_passed && shared.faults.strikes.is_empty();
+        let has_changed_file = self.settle_files(has_passed);
         if self.last_progress.elapsed() > Duration::from_millis(500) {
             self.last_progress = Instant::now();
             protocol::progress(self.settings, self.n_executions, self.started);
         }
 
         let shared = self.server.shared();
+        if shared.outcome.starts_again {
+            return self.execute(schedule, recording);
+        }
         self.work += shared.outcome.work();
         if !shared.faults.strikes.is_empty()
             && shared.outcome.stop == Stop::Deadlock
@@ -210,17 +228,38 @@ impl<'a> Runs<'a> {
         {
             self.work += SOCKET_WAIT_WORK;
         }
+        if shared.outcome.has_wrong_date && !is_whole {
+            // All further executions have the real date.
+            return self.execute(schedule, recording);
+        }
+        let run = Run::read(shared, schedule, status);
+        if has_passed && has_changed_file && self.changing.is_none() {
+            self.changing = Some(run.schedule.clone());
+        }
+        Some(run)
+    }
+}
+
+impl Ending {
+    /// Returns `true` if a failure with this ending is that the test never ends.
+    pub(super) fn is_hang(self) -> bool {
+        matches!(self, Ending::Deadlock | Ending::OnlyTimers | Ending::Steps)
+    }
+}
+
+impl Run {
+    /// Reads the execution of `schedule` that has just ended.
+    fn read(shared: &Shared, schedule: &Schedule, status: std::process::ExitStatus) -> Run {
         let decisions = shared.decisions[..shared.outcome.n_decisions].to_vec();
         let deviations = decisions.iter().filter(|decision| !decision.is_default);
         let deviations = deviations.map(|decision| Deviation {
             key: decision.key,
             value: decision.value,
         });
-        if shared.outcome.has_wrong_date && !(status.success() && shared.outcome.stop == Stop::None)
-        {
-            // All further executions have the real date.
-            return self.execute(schedule, recording);
-        }
+        let numbers = match schedule.plan.numbers {
+            Numbers::Any if shared.outcome.has_salted_numbers => Numbers::Fresh,
+            numbers => numbers,
+        };
         let day = if shared.has_real_date {
             REAL_DAY
         } else {
@@ -239,6 +278,7 @@ impl<'a> Runs<'a> {
         // The deviations hold all that the sampler decided, so a replay needs no sampler.
         let plan = Plan {
             imitations,
+            numbers,
             day,
             faults,
             strategy: Strategy::Given,
@@ -248,7 +288,7 @@ impl<'a> Runs<'a> {
             work_max: 0,
             ..schedule.plan
         };
-        Some(Run {
+        Run {
             schedule: Schedule {
                 plan,
                 deviations: deviations.collect(),
@@ -257,19 +297,11 @@ impl<'a> Runs<'a> {
             ending: ending(&shared.outcome, status),
             decisions,
             strikes,
+            salt: shared.salt,
             verdict: None,
-        })
+        }
     }
-}
 
-impl Ending {
-    /// Returns `true` if a failure with this ending is that the test never ends.
-    pub(super) fn is_hang(self) -> bool {
-        matches!(self, Ending::Deadlock | Ending::OnlyTimers | Ending::Steps)
-    }
-}
-
-impl Run {
     /// Returns `true` if the execution ended in a cycle of waits.
     pub(super) fn has_cycle(&self) -> bool {
         self.ending == Ending::Deadlock && self.outcome.cycle != Certainty::None

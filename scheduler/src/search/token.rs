@@ -4,14 +4,16 @@
 //! `u` lifts the limit on steps, and `c` keeps time from speeding up. A further letter names a
 //! policy other than round robin, and a number is the plan's `limit_shift`.
 //!
-//! The seed may be followed by `x`, for the extended imitations, and by a dot and the day of the date,
-//! or `r` for the real one.
+//! The seed may be followed by `x`, for the extended imitations; by `n` for new random numbers, with
+//! their salt if the failure needs it; and by a dot and the day of the date, or `r` for the real one.
 //!
 //! A schedule with faults has a fifth field, `<kinds>[t],<fault>,..`. It has a letter for each kind whose
 //! points count, and `t` if the test tolerates faults. A fault is `<kind><index>.<variant>`.
 
 use crate::faults::{Fault, FaultKind, FaultPlan};
-use crate::shared::{Choice, Deviation, Granularity, Imitations, Key, Plan, Policy, REAL_DAY};
+use crate::shared::{
+    Choice, Deviation, Granularity, Imitations, Key, Numbers, Plan, Policy, REAL_DAY,
+};
 
 const VERSION: &str = "is1";
 const GRANULARITIES: [(Granularity, char); 4] = [
@@ -70,7 +72,7 @@ impl Schedule {
         let limit = if self.plan.is_unlimited { "u" } else { "" };
         let pace = if self.plan.has_steady_clock { "c" } else { "" };
         let order = format_policy_and_shift(&self.plan);
-        let system = format_imitations_and_day(&self.plan);
+        let system = format_surroundings(&self.plan);
         let faults = format_faults(&self.plan.faults);
         format!(
             "{VERSION}:{}{runtime}{limit}{pace}{order}:{seed:x}{system}:{}{faults}",
@@ -99,9 +101,10 @@ impl Schedule {
         else {
             return None;
         };
-        let (seed, imitations, day) = split_imitations_and_day(seed)?;
+        let (seed, imitations, numbers, day) = split_surroundings(seed)?;
         let plan = Plan {
             imitations,
+            numbers,
             day,
             faults,
             seed: u64::from_str_radix(seed, 16).ok()?,
@@ -155,8 +158,13 @@ fn split_policy_and_shift(mode: &str) -> Option<(&str, Policy, u8)> {
     Some((letters, Policy::RoundRobin, shift))
 }
 
-fn format_imitations_and_day(plan: &Plan) -> String {
+fn format_surroundings(plan: &Plan) -> String {
     let mut text = String::from_iter((plan.imitations == Imitations::Extended).then_some('x'));
+    match plan.numbers {
+        Numbers::Any | Numbers::Seeded => {}
+        Numbers::Fresh => text += "n",
+        Numbers::Salted(salt) => text += &format!("n{salt:x}"),
+    }
     if plan.day == REAL_DAY {
         text += ".r";
     } else if plan.day > 0 {
@@ -165,17 +173,22 @@ fn format_imitations_and_day(plan: &Plan) -> String {
     text
 }
 
-/// Returns the digits of a token's seed, and the imitations and the day that follow them.
-fn split_imitations_and_day(seed: &str) -> Option<(&str, Imitations, u16)> {
+/// Returns the digits of a token's seed, and the imitations, numbers and day that follow them.
+fn split_surroundings(seed: &str) -> Option<(&str, Imitations, Numbers, u16)> {
     let (seed, day) = seed.split_once('.').unwrap_or((seed, "0"));
     let day = if day == "r" {
         REAL_DAY
     } else {
         day.parse().ok()?
     };
+    let (seed, numbers) = match seed.split_once('n') {
+        None => (seed, Numbers::Seeded),
+        Some((seed, "")) => (seed, Numbers::Fresh),
+        Some((seed, salt)) => (seed, Numbers::Salted(u64::from_str_radix(salt, 16).ok()?)),
+    };
     Some(match seed.strip_suffix('x') {
-        Some(seed) => (seed, Imitations::Extended, day),
-        None => (seed, Imitations::Basic, day),
+        Some(seed) => (seed, Imitations::Extended, numbers, day),
+        None => (seed, Imitations::Basic, numbers, day),
     })
 }
 
@@ -265,6 +278,7 @@ mod tests {
             let plan = Plan {
                 seed: random.next(),
                 imitations: random.among(&[Imitations::Basic, Imitations::Extended]),
+                numbers: random.among(&[Numbers::Seeded, Numbers::Fresh, Numbers::Salted(0xa7)]),
                 day: random.among(&[0, 20_817, REAL_DAY]),
                 granularity: random.among(&GRANULARITIES).0,
                 is_parallel: random.one_in(2),

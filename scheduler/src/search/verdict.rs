@@ -235,7 +235,8 @@ pub(super) fn cut_off(runs: &mut Runs<'_>, coverage: &Coverage, cut: &Cut) {
 /// Ends a search whose first schedule passed, and then failed.
 pub(super) fn not_repeatable(runs: &Runs<'_>, failure: &str) {
     let cause = format!(
-        "the test passed, and then failed under the same schedule, perhaps over a file that it had left: {failure}"
+        "the test passed, and then failed under the same schedule, perhaps over something that it had left \
+         in another program; its hash keys and its clock repeat, and so do names that are made from them: {failure}"
     );
     protocol::end(
         runs,

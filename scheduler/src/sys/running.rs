@@ -6,6 +6,7 @@
 use std::arch::global_asm;
 use std::cell::UnsafeCell;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::linux::kernel::{self, Turn};
 use super::shadow_stack::ShadowStack;
@@ -20,6 +21,10 @@ unsafe impl Sync for Global {}
 
 static EXECUTION: Global = Global(UnsafeCell::new(None));
 static TURNS: [Turn; THREADS_MAX] = [const { Turn::new() }; THREADS_MAX];
+/// The ids of the kernel threads.
+static IDS: [OnceLock<i32>; THREADS_MAX] = [const { OnceLock::new() }; THREADS_MAX];
+/// `true` for a thread that has ended, and whose kernel thread is to end too.
+static IS_RETIRED: [AtomicBool; THREADS_MAX] = [const { AtomicBool::new(false) }; THREADS_MAX];
 
 // One word per thread: its index plus one while it has the turn and is outside the scheduler, and
 // otherwise zero. Every function call of the test reads it twice. In a shared library,
@@ -94,6 +99,7 @@ pub(crate) fn switch_to(pick: impl FnOnce(&mut Execution, usize) -> usize) {
 /// # Safety
 /// `me` must be the thread's index, and its creator must call `carrier::await_mount` next.
 pub(super) unsafe fn begin_thread(me: usize) {
+    IDS[me].get_or_init(kernel::thread_id);
     if carrier::is_active() {
         // SAFETY: the preconditions are the same.
         unsafe { carrier::mount(me) };
@@ -113,6 +119,21 @@ pub(super) fn use_kernel_threads() {
     }
 }
 
+/// Ends the kernel thread of a thread that has ended, and waits until it is gone.
+///
+/// # Safety
+/// The thread must have ended, and the carrier too.
+pub(super) unsafe fn retire(thread: usize) {
+    if let Some(id) = IDS[thread].get()
+        && !IS_RETIRED[thread].swap(true, Ordering::AcqRel)
+    {
+        TURNS[thread].give();
+        while kernel::has_thread(*id) {
+            kernel::yield_processor();
+        }
+    }
+}
+
 /// Blocks the calling thread until it is picked.
 #[inline]
 fn wait_for_turn(me: usize) {
@@ -121,13 +142,15 @@ fn wait_for_turn(me: usize) {
         replace_index(Some(me));
     } else {
         TURNS[me].wait();
+        if IS_RETIRED[me].load(Ordering::Acquire) {
+            kernel::end_thread();
+        }
         take_turn(me);
     }
 }
 
 /// Sets the calling thread's index, and tells the search which thread to observe.
 fn take_turn(me: usize) {
-    static IDS: [OnceLock<i32>; THREADS_MAX] = [const { OnceLock::new() }; THREADS_MAX];
     let id = *IDS[me].get_or_init(kernel::thread_id);
     replace_index(Some(me));
     with_stale_frames(|execution, _| execution.shared.outcome.running_thread = id);

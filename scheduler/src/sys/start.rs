@@ -21,7 +21,8 @@ static START: unsafe extern "C" fn() = start;
 #[cfg_attr(test, expect(dead_code, reason = "unit tests are not scheduled"))]
 unsafe extern "C" fn start() {
     if !settings::REQUIRED_VARIABLES.into_iter().all(is_set) {
-        return footprint::begin_unscheduled();
+        // SAFETY: there is only one thread.
+        return unsafe { footprint::begin_unscheduled() };
     }
     // SAFETY: there is only one thread.
     let role = unsafe {
@@ -29,7 +30,6 @@ unsafe extern "C" fn start() {
         footprint::before_search();
         fork_server::start()
     };
-    footprint::exempt_temporary_files();
     match role {
         Ok(Role::Execution(shared, symbols)) => {
             let execution = Execution::new(shared, symbols);

@@ -20,6 +20,7 @@ use crate::build::files::digest;
 use crate::build::patches::Profile;
 use crate::build::wrapper::{self, RUSTC};
 use crate::build::{TestBinary, mirror};
+use crate::process::journal;
 use crate::stand_ins::{self, Overlay, OverlayError, OverlayRequest};
 use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
 use crate::suite::instrumented::{Instrumentation, Instrumented};
@@ -29,6 +30,9 @@ use crate::suite::{self, ModelWorkspace, OverlaidFrom, SuiteError, configuration
 
 /// The environment variable with the scheduler's options. Cargo passes it on to the tests.
 pub(crate) const OPTIONS_VARIABLE: &str = "INTERLOCK_OVERLAY";
+
+/// The variable that gives the threads of a test larger stacks (`scheduler/src/sys/hooks/threads.rs`).
+const LARGE_STACKS_VARIABLE: &str = "INTERLOCK_OVERLAY_LARGE_STACKS";
 
 /// An error while preparing an instrumented overlay.
 #[derive(Debug, thiserror::Error)]
@@ -110,10 +114,12 @@ pub fn instrument_in(
 
     let configuration = configuration_at(&workspace.root);
     let users_wrapper = RUSTC.users_program(|key| configured_program(&configuration, key));
+    let journals = workspace.target.join("undo");
     workspace
         .target
         .push(build_folder_name(&workspace.root, &users_wrapper));
     let lock = stand_ins::lock(&workspace.target, waits)?;
+    recover_files(&journals)?;
     let folder = workspace
         .target
         .join("mirrors")
@@ -146,6 +152,7 @@ pub fn instrument_in(
         users_wrapper,
         options: scheduler_options.to_string(),
         is_mirrored: mirrored.is_some(),
+        journals,
     });
     Ok(Overlay {
         workspace,
@@ -159,6 +166,15 @@ pub fn instrument_in(
             .collect(),
         notes,
         lock,
+    })
+}
+
+/// Puts back the files that a killed command has left changed. They may be source files, so this comes
+/// before the build.
+fn recover_files(journals: &Path) -> Result<(), OverlayError> {
+    journal::recover(journals).map_err(|error| OverlayError::File {
+        path: journals.display().to_string(),
+        error,
     })
 }
 
@@ -217,11 +233,23 @@ impl Instrumented {
     }
 
     /// Makes the built tests ready for the scheduler.
-    pub(crate) fn finish(&self, tests: &mut [TestBinary]) -> io::Result<()> {
+    pub(crate) fn finish(
+        &self,
+        tests: &mut [TestBinary],
+        target: &Path,
+        is_optimised: bool,
+    ) -> io::Result<()> {
         for test in tests {
             symbols::list_functions(&test.executable)?;
             test.runner.clone_from(&self.platform.runner);
             test.environment.remove(&self.platform.runner_variable());
+            test.journals = Some(self.journals.clone());
+            test.scheduler = scheduler::library(target, &self.platform);
+            test.is_optimised = is_optimised;
+            // Unoptimised code makes many more copies on the stack.
+            if is_optimised {
+                (test.environment).insert(LARGE_STACKS_VARIABLE.to_owned(), "1".to_owned());
+            }
         }
         Ok(())
     }

@@ -7,16 +7,13 @@ use std::process::Command;
 
 use cargo_metadata::semver::Version;
 
-use crate::build::files::{digest, lock, replace};
+use crate::build::files::{digest, lock, replace, shared_folder};
 use crate::build::{build_in, cargo, use_own_package};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::platform::Platform;
 
 const LIBRARY: &str = "libinterlock_scheduler.so";
-
-/// The environment variable that names another directory for the shared build.
-const CACHE_VARIABLE: &str = "INTERLOCK_SCHEDULER_DIR";
 
 /// The scheduler's `rust-version`.
 const RUST_VERSION: Version = Version::new(1, 88, 0);
@@ -40,9 +37,14 @@ pub(super) fn install(
         replace(&built, &build(cargo, files, platform, &cache)?)?;
     }
     replace(
-        &workspace.target.join(&platform.triple).join(LIBRARY),
+        &library(&workspace.target, platform),
         &std::fs::read(built)?,
     )
+}
+
+/// Returns the place of the library in a target directory.
+pub(super) fn library(target: &Path, platform: &Platform) -> PathBuf {
+    target.join(&platform.triple).join(LIBRARY)
 }
 
 /// Returns `true` if [`install`] will find the library, and need not build it.
@@ -63,21 +65,6 @@ fn built_name(files: &[(String, Vec<u8>)], platform: &Platform) -> String {
         "{}.so",
         digest((files, &platform.compiler, &platform.triple))
     )
-}
-
-fn shared_folder() -> Option<PathBuf> {
-    if let Some(folder) = path_variable(CACHE_VARIABLE) {
-        return std::path::absolute(folder).ok();
-    }
-    let home =
-        path_variable("CARGO_HOME").or_else(|| Some(std::env::home_dir()?.join(".cargo")))?;
-    std::path::absolute(home.join("interlock-scheduler")).ok()
-}
-
-fn path_variable(name: &str) -> Option<PathBuf> {
-    std::env::var_os(name)
-        .filter(|value| !value.is_empty())
-        .map(PathBuf::from)
 }
 
 /// Builds the scheduler with `cargo build`, and returns its library.

@@ -11,7 +11,7 @@ use std::process::Command;
 
 use cargo_metadata::Message;
 
-use crate::build::files::{digest, replace};
+use crate::build::files::{digest, lock, replace, shared_folder};
 use crate::build::patches::Profile;
 use crate::build::wrapper::patch_report::PatchReport;
 use crate::build::wrapper::{self, RUSTC, RUSTDOC, Shim};
@@ -42,10 +42,13 @@ impl RecordedBuild {
         configured: impl Fn(&str) -> Option<PathBuf>,
     ) -> io::Result<RecordedBuild> {
         let wrapper = wrapper::fingerprint(Profile::Record, &RUSTC.users_program(configured));
-        let folder = parent.join(format!("recorded-{}", &digest((runtime, wrapper))[..8]));
-        for (path, bytes) in runtime {
-            replace(&folder.join("runtime").join(path), bytes)?;
-        }
+        let package = match shared_folder().map(|shared| write_runtime(&shared, runtime)) {
+            Some(Ok(package)) => package,
+            _ => write_runtime(parent, runtime)?,
+        };
+        let package = package.to_str().ok_or(io::ErrorKind::InvalidFilename)?;
+        let folder = parent.join(format!("recorded-{}", &digest((package, wrapper))[..8]));
+        replace(&folder.join(wrapper::RUNTIME_FILE), package.as_bytes())?;
 
         let build = RecordedBuild { folder };
         for shim in [RUSTC, RUSTDOC] {
@@ -120,6 +123,19 @@ impl RecordedBuild {
     fn path_of(&self, shim: &Shim) -> PathBuf {
         self.folder.join(format!("{}{EXE_SUFFIX}", shim.name))
     }
+}
+
+/// Writes the runtime's sources below a directory, and returns its package. The wrapper builds it there,
+/// once for each compiler.
+fn write_runtime(parent: &Path, runtime: &[(String, Vec<u8>)]) -> io::Result<PathBuf> {
+    // The variable decides whether the runtime has its unstable features.
+    let name = digest((runtime, std::env::var_os("RUSTC_BOOTSTRAP")));
+    let package = parent.join(format!("recorder-{}/runtime", &name[..8]));
+    let _lock = lock(&package)?;
+    for (path, bytes) in runtime {
+        replace(&package.join(path), bytes)?;
+    }
+    Ok(package)
 }
 
 /// Returns the flag of cargo that sets a key of the table `build`.

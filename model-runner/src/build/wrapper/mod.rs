@@ -29,6 +29,10 @@ use crate::build::patches::{self, LibraryCopy, Patch, Profile};
 /// target directory.
 pub(super) const FOLDER_VARIABLE: &str = "INTERLOCK_INSTRUMENT_IN";
 
+/// The file in a recorded build's target directory that has the path of the runtime's package. A program
+/// knows by it that it is not deployed (`recorder/src/settings.rs`).
+pub(super) const RUNTIME_FILE: &str = "interlock-runtime";
+
 /// A program of the build whose place this command takes.
 pub(super) struct Shim {
     /// The name under which a recorded build starts the command.

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 
-use super::{Compilation, RUSTDOC};
+use super::{Compilation, RUNTIME_FILE, RUSTDOC};
 use crate::build::files::{digest, lock};
 use crate::build::invocation::{Invocation, flag};
 use crate::build::patches::{self, Profile};
@@ -72,7 +72,7 @@ fn build_runtime(rustc: &OsStr, target: Option<&str>, folder: &Path) -> io::Resu
         return Err(io::Error::other(problem));
     }
 
-    let sources = folder.join("runtime/src");
+    let sources = Path::new(&std::fs::read_to_string(folder.join(RUNTIME_FILE))?).join("src");
     let built = sources.join(digest((&version, target)));
     let _lock = lock(&sources)?;
     if !built.exists() {

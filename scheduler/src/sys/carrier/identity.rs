@@ -9,7 +9,7 @@
 
 use std::ffi::{CStr, c_long};
 
-use crate::sys::hooks::Original;
+use crate::sys::hooks::{Original, c_string};
 use crate::sys::linux::kernel::Arguments;
 use crate::sys::linux::{c, memory};
 use crate::sys::running::use_kernel_threads;
@@ -94,11 +94,4 @@ unsafe fn is_about_thread(path: usize) -> bool {
     let path = unsafe { CStr::from_ptr(path as *const _) }.to_bytes();
     let mut parts = path.split(|byte| *byte == b'/');
     parts.any(|part| matches!(part, b"task" | b"thread-self"))
-}
-
-const fn c_string(text: &str) -> &CStr {
-    match CStr::from_bytes_with_nul(text.as_bytes()) {
-        Ok(text) => text,
-        Err(_) => panic!("the text must end in a null byte"),
-    }
 }

@@ -2,10 +2,14 @@
 //! next one.
 
 use std::ffi::c_int;
+use std::sync::atomic::{AtomicI32, Ordering};
 
 use super::c::{O_RDONLY, PR_SET_CHILD_SUBREAPER};
 use super::paths::Descriptor;
 use crate::sys::linux::{c, kernel};
+
+/// The process of the running execution, or 0.
+static EXECUTION: AtomicI32 = AtomicI32::new(0);
 
 /// Makes this process the parent of its orphaned descendants (prctl(2)).
 pub(in crate::sys) fn adopt_orphans() {
@@ -16,10 +20,27 @@ pub(in crate::sys) fn adopt_orphans() {
 /// Waits for an execution, kills all other descendants, and returns the execution's status.
 pub(in crate::sys) fn wait_for(execution: c::pid_t) -> c_int {
     let mut status = 0;
-    // SAFETY: the only pointer is to a local variable. A child keeps its id until it is reaped.
+    EXECUTION.store(execution, Ordering::Release);
+    // SAFETY: the only pointer is to a local variable.
     unsafe {
         // Orphans are reaped at once, since a test may wait for a daemon to vanish.
         while c::waitpid(-1, &raw mut status, 0) != execution {}
+    }
+    EXECUTION.store(0, Ordering::Release);
+    kill_all();
+    status
+}
+
+/// Kills all descendants, and waits until they have ended.
+pub(in crate::sys) fn kill_all() {
+    // SAFETY: the calls take no pointers. A child keeps its id until it is reaped.
+    unsafe {
+        // Not every kernel lists a process's children.
+        let execution = EXECUTION.swap(0, Ordering::AcqRel);
+        if execution != 0 && c::waitpid(execution, std::ptr::null_mut(), c::WNOHANG) == 0 {
+            c::kill(execution, c::SIGKILL);
+            c::waitpid(execution, std::ptr::null_mut(), 0);
+        }
         while c::waitpid(-1, std::ptr::null_mut(), c::WNOHANG) >= 0
             && let Some(orphan) = first_child()
             && c::kill(orphan, c::SIGKILL) == 0
@@ -27,7 +48,6 @@ pub(in crate::sys) fn wait_for(execution: c::pid_t) -> c_int {
             c::waitpid(orphan, std::ptr::null_mut(), 0);
         }
     }
-    status
 }
 
 fn first_child() -> Option<c::pid_t> {

@@ -6,23 +6,26 @@
 //! belong to the search's open file description (fcntl(2)). So they last until the search has cleaned
 //! up after the execution, and end if it is killed.
 //!
+//! An older file is also claimed by its identity, and until the search ends. Two searches that changed
+//! it in turns could each take the other's content for the user's.
+//!
 //! All are read locks, because a second lock of one description would replace its first. Each side
 //! locks its byte before it looks at the other's, so at least one of two rivals sees the other.
 
-use std::ffi::{CStr, c_int, c_short};
+use std::ffi::{CStr, OsStr, c_int, c_short};
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 
-use super::c;
-use super::journal::{self, Event};
-use super::paths::{Descriptor, FileId};
+use super::paths::{Descriptor, Status};
+use super::{c, journal};
 use crate::random::mix;
-use crate::sys::exit;
 use crate::sys::linux::kernel;
+use crate::undo::internal::EntryKind;
 
-/// The lowest descriptor for the file. A test's own descriptors keep the numbers that they have
-/// when it runs alone.
-const DESCRIPTOR_MIN: usize = 255;
+/// The offset at which the bytes of names end, and those of older files begin.
+const FILES_OFFSET: i64 = 1 << 62;
 /// The number of names that an execution claims, since the kernel searches its locks one by one. A
 /// collision over a further name is a failure that does not recur alone.
 const OWNED_MAX: usize = 256;
@@ -34,13 +37,8 @@ static N_OWNED: AtomicUsize = AtomicUsize::new(0);
 
 /// Opens the shared file. Without it, nothing is claimed.
 pub(super) fn open(path: &CStr) {
-    let Ok(file) = Descriptor::open(path, c::O_RDWR) else {
-        return;
-    };
-    let arguments = [file.0, c::F_DUPFD_CLOEXEC as usize, DESCRIPTOR_MIN];
-    // SAFETY: the call takes no pointer.
-    if let Ok(copy) = unsafe { kernel::call(c::SYS_fcntl, arguments) } {
-        FILE.get_or_init(|| copy);
+    if let Ok(file) = Descriptor::open(path, c::O_RDWR).and_then(|file| file.out_of_the_way()) {
+        FILE.get_or_init(|| file);
     }
 }
 
@@ -70,10 +68,18 @@ pub(super) fn share(name: &[u8]) {
     }
 }
 
-/// Gives up all claims.
+/// Claims an older file for the rest of the search, or ends the execution.
+pub(super) fn hold(file: &Status, path: &Path) {
+    // Files that were made together get neighbouring bytes, whose locks the kernel joins.
+    let number = (mix(file.device, 0) >> 4) + (file.file.id.inode & (u64::MAX >> 4));
+    let offset = FILES_OFFSET + number as i64;
+    lock(c::F_OFD_SETLK, c::F_RDLCK, offset, 1);
+    end_if_locked(offset, path.as_os_str().as_bytes());
+}
+
+/// Gives up the claims on names.
 pub(super) fn release() {
-    // A length of zero has no end.
-    lock(c::F_OFD_SETLK, c::F_UNLCK, 0, 0);
+    lock(c::F_OFD_SETLK, c::F_UNLCK, 0, FILES_OFFSET);
 }
 
 fn needs_no_claim(name: &[u8]) -> bool {
@@ -103,11 +109,7 @@ fn offset(name: &[u8]) -> i64 {
 
 fn end_if_locked(offset: i64, name: &[u8]) {
     if lock(c::F_OFD_GETLK, c::F_WRLCK, offset, 1) == Some(c::F_RDLCK) {
-        journal::append(Event::Collided, FileId::default(), name);
-        // The test must get to restore a user's file. Its result is dropped all the same.
-        if !journal::has_changed_older_file() {
-            exit(1);
-        }
+        journal::stop(EntryKind::Collided, OsStr::from_bytes(name).as_ref());
     }
 }
 

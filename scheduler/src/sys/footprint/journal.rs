@@ -1,235 +1,158 @@
-//! The journal of an execution's changes to files, and the removal of the files that it has created.
+//! The writing of the journal (`undo/src`): its entries, copies and stamps.
 //!
-//! The journal is a file, so that it outlives a search that is killed. An entry is the byte of its
-//! [`Event`], a [`FileId`], a name and a null byte.
+//! Each file is opened anew, because a test may close any descriptor.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::{CStr, CString, OsStr, c_int};
-use std::io::IoSlice;
-use std::os::unix::ffi::OsStrExt;
+use std::ffi::{CStr, c_int};
+use std::io::{IoSlice, Write};
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::paths::{At, Descriptor, FileId, Status, is_private};
-use super::{JOURNAL, c};
-use crate::sys::linux::c::{O_APPEND, O_WRONLY, SYS_writev};
-use crate::sys::linux::kernel;
+use super::c;
+use super::paths::{AbsolutePath, At, Descriptor, Status};
+use crate::sys::exit;
+use crate::sys::linux::kernel::{self, Errno, Result};
+use crate::undo::internal::{Entry, EntryKind, FileState, Part, Stamp};
 
-/// The facts about an execution that its journal gives.
-#[derive(Debug, Default)]
-pub(crate) struct Aftermath {
-    /// The port or path at which the execution was stopped, because another test was using it.
-    pub(crate) collision: Option<String>,
-    /// A file that the execution has changed but not created. Nothing was removed then.
-    pub(crate) changed: Option<String>,
+/// The number of bytes that one execution may have copied. Every execution copies them again.
+const COPIED_BYTES_MAX: u64 = 256 << 20;
+
+/// The journal's directory, if this process's calls are watched.
+static FOLDER: OnceLock<&'static CStr> = OnceLock::new();
+static N_COPIES: AtomicU64 = AtomicU64::new(0);
+static N_COPIED_BYTES: AtomicU64 = AtomicU64::new(0);
+
+pub(super) fn open(folder: &'static CStr) {
+    FOLDER.get_or_init(|| folder);
 }
 
-#[derive(Clone, Copy)]
-pub(super) enum Event {
-    Created,
-    /// The file was opened for writing, removed, replaced or given another name.
-    Changed,
-    /// An empty file was opened for writing. A lock file stays empty, and so unchanged.
-    OpenedEmpty,
-    Collided,
-    /// A process was started, whose changes are unknown.
-    Spawned,
+pub(super) fn is_open() -> bool {
+    FOLDER.get().is_some()
 }
 
-const EVENTS: [Event; 5] = [
-    Event::Created,
-    Event::Changed,
-    Event::OpenedEmpty,
-    Event::Collided,
-    Event::Spawned,
-];
-
-static HAS_CHANGED_OLDER_FILE: AtomicBool = AtomicBool::new(false);
-
-/// Returns `true` if this process has changed a file from before the search.
-pub(super) fn has_changed_older_file() -> bool {
-    HAS_CHANGED_OLDER_FILE.load(Ordering::Acquire)
+/// Returns the path of one of the journal's files.
+pub(super) fn path_of(part: Part) -> AbsolutePath {
+    AbsolutePath::join(FOLDER.get().unwrap_or(&c""), part.name())
 }
 
-fn is_older_than(journal: &CStr, [_, _, birth]: FileId) -> bool {
-    let status = At::working_directory(journal.as_ptr() as usize).status(0);
-    status.is_ok_and(
-        |Status {
-             id: [_, _, start], ..
-         }| birth <= start,
-    )
-}
-
-/// Appends an entry, in one write. The journal is opened each time, because a test may close any
-/// descriptor.
-pub(super) fn append(event: Event, id: FileId, name: &[u8]) {
-    let Some(journal) = JOURNAL.get() else {
-        return;
-    };
-    if matches!(event, Event::Changed) && is_older_than(journal, id) {
-        HAS_CHANGED_OLDER_FILE.store(true, Ordering::Release);
-    }
-    let event = [event as u8];
-    let id = id.map(u64::to_ne_bytes);
-    let parts = [&event, id.as_flattened(), name, &[0]].map(IoSlice::new);
-    let written = Descriptor::open(journal, O_WRONLY | O_APPEND).and_then(|file| {
+/// Appends an entry, in one write.
+#[inline(never)]
+pub(super) fn append(entry: &Entry<'_>) -> Result<()> {
+    let file = path_of(Part::Entries)
+        .at()
+        .open(c::O_WRONLY | c::O_APPEND)?;
+    entry.encode(|parts| {
+        let parts = parts.map(IoSlice::new);
         // SAFETY: an `IoSlice` is an `iovec`.
-        unsafe { kernel::call(SYS_writev, [file.0, parts.as_ptr() as usize, parts.len()]) }
-    });
-    if written != Ok(parts.iter().map(|part| part.len()).sum()) {
-        // Nothing may be removed by a journal with a gap. The runner reports its absence.
-        let arguments = [c::AT_FDCWD as usize, journal.as_ptr() as usize];
-        // SAFETY: the path is a C string.
-        let _ = unsafe { kernel::call(c::SYS_unlinkat, arguments) };
-    }
-}
-
-/// Removes the files that the journal's execution has created, and empties the journal.
-///
-/// If the execution has also changed an older file, everything stays. The new files may then hold
-/// the only copy of its data, as after a backup or the compaction of a store. A process that it
-/// has started may have changed any file.
-pub(super) fn roll_back(journal: &CStr) -> Aftermath {
-    let journal = Path::new(OsStr::from_bytes(journal.to_bytes()));
-    let bytes = std::fs::read(journal).unwrap_or_default();
-    let mut aftermath = Aftermath::default();
-    if bytes.is_empty() {
-        return aftermath;
-    }
-
-    let mut created = BTreeSet::new();
-    let mut paths = BTreeSet::new();
-    let mut has_spawned = false;
-    let mut unread = bytes.as_slice();
-    while let Some((event, id, path)) = next_entry(&mut unread) {
-        match event {
-            Event::Collided => aftermath.collision = Some(path.display().to_string()),
-            Event::Spawned => has_spawned = true,
-            Event::Created => {
-                created.insert(id);
-                paths.insert(path);
-            }
-            _ if created.contains(&id) || is_private(path.as_os_str().as_bytes()) => {}
-            Event::OpenedEmpty if status(path, 0).is_some_and(|status| status.is_empty) => {}
-            Event::Changed | Event::OpenedEmpty => {
-                aftermath
-                    .changed
-                    .get_or_insert_with(|| path.display().to_string());
-            }
+        let n_written = unsafe {
+            kernel::call(
+                c::SYS_writev,
+                [file.0, parts.as_ptr() as usize, parts.len()],
+            )
+        }?;
+        match n_written == parts.iter().map(|part| part.len()).sum::<usize>() {
+            true => Ok(()),
+            false => Err(Errno(c::ENOSPC)),
         }
+    })
+}
+
+/// Ends the process, with an entry that gives the reason.
+pub(super) fn stop(kind: EntryKind, subject: &Path) -> ! {
+    let entry = Entry::about(kind, FileState::default(), subject);
+    if append(&entry) == Err(Errno(c::EMFILE)) {
+        drop(Descriptor(0));
+        // The test then fails without a reason, but has harmed no file.
+        let _ = append(&entry);
+    }
+    exit(1)
+}
+
+/// Saves a file before the change `kind`, which is `Writing` or `Removing`. After an error, the change
+/// must not be made; the error is the kind of entry that says why.
+#[inline(never)]
+pub(super) fn save(
+    kind: EntryKind,
+    path: &AbsolutePath,
+    status: &Status,
+) -> std::result::Result<(), EntryKind> {
+    let mut name = [0_u8; 48];
+    let number = N_COPIES.fetch_add(1, Ordering::AcqRel);
+    let mut rest = &mut name[..];
+    write!(rest, "{}-{number}", std::process::id()).expect("two numbers have few digits");
+    let n_unused = rest.len();
+    let mut copy = path_of(Part::Copies);
+    copy.push(&name[..name.len() - n_unused]);
+    if path.is_cut || copy.is_cut {
+        return Err(EntryKind::NotCopied);
     }
 
-    if aftermath.changed.is_none() && !has_spawned && unread.is_empty() {
-        for path in paths {
-            remove(&created, path);
+    let file = status.file;
+    let is_linked = kind == EntryKind::Removing && link(path.at(), copy.at()).is_ok();
+    if file.is_regular() && !is_linked {
+        if N_COPIED_BYTES.fetch_add(file.size, Ordering::AcqRel) + file.size > COPIED_BYTES_MAX {
+            N_COPIED_BYTES.fetch_sub(file.size, Ordering::AcqRel);
+            return Err(EntryKind::TooLarge);
         }
+        copy_content(path.at(), copy.at()).map_err(|_| EntryKind::NotCopied)?;
+    } else if file.is_symlink() && !is_linked {
+        copy_link(path.at(), copy.at()).map_err(|_| EntryKind::NotCopied)?;
     }
-    if std::fs::write(journal, "").is_err() {
-        let _ = std::fs::remove_file(journal);
-    }
-    aftermath
+    let entry = Entry {
+        other: copy.as_path(),
+        ..Entry::about(kind, file, path.as_path())
+    };
+    append(&entry).map_err(|_| EntryKind::NotCopied)
 }
 
-/// Moves back the older files that the journal's execution has left in `temporary`. An execution
-/// that deadlocks or is cut never reaches the code that would.
-pub(super) fn restore_from(journal: &CStr, temporary: &Path) {
-    let bytes = std::fs::read(OsStr::from_bytes(journal.to_bytes())).unwrap_or_default();
-    let mut created = BTreeSet::new();
-    let mut origins = BTreeMap::new();
-    let mut unread = bytes.as_slice();
-    while let Some((event, id, path)) = next_entry(&mut unread) {
-        match event {
-            Event::Created => {
-                created.insert(id);
-            }
-            Event::Changed
-                if !created.contains(&id)
-                    && is_older_than(journal, id)
-                    && !path.starts_with(temporary) =>
-            {
-                origins.entry(id).or_insert(path);
-            }
-            _ => {}
-        }
-    }
-    if !origins.is_empty() {
-        move_back(&origins, temporary);
+/// Notes the state in which the test has left a file. Without its stamp, a file is taken for the user's.
+#[inline(never)]
+pub(super) fn stamp(file: &FileState) {
+    let Stamp { offset, bytes } = Stamp::of(file);
+    if let Ok(stamps) = path_of(Part::Stamps).at().open(c::O_WRONLY) {
+        let arguments = [
+            stamps.0,
+            bytes.as_ptr() as usize,
+            bytes.len(),
+            offset as usize,
+        ];
+        // SAFETY: the buffer is a local variable of this size.
+        let _ = unsafe { kernel::call(c::SYS_pwrite64, arguments) };
     }
 }
 
-/// Returns `true` if the journal's execution may have changed a file that it did not create.
-pub(super) fn may_have_changed_files(journal: &CStr) -> bool {
-    let bytes = std::fs::read(OsStr::from_bytes(journal.to_bytes())).unwrap_or_default();
-    let mut created = BTreeSet::new();
-    let mut unread = bytes.as_slice();
-    while let Some((event, id, _)) = next_entry(&mut unread) {
-        match event {
-            Event::Created => {
-                created.insert(id);
-            }
-            Event::Changed if !created.contains(&id) => return true,
-            Event::Spawned => return true,
-            _ => {}
-        }
-    }
-    false
+fn link(from: At, to: At) -> Result {
+    let arguments = [
+        from.directory as usize,
+        from.address,
+        to.directory as usize,
+        to.address,
+    ];
+    // SAFETY: the kernel checks both addresses.
+    unsafe { kernel::call(c::SYS_linkat, arguments) }
 }
 
-fn move_back(origins: &BTreeMap<FileId, &Path>, directory: &Path) {
-    for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
-        let path = entry.path();
-        let Some(file) = status(&path, c::AT_SYMLINK_NOFOLLOW) else {
-            continue;
-        };
-        if let Some(origin) = origins.get(&file.id) {
-            // A new file in its place may be the only copy of other data, so it is not replaced.
-            let is_taken =
-                status(origin, c::AT_SYMLINK_NOFOLLOW).is_some_and(|other| other.id != file.id);
-            let mut place = origin.as_os_str().to_owned();
-            if is_taken {
-                place.push(format!(".original-{}", file.id[1]));
-            }
-            let _ = std::fs::rename(&path, place);
-        } else if file.kind == c::S_IFDIR {
-            move_back(origins, &path);
-        }
-    }
+fn copy_content(from: At, to: At) -> Result<()> {
+    const NEW: c_int = c::O_WRONLY | c::O_CREAT | c::O_EXCL;
+    let (from, to) = (from.open(c::O_RDONLY)?, to.open(NEW)?);
+    // SAFETY: the only pointer is null.
+    while unsafe {
+        kernel::call(
+            c::SYS_sendfile,
+            [to.0, from.0, 0, COPIED_BYTES_MAX as usize],
+        )
+    }? > 0
+    {}
+    Ok(())
 }
 
-fn next_entry<'a>(unread: &mut &'a [u8]) -> Option<(Event, FileId, &'a Path)> {
-    let (event, mut rest) = unread.split_first()?;
-    let event = *EVENTS.get(usize::from(*event))?;
-    let mut id = FileId::default();
-    for word in &mut id {
-        let (bytes, after) = rest.split_first_chunk()?;
-        *word = u64::from_ne_bytes(*bytes);
-        rest = after;
+#[inline(never)]
+fn copy_link(from: At, to: At) -> Result {
+    let target = AbsolutePath::of_link(from);
+    if target.is_cut {
+        return Err(Errno(c::EINVAL));
     }
-    let name = CStr::from_bytes_until_nul(rest).ok()?.to_bytes();
-    *unread = &rest[name.len() + 1..];
-    Some((event, id, Path::new(OsStr::from_bytes(name))))
-}
-
-/// Removes a file if it is one of `created`. A directory stays if it holds any other file.
-///
-/// Errors are ignored: if a file that stays matters, a schedule that has passed will fail, and the
-/// runner checks for that.
-fn remove(created: &BTreeSet<FileId>, path: &Path) {
-    match status(path, c::AT_SYMLINK_NOFOLLOW).filter(|status| created.contains(&status.id)) {
-        Some(status) if status.kind == c::S_IFDIR => {
-            for entry in std::fs::read_dir(path).into_iter().flatten().flatten() {
-                remove(created, &entry.path());
-            }
-            let _ = std::fs::remove_dir(path);
-        }
-        Some(_) => drop(std::fs::remove_file(path)),
-        None => {}
-    }
-}
-
-fn status(path: &Path, flags: c_int) -> Option<Status> {
-    let path = CString::new(path.as_os_str().as_bytes()).ok()?;
-    At::working_directory(path.as_ptr() as usize)
-        .status(flags)
-        .ok()
+    let arguments = [target.at().address, to.directory as usize, to.address];
+    // SAFETY: the kernel checks both addresses.
+    unsafe { kernel::call(c::SYS_symlinkat, arguments) }
 }

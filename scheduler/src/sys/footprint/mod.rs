@@ -1,50 +1,69 @@
 //! The files, ports and processes that a test uses outside its own process (`docs/isolation.md`).
 //!
-//! An execution [`claims`] each path and port before it uses one, and notes its changes of
-//! files in a [`journal`]. The search then removes what the execution has created.
+//! An execution [`claims`] each path and port before it uses one, and notes its changes of files in a
+//! [`journal`]. These are undone by the search after each execution, by the fork server if the search
+//! is killed, and by the runner if both are.
 //!
 //! The code that runs inside a test takes no step and does not allocate, because either would
 //! change the schedule that a replay token stands for.
 
-mod backups;
 pub(super) mod c;
 pub(super) mod children;
 mod claims;
 pub(super) mod files;
 mod journal;
+mod origins;
 pub(super) mod paths;
 mod sockets;
+pub(super) mod system_calls;
 
-use std::ffi::{CStr, OsStr, c_int, c_long};
+use std::ffi::{CStr, OsStr, c_long};
+use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::sync::OnceLock;
 
-use files::Effect;
-pub(crate) use journal::Aftermath;
-use paths::At;
+use paths::{AbsolutePath, At, Descriptor};
 
-use super::linux::c::{SYS_flock, getenv};
-use super::linux::kernel::{Arguments, Result};
+use super::linux::kernel::{self, Arguments, Result};
+use crate::undo::internal::{Aftermath, Ending, Entry, EntryKind, Journal, Part};
 
-/// The variables of `model-runner/src/run/journal.rs` and `isolation.rs`.
+/// The variables of `model-runner/src/run/journal.rs`, `isolation.rs` and `plain.rs`.
 const JOURNAL_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_JOURNAL";
-const CLEAN_UP_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_CLEAN_UP";
 const CLAIMS_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_CLAIMS";
+const PLAIN_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_PLAIN";
+/// The variable with the protocol's file, and the line by which an execution announces a process.
+const OUT_VARIABLE: &CStr = c"INTERLOCK_MODEL_OUT";
+const SPAWNING_LINE: &str = "{\"line\":\"spawning\"}\n";
 
-/// The path of the journal, if this process's calls are watched.
-static JOURNAL: OnceLock<&'static CStr> = OnceLock::new();
-/// The executions' private `TMPDIR`, which the fork server empties.
-static TEMPORARY: OnceLock<&'static CStr> = OnceLock::new();
+static OUT: OnceLock<&'static CStr> = OnceLock::new();
+/// The descriptor through which the search and the fork server lock the journal's entries.
+static LOCK: OnceLock<usize> = OnceLock::new();
 
-/// Starts a process that has no request: a plain run, a program that a test starts, or the runner's
-/// clean-up after a process that could not do its own.
-pub(super) fn begin_unscheduled() {
-    if variable(CLEAN_UP_VARIABLE).is_some() {
-        clean_up();
-        super::exit(0);
+/// Starts a process that has no request: a plain run, or a program that a test starts.
+///
+/// # Safety
+/// The process must have only one thread.
+pub(super) unsafe fn begin_unscheduled() {
+    extern "C" fn before_fork() {
+        note_spawn();
+    }
+
+    if let Some(preload) = variable(PLAIN_VARIABLE) {
+        end_with_command();
+        // SAFETY: there is only one thread.
+        unsafe {
+            // The runner may have put this library before the user's own.
+            match OsStr::from_bytes(preload.to_bytes()) {
+                preload if preload.is_empty() => std::env::remove_var("LD_PRELOAD"),
+                preload => std::env::set_var("LD_PRELOAD", preload),
+            }
+            std::env::remove_var(OsStr::from_bytes(PLAIN_VARIABLE.to_bytes()));
+        }
     }
     watch();
+    // SAFETY: the handler has the required signature.
+    unsafe { c::pthread_atfork(Some(before_fork), None, None) };
 }
 
 /// Prepares a search, before it forks the server.
@@ -52,52 +71,62 @@ pub(super) fn before_search() {
     if let Some(path) = variable(CLAIMS_VARIABLE) {
         claims::open(path);
     }
+    if let Some(path) = variable(OUT_VARIABLE) {
+        OUT.get_or_init(|| path);
+    }
+    // The runner waits for this lock before it touches the journal.
+    if let Some(Ok(lock)) = lock(Part::Entries).map(|lock| lock?.out_of_the_way()) {
+        LOCK.get_or_init(|| lock);
+    }
+    end_with_command();
 }
 
-/// Notes the private `TMPDIR`, in the search and in each execution.
-pub(super) fn exempt_temporary_files() {
-    if let Some(path) = variable(c"TMPDIR") {
-        TEMPORARY.get_or_init(|| path);
-    }
+/// Tells the journal which directory is the executions' private `TMPDIR`.
+pub(super) fn share_temporary(temporary: &Path) -> io::Result<()> {
+    let Some(journal) = journal() else {
+        return Ok(());
+    };
+    let name = std::ffi::CString::new(temporary.as_os_str().as_bytes())?;
+    // SAFETY: the name is a C string.
+    let real = unsafe { At::working_directory(name.as_ptr() as usize).resolve() };
+    let link = journal.path(Part::Temporary);
+    // A debugger may start the test again.
+    let _ = std::fs::remove_file(&link);
+    std::os::unix::fs::symlink(real.as_path(), link)
 }
 
 /// Watches the calls of this process from now on.
 pub(super) fn watch() {
-    if let Some(path) = variable(JOURNAL_VARIABLE) {
-        JOURNAL.get_or_init(|| path);
+    // A process that the test forks must not keep the runner waiting.
+    drop(LOCK.get().map(|lock| Descriptor(*lock)));
+    if let Some(folder) = variable(JOURNAL_VARIABLE) {
+        journal::open(folder);
+        origins::locate_temporary();
     }
 }
 
-/// Notes that this process starts another.
+/// Notes that this process is about to start another, and has the runner say so.
 pub(super) fn note_spawn() {
-    journal::append(journal::Event::Spawned, paths::FileId::default(), b"");
-}
-
-/// Takes the user's files out of the private `TMPDIR`, before that is emptied.
-fn restore_from(temporary: &Path) {
-    if let Some(journal) = variable(JOURNAL_VARIABLE) {
-        journal::restore_from(journal, temporary);
+    if !journal::is_open() || !origins::note_spawn() {
+        return;
+    }
+    if journal::append(&Entry::new(EntryKind::Spawning)).is_err() {
+        journal::stop(EntryKind::NotCopied, "the files of a program".as_ref());
+    }
+    if let Some(Ok(out)) = (OUT.get()).map(|out| Descriptor::open(out, c::O_WRONLY | c::O_APPEND)) {
+        let line = SPAWNING_LINE;
+        // SAFETY: the buffer is a constant of this size. The search reports a file that it cannot write.
+        let _ = unsafe { kernel::call(c::SYS_write, [out.0, line.as_ptr() as usize, line.len()]) };
     }
 }
 
-/// Saves the user's files and their backups from the private `TMPDIR`, after an execution that has not
-/// passed.
-pub(super) fn rescue_from(temporary: &Path) {
-    restore_from(temporary);
-    if variable(JOURNAL_VARIABLE).is_some_and(journal::may_have_changed_files) {
-        // There is nobody to tell of a failure.
-        let _ = backups::set_aside(temporary);
-    }
-}
-
-/// Removes the files that the last execution has created, and gives up its claims.
-pub(crate) fn clean_up() -> Aftermath {
-    if let Some(temporary) = TEMPORARY.get() {
-        restore_from(Path::new(OsStr::from_bytes(temporary.to_bytes())));
-    }
-    let aftermath = variable(JOURNAL_VARIABLE).map(journal::roll_back);
+/// Undoes or keeps the changes of the last execution, and gives up its claims.
+pub(crate) fn settle(ending: Ending) -> io::Result<Aftermath> {
+    let aftermath = journal()
+        .map(|journal| journal.settle(ending))
+        .transpose()?;
     claims::release();
-    aftermath.unwrap_or_default()
+    Ok(aftermath.unwrap_or_default())
 }
 
 /// Makes a system call through `call`, and notes its effect on files and ports.
@@ -109,37 +138,49 @@ pub(super) unsafe fn around(
     arguments: Arguments,
     call: impl FnOnce() -> Result,
 ) -> Result {
-    if JOURNAL.get().is_none() {
+    if !journal::is_open() {
         return call();
     }
-    let [first, second, third, fourth, ..] = arguments;
-    let effect = match number {
-        #[cfg(target_arch = "x86_64")]
-        c::SYS_open => Effect::of_open(At::working_directory(first), second as c_int),
-        c::SYS_openat => Effect::of_open(At::new(first, second), third as c_int),
-        c::SYS_mkdirat | c::SYS_mknodat => Effect::Creates(At::new(first, second)),
-        c::SYS_symlinkat => Effect::Creates(At::new(second, third)),
-        c::SYS_unlinkat => Effect::Removes(At::new(first, second)),
-        c::SYS_linkat | c::SYS_renameat | c::SYS_renameat2 => Effect::Moves {
-            from: At::new(first, second),
-            to: At::new(third, fourth),
-        },
-        // SAFETY: the caller vouches for the arguments.
-        c::SYS_bind => return unsafe { sockets::bind(arguments, call) },
-        // SAFETY: the caller vouches for the arguments.
-        c::SYS_connect => return unsafe { sockets::connect(arguments, call) },
-        _ if number == SYS_flock => Effect::Locks(first as c_int),
-        _ => return call(),
-    };
-    // SAFETY: the caller vouches for the paths.
-    unsafe { files::with_effect(effect, call) }
+    // SAFETY: the caller vouches for the arguments.
+    unsafe {
+        match number {
+            c::SYS_bind => sockets::bind(arguments, call),
+            c::SYS_connect => sockets::connect(arguments, call),
+            _ => files::with_effect(system_calls::effect_of(number, arguments), call),
+        }
+    }
+}
+
+/// Has this process killed when the command ends, even if that is killed itself (prctl(2)).
+fn end_with_command() {
+    // SAFETY: the call takes no pointer.
+    unsafe { c::prctl(c::PR_SET_PDEATHSIG, c::SIGKILL) };
+    // The command may have ended already.
+    if let Some(Ok(_)) = lock(Part::Owner) {
+        super::exit(1);
+    }
+}
+
+/// Takes a shared lock on a file of the journal, if there is one, without waiting.
+fn lock(part: Part) -> Option<Result<Descriptor>> {
+    let path = AbsolutePath::join(variable(JOURNAL_VARIABLE)?, part.name());
+    Some(path.at().open(c::O_RDONLY).and_then(|file| {
+        // SAFETY: the call takes no pointer.
+        unsafe { kernel::call(c::SYS_flock, [file.0, (c::LOCK_SH | c::LOCK_NB) as usize]) }?;
+        Ok(file)
+    }))
+}
+
+fn journal() -> Option<Journal> {
+    let folder = variable(JOURNAL_VARIABLE)?;
+    Some(Journal::at(OsStr::from_bytes(folder.to_bytes()).as_ref()))
 }
 
 /// Returns a variable of the environment without copying it to the heap.
 fn variable(name: &CStr) -> Option<&'static CStr> {
     // SAFETY: the name is a C string, and the GNU C library never frees a variable's value.
     unsafe {
-        let value = getenv(name.as_ptr());
+        let value = c::getenv(name.as_ptr());
         (!value.is_null()).then(|| CStr::from_ptr(value))
     }
 }

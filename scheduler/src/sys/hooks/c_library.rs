@@ -76,6 +76,7 @@ system_calls! {
     SYS_socket: fn socket(domain: c_int, kind: c_int, protocol: c_int) -> c_int;
     SYS_splice: fn splice(source: c_int, from: *mut i64, target: c_int, to: *mut i64, length: usize, flags: c_uint) -> isize;
     SYS_statx: fn statx(folder: c_int, path: *const c_char, flags: c_int, mask: c_uint, status: *mut statx) -> c_int;
+    SYS_timerfd_gettime: fn timerfd_gettime(timer: c_int, setting: *mut itimerspec) -> c_int;
     SYS_timerfd_settime: fn timerfd_settime(timer: c_int, flags: c_int, new: *const itimerspec, old: *mut itimerspec) -> c_int;
     SYS_wait4: fn waitpid(process: pid_t, status: *mut c_int, options: c_int) -> pid_t;
     SYS_waitid: fn waitid(kind: c_uint, id: c_uint, status: *mut siginfo_t, options: c_int) -> c_int;

@@ -3,15 +3,17 @@
 
 use std::ffi::{CStr, c_char, c_int, c_long, c_uint, c_void};
 
-use super::original::Original;
+use super::original::{Original, c_string};
 use crate::sys::footprint::c;
 use crate::sys::footprint::files::{Effect, with_effect};
 use crate::sys::footprint::paths::At;
+use crate::sys::footprint::system_calls::sets_attributes;
 use crate::sys::linux::c::{sockaddr, socklen_t};
 use crate::sys::linux::kernel::{self, Errno};
 use crate::sys::shims;
 
 type Name = *const c_char;
+type Pointer = *mut c_void;
 
 /// Defines functions that are one system call.
 macro_rules! watch {
@@ -46,29 +48,64 @@ watch! {
     fn unlinkat(folder: c_int, path: Name, flags: c_int) = SYS_unlinkat(folder, path, flags);
 }
 
-/// Opens a stream. The C library's own call of `open` reaches no hook.
-#[unsafe(no_mangle)]
-unsafe extern "C" fn fopen(path: Name, mode: Name) -> *mut c_void {
-    static ORIGINAL: Original = Original::new(c"fopen");
-    // SAFETY: this is the function's type, and the caller vouches for the arguments.
-    unsafe {
-        let original: unsafe extern "C" fn(Name, Name) -> *mut c_void = ORIGINAL.get();
-        let effect = match CStr::from_ptr(mode).to_bytes() {
-            [b'r', rest @ ..] if !rest.contains(&b'+') => Effect::None,
-            _ => Effect::Writes(At::working_directory(path as usize)),
-        };
-        let stream = with_effect(effect, || match original(path, mode) as usize {
-            0 => Err(Errno::last()),
-            stream => Ok(stream),
-        });
-        stream.unwrap_or(0) as *mut c_void
-    }
+/// Defines functions that call their original, whose own system calls reach no hook. `$failure` is the
+/// result after an error.
+macro_rules! watch_original {
+    ($($($name:ident)|+: $parameters:tt -> $result:ty, $failure:expr => $effect:expr;)*) => {
+        $($(watch_original!(@ $name $parameters -> $result, $failure => $effect);)+)*
+    };
+    (@ $name:ident($($parameter:ident: $type:ty),*) -> $result:ty, $failure:expr => $effect:expr) => {
+        #[unsafe(no_mangle)]
+        unsafe extern "C" fn $name($($parameter: $type),*) -> $result {
+            static ORIGINAL: Original = Original::new(c_string(concat!(stringify!($name), "\0")));
+            // SAFETY: the original has this signature, and the caller vouches for the arguments.
+            unsafe {
+                let original = ORIGINAL.get::<unsafe extern "C" fn($($type),*) -> $result>();
+                let result = with_effect($effect, || match original($($parameter),*) {
+                    value if value as usize == $failure => Err(Errno::last()),
+                    value => Ok(value as usize),
+                });
+                result.unwrap_or($failure) as $result
+            }
+        }
+    };
 }
 
-#[unsafe(no_mangle)]
-unsafe extern "C" fn fopen64(path: Name, mode: Name) -> *mut c_void {
-    // SAFETY: the two are one function where offsets have 64 bits.
-    unsafe { fopen(path, mode) }
+// Those that end in `_2` stand for `open` and `openat` in C code with `_FORTIFY_SOURCE`.
+watch_original! {
+    fopen | fopen64: (path: Name, mode: Name) -> Pointer, 0 => opens_stream(path, mode);
+    freopen | freopen64: (path: Name, mode: Name, stream: Pointer) -> Pointer, 0 => opens_stream(path, mode);
+    creat | creat64: (path: Name, mode: c_uint) -> c_int, usize::MAX => Effect::of_open(at(path), c::O_CREAT);
+    __open_2 | __open64_2: (path: Name, flags: c_int) -> c_int, usize::MAX => Effect::of_open(at(path), flags);
+    __openat_2 | __openat64_2: (folder: c_int, path: Name, flags: c_int) -> c_int, usize::MAX => Effect::of_open(At::new(folder as usize, path as usize), flags);
+    truncate | truncate64: (path: Name, length: i64) -> c_int, usize::MAX => Effect::Opens(at(path).following(true));
+    remove: (path: Name) -> c_int, usize::MAX => Effect::Removes(at(path));
+
+    mkstemp | mkstemp64: (pattern: Name) -> c_int, usize::MAX => Effect::CreatesUnique(at(pattern));
+    mkostemp | mkostemp64 | mkstemps | mkstemps64: (pattern: Name, option: c_int) -> c_int, usize::MAX => Effect::CreatesUnique(at(pattern));
+    mkdtemp: (pattern: Name) -> Pointer, 0 => Effect::CreatesUnique(at(pattern));
+
+    chmod: (path: Name, mode: c_uint) -> c_int, usize::MAX => sets_attributes(at(path), 0);
+    chown: (path: Name, user: c_uint, group: c_uint) -> c_int, usize::MAX => sets_attributes(at(path), 0);
+    lchown: (path: Name, user: c_uint, group: c_uint) -> c_int, usize::MAX => Effect::SetsAttributes(at(path));
+    fchmod: (file: c_int, mode: c_uint) -> c_int, usize::MAX => Effect::SetsAttributes(At::descriptor(file as usize));
+    fchown: (file: c_int, user: c_uint, group: c_uint) -> c_int, usize::MAX => Effect::SetsAttributes(At::descriptor(file as usize));
+    fchmodat: (folder: c_int, path: Name, mode: c_uint, flags: c_int) -> c_int, usize::MAX => sets_attributes(At::new(folder as usize, path as usize), flags as usize);
+    fchownat: (folder: c_int, path: Name, user: c_uint, group: c_uint, flags: c_int) -> c_int, usize::MAX => sets_attributes(At::new(folder as usize, path as usize), flags as usize);
+}
+
+fn at(path: Name) -> At {
+    At::working_directory(path as usize)
+}
+
+/// # Safety
+/// The mode must be a C string.
+unsafe fn opens_stream(path: Name, mode: Name) -> Effect {
+    // SAFETY: the caller vouches for the mode.
+    match unsafe { CStr::from_ptr(mode) }.to_bytes() {
+        [b'r', rest @ ..] if !rest.contains(&b'+') => Effect::None,
+        _ => Effect::Opens(at(path).following(true)),
+    }
 }
 
 unsafe fn call<const N: usize>(number: c_long, arguments: [usize; N]) -> c_int {

@@ -48,7 +48,7 @@ fn hide_terminal(execution: &mut Execution, me: usize) -> bool {
     }
     // A seed then gives the test the numbers that it gives with the basic imitations in a terminal.
     for _ in 0..HASH_KEY_BYTES {
-        execution.entropy.next();
+        execution.random_byte(me);
     }
     true
 }

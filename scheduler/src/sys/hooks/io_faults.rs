@@ -4,8 +4,8 @@
 use super::original::Original;
 use crate::sys::io_faults::c::{self, c_char, c_int, c_uint, c_void, iovec};
 use crate::sys::io_faults::inject;
-use crate::sys::linux::kernel;
-use crate::sys::with_stale_frames;
+use crate::sys::linux::kernel::{self, Errno};
+use crate::sys::{footprint, with_stale_frames};
 
 /// Defines functions that can fail as a system call with the same arguments does.
 macro_rules! failing {
@@ -13,17 +13,17 @@ macro_rules! failing {
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($($parameter: $type),*) -> $result {
             static ORIGINAL: Original = Original::new($symbol);
-            // SAFETY: the caller vouches for the arguments.
-            match unsafe { inject(c::$number, kernel::pad([$($parameter as usize),*])) } {
-                Some(Ok(n_bytes)) => return n_bytes as $result,
-                Some(Err(errno)) => {
-                    errno.set_last();
-                    return -1;
-                }
-                None => {}
-            }
+            let arguments = kernel::pad([$($parameter as usize),*]);
             // SAFETY: the original has this signature, and the caller vouches for the arguments.
-            unsafe { ORIGINAL.get::<unsafe extern "C" fn($($type),*) -> $result>()($($parameter),*) }
+            let result = unsafe {
+                footprint::around(c::$number, arguments, || {
+                    inject(c::$number, arguments).unwrap_or_else(|| {
+                        let original = ORIGINAL.get::<unsafe extern "C" fn($($type),*) -> $result>();
+                        usize::try_from(original($($parameter),*)).map_err(|_| Errno::last())
+                    })
+                })
+            };
+            result.inspect_err(|errno| errno.set_last()).map_or(-1, |value| value as $result)
         }
         assert_signature!($name($($type),*) -> $result);
     )*};

@@ -19,9 +19,9 @@ mod traps;
 
 #[cfg(target_arch = "x86_64")]
 pub(super) use calls::{__sanitizer_cov_trace_pc, __tsan_func_entry, __tsan_func_exit};
-#[cfg(target_arch = "x86_64")]
-pub(super) use original::Original;
 pub(super) use original::bind_common_functions;
+#[cfg(target_arch = "x86_64")]
+pub(super) use original::{Original, c_string};
 
 /// On aarch64 nothing is trapped: most kernels lack the means. The compiler wrapper makes `rustix`
 /// call the C library instead.

@@ -74,3 +74,11 @@ pub(crate) fn bind_common_functions() {
         unsafe { function.get::<unsafe extern "C" fn()>() };
     }
 }
+
+/// Returns a text that ends in a null byte as a C string.
+pub(in crate::sys) const fn c_string(text: &str) -> &CStr {
+    match CStr::from_bytes_with_nul(text.as_bytes()) {
+        Ok(text) => text,
+        Err(_) => panic!("the text must end in a null byte"),
+    }
+}

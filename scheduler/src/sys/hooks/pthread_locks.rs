@@ -5,7 +5,7 @@ use super::original::Original;
 use crate::execution::{self, Wait, with};
 use crate::shared::Seen;
 use crate::sys::linux::c::{self, c_int, c_void, pthread_cond_t, pthread_mutex_t, timespec};
-use crate::sys::shims::time::deadline_of_condition;
+use crate::sys::shims::time::{deadline_of_condition, deadline_on_clock};
 
 type Unary = unsafe extern "C" fn(*mut c_void) -> c_int;
 
@@ -22,21 +22,7 @@ pub(super) fn wake(address: usize, n: usize) {
 unsafe extern "C" fn pthread_mutex_lock(mutex: *mut pthread_mutex_t) -> c_int {
     static ORIGINAL: Original = Original::new(c"pthread_mutex_lock");
     // SAFETY: the original has this signature, and the caller vouches for the mutex.
-    unsafe {
-        while is_imitated() {
-            let result = c::pthread_mutex_trylock(mutex);
-            if result != c::EBUSY {
-                return result;
-            }
-            // Only a call that may wait tells the owner of an error-checking mutex `EDEADLK`.
-            let result = c::pthread_mutex_timedlock(mutex, &timespec::PAST);
-            if result != c::ETIMEDOUT {
-                return result;
-            }
-            execution::block(Wait::Futex(mutex as usize), None);
-        }
-        ORIGINAL.get::<Unary>()(mutex)
-    }
+    unsafe { lock(mutex, None).unwrap_or_else(|| ORIGINAL.get::<Unary>()(mutex)) }
 }
 
 /// Defines hooks that call their original, and then wake up to `n` scheduled waiters.
@@ -92,6 +78,69 @@ unsafe extern "C" fn pthread_cond_timedwait(
             None => c::EINVAL,
         }
     }
+}
+
+/// C++ calls this for `condition_variable::wait_for`.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn pthread_cond_clockwait(
+    condition: *mut pthread_cond_t,
+    mutex: *mut pthread_mutex_t,
+    clock: c_int,
+    time: *const timespec,
+) -> c_int {
+    static ORIGINAL: Original = Original::new(c"pthread_cond_clockwait");
+    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    unsafe {
+        if !is_imitated() {
+            let original = ORIGINAL.get::<unsafe extern "C" fn(_, _, _, _) -> c_int>();
+            return original(condition, mutex, clock, time);
+        }
+        match deadline_on_clock(clock, *time) {
+            Some(deadline_ns) => wait(condition, mutex, Some(deadline_ns)),
+            None => c::EINVAL,
+        }
+    }
+}
+
+/// C++ calls this for `timed_mutex::try_lock_for`.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn pthread_mutex_clocklock(
+    mutex: *mut pthread_mutex_t,
+    clock: c_int,
+    time: *const timespec,
+) -> c_int {
+    static ORIGINAL: Original = Original::new(c"pthread_mutex_clocklock");
+    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    unsafe {
+        if is_imitated()
+            && let Some(deadline_ns) = deadline_on_clock(clock, *time)
+            && let Some(result) = lock(mutex, Some(deadline_ns))
+        {
+            return result;
+        }
+        ORIGINAL.get::<unsafe extern "C" fn(_, _, _) -> c_int>()(mutex, clock, time)
+    }
+}
+
+/// Locks a mutex. Returns `None` if the wait cannot be imitated.
+unsafe fn lock(mutex: *mut pthread_mutex_t, deadline_ns: Option<u64>) -> Option<c_int> {
+    while is_imitated() {
+        // SAFETY: the caller vouches for the mutex.
+        let result = unsafe { c::pthread_mutex_trylock(mutex) };
+        if result != c::EBUSY {
+            return Some(result);
+        }
+        // Only a call that may wait tells the owner of an error-checking mutex `EDEADLK`.
+        // SAFETY: as above.
+        let result = unsafe { c::pthread_mutex_timedlock(mutex, &timespec::PAST) };
+        if result != c::ETIMEDOUT {
+            return Some(result);
+        }
+        if !execution::block(Wait::Futex(mutex as usize), deadline_ns) && deadline_ns.is_some() {
+            return Some(result);
+        }
+    }
+    None
 }
 
 unsafe fn wait(

@@ -6,7 +6,7 @@ use crate::execution::{self, Wait, with};
 use crate::shared::Seen;
 use crate::sys::linux::c::{self, c_int, sem_t, timespec};
 use crate::sys::linux::kernel::{Errno, Result};
-use crate::sys::shims::time::deadline_of_condition;
+use crate::sys::shims::time::{deadline_of_condition, deadline_on_clock};
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn sem_post(semaphore: *mut sem_t) -> c_int {
@@ -46,6 +46,27 @@ unsafe extern "C" fn sem_timedwait(semaphore: *mut sem_t, time: *const timespec)
     }
 }
 assert_signature!(sem_timedwait(*mut sem_t, *const timespec) -> c_int);
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn sem_clockwait(
+    semaphore: *mut sem_t,
+    clock: c_int,
+    time: *const timespec,
+) -> c_int {
+    static ORIGINAL: Original = Original::new(c"sem_clockwait");
+    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    unsafe {
+        if !is_private() {
+            return ORIGINAL.get::<unsafe extern "C" fn(_, _, _) -> c_int>()(
+                semaphore, clock, time,
+            );
+        }
+        report(match deadline_on_clock(clock, *time) {
+            Some(deadline_ns) => wait(semaphore, Some(deadline_ns)),
+            None => Err(Errno(c::EINVAL)),
+        })
+    }
+}
 
 /// Returns `true` if only scheduled threads can post to a semaphore.
 fn is_private() -> bool {

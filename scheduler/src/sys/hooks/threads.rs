@@ -10,13 +10,19 @@ use crate::shared::Seen;
 use crate::sys::linux::c::{
     self, cpu_set_t, posix_spawn_file_actions_t, posix_spawnattr_t, pthread_attr_t, pthread_t,
 };
-use crate::sys::{Signal, carrier, running};
+use crate::sys::{Signal, carrier, running, shims};
 
 type StartFunction = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
 
 /// The number of rounds in which the C library runs the destructors of thread-specific values:
 /// `PTHREAD_DESTRUCTOR_ITERATIONS` (pthread_key_create(3p)).
 const DESTRUCTOR_ROUNDS: usize = 4;
+
+/// The variable that is set if the user's profile is optimised (`model-runner/src/build/instrument`).
+/// The test is not, so its threads get this many times the stack that they ask for, up to a limit.
+const LARGE_STACKS_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_LARGE_STACKS";
+const STACK_FACTOR: usize = 16;
+const STACK_BYTES_MAX: usize = 256 << 20;
 
 /// The key of the thread-specific value whose destructor ends a thread.
 static END_KEY: OnceLock<c::pthread_key_t> = OnceLock::new();
@@ -106,11 +112,38 @@ unsafe extern "C" fn pthread_create(
             function,
             argument,
         }));
-        let error = create(handle, attributes, run_thread, start.cast());
+        let error = with_large_stack(attributes.cast_mut(), || {
+            create(handle, attributes, run_thread, start.cast())
+        });
         if error == 0 {
             carrier::await_mount();
         }
         with(|execution, _| execution.started(thread, (error == 0).then(|| *handle)));
+        error
+    }
+}
+
+/// Calls `create` while the attributes ask for a larger stack, if the user's profile is optimised.
+///
+/// # Safety
+/// The attributes must be null, or a local variable of the caller, as those of `std` are.
+unsafe fn with_large_stack(
+    attributes: *mut pthread_attr_t,
+    create: impl FnOnce() -> c_int,
+) -> c_int {
+    let mut size = 0;
+    // SAFETY: the name is a C string, and the caller vouches for the attributes.
+    unsafe {
+        if attributes.is_null()
+            || c::getenv(LARGE_STACKS_VARIABLE.as_ptr()).is_null()
+            || c::pthread_attr_getstacksize(attributes, &raw mut size) != 0
+        {
+            return create();
+        }
+        let larger = size.saturating_mul(STACK_FACTOR).min(STACK_BYTES_MAX);
+        c::pthread_attr_setstacksize(attributes, larger.max(size));
+        let error = create();
+        c::pthread_attr_setstacksize(attributes, size);
         error
     }
 }
@@ -199,11 +232,23 @@ unsafe extern "C" fn pthread_setname_np(handle: pthread_t, name: *const c_char) 
     0
 }
 
+/// Opens a directory. The C library's own call of `openat` reaches no hook.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn opendir(path: *const c_char) -> *mut c_void {
+    static ORIGINAL: Original = Original::new(c"opendir");
+    // SAFETY: the original has this signature, and the caller vouches for the path.
+    unsafe {
+        shims::threads::before_opening(path as usize);
+        ORIGINAL.get::<unsafe extern "C" fn(_) -> *mut c_void>()(path)
+    }
+}
+
 /// Lifts the restrictions of the calling thread that a new process would inherit.
 extern "C" fn prepare_process() {
-    crate::sys::footprint::note_spawn();
     running::use_kernel_threads();
-    if with(|execution, _| execution.start_child()).is_some() {
+    let is_scheduled = with(|execution, _| execution.start_child()).is_some();
+    crate::sys::footprint::note_spawn();
+    if is_scheduled {
         traps::allow_processor_clock();
         // SAFETY: the size is that of the set.
         unsafe { c::sched_setaffinity(0, size_of::<cpu_set_t>(), &cpu_set_t::ALL) };

@@ -8,9 +8,9 @@
 pub(crate) use crate::sys::footprint::c::*;
 
 #[cfg(target_arch = "x86_64")]
-constants! { c_long: SYS_copy_file_range = 326, SYS_fallocate = 285, SYS_lseek = 8, SYS_pwritev = 296 }
+constants! { c_long: SYS_lseek = 8 }
 #[cfg(target_arch = "aarch64")]
-constants! { c_long: SYS_copy_file_range = 285, SYS_fallocate = 47, SYS_lseek = 62, SYS_pwritev = 70 }
+constants! { c_long: SYS_lseek = 62 }
 
 #[cfg(target_arch = "x86_64")]
 constants! { c_int: O_TMPFILE = 0x41_0000 }
@@ -18,7 +18,7 @@ constants! { c_int: O_TMPFILE = 0x41_0000 }
 constants! { c_int: O_TMPFILE = 0x40_4000 }
 
 constants! { c_int:
-    EIO = 5, ENFILE = 23, EMFILE = 24, ENOSPC = 28, ECONNRESET = 104,
+    EIO = 5, ENFILE = 23, ECONNRESET = 104,
     SEEK_SET = 0, SEEK_CUR = 1, SEEK_END = 2,
     SHUT_RDWR = 2, SO_ERROR = 4,
 }

@@ -210,6 +210,8 @@ functions! {
     fn pthread_atfork(before: Callback, in_parent: Callback, in_child: Callback) -> c_int;
     fn pthread_attr_destroy(attributes: *mut pthread_attr_t) -> c_int;
     fn pthread_attr_getstack(attributes: *const pthread_attr_t, start: *mut *mut c_void, size: *mut usize) -> c_int;
+    fn pthread_attr_getstacksize(attributes: *const pthread_attr_t, size: *mut usize) -> c_int;
+    fn pthread_attr_setstacksize(attributes: *mut pthread_attr_t, size: usize) -> c_int;
     fn pthread_getattr_np(thread: pthread_t, attributes: *mut pthread_attr_t) -> c_int;
     fn pthread_key_create(key: *mut pthread_key_t, destructor: Option<unsafe extern "C" fn(*mut c_void)>) -> c_int;
     fn pthread_mutex_timedlock(mutex: *mut pthread_mutex_t, time: *const timespec) -> c_int;

@@ -26,12 +26,16 @@ use crate::sys::linux::c;
 use crate::sys::linux::kernel;
 use crate::sys::linux::replay::{self, EventStream};
 use crate::sys::{hooks, patch};
+use crate::undo::internal::Ending;
 
 /// The number of bytes that are read from the end of an execution's output.
 const OUTPUT_BYTES_MAX: u64 = 4 << 20;
 
 /// The argument with which personality(2) changes nothing.
 const QUERY_PERSONALITY: c::c_ulong = 0xffff_ffff;
+
+/// The signals by which the server learns that the search has ended.
+const ENDING_SIGNALS: [c::c_int; 2] = [c::SIGTERM, c::SIGPIPE];
 
 /// The executions' directory for temporary files. They get the same random numbers, and may be
 /// killed, so it is emptied for each.
@@ -155,6 +159,9 @@ pub(crate) unsafe fn start() -> Result<Role, String> {
         debugged,
     };
     let settings = Settings::from_environment()?;
+    if let Some(temporary) = TEMPORARY.get() {
+        footprint::share_temporary(temporary).map_err(|error| format!("the journal: {error}"))?;
+    }
     server.shared().is_search = settings.token.is_none();
     server
         .introduce(&settings)
@@ -246,7 +253,12 @@ unsafe fn serve(mut socket: UnixStream, output: &File) {
     unsafe {
         // The whole group ends with the search, even if that is killed (prctl(2)).
         c::setpgid(0, 0);
-        c::signal(c::SIGTERM, end_group as extern "C" fn(i32) as usize);
+        let handlers = ENDING_SIGNALS.map(|signal| {
+            (
+                signal,
+                c::signal(signal, end_group as extern "C" fn(i32) as usize),
+            )
+        });
         c::prctl(c::PR_SET_PDEATHSIG, c::SIGTERM);
         children::adopt_orphans();
         // A crash is repeated many times while its schedule is simplified.
@@ -269,7 +281,10 @@ unsafe fn serve(mut socket: UnixStream, output: &File) {
             match c::fork() {
                 ..0 => {}
                 0 => {
-                    c::signal(c::SIGTERM, c::SIG_DFL);
+                    for (signal, handler) in handlers {
+                        c::signal(signal, handler);
+                    }
+                    c::prctl(c::PR_SET_PDEATHSIG, c::SIGKILL);
                     return;
                 }
                 child => status = children::wait_for(child),
@@ -299,19 +314,25 @@ fn await_plan(mut socket: UnixStream, output: &File) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Removes the temporary directory, and kills the server, its execution, and the processes that
-/// executions have left behind. The handler may allocate, because the code that it interrupts never
-/// does.
+/// Kills the execution and the processes that it has left, undoes its changes, and ends the server. The
+/// handler may allocate, because the code that it interrupts never does.
 extern "C" fn end_group(_: i32) {
-    remove_temporary_directory();
+    for signal in ENDING_SIGNALS {
+        // SAFETY: no handler is installed.
+        unsafe { c::signal(signal, c::SIG_IGN) };
+    }
+    children::kill_all();
+    clean_up();
     // SAFETY: the server leads the group of this number, or else there is no such group.
     unsafe { c::kill(-c::getpid(), c::SIGKILL) };
 }
 
-fn remove_temporary_directory() {
-    if let Some(temporary) = TEMPORARY.get() {
-        footprint::rescue_from(temporary);
-        // There is nobody to tell of a failure.
+/// Undoes the changes of an unfinished execution, and removes the temporary directory. After an error,
+/// that may hold older files; the runner tries again, and reports it.
+fn clean_up() {
+    if footprint::settle(Ending::Unfinished).is_ok()
+        && let Some(temporary) = TEMPORARY.get()
+    {
         let _ = std::fs::remove_dir_all(temporary);
     }
 }
@@ -402,7 +423,7 @@ impl ForkServer {
         self.socket.write_all(&[0]).ok()?;
         if let Some(execution) = self.debugged {
             replay::copy_output(&self.output, execution);
-            remove_temporary_directory();
+            clean_up();
             return None;
         }
         let timeout_ms = 500;
@@ -429,11 +450,7 @@ impl ForkServer {
             outcome.stop = Stop::Unsupported;
             outcome.unsupported = call;
         }
-        let status = ExitStatus::from_raw(i32::from_ne_bytes(status));
-        if !status.success() || self.shared().outcome.stop != Stop::None {
-            footprint::rescue_from(TEMPORARY.get()?);
-        }
-        Some(status)
+        Some(ExitStatus::from_raw(i32::from_ne_bytes(status)))
     }
 
     /// Returns the end of the last execution's output.

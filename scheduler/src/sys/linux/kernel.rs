@@ -196,6 +196,28 @@ pub(crate) fn thread_id() -> c::pid_t {
     unsafe { arch::system_call(c::SYS_gettid, Arguments::default()) as c::pid_t }
 }
 
+/// Ends the calling kernel thread at once. The C library is not told, and keeps the thread's memory.
+pub(crate) fn end_thread() -> ! {
+    loop {
+        // SAFETY: the only pointer is null, and the thread's stack stays mapped.
+        unsafe {
+            arch::system_call(c::SYS_set_tid_address, Arguments::default());
+            arch::system_call(c::SYS_exit, Arguments::default());
+        }
+    }
+}
+
+/// Returns `true` if this process has a kernel thread with this id.
+pub(crate) fn has_thread(id: c::pid_t) -> bool {
+    // SAFETY: the call takes no pointer, and signal 0 is not sent.
+    unsafe { call(c::SYS_tgkill, [std::process::id() as usize, id as usize]) }.is_ok()
+}
+
+pub(crate) fn yield_processor() {
+    // SAFETY: the call takes no argument, and cannot fail.
+    unsafe { arch::system_call(c::SYS_sched_yield, Arguments::default()) };
+}
+
 pub(crate) fn monotonic_ns() -> u64 {
     read_clock_ns(c::CLOCK_MONOTONIC)
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::process;
+use super::{process, threads};
 use crate::execution::{step_outside, with};
 use crate::sys::linux::c::{self, c_int, c_long, timespec};
 use crate::sys::linux::kernel::{self, Arguments, Errno, Result};
@@ -69,7 +69,10 @@ pub(super) unsafe fn change(number: c_long, arguments: Arguments) -> Result {
 
 pub(super) unsafe fn openat(arguments: Arguments) -> Result {
     // SAFETY: the caller vouches for the call.
-    let file = unsafe { kernel::call(c::SYS_openat, arguments) }?;
+    let file = unsafe {
+        threads::before_opening(arguments[1]);
+        kernel::call(c::SYS_openat, arguments)
+    }?;
     let flags = arguments[2] as c_int;
     if flags & (c::O_CREAT | c::O_TRUNC) != 0
         && let Some(status) = kernel::status(file as c_int)

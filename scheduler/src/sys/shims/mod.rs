@@ -13,6 +13,7 @@ mod polling;
 mod process;
 mod signals;
 mod sockets;
+pub(super) mod threads;
 pub(super) mod time;
 
 use super::linux::c::{self, c_long};
@@ -60,6 +61,7 @@ unsafe fn dispatch(number: c_long, arguments: Arguments) -> Result {
             c::SYS_clock_gettime => time::clock_gettime(arguments),
             c::SYS_clock_nanosleep => time::clock_nanosleep(arguments),
             c::SYS_nanosleep => time::nanosleep(arguments),
+            c::SYS_timerfd_gettime => time::timerfd_gettime(arguments),
             c::SYS_timerfd_settime => time::timerfd_settime(arguments),
 
             #[cfg(target_arch = "x86_64")]

@@ -32,7 +32,7 @@ pub(super) unsafe fn sched_getaffinity(arguments: Arguments) -> Result {
     }
 }
 
-/// Replaces the kernel's random bytes by ones that the schedule's seed determines.
+/// Replaces the kernel's random bytes by the execution's.
 pub(super) unsafe fn getrandom(arguments: Arguments) -> Result {
     let buffer = arguments[0] as *mut u8;
     // SAFETY: the caller vouches for the call.
@@ -48,7 +48,7 @@ pub(super) unsafe fn getrandom(arguments: Arguments) -> Result {
         }
         for index in 0..n_bytes {
             // SAFETY: the kernel has just written this byte.
-            unsafe { buffer.add(index).write(execution.entropy.next() as u8) };
+            unsafe { buffer.add(index).write(execution.random_byte(me)) };
         }
     });
     Ok(n_bytes)

@@ -11,6 +11,7 @@ use crate::sys::linux::memory;
 const MONOTONIC_START_NS: u64 = 1_000_000 * SECOND_NS;
 /// A reading that no real clock has reached, and that the kernel can still represent.
 const FAR_FUTURE_NS: u64 = 8_000_000_000 * SECOND_NS;
+const VALUE_OFFSET: usize = std::mem::offset_of!(itimerspec, it_value);
 
 pub(super) unsafe fn clock_gettime(arguments: Arguments) -> Result {
     let [clock, reading, ..] = arguments;
@@ -60,7 +61,6 @@ pub(super) unsafe fn clock_nanosleep([clock, flags, time, remainder, ..]: Argume
 
 /// Arms a virtual timer. The real one stays disarmed until the virtual clock makes it expire.
 pub(super) unsafe fn timerfd_settime([descriptor, flags, new, old, ..]: Arguments) -> Result {
-    const VALUE_OFFSET: usize = std::mem::offset_of!(itimerspec, it_value);
     // SAFETY: the kernel would read it too.
     let period_ns = unsafe { memory::read_time_ns(new) }?;
     // SAFETY: as above.
@@ -86,15 +86,31 @@ pub(super) unsafe fn timerfd_settime([descriptor, flags, new, old, ..]: Argument
     }
 
     if old != 0 {
-        let period_ns = previous.map_or(0, |timer| timer.period_ns);
-        let left_ns = previous.map_or(0, |timer| time_until(timer.deadline_ns));
         // SAFETY: the kernel would write there too.
-        unsafe {
-            memory::write_time_ns(old, period_ns)?;
-            memory::write_time_ns(old + VALUE_OFFSET, left_ns)?;
-        }
+        unsafe { write_setting(old, previous) }?;
     }
     Ok(0)
+}
+
+pub(super) unsafe fn timerfd_gettime(arguments: Arguments) -> Result {
+    // SAFETY: the caller vouches for the call.
+    unsafe { kernel::call(c::SYS_timerfd_gettime, arguments) }?;
+    let timer = with(|execution, _| execution.clock.timer(arguments[0] as c_int)).flatten();
+    // SAFETY: the kernel has just written there.
+    unsafe { write_setting(arguments[1], timer) }?;
+    Ok(0)
+}
+
+/// Stores the `itimerspec` of a timer, or of one that is disarmed.
+unsafe fn write_setting(address: usize, timer: Option<Timer>) -> Result<()> {
+    let period_ns = timer.map_or(0, |timer| timer.period_ns);
+    // Zero would mean that the timer is disarmed.
+    let left_ns = timer.map_or(0, |timer| time_until(timer.deadline_ns).max(1));
+    // SAFETY: the caller vouches for the address.
+    unsafe {
+        memory::write_time_ns(address, period_ns)?;
+        memory::write_time_ns(address + VALUE_OFFSET, left_ns)
+    }
 }
 
 /// Returns the clock of a timer descriptor. No call tells it, but the time that is left until an
@@ -153,6 +169,13 @@ pub(in crate::sys) fn deadline_of_condition(mut time: timespec) -> Option<u64> {
     time.tv_sec = time.tv_sec.max(0);
     let reading_ns = time.to_ns()?;
     Some(deadline_at(clock_of_reading(reading_ns), reading_ns))
+}
+
+/// Like [`deadline_of_condition`], for a wait that names its clock. Only two clocks are valid.
+pub(in crate::sys) fn deadline_on_clock(clock: c_int, mut time: timespec) -> Option<u64> {
+    time.tv_sec = time.tv_sec.max(0);
+    let reading_ns = time.to_ns().filter(|_| is_always_supported(clock))?;
+    Some(deadline_at(clock, reading_ns))
 }
 
 pub(super) fn has_passed(deadline_ns: Option<u64>) -> bool {

@@ -1,0 +1,48 @@
+//! The fate of an execution's changes to files. Each execution finds the files that the first one found,
+//! and a search that passes leaves them as one run of `cargo test` would.
+
+use super::protocol;
+use super::runs::Runs;
+use crate::json::json;
+use crate::shared::Recording;
+use crate::sys;
+use crate::undo::internal::{Ending, EntryKind};
+
+impl Runs<'_> {
+    /// Undoes or keeps the changes of the last execution, and returns `true` if an older file was put
+    /// back. Ends the process if the execution was stopped before a change.
+    pub(super) fn settle_files(&mut self, has_passed: bool) -> bool {
+        let ending = match (has_passed, self.keeps_changes) {
+            (true, true) => Ending::PassedLast,
+            (true, false) => Ending::Passed,
+            (false, _) => Ending::Unfinished,
+        };
+        let line = match sys::settle(ending) {
+            Ok(aftermath) => match aftermath.stop {
+                None => return aftermath.restored.is_some(),
+                Some((EntryKind::Collided, resource)) => {
+                    json!({"line": "collision", "resource": resource.display().to_string()})
+                }
+                Some((kind, path)) => json!({
+                    "line": "unsaved", "path": path.display().to_string(),
+                    "too_large": kind == EntryKind::TooLarge,
+                }),
+            },
+            Err(error) => json!({"line": "journal", "error": error.to_string()}),
+        };
+        protocol::write(self.settings, &line);
+        sys::exit(0)
+    }
+
+    /// Repeats an execution that has passed and changed an older file, such as a snapshot, and lets its
+    /// changes stay. It does not count.
+    pub(super) fn leave_changes(&mut self) {
+        if let Some(schedule) = self.changing.take() {
+            let work = self.work;
+            self.keeps_changes = true;
+            self.execute(&schedule, Recording::Off);
+            self.keeps_changes = false;
+            self.work = work;
+        }
+    }
+}

@@ -1,0 +1,286 @@
+//! Tests that exploring leaves the user's files as `cargo test` would. The tests that it explores are
+//! generated: each changes a folder of its own, and ends in some way at some point.
+
+mod scripts;
+mod tree;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+use serde_json::Value;
+
+use self::scripts::{End, Script};
+use self::tree::{Tree, plant};
+use super::harness::{Run, Scratch, command, interlock_with};
+
+/// The tests that are written by hand.
+const CASES: &str = include_str!("../../fixtures/isolation/src/files.rs");
+const PATIENCE: Duration = Duration::from_secs(600);
+
+/// A package with the generated tests.
+struct Subject {
+    scratch: Scratch,
+    scripts: Vec<Script>,
+}
+
+/// The checks share one build, and must not run at once.
+#[test]
+fn the_users_files_survive() {
+    let is_full = std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full");
+    let mut random = SmallRng::seed_from_u64(77);
+    let subject = Subject::new(scripts::draw(&mut random, if is_full { 400 } else { 30 }));
+
+    subject.check_endings();
+    subject.check_signals(&mut random, if is_full { 60 } else { 6 });
+    subject.check_next_start_after_a_kill();
+    subject.check_what_cannot_be_kept();
+
+    // On another file system, a removed file can be neither linked nor moved.
+    let journals = tempfile::tempdir_in("/dev/shm").unwrap();
+    let link = subject.path("target/interlock/undo");
+    std::fs::remove_dir_all(&link).unwrap();
+    std::os::unix::fs::symlink(journals.path(), link).unwrap();
+    subject.check_endings();
+    subject.check_signals(&mut random, if is_full { 60 } else { 3 });
+}
+
+impl Subject {
+    fn new(scripts: Vec<Script>) -> Subject {
+        let scratch = Scratch::new("explore-files");
+        let tests = String::from_iter(scripts.iter().map(Script::source));
+        scratch.package(&format!("{CASES}\n{tests}"));
+        std::fs::create_dir(scratch.0.join("tmp")).unwrap();
+        Subject { scratch, scripts }
+    }
+
+    /// After failures, hangs, cuts and faults each folder is as it was. A test that passes has changed
+    /// it once.
+    fn check_endings(&self) {
+        let mut expected = Vec::new();
+        for script in &self.scripts {
+            let folder = self.path("data").join(&script.name);
+            plant(&folder);
+            if script.end == End::Passes {
+                let elsewhere = self.path("plain");
+                plant(&elsewhere.join("data").join(&script.name));
+                self.run_plainly(&script.name, &elsewhere);
+                expected.push(Tree::of(&elsewhere.join("data").join(&script.name)));
+            } else {
+                expected.push(Tree::of(&folder));
+            }
+        }
+
+        let run = self.explore("script_ --faults=io --executions=8 --steps=200000 --format=json");
+        let lines = run
+            .out
+            .lines()
+            .map(|line| serde_json::from_str(line).unwrap());
+        let results =
+            BTreeMap::from_iter(lines.map(|line: Value| (line["path"].to_string(), line)));
+        let mut n_faults = 0;
+        for (script, expected) in self.scripts.iter().zip(expected) {
+            let result = &results[&format!("{:?}", script.name)];
+            assert_eq!(result["outcome"], script.end.outcome(), "{result}");
+            n_faults += usize::from(
+                result["fault_search"]["executions"].as_u64() > Some(0) && result["outcome"] == "ok",
+            );
+            let mut found = Tree::of(&self.path("data").join(&script.name));
+            if script.end == End::Passes {
+                found.forget_times_like(&expected);
+            }
+            assert_eq!(found, expected, "{}\n{}", script.source(), run.err);
+        }
+        assert!(n_faults > 0);
+        assert!(!run.err.contains("put back"), "{}", run.err);
+        assert_eq!(self.path("tmp").read_dir().unwrap().count(), 0);
+    }
+
+    /// A signal at any moment ends all the command's processes, and the folder is as it was.
+    fn check_signals(&self, random: &mut SmallRng, n_rounds: usize) {
+        let folder = self.path("data/restless");
+        plant(&folder);
+        let before = Tree::of(&folder);
+        for round in 0..n_rounds {
+            let mut child = self.start("restless --executions=100000000");
+            wait_until(|| !folder.join("a").exists());
+            let processes = descendants(child.id());
+            std::thread::sleep(Duration::from_micros(random.gen_range(0..20_000)));
+            // A terminal signals the whole group.
+            let (signal, target) = [("INT", "-"), ("KILL", ""), ("KILL", "-")][round % 3];
+            signal_to(signal, &[format!("{target}{}", child.id())]);
+            child.wait().unwrap();
+            if signal == "KILL" {
+                wait_until(|| !processes.iter().any(|process| is_alive(*process)));
+            }
+            assert_eq!(Tree::of(&folder), before, "round {round}");
+        }
+    }
+
+    /// If nothing is left to put the files back, the next command does. It spares the user's edits.
+    fn check_next_start_after_a_kill(&self) {
+        let folder = self.path("data/stays");
+        for is_edited in [false, true] {
+            plant(&folder);
+            let before = Tree::of(&folder);
+            let mut child = self.start("stays_changed --steps=9000000000000");
+            wait_until(|| folder.join("done").exists());
+            let mut processes = descendants(child.id());
+            processes.push(child.id());
+            let ids = Vec::from_iter(processes.iter().map(u32::to_string));
+            signal_to("STOP", &ids);
+            signal_to("KILL", &ids);
+            child.wait().unwrap();
+            wait_until(|| !processes.iter().any(|process| is_alive(*process)));
+            assert_ne!(Tree::of(&folder), before);
+
+            if !is_edited {
+                self.explore("--no-run").assert_exit(0, "are put back");
+                assert_eq!(Tree::of(&folder), before);
+                continue;
+            }
+            for name in ["a", "b", "new"] {
+                std::fs::write(folder.join(name), "the user's later work").unwrap();
+            }
+            let run = self.explore("--no-run");
+            for name in ["a", "b", "new"] {
+                assert_eq!(
+                    self.scratch.read(&format!("data/stays/{name}")),
+                    "the user's later work"
+                );
+            }
+            let copies = run
+                .err
+                .lines()
+                .filter_map(|line| line.split_once("the test is in "));
+            let mut old =
+                Vec::from_iter(copies.map(|(_, copy)| std::fs::read_to_string(copy).unwrap()));
+            old.sort();
+            assert_eq!(old, ["text of a", "text of b"], "{}", run.err);
+            assert_eq!(self.scratch.read("data/stays/d/c"), "text of d/c");
+        }
+    }
+
+    fn check_what_cannot_be_kept(&self) {
+        let large = std::fs::File::create(self.path("large")).unwrap();
+        large.set_len(1 << 30).unwrap();
+        self.explore("truncates_a_large_file")
+            .assert_exit(4, "large, which is too large to copy");
+        assert_eq!(large.metadata().unwrap().len(), 1 << 30);
+
+        self.scratch.write("lent", "the only copy");
+        let run = self.explore("lends_a_file_to_a_program");
+        run.assert_exit(
+            1,
+            "warning: `lends_a_file_to_a_program` starts another program",
+        );
+        let (_, kept) = run.err.split_once("are kept in ").unwrap();
+        let copy = Path::new(kept.lines().next().unwrap()).join("1/lent");
+        assert_eq!(std::fs::read_to_string(copy).unwrap(), "the only copy");
+        std::fs::remove_dir_all(self.path("tmp")).unwrap();
+        std::fs::create_dir(self.path("tmp")).unwrap();
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.scratch.0.join(name)
+    }
+
+    fn explore(&self, arguments: &str) -> Run {
+        let line = format!("test --explore {arguments}");
+        let variables = [
+            ("TMPDIR", self.path("tmp")),
+            ("CARGO_TARGET_DIR", self.path("target")),
+        ];
+        let variables = variables
+            .each_ref()
+            .map(|(name, path)| (*name, path.as_path()));
+        interlock_with(
+            &self.scratch.0,
+            &variables,
+            &Vec::from_iter(line.split(' ')),
+        )
+    }
+
+    fn start(&self, arguments: &str) -> Child {
+        let mut command = command();
+        std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        command
+            .args(format!("test --explore {arguments}").split(' '))
+            .current_dir(&self.scratch.0)
+            .env("TMPDIR", self.path("tmp"))
+            .env("CARGO_TARGET_DIR", self.path("target"))
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap()
+    }
+
+    /// Runs a test without the tool, on the files in `folder`.
+    fn run_plainly(&self, name: &str, folder: &Path) {
+        let binary = self.path("plain-tests");
+        if !binary.exists() {
+            let mut rustc = Command::new("rustc");
+            rustc
+                .args(["--test", "--edition=2021", "src/lib.rs", "-o"])
+                .arg(&binary);
+            assert!(
+                rustc
+                    .current_dir(&self.scratch.0)
+                    .status()
+                    .unwrap()
+                    .success()
+            );
+        }
+        let temporary = tempfile::tempdir_in(&self.scratch.0).unwrap();
+        let mut test = Command::new(binary);
+        test.args(["--exact", name])
+            .current_dir(folder)
+            .env("TMPDIR", temporary.path());
+        assert!(test.output().unwrap().status.success());
+    }
+}
+
+fn wait_until(condition: impl Fn() -> bool) {
+    let start = Instant::now();
+    while !condition() {
+        assert!(start.elapsed() < PATIENCE);
+        std::thread::sleep(Duration::from_micros(200));
+    }
+}
+
+fn signal_to(signal: &str, targets: &[String]) {
+    let script = format!("kill -s {signal} -- {}", targets.join(" "));
+    assert!(
+        Command::new("sh")
+            .args(["-c", &script])
+            .status()
+            .unwrap()
+            .success()
+    );
+}
+
+/// Returns the state and the parent of a process (proc(5)).
+fn status(process: u32) -> Option<(String, u32)> {
+    let line = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    let mut fields = line.rsplit_once(") ")?.1.split(' ');
+    Some((fields.next()?.to_owned(), fields.next()?.parse().ok()?))
+}
+
+fn is_alive(process: u32) -> bool {
+    status(process).is_some_and(|(state, _)| state != "Z")
+}
+
+fn descendants(ancestor: u32) -> Vec<u32> {
+    let names = std::fs::read_dir("/proc").unwrap().flatten();
+    let all = names.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    let parents =
+        BTreeMap::from_iter(all.filter_map(|process| Some((process, status(process)?.1))));
+    let has_ancestor = |process: &u32| {
+        std::iter::successors(parents.get(process), |parent| parents.get(parent))
+            .any(|own| *own == ancestor)
+    };
+    parents.keys().copied().filter(has_ancestor).collect()
+}

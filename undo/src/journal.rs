@@ -1,0 +1,263 @@
+//! The directory of a journal, and the decision whether an execution's changes stay.
+
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+
+use super::entry::{Entry, EntryKind, FileState};
+use super::files;
+use super::rollback::Rollback;
+
+/// The number of executions of one search whose temporary files are kept. A failure is repeated
+/// hundreds of times.
+const N_TEMPORARY_KEPT_MAX: usize = 8;
+
+/// The journal of a process that runs a test, once or many times.
+#[derive(Clone, Debug)]
+pub struct Journal {
+    folder: PathBuf,
+}
+
+/// A file in a journal's directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Part {
+    /// The entries of one execution. A search locks it while it or its executions live.
+    Entries,
+    /// An empty file, which the command locks while it lives.
+    Owner,
+    /// The directory of the copies.
+    Copies,
+    /// The slots of [`Stamp`](super::stamps::Stamp).
+    Stamps,
+    /// A symbolic link to the executions' private `TMPDIR`, if they have one.
+    Temporary,
+    /// The list of [`KeptFile`]s.
+    Kept,
+}
+
+/// The way in which an execution has ended, which decides about its changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// It has passed, without a fault. Its changes are undone, so that the next one finds the same
+    /// files. If it has started a process, they stay: only a part of them is known.
+    Passed,
+    /// It has passed, and stands for the one run of `cargo test`. Its changes stay.
+    PassedLast,
+    /// It has just failed, had a fault or been stopped. Its changes are undone.
+    Unfinished,
+    /// It was killed with its command, and the user may have worked on the files since. Its changes are
+    /// undone where a file is still as it left it.
+    Abandoned,
+}
+
+/// The facts about an execution that its journal gives.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Aftermath {
+    /// The entry at which the test was stopped, if it is `Collided`, `TooLarge` or `NotCopied`.
+    pub stop: Option<(EntryKind, PathBuf)>,
+    /// A file from before the execution that was put back.
+    pub restored: Option<PathBuf>,
+}
+
+/// A file that was saved from a rollback, and that the user must be told about.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KeptFile {
+    /// An older file could not be put back.
+    Older {
+        /// The file's own path.
+        path: PathBuf,
+        /// The place of its old content.
+        copy: PathBuf,
+    },
+    /// An unknown file had taken the place of an older one.
+    InTheWay {
+        /// The older file's path.
+        path: PathBuf,
+        /// The new place of the unknown file.
+        copy: PathBuf,
+    },
+    /// The temporary files of an unfinished execution that had started a process. They may be the only
+    /// copy of a file which that process has changed.
+    Temporary {
+        /// Their directory.
+        copy: PathBuf,
+    },
+}
+
+impl Part {
+    /// Returns the file's name.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Part::Entries => "entries",
+            Part::Owner => "owner",
+            Part::Copies => "copies",
+            Part::Stamps => "stamps",
+            Part::Temporary => "temporary",
+            Part::Kept => "kept",
+        }
+    }
+}
+
+impl Journal {
+    /// Returns the journal in a directory.
+    #[must_use]
+    pub fn at(folder: &Path) -> Journal {
+        Journal {
+            folder: folder.to_owned(),
+        }
+    }
+
+    /// Creates an empty journal, which only the user can read.
+    ///
+    /// # Errors
+    /// The directory exists, or cannot be written.
+    pub fn create(folder: &Path) -> io::Result<Journal> {
+        DirBuilder::new().mode(0o700).create(folder)?;
+        let journal = Journal::at(folder);
+        fs::create_dir(journal.path(Part::Copies))?;
+        for part in [Part::Owner, Part::Stamps, Part::Kept, Part::Entries] {
+            File::create_new(journal.path(part))?;
+        }
+        Ok(journal)
+    }
+
+    /// Returns the journal's directory.
+    #[must_use]
+    pub fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    /// Returns the path of one of the journal's files.
+    #[must_use]
+    pub fn path(&self, part: Part) -> PathBuf {
+        self.folder.join(part.name())
+    }
+
+    /// Undoes or keeps the changes of an execution whose processes have ended, and empties the journal.
+    ///
+    /// # Errors
+    /// The journal cannot be read or written. It stays as it is then, with its copies.
+    pub fn settle(&self, ending: Ending) -> io::Result<Aftermath> {
+        let bytes = fs::read(self.path(Part::Entries))?;
+        if bytes.is_empty() {
+            return Ok(Aftermath::default());
+        }
+        let mut unread = bytes.as_slice();
+        let entries = Vec::from_iter(std::iter::from_fn(|| Entry::decode(&mut unread)));
+        let log = File::options()
+            .append(true)
+            .open(self.path(Part::Entries))?;
+        // A process that is killed may write half an entry, and makes no change after it.
+        log.set_len((bytes.len() - unread.len()) as u64)?;
+
+        let stop = entries.iter().find_map(|entry| match entry.kind {
+            EntryKind::Collided | EntryKind::TooLarge | EntryKind::NotCopied => {
+                Some((entry.kind, entry.path.to_owned()))
+            }
+            _ => None,
+        });
+        let has_spawned = (entries.iter()).any(|entry| entry.kind == EntryKind::Spawning);
+        let stays = match ending {
+            Ending::Passed => has_spawned && stop.is_none(),
+            Ending::PassedLast => stop.is_none(),
+            Ending::Unfinished | Ending::Abandoned => false,
+        };
+        let mut restored = None;
+        if !stays {
+            restored = Rollback::new(self, &log, ending, has_spawned).run(&entries)?;
+            if has_spawned {
+                self.keep_temporary_files()?;
+            }
+        }
+
+        log.set_len(0)?;
+        for copy in fs::read_dir(self.path(Part::Copies))? {
+            fs::remove_file(copy?.path())?;
+        }
+        Ok(Aftermath { stop, restored })
+    }
+
+    /// Returns the files that the rollbacks so far have saved.
+    ///
+    /// # Errors
+    /// Their list cannot be read.
+    pub fn kept_files(&self) -> io::Result<Vec<KeptFile>> {
+        let bytes = fs::read(self.path(Part::Kept))?;
+        let mut unread = bytes.as_slice();
+        let entries = std::iter::from_fn(|| Entry::decode(&mut unread));
+        Ok(Vec::from_iter(entries.map(|entry| {
+            let (path, copy) = (entry.path.to_owned(), entry.other.to_owned());
+            match entry.kind {
+                EntryKind::Stranded => KeptFile::Older { path, copy },
+                EntryKind::Spawning => KeptFile::Temporary { copy },
+                _ => KeptFile::InTheWay { path, copy },
+            }
+        })))
+    }
+
+    /// Returns the executions' private `TMPDIR`.
+    pub(super) fn temporary(&self) -> Option<PathBuf> {
+        self.path(Part::Temporary).read_link().ok()
+    }
+
+    /// Moves a file into a new directory beside the journal, under the name that it has in `path`.
+    pub(super) fn set_aside(&self, file: &Path, path: &Path) -> io::Result<PathBuf> {
+        let place = new_numbered_directory(&self.folder.with_file_name("kept"))?
+            .join(path.file_name().unwrap_or_default());
+        files::move_to(file, &place)?;
+        Ok(place)
+    }
+
+    /// Adds a file to the list. It is stored as an entry, whose kind is the cause.
+    pub(super) fn note_kept(&self, kept: &KeptFile) -> io::Result<()> {
+        let (kind, path, copy) = match kept {
+            KeptFile::Older { path, copy } => (EntryKind::Stranded, path.as_path(), copy),
+            KeptFile::InTheWay { path, copy } => (EntryKind::Created, path.as_path(), copy),
+            KeptFile::Temporary { copy } => (EntryKind::Spawning, Path::new(""), copy),
+        };
+        let entry = Entry {
+            other: copy,
+            ..Entry::about(kind, FileState::default(), path)
+        };
+        let mut list = File::options().append(true).open(self.path(Part::Kept))?;
+        list.write_all(&entry.encode(|parts| parts.concat()))
+    }
+
+    fn keep_temporary_files(&self) -> io::Result<()> {
+        let Some(temporary) = self.temporary() else {
+            return Ok(());
+        };
+        let names = fs::read_dir(&temporary).into_iter().flatten().flatten();
+        let names = Vec::from_iter(names.map(|entry| entry.file_name()));
+        let kept = temporary.with_extension("kept");
+        if names.is_empty() || kept.join(N_TEMPORARY_KEPT_MAX.to_string()).exists() {
+            return Ok(());
+        }
+
+        let is_first = !kept.exists();
+        let place = new_numbered_directory(&kept)?;
+        if is_first {
+            self.note_kept(&KeptFile::Temporary { copy: kept })?;
+        }
+        for name in names {
+            fs::rename(temporary.join(&name), place.join(&name))?;
+        }
+        Ok(())
+    }
+}
+
+/// Creates the directory in `parent` whose name is the lowest free number.
+fn new_numbered_directory(parent: &Path) -> io::Result<PathBuf> {
+    let mut builder = DirBuilder::new();
+    builder.mode(0o700).recursive(true).create(parent)?;
+    let mut number = 1_u64;
+    loop {
+        let directory = parent.join(number.to_string());
+        match fs::create_dir(&directory) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
+            result => return result.map(|()| directory),
+        }
+    }
+}
