@@ -17,6 +17,7 @@ use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::{ErrorClass, WriteError};
 use crate::disk::{Disk, Space, Vfs, sync_folder};
 use crate::events::{Event, Events};
+use crate::folder::holdings;
 use crate::peer::{CatchupAnswer, PeerFrame, PeerNetwork};
 use crate::raft::{Network, Reactions, Salvage, salvage};
 use crate::settings::Settings;
@@ -143,7 +144,7 @@ impl Context {
     /// Returns the path of a raft group's tombstone, an on-disk marker that records that the group
     /// was removed from this server or renamed.
     pub fn group_tombstone(&self, group: &GroupName) -> PathBuf {
-        self.settings.folder.join("ended").join(group.as_str())
+        holdings::tombstone(&self.settings.folder, group)
     }
 
     /// Returns the path of a tombstone (an on-disk marker). It records that this server has stopped
@@ -179,22 +180,20 @@ impl Context {
     pub async fn salvage_log(&self, group: &GroupName) -> Result<Option<Salvage>, WriteError> {
         let (tombstone, folder) = (self.group_tombstone(group), self.group_folder(group));
         let (ended, left) = (tombstone.clone(), folder.clone());
-        let has_ended = self.disk.run(&tombstone, move |vfs| {
-            let has_ended = vfs.exists(&ended);
-            if has_ended && vfs.exists(&left) {
-                // The log is obsolete. If the removal fails, it is retried at the next start.
-                vfs.remove_folder(&left)?;
+        let is_live = self.disk.run(&tombstone, move |vfs| {
+            // If the removal of an obsolete log fails, it is retried at the next start.
+            if vfs.exists(&ended)
+                && vfs.exists(&left)
+                && let Err(error) = vfs.remove_folder(&left)
+            {
+                tracing::warn!("the obsolete log {} stays: {error}", left.display());
             }
-            Ok(has_ended)
+            holdings::is_live_log(vfs, &left)
         });
-        match has_ended.await {
-            Ok(false) => salvage(&self.disk, &folder).await,
-            Ok(true) => Ok(None),
-            Err(error) => {
-                let error: std::io::Error = error;
-                tracing::warn!("the log of group {group} stays: {error}");
-                Ok(None)
-            }
+        match is_live.await {
+            Ok(true) => salvage(&self.disk, &folder).await,
+            Ok(false) => Ok(None),
+            Err(error) => Err(WriteError::io("list", &folder, &error)),
         }
     }
 
@@ -216,7 +215,7 @@ impl Context {
 
     /// Returns the directory of a raft group.
     pub fn group_folder(&self, group: &GroupName) -> PathBuf {
-        self.settings.folder.join("groups").join(group.as_str())
+        holdings::log_folder(&self.settings.folder, group)
     }
 
     /// The former name of [`Self::report_fatal_error`].

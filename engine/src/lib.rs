@@ -22,7 +22,8 @@
 //! - `raft` has one *driver* task and one log per group. All groups share the `peer` transport.
 //! - `heartbeat` and `liveness.rs` detect silent servers and groups.
 //! - `store` holds a stream's messages. All writes go through `disk`.
-//! - `folder` locks and identifies the data directory, and keeps what was set aside.
+//! - `folder` locks and identifies the data directory, and keeps what was set aside. Its `holdings`
+//!   say which files hold acknowledged data.
 //! - `core` holds the state machines. It uses no clock, disk, thread or randomness.
 
 // Deny shadowing by unrelated values, and `Result` or `Option` on functions that cannot fail. Tests

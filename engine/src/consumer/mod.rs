@@ -49,6 +49,7 @@ use crate::core::write_error::WriteError;
 use crate::disk::Open;
 use crate::engine::{Engine, Foundation};
 use crate::events::Event;
+use crate::folder::holdings;
 use crate::member::Member;
 use crate::store::StoreError;
 use crate::stream::Stream;
@@ -57,11 +58,7 @@ pub(crate) use fetch::Sent;
 
 /// Returns the directory in which an unreplicated consumer stores its state.
 pub fn folder(context: &Context, assignment: &ConsumerAssignment) -> PathBuf {
-    let name = format!(
-        "{}-{}-{}",
-        assignment.stream, assignment.config.name, assignment.created_ns
-    );
-    context.settings.folder.join("consumers").join(name)
+    holdings::state_folder(&context.settings.folder, assignment)
 }
 
 /// The result of applying a proposal that this server made.

@@ -53,6 +53,11 @@ impl RaftGroup {
         self.peers.contains(&server)
     }
 
+    /// Iterates over the group's names, oldest first.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &GroupName> {
+        self.predecessors.iter().chain([&self.name])
+    }
+
     /// Returns the servers that hold a replica once a pending move is complete. Earlier releases
     /// let an operator name a server twice.
     pub(crate) fn wanted(&self) -> Vec<ServerId> {

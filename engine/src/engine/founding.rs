@@ -135,7 +135,7 @@ impl Engine {
 
     /// Returns `true` if this server has the group's log, under its current or an earlier name.
     pub(super) async fn has_log(&self, group: &RaftGroup) -> Result<bool, WriteError> {
-        let names = group.predecessors.iter().chain([&group.name]);
+        let names = group.names();
         let places: Vec<_> = names.map(|name| self.context.group_folder(name)).collect();
         let folder = self.context.group_folder(&group.name);
         let looking = self.context.disk.run(&folder, move |vfs| {

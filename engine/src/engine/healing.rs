@@ -17,6 +17,7 @@ use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::WriteError;
 use crate::disk::{Vfs, sync_folder};
 use crate::events::Event;
+use crate::folder::holdings::Holdings;
 use crate::folder::{ACCEPT_LOSS, Reason, UNCERTAIN, list, set_aside};
 use crate::raft::{RejoinOptions, mark_rejoining};
 use crate::stream::Stream;
@@ -149,7 +150,7 @@ impl Engine {
     /// Returns `true` if this server has run a member of `group` and no longer has its log.
     pub(super) async fn has_lost_log(&self, group: &RaftGroup) -> Result<bool, WriteError> {
         let mut was_held = false;
-        for name in group.predecessors.iter().chain([&group.name]) {
+        for name in group.names() {
             was_held |= self.exists(self.held_marker(name)).await;
         }
         Ok(was_held
@@ -212,20 +213,34 @@ impl Engine {
         Ok(!self.exists(store.to_owned()).await)
     }
 
+    async fn has_kept_log(&self, holdings: Holdings) -> Result<bool, WriteError> {
+        let root = self.context.settings.folder.clone();
+        let looking = move |vfs: &dyn Vfs, _root: &Path| Ok(holdings.kept_log(vfs)?.is_some());
+        self.on_disk("list", root, looking).await
+    }
+
+    /// Returns the directories that may hold a replica's acknowledged data.
+    async fn paths_with_data(&self, holdings: Holdings) -> Result<Vec<PathBuf>, WriteError> {
+        let root = self.context.settings.folder.clone();
+        let looking = move |vfs: &dyn Vfs, _root: &Path| holdings.with_data(vfs);
+        self.on_disk("list", root, looking).await
+    }
+
     /// Fails if this server has held the only copy of a stream, and that copy is gone.
     async fn ensure_store_exists(&self, stream: &StreamAssignment) -> Result<(), WriteError> {
         let (context, group) = (&self.context, &stream.group);
         let Some(sole) = group.lone_log(self.me()) else {
             return Ok(());
         };
-        let store = crate::stream::folder(context, stream);
+        let holdings = Holdings::of_stream(&context.settings.folder, self.me(), stream);
+        let store = holdings.state.clone();
         let has_ended =
             group.is_replicated() && self.exists(context.group_tombstone(&group.name)).await;
         let is_lost = !has_ended
             && self.node(&group.name).is_none()
             && self.exists(self.held_marker(sole)).await
             && self.is_gone(&store, sole).await?
-            && !self.exists(context.group_folder(sole)).await;
+            && !self.has_kept_log(holdings).await?;
         if !is_lost {
             return Ok(());
         }
@@ -248,10 +263,15 @@ impl Engine {
             .assigned_stream(name)
             .into_iter()
             .flat_map(|assigned| assigned.consumers.into_values());
-        let paths = consumers.map(|consumer| crate::consumer::folder(&self.context, &consumer));
+        let mut paths = Vec::new();
+        for consumer in consumers {
+            let holdings =
+                Holdings::of_consumer(&self.context.settings.folder, self.me(), &consumer);
+            paths.extend(self.paths_with_data(holdings).await?);
+        }
 
         tracing::warn!("stream {name} is lost: it and its consumers start again at sequence 1");
-        self.move_aside(paths.collect()).await.map(|_kept| ())
+        self.move_aside(paths).await.map(|_kept| ())
     }
 
     /// Sets aside what is left of a replica, so that it rejoins its group with an empty log. The

@@ -15,9 +15,8 @@ use crate::core::meta::{AssignedStream, Assignments, MetaChange, decode};
 use crate::core::names::{GroupName, ServerId, refuse_name};
 use crate::core::write_error::WriteError;
 use crate::disk::{Open, Vfs};
-use crate::folder::{
-    ASSIGNMENTS, Reason, SetAside, bring_back, list, log_of, name_of, remove_if_empty,
-};
+use crate::folder::holdings::{Holdings, log_of};
+use crate::folder::{ASSIGNMENTS, Reason, SetAside, bring_back, name_of, remove_if_empty};
 
 /// The maximum time to wait for the cluster to accept an assignment.
 const ASSIGN_LIMIT: Duration = Duration::from_secs(8);
@@ -57,9 +56,8 @@ impl Engine {
 
         let (old, new) = (name.to_owned(), new_name.to_owned());
         let renaming = self.on_disk("rename in", kept.folder, move |vfs, folder| {
-            let logs = list(vfs, &folder.join("groups"))?;
-            if let Some(log) = log_of(&old, &logs) {
-                vfs.rename(log, &log.with_file_name(format!("S-{new}-{created_ns:x}")))?;
+            if let Some(log) = log_of(vfs, folder, &old)? {
+                vfs.rename(&log, &log.with_file_name(format!("S-{new}-{created_ns:x}")))?;
             }
             let store = |stream: &str| {
                 folder
@@ -142,13 +140,11 @@ impl Engine {
         name: &str,
         created_ns: u64,
     ) -> Result<AssignedStream, WriteError> {
-        let reading = self.on_disk("read", kept.folder.clone(), |vfs, folder| {
-            Ok((
-                read_assignments(vfs, folder),
-                list(vfs, &folder.join("groups"))?,
-            ))
+        let stream = name.to_owned();
+        let reading = self.on_disk("read", kept.folder.clone(), move |vfs, folder| {
+            Ok((read_assignments(vfs, folder), log_of(vfs, folder, &stream)?))
         });
-        let (listed, logs) = reading.await?;
+        let (listed, log) = reading.await?;
 
         let known = listed
             .stream(name)
@@ -158,10 +154,10 @@ impl Engine {
         }
 
         // With the name of its old group, the stream applies that group's log when it opens.
-        let log = log_of(name, &logs)
-            .filter(|_| kept.reason == Reason::Orphaned)
-            .map(|log| GroupName::new(name_of(log)));
-        let group = log.unwrap_or_else(|| self.new_group_name("S", name));
+        let group = match log.filter(|_| kept.reason == Reason::Orphaned) {
+            Some(old) => GroupName::new(name_of(&old)),
+            None => self.new_group_name("S", name),
+        };
         let store = kept
             .folder
             .join("streams")
@@ -220,16 +216,14 @@ impl Engine {
     }
 
     async fn move_back(&self, kept: SetAside, stream: &AssignedStream) -> Result<(), WriteError> {
-        let (context, root) = (&self.context, self.context.settings.folder.clone());
-        let mut places = vec![context.group_folder(&stream.assignment.group.name)];
-        places.extend(
-            stream
-                .consumers
-                .values()
-                .map(|consumer| crate::consumer::folder(context, consumer)),
-        );
+        let (root, me) = (self.context.settings.folder.clone(), self.me());
+        let consumers = stream.consumers.values();
         // The store moves last, so that an interrupted recovery can be repeated.
-        places.push(crate::stream::folder(context, &stream.assignment));
+        let places: Vec<_> = consumers
+            .map(|consumer| Holdings::of_consumer(&root, me, consumer))
+            .chain([Holdings::of_stream(&root, me, &stream.assignment)])
+            .flat_map(Holdings::places)
+            .collect();
 
         let moving = move |vfs: &dyn Vfs, home: &Path| {
             for place in places

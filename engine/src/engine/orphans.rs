@@ -16,6 +16,7 @@ use crate::core::names::GroupName;
 use crate::core::write_error::WriteError;
 use crate::disk::Vfs;
 use crate::events::Event;
+use crate::folder::holdings::Holdings;
 use crate::folder::{Reason, SetAside, list, list_set_aside, name_of, set_aside};
 
 /// The delay between the end of recovery and the search for unused directories.
@@ -59,7 +60,7 @@ impl Engine {
 
         // Read the assignments after listing: a directory in use was assigned before it was
         // created, so it is never missed.
-        let kept = self.referenced_paths();
+        let kept = self.referenced_paths().await?;
         let released = self.state.read().released.clone().unwrap_or_default();
         let is_released = |path: &PathBuf| {
             let name = name_of(path);
@@ -100,21 +101,19 @@ impl Engine {
     /// Remembers the directories of assignments that the cluster has changed. They are deleted if
     /// no later assignment refers to them.
     pub(super) fn note_released(&self, all_changed: &[Changed]) {
+        let (root, me) = (&self.context.settings.folder, self.me());
         let mut paths = Vec::new();
         for changed in all_changed {
-            let (group, folder) = match changed {
-                Changed::Stream { old: Some(old), .. } => {
-                    (&old.group, crate::stream::folder(&self.context, old))
+            let holdings = match changed {
+                Changed::Stream { old: Some(old), .. } if old.group.has(me) => {
+                    Holdings::of_stream(root, me, old)
                 }
-                Changed::Consumer { old: Some(old), .. } => {
-                    (&old.group, crate::consumer::folder(&self.context, old))
+                Changed::Consumer { old: Some(old), .. } if old.group.has(me) => {
+                    Holdings::of_consumer(root, me, old)
                 }
                 _ => continue,
             };
-            if group.has(self.me()) {
-                paths.push(folder);
-                paths.extend(self.paths_of_group(group));
-            }
+            paths.extend(holdings.places());
         }
         if let Some(released) = &mut self.state.write().released {
             released.extend(paths);
@@ -135,56 +134,43 @@ impl Engine {
         }
     }
 
-    /// Returns the paths that this server must keep for a raft group. A member keeps the group's
-    /// log, under any of the group's names. Every server keeps the markers of held and ended
-    /// groups, because it may restart with outdated cluster metadata.
-    fn paths_of_group(&self, group: &RaftGroup) -> Vec<PathBuf> {
-        let names = || group.predecessors.iter().chain([&group.name]);
-        let logs = names()
-            .filter(|_| group.has(self.me()))
-            .map(|name| self.context.group_folder(name));
+    /// Returns the markers of a raft group. Every server keeps them, because it may restart with
+    /// outdated cluster metadata, or with an ended log whose removal has failed.
+    fn markers_of(&self, group: &RaftGroup) -> Vec<PathBuf> {
+        let names = || group.names().chain(&group.grown_from);
         let tombstones = names().map(|name| self.context.group_tombstone(name));
         let alone = group
             .grown_from
             .iter()
             .map(|name| self.context.unreplicated_tombstone(name));
-        let held = names()
-            .chain(&group.grown_from)
-            .map(|name| self.held_marker(name));
-        logs.chain(tombstones).chain(alone).chain(held).collect()
+        let held = names().map(|name| self.held_marker(name));
+        tombstones.chain(alone).chain(held).collect()
     }
 
-    fn referenced_paths(&self) -> BTreeSet<PathBuf> {
+    async fn referenced_paths(&self) -> Result<BTreeSet<PathBuf>, WriteError> {
         // A server's internal (direct) consumers have no assignment, so keep the directory of every
         // running consumer. Collect these before taking the engine's lock.
         let running = self
             .streams()
             .into_iter()
             .flat_map(|stream| stream.consumers());
-        let mut folders: BTreeSet<PathBuf> =
+        let mut paths: BTreeSet<PathBuf> =
             running.map(|consumer| consumer.folder().clone()).collect();
 
-        let state = self.state.read();
-        for stream in state.assignments.streams() {
-            let assignment = &stream.assignment;
-            folders.extend(self.paths_of_group(&assignment.group));
-            if assignment.group.has(self.me()) {
-                folders.insert(crate::stream::folder(&self.context, assignment));
+        let root = self.context.settings.folder.clone();
+        let replicas = {
+            let state = self.state.read();
+            let (groups, nodes) = (state.assignments.groups(), state.nodes.keys());
+            paths.extend(groups.flat_map(|group| self.markers_of(group)));
+            paths.extend(nodes.map(|name| self.context.group_folder(name)));
+            Holdings::of_server(&root, self.me(), &state.assignments)
+        };
+        let looking = self.on_disk("list", root, move |vfs, _root| {
+            for holdings in replicas {
+                paths.extend(holdings.with_data(vfs)?);
             }
-            for consumer in stream.consumers.values() {
-                folders.extend(self.paths_of_group(&consumer.group));
-                if consumer.group.has(self.me()) {
-                    folders.insert(crate::consumer::folder(&self.context, consumer));
-                }
-            }
-        }
-
-        folders.extend(
-            state
-                .nodes
-                .keys()
-                .map(|name| self.context.group_folder(name)),
-        );
-        folders
+            Ok(paths)
+        });
+        looking.await
     }
 }

@@ -1,9 +1,11 @@
-//! A server's data directory as a whole: its owner, its lock, and the data that was set aside.
+//! A server's data directory as a whole: its owner, its lock, the files that hold acknowledged
+//! data, and the data that was set aside.
 //!
 //! `docs/engine/operating.md` lists the contents of the directory.
 
 mod aside;
 mod dry_run;
+pub(crate) mod holdings;
 mod identity;
 mod lock;
 mod repair;
@@ -114,15 +116,4 @@ pub(crate) fn stream_in(folder: &Path) -> Option<(String, u64)> {
     let name = name_of(folder);
     let (stream, created_ns) = name.rsplit_once('-')?;
     Some((stream.to_owned(), created_ns.parse().ok()?))
-}
-
-/// Returns the latest of the raft logs in `groups` that belong to a stream named `stream`.
-pub(crate) fn log_of<'a>(stream: &str, groups: &'a [PathBuf]) -> Option<&'a PathBuf> {
-    let prefix = format!("S-{stream}-");
-    let named_ns =
-        |group: &Path| u64::from_str_radix(name_of(group).strip_prefix(&prefix)?, 16).ok();
-    let logs = groups
-        .iter()
-        .filter_map(|group| Some((named_ns(group)?, group)));
-    logs.max().map(|(_, group)| group)
 }

@@ -5,9 +5,8 @@ use std::sync::Arc;
 
 use super::aside::{Reason, SetAside, list_set_aside, set_aside};
 use super::dry_run::DryRun;
-use super::{
-    ACCEPT_LOSS, ASSIGNMENTS, FolderError, Identity, list_folders, log_of, name_of, stream_in,
-};
+use super::holdings::{log_of, store_folder};
+use super::{ACCEPT_LOSS, ASSIGNMENTS, FolderError, Identity, list_folders, name_of, stream_in};
 use crate::context::create_dir_durably;
 use crate::core::meta::{Assignments, decode};
 use crate::disk::{Disk, Open, Vfs};
@@ -81,14 +80,16 @@ pub async fn inspect(vfs: Arc<dyn Vfs>, folder: &Path) -> Result<Inspection, Fol
         });
     }
 
-    let of_store = |path: PathBuf| Finding {
-        state: state_of_store(&disk, &path),
-        is_replicated: stream_in(&path).is_some_and(|(name, _)| log_of(&name, &groups).is_some()),
-        path,
-    };
-    let mut stores = list_folders(vfs, &folder.join("streams")).map_err(&failed)?;
-    stores.retain(|path| stream_in(path).is_some());
-    let mut stores: Vec<Finding> = stores.into_iter().map(of_store).collect();
+    let mut stores = Vec::new();
+    for path in list_folders(vfs, &folder.join("streams")).map_err(&failed)? {
+        if let Some((name, _)) = stream_in(&path) {
+            stores.push(Finding {
+                state: state_of_store(&disk, &path),
+                is_replicated: log_of(vfs, folder, &name).map_err(&failed)?.is_some(),
+                path,
+            });
+        }
+    }
 
     let path = folder.join(ASSIGNMENTS);
     let listed = vfs.exists(&path).then(|| read_assignments(vfs, &path));
@@ -128,8 +129,7 @@ fn read_assignments(vfs: &dyn Vfs, path: &Path) -> Result<Assignments, String> {
 fn missing_stores(vfs: &dyn Vfs, folder: &Path, assignments: &Assignments) -> Vec<Finding> {
     let streams = assignments.streams().map(|stream| &stream.assignment);
     let missing = streams.filter_map(|stream| {
-        let name = format!("{}-{}", stream.config.name, stream.created_ns);
-        let path = folder.join("streams").join(name);
+        let path = store_folder(folder, stream);
         let was_held = vfs.exists(&folder.join("held").join(stream.group.name.as_str()));
         (was_held && !vfs.exists(&path)).then(|| Finding {
             path,

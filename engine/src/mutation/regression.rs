@@ -11,6 +11,8 @@ pub enum Regression {
     UpdateIgnoresTarget,
     /// Each publish of a connection is forwarded and retried alone.
     PublishesRetryAlone,
+    /// A kept log is not counted as a replica's data once the replica is assigned a new group.
+    KeptLogIsSwept,
 }
 
 thread_local! {

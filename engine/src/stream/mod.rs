@@ -37,6 +37,7 @@ use crate::core::stream::{Answer, StreamSnapshot, StreamState};
 use crate::core::write_error::WriteError;
 use crate::engine::{Engine, Foundation};
 use crate::events::Event;
+use crate::folder::holdings;
 use crate::member::Member;
 use crate::raft::Salvage;
 use crate::store::{Store, StoreError, StoreOptions, SyncPolicy, flusher};
@@ -53,8 +54,7 @@ const REREAD_PAUSE: Duration = Duration::from_millis(100);
 
 /// Returns a stream's directory. A recreated stream of the same name gets a different one.
 pub fn folder(context: &Context, assignment: &StreamAssignment) -> PathBuf {
-    let name = format!("{}-{}", assignment.config.name, assignment.created_ns);
-    context.settings.folder.join("streams").join(name)
+    holdings::store_folder(&context.settings.folder, assignment)
 }
 
 /// The local replica of a stream.

@@ -40,6 +40,7 @@ mod founding;
 mod handoff;
 mod heartbeat;
 mod inactivity;
+mod kept_logs;
 mod lifecycle_errors;
 mod liveness;
 mod moves;

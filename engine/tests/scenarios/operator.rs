@@ -51,7 +51,7 @@ pub(crate) fn cut_short(disk: &SimulatedDisk, part: &str, extension: &str) -> Ou
     Ok(())
 }
 
-fn flip_byte(disk: &SimulatedDisk, part: &str, extension: &str) -> Outcome {
+pub(crate) fn flip_byte(disk: &SimulatedDisk, part: &str, extension: &str) -> Outcome {
     let (path, n_used) = find(disk, part, extension)?;
     disk.corrupt(&path, |bytes| bytes[n_used / 2] ^= 0x10);
     Ok(())
@@ -70,7 +70,7 @@ fn kill(world: &mut World, id: ServerId) {
     world.crash(id);
 }
 
-async fn boot_all(world: &mut World) {
+pub(crate) async fn boot_all(world: &mut World) {
     for id in world.ids().to_vec() {
         if world.server(id).is_none() {
             world.boot(id).await;
@@ -78,14 +78,14 @@ async fn boot_all(world: &mut World) {
     }
 }
 
-async fn stop_all(world: &mut World) {
+pub(crate) async fn stop_all(world: &mut World) {
     for id in world.running() {
         world.stop(id).await;
     }
 }
 
 /// Repeats a check for up to two minutes, and returns its last outcome.
-async fn eventually(check: impl AsyncFn() -> Outcome) -> Outcome {
+pub(crate) async fn eventually(check: impl AsyncFn() -> Outcome) -> Outcome {
     for _ in 0..240 {
         if check().await.is_ok() {
             break;
@@ -137,7 +137,7 @@ fn serves_no_less(world: &World) -> Outcome {
 
 /// Checks that every server becomes healthy, that exactly `holders` have the stream with all its
 /// messages, and that the stream takes another.
-async fn is_whole(world: &World, holders: &[ServerId]) -> Outcome {
+pub(crate) async fn is_whole(world: &World, holders: &[ServerId]) -> Outcome {
     eventually(async || {
         for id in world.running() {
             let (status, problems) = health(world, id);

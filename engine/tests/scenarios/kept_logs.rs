@@ -1,0 +1,171 @@
+//! Scenarios in which a store fails during a downgrade to one replica, so that only the kept raft
+//! log has the acknowledged data. No later change, restart or repair may lose that log.
+
+use std::time::Duration;
+
+use interlock_engine::api::{AckKind, Fetch, Request, Response};
+use interlock_engine::core::config::{ConsumerConfig, StreamConfig};
+use interlock_engine::core::names::ServerId;
+use interlock_engine::disk::{Fault, Operation, Vfs};
+use interlock_engine::folder::{self, Identity};
+use interlock_engine::sim::World;
+use tokio::time::sleep;
+
+use crate::harness::{Outcome, expect};
+use crate::operator::{boot_all, eventually, is_whole, stop_all};
+use crate::write_errors::{EIO, MINUTE, SOON, break_store, has_files, leader, replicated};
+
+/// A time after which a server that has started has cleared away unused directories.
+const SWEPT: Duration = Duration::from_secs(45);
+const FETCH: Fetch = Fetch {
+    batch: 20,
+    expires: Duration::ZERO,
+};
+
+/// Asks for a number of replicas, and waits until `owner` knows that they are assigned.
+async fn resize(world: &World, owner: ServerId, replicas: u8) -> Outcome {
+    let assigned = || world.engine(owner)?.stream_assignment("T");
+    let config = assigned().ok_or("no stream")?.config;
+    let request = Request::StreamUpdate(StreamConfig { replicas, ..config });
+    let _response = tokio::time::timeout(SOON, world.request(owner, request)).await;
+    let is_assigned = |_: &World| {
+        assigned().is_some_and(|found| {
+            found.group.peers.len() == usize::from(replicas) && found.group.has(owner)
+        })
+    };
+    expect(world.until(MINUTE, is_assigned).await, "it is not resized")?;
+    sleep(Duration::from_secs(2)).await;
+    Ok(())
+}
+
+/// Downgrades the stream to its leader, whose store cannot sync, and returns that server.
+async fn keep_log(world: &World) -> Result<ServerId, String> {
+    let owner = leader(world)?;
+    break_store(world, owner, Operation::Sync);
+    resize(world, owner, 1).await?;
+    expect(has_files(world, owner, "groups/S-T"), "no log is kept")?;
+    Ok(owner)
+}
+
+/// Restarts a server on a disk that is still bad, and waits until it has swept its directory.
+async fn restart_and_wait(world: &mut World, id: ServerId) {
+    world.stop(id).await;
+    world.boot(id).await;
+    sleep(SWEPT).await;
+}
+
+/// Creates the consumer `C`, which acknowledges the first four messages.
+async fn consume_four(world: &World) -> Outcome {
+    let config = ConsumerConfig {
+        name: "C".to_owned(),
+        durable: true,
+        ..ConsumerConfig::default()
+    };
+    world.create_consumer("T", config).await?;
+    let fetch = Fetch { batch: 4, ..FETCH };
+    for seq in world.fetch(leader(world)?, "T", "C", fetch).await?.0 {
+        let ack = Request::Ack {
+            stream: "T".to_owned(),
+            consumer: "C".to_owned(),
+            seq,
+            kind: AckKind::Ack,
+        };
+        expect(world.ask(ack).await == Response::Done, "no confirmation")?;
+    }
+    Ok(())
+}
+
+/// Checks that `seq` is the next message of the consumer `C`.
+async fn consumes_from(world: &World, via: ServerId, seq: u64) -> Outcome {
+    eventually(async || {
+        let has_leader = world.consumer_leader("T", "C").is_some();
+        expect(has_leader, "the consumer has no leader")
+    })
+    .await?;
+    let (seqs, _) = world.fetch(via, "T", "C", FETCH).await?;
+    expect(seqs.first() == Some(&seq), format!("it delivers {seqs:?}"))
+}
+
+scenario!(a_kept_log_outlasts_growth_and_a_sweep, "S-00", [], async {
+    let mut world = replicated(1).await?;
+    let owner = keep_log(&world).await?;
+    resize(&world, owner, 3).await?;
+    restart_and_wait(&mut world, owner).await;
+
+    world.crash(owner);
+    world.boot(owner).await;
+    is_whole(&world, world.ids()).await
+});
+
+scenario!(
+    the_kept_log_of_a_consumer_outlasts_them_too,
+    "S-00",
+    [],
+    async {
+        let mut world = replicated(2).await?;
+        consume_four(&world).await?;
+        let owner = leader(&world)?;
+        let fault = Fault::always(Operation::Create, "consumers/T", EIO);
+        world.disk(owner).fail(fault);
+        resize(&world, owner, 1).await?;
+        resize(&world, owner, 3).await?;
+        restart_and_wait(&mut world, owner).await;
+
+        world.crash(owner);
+        world.boot(owner).await;
+        consumes_from(&world, owner, 5).await
+    }
+);
+
+scenario!(
+    an_ended_log_that_stays_is_never_replayed,
+    "S-00",
+    [],
+    async {
+        let mut world = World::start(3, 3).await;
+        world.create_stream("T", 3).await?;
+        let owner = leader(&world)?;
+        let fault = Fault::always(Operation::Remove, "groups/S-T", EIO);
+        world.disk(owner).fail(fault);
+        resize(&world, owner, 1).await?;
+        for n in 0..10 {
+            world.publish(owner, "T.a", &[n]).await?;
+        }
+
+        // The new group cannot start, so the next start looks for a kept log.
+        let unfounded = Fault::always(Operation::Create, "groups/S-T", EIO);
+        world.disk(owner).fail(unfounded);
+        resize(&world, owner, 3).await?;
+        restart_and_wait(&mut world, owner).await;
+
+        world.crash(owner);
+        world.boot(owner).await;
+        is_whole(&world, world.ids()).await
+    }
+);
+
+scenario!(an_orphan_comes_back_with_its_kept_log, "S-00", [], async {
+    let mut world = replicated(4).await?;
+    let owner = keep_log(&world).await?;
+    world.crash(owner);
+    stop_all(&mut world).await;
+
+    // A group that failed to start leaves a directory without a log.
+    let (disk, home) = (world.disk(owner), World::folder(owner));
+    let unfounded = home.join(format!("groups/S-T-{:x}", u64::MAX));
+    disk.create_folders(&unfounded).unwrap();
+    for n_servers in [1, 3] {
+        let identity = Identity::new("simulated", owner, n_servers);
+        folder::adopt(&disk, &home, &identity, 1).unwrap();
+    }
+    for id in world.ids().to_vec().into_iter().filter(|id| *id != owner) {
+        world.replace_disk(id);
+    }
+    boot_all(&mut world).await;
+    sleep(SOON).await;
+
+    let recover = Request::StreamRecover("T".to_owned());
+    world.request(owner, recover).await;
+    let n_messages = world.payloads(owner, "T").len();
+    expect(n_messages == 10, format!("{n_messages} messages are back"))
+});
