@@ -36,20 +36,16 @@ impl Engine {
         entity: &Entity,
         running: Option<Running>,
     ) -> Result<(), WriteError> {
-        match running {
-            Some(Running::Stream(stream)) => {
-                stream.set_unreplicated(false);
-                if let Some(reason) = stream.unreadable() {
-                    // The state and the store may have diverged, so a group must not start from
-                    // them.
-                    return Err(WriteError::other(reason));
-                }
-                stream.persist().await?;
+        if let Some(Running::Stream(stream)) = &running {
+            stream.set_unreplicated(false);
+            if let Some(reason) = stream.unreadable() {
+                // The state and the store may have diverged, so a group must not start from them.
+                return Err(WriteError::other(reason));
             }
-            Some(Running::Consumer(consumer)) => {
-                consumer.member().write_error.get().map_or(Ok(()), Err)?
-            }
-            None => {}
+            stream.persist().await?;
+        }
+        if let Some(error) = running.and_then(|own| own.member().write_error.get()) {
+            return Err(error);
         }
 
         match entity

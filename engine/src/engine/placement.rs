@@ -217,7 +217,8 @@ impl Engine {
     /// First, a read failure may have left the state and the store inconsistent. Second, the group
     /// may be shrinking to this one replica before the whole log is applied, for example after a
     /// restart. The reopened replica then applies the rest of the log. A leader is first given
-    /// time to apply it, because clients are waiting.
+    /// time to apply it, because clients are waiting. A server that learns at once that the group
+    /// has shrunk and grown again always reopens the replica, which also ends the old log.
     async fn close_if_inconsistent(
         self: &Arc<Self>,
         running: Running,
@@ -235,7 +236,10 @@ impl Engine {
         let is_behind = node
             .as_ref()
             .is_some_and(|node| running.processed() < node.status().last_index);
-        let leaves_log = goes_on_alone && is_behind;
+        let skips_downgrade = old.zip(new).is_some_and(|(from, to)| {
+            from.is_replicated() && to.is_replicated() && to.lone_log(self.me()) == Some(&from.name)
+        });
+        let leaves_log = goes_on_alone && is_behind || skips_downgrade;
         if !(running.is_unreadable() || leaves_log) {
             return;
         }

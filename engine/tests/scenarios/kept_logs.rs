@@ -4,16 +4,22 @@
 use std::time::Duration;
 
 use interlock_engine::api::{AckKind, Fetch, Request, Response};
+use interlock_engine::core::assignment::RaftGroup;
 use interlock_engine::core::config::{ConsumerConfig, StreamConfig};
-use interlock_engine::core::names::ServerId;
+use interlock_engine::core::meta::MetaChange;
+use interlock_engine::core::names::{GroupName, ServerId};
+use interlock_engine::core::write_error::WriteError;
 use interlock_engine::disk::{Fault, Operation, Vfs};
+use interlock_engine::failpoint;
 use interlock_engine::folder::{self, Identity};
 use interlock_engine::sim::World;
 use tokio::time::sleep;
 
 use crate::harness::{Outcome, expect};
 use crate::operator::{boot_all, eventually, is_whole, stop_all};
-use crate::write_errors::{EIO, MINUTE, SOON, break_store, has_files, leader, replicated};
+use crate::write_errors::{
+    EIO, MINUTE, SOON, break_store, filled, has_files, leader, node, other_than, replicated, stream,
+};
 
 /// A time after which a server that has started has cleared away unused directories.
 const SWEPT: Duration = Duration::from_secs(45);
@@ -168,4 +174,57 @@ scenario!(an_orphan_comes_back_with_its_kept_log, "S-00", [], async {
     world.request(owner, recover).await;
     let n_messages = world.payloads(owner, "T").len();
     expect(n_messages == 10, format!("{n_messages} messages are back"))
+});
+
+scenario!(
+    a_downgrade_that_a_server_never_sees_ends_its_log_too,
+    "S-00",
+    [],
+    async {
+        let world = World::start(3, 5).await;
+        world.create_stream("T", 3).await?;
+        sleep(SOON).await;
+        let owner = other_than(&world, &[leader(&world)?])?;
+        node(&world, owner)?.pause_apply();
+        for n in 0..10 {
+            world.publish(leader(&world)?, "T.a", &[n]).await?;
+        }
+        sleep(Duration::from_secs(1)).await;
+
+        // A snapshot of the metadata shows a downgrade and the growth after it as this one change.
+        let engine = world.meta_leader().and_then(|id| world.engine(id)).unwrap();
+        let mut grown = engine.stream_assignment("T").ok_or("no stream")?;
+        grown.group = RaftGroup {
+            founders: vec![owner],
+            grown_from: Some(grown.group.name),
+            ..RaftGroup::fresh(GroupName::new("S-T-grown"), grown.group.peers)
+        };
+        engine
+            .change(MetaChange::UpdateStream(grown))
+            .await
+            .unwrap();
+        sleep(SOON).await;
+        is_whole(&world, world.ids()).await
+    }
+);
+
+scenario!(no_group_starts_behind_a_kept_log, "S-00", [], async {
+    let mut world = replicated(6).await?;
+    let owner = leader(&world)?;
+    failpoint::hold("before_slot_stop");
+    resize(&world, owner, 1).await?;
+    // The store can still sync after this error, but the log is kept.
+    let error = WriteError::other("an entry cannot be applied");
+    stream(&world, owner)?.member().fail(error).await;
+    failpoint::release("before_slot_stop");
+    resize(&world, owner, 3).await?;
+
+    restart_and_wait(&mut world, owner).await;
+    is_whole(&world, world.ids()).await?;
+    let n_logs = world
+        .disk(owner)
+        .list(&World::folder(owner).join("groups"))
+        .unwrap()
+        .len();
+    expect(n_logs == 1, format!("{n_logs} logs are left"))
 });
