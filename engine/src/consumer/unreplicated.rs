@@ -66,7 +66,10 @@ impl Consumer {
         }
 
         self.member.end_leadership();
-        let _last = self.save().await;
+        // A state that has failed to load must not replace the file.
+        if !self.member.write_error.is_set() {
+            let _last = self.save().await;
+        }
         drop(registration);
     }
 

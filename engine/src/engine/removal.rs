@@ -81,7 +81,8 @@ impl Engine {
         })
     }
 
-    /// Recreates a stream: empty if `is_wiped`, otherwise from its data on disk.
+    /// Recreates a stream: empty if `is_wiped` and another voter can refill it, otherwise from its
+    /// data on disk.
     async fn recreate(self: Arc<Self>, stream: Arc<Stream>, is_wiped: bool) {
         if is_wiped {
             let pause = self.resets.lock().pause(stream.name(), Instant::now());
@@ -101,7 +102,10 @@ impl Engine {
         }
 
         stream.member().slot.stop().await;
+        let mut has_other_copy = false;
         if let Some(node) = stream.member().take_node() {
+            // A server votes only once it has the messages, whatever the assignment lists.
+            has_other_copy = node.status().voters != [self.me()];
             node.stop().await;
         }
         self.forget_stream(&stream);
@@ -110,7 +114,7 @@ impl Engine {
             .nodes
             .remove(&stream.member().group().name);
 
-        if is_wiped {
+        if is_wiped && has_other_copy {
             stream.remove(&self).await;
         } else {
             stream.close(&self).await;

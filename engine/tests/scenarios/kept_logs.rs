@@ -228,3 +228,53 @@ scenario!(no_group_starts_behind_a_kept_log, "S-00", [], async {
         .len();
     expect(n_logs == 1, format!("{n_logs} logs are left"))
 });
+
+/// Grows a stream with one replica while the other servers cannot join. Returns its server.
+async fn grow_alone(world: &World) -> Result<ServerId, String> {
+    let owner = leader(world)?;
+    for id in world.ids().iter().filter(|id| **id != owner) {
+        let fault = Fault::always(Operation::Create, "groups/S-T", EIO);
+        world.disk(*id).fail(fault);
+    }
+    resize(world, owner, 3).await?;
+    Ok(owner)
+}
+
+/// Restarts all servers on healthy disks.
+async fn mend_all(world: &mut World) {
+    stop_all(world).await;
+    for id in world.ids() {
+        world.disk(*id).heal();
+    }
+    boot_all(world).await;
+}
+
+scenario!(a_reset_does_not_wipe_the_only_copy, "S-00", [], async {
+    let mut world = filled(World::start(3, 7).await, 1).await?;
+    let owner = grow_alone(&world).await?;
+    world.publish(owner, "T.a", b"in the log").await?;
+    stream(&world, owner)?.diverge();
+    let _unanswered = world.publish(owner, "T.a", b"causes the reset").await;
+    sleep(SOON).await;
+
+    mend_all(&mut world).await;
+    is_whole(&world, world.ids()).await
+});
+
+scenario!(
+    a_consumer_that_cannot_load_does_not_save,
+    "S-00",
+    [],
+    async {
+        let mut world = filled(World::start(1, 8).await, 1).await?;
+        consume_four(&world).await?;
+        let owner = leader(&world)?;
+        let fault = Fault::always(Operation::Read, "consumers/T", EIO);
+        world.disk(owner).fail(fault);
+        restart_and_wait(&mut world, owner).await;
+
+        mend_all(&mut world).await;
+        sleep(SOON).await;
+        consumes_from(&world, owner, 5).await
+    }
+);
