@@ -2,28 +2,33 @@
 //!
 //! A marker in `held/` records that this server has run a replica of a group. Missing files then
 //! mean a loss, not a new replica. A replicated stream or consumer rejoins its group without a
-//! vote. A stream with one replica is refused until the operator accepts the loss.
+//! vote. A stream with one replica is refused until the operator accepts the loss. The data from
+//! which a group has grown stays in place until a peer says that it has the group's log.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+
+use interlock_sync::time::Duration;
 
 use super::Engine;
 use super::placement::Entity;
 use crate::context::create_dir_durably;
 use crate::core::assignment::{RaftGroup, StreamAssignment};
 use crate::core::meta::Assignments;
-use crate::core::names::{GroupName, ServerId};
+use crate::core::names::{GroupName, ServerId, list_servers};
 use crate::core::write_error::WriteError;
 use crate::disk::{Vfs, sync_folder};
 use crate::events::Event;
 use crate::folder::holdings::Holdings;
 use crate::folder::{ACCEPT_LOSS, Reason, UNCERTAIN, list, set_aside};
-use crate::raft::{RejoinOptions, mark_rejoining};
+use crate::raft::{Network, PeerLog, RejoinOptions, mark_rejoining, question};
 use crate::stream::Stream;
 
 /// The marker that keeps the directory of a started replica from being empty.
 const STARTED: &str = "started";
+/// The maximum time to wait for a peer's answer about its log.
+const ANSWER_LIMIT: Duration = Duration::from_secs(1);
 
 /// Logs that a replica runs without its markers, as on a full disk.
 fn warn_unrecorded(group: &GroupName, error: &WriteError) {
@@ -276,27 +281,81 @@ impl Engine {
 
     /// Sets aside what is left of a replica, so that it rejoins its group with an empty log. The
     /// replica must not be running.
+    ///
+    /// # Errors
+    /// Fails on a disk error. If no peer can refill the replica, its start is postponed instead.
     pub(super) async fn start_over(
         &self,
         entity: &Entity,
         group: &RaftGroup,
         reason: String,
     ) -> Result<(), WriteError> {
+        let Some(holdings) = entity.holdings(&self.context.settings.folder, self.me()) else {
+            return Ok(());
+        };
         // A crash between the next steps must not make the group look new.
         self.record_held(&group.name).await?;
 
+        if let Some(obstacle) = self.keep_only_copy(&holdings, group).await? {
+            let (asset, name) = (entity.asset(), group.name.clone());
+            self.state.write().retries.insert(asset, name);
+            return Err(WriteError::postponed(format!("{reason}; {obstacle}")));
+        }
+
         // An empty log would truncate the store, which may have the last copy of a message.
-        let mut paths: Vec<PathBuf> = match entity {
-            Entity::Stream { new: Some(new), .. } => {
-                vec![crate::stream::folder(&self.context, new)]
-            }
-            _ => Vec::new(),
-        };
-        let log = self.context.group_folder(&group.name);
-        paths.push(log.clone());
+        let paths = self.paths_with_data(holdings).await?;
         self.set_aside_damaged(entity.asset().to_string(), reason, paths)
             .await?;
+        let log = self.context.group_folder(&group.name);
         self.on_disk("mark", log, mark_rejoining).await
+    }
+
+    /// Checks if the data from which `group` has grown is still its only copy. If it may be, returns
+    /// what the replica waits for. If it is, the group's log is forgotten, so that the next attempt
+    /// founds the group again.
+    async fn keep_only_copy(
+        &self,
+        holdings: &Holdings,
+        group: &RaftGroup,
+    ) -> Result<Option<String>, WriteError> {
+        let Some(grown_from) = group.lone_log(self.me()) else {
+            return Ok(None);
+        };
+        if !self.exists(holdings.state.clone()).await
+            && !self.has_kept_log(holdings.clone()).await?
+        {
+            return Ok(None);
+        }
+
+        // Without this tombstone, these files have never been part of the group.
+        let has_handed_over = self.context.unreplicated_tombstone(grown_from);
+        let (mut may_lack, mut silent) = (self.exists(has_handed_over).await, Vec::new());
+        for peer in group.peers.iter().copied().filter(|id| *id != self.me()) {
+            let call = self.questions.begin();
+            let asking = question(self.me(), peer, call.number());
+            self.context.send(peer, &group.name, asking);
+            match call.wait(ANSWER_LIMIT).await {
+                Some(PeerLog::Filled) => return Ok(None),
+                Some(PeerLog::Unused) => {}
+                Some(PeerLog::Lost) => may_lack = true,
+                None => silent.push(peer),
+            }
+        }
+        if !silent.is_empty() {
+            let silent = list_servers(&silent);
+            return Ok(Some(format!("it has no vote until it hears from {silent}")));
+        }
+        if may_lack && !self.state.read().accepts_loss {
+            let advice = "no other server has one; go on from this server's data with \
+                          `interlock-engine folder repair DIR --accept-loss`";
+            return Ok(Some(advice.to_owned()));
+        }
+
+        self.move_aside(holdings.logs.clone()).await?;
+        for name in group.names() {
+            self.take_marker(self.held_marker(name)).await?;
+        }
+        Ok(Some("it starts again from this server's data".to_owned()))
     }
 
     /// Moves the files of a replica that is about to be rebuilt out of the way, and reports it.

@@ -48,7 +48,7 @@ use crate::core::names::{ConsumerKey, GroupName, ServerId};
 use crate::core::write_error::WriteError;
 use crate::folder::SetAside;
 use crate::peer::PeerFrame;
-use crate::raft::{ApplyQueue, Node};
+use crate::raft::{ApplyQueue, Node, PeerLog, answer_in};
 use crate::sticky::Sticky;
 use crate::stream::Stream;
 
@@ -139,6 +139,8 @@ pub struct Engine {
     changes: Calls<Result<(), Refused>>,
     /// Pending runs of publishes that this server forwarded.
     pub(crate) runs: Calls<Vec<Response>>,
+    /// Pending questions for the peers' logs of a group that does not run here.
+    questions: Calls<PeerLog>,
     /// Serializes assignment changes on a standalone server. Acquired before `placing`.
     standalone: interlock_sync::lock::AsyncMutex<()>,
     /// Serializes the starting, changing and removing of local replicas. Held while an assignment
@@ -175,8 +177,10 @@ impl Engine {
 
     fn new(context: Arc<Context>) -> Arc<Self> {
         let changes = Calls::numbered_from(context.clock.now_ns());
+        let now_ns = context.clock.now_ns();
         Arc::new(Self {
-            runs: Calls::numbered_from(context.clock.now_ns()),
+            runs: Calls::numbered_from(now_ns),
+            questions: Calls::numbered_from(now_ns),
             context,
             state: RwLock::new(State {
                 released: Some(BTreeSet::new()),
@@ -344,8 +348,8 @@ impl Engine {
         self.state.write().nodes.get_mut(group)?.queue.take()
     }
 
-    /// Passes a raft message to its group's node. Messages for groups without a local node are
-    /// dropped, since raft resends them.
+    /// Passes a raft message to its group's node. Without a local node, only the answer to a
+    /// question counts. Other messages are dropped, since raft resends them.
     pub fn step(&self, group: &GroupName, message: raft::eraftpb::Message) {
         let node = if group.as_str() == meta::GROUP {
             self.meta()
@@ -354,6 +358,8 @@ impl Engine {
         };
         if let Some(node) = node {
             node.step(message);
+        } else if let Some((nonce, log)) = answer_in(&message) {
+            self.questions.answer(nonce, log);
         }
     }
 

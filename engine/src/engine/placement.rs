@@ -2,6 +2,7 @@
 //! from `core::assignment`.
 
 use std::future::Future;
+use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
 
@@ -12,10 +13,11 @@ use crate::core::assignment::{
     ConsumerAssignment, Placement, RaftGroup, Step, StreamAssignment, plan,
 };
 use crate::core::meta::Changed;
-use crate::core::names::GroupName;
+use crate::core::names::{GroupName, ServerId};
 use crate::core::write_error::WriteError;
 use crate::events::Event;
 use crate::failpoint;
+use crate::folder::holdings::Holdings;
 use crate::stream::Stream;
 
 /// The stream or consumer whose assignment is changing. It may not exist yet, or may have been
@@ -44,6 +46,14 @@ impl Entity {
             Self::Stream { new, .. } => new.as_ref().map(|new| &new.group),
             Self::Consumer { new, .. } => new.as_ref().map(|new| &new.group),
         }
+    }
+
+    /// Returns the replica's directories under the new assignment.
+    pub(super) fn holdings(&self, root: &Path, me: ServerId) -> Option<Holdings> {
+        Some(match self {
+            Self::Stream { new, .. } => Holdings::of_stream(root, me, new.as_ref()?),
+            Self::Consumer { new, .. } => Holdings::of_consumer(root, me, new.as_ref()?),
+        })
     }
 }
 

@@ -11,7 +11,7 @@ use crate::context::create_dir_durably;
 use crate::core::meta::{Assignments, decode};
 use crate::disk::{Disk, Open, Vfs};
 use crate::engine::meta;
-use crate::raft::{is_rejoining, mark_rejoining, salvage};
+use crate::raft::{has_log_or_snapshot, is_rejoining, mark_rejoining, salvage};
 use crate::store::{self, Repair, StoreError};
 
 /// The state of one store, raft log or list of streams.
@@ -159,7 +159,10 @@ fn raft_logs(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<Vec<PathBuf>> {
 /// Fails on a disk error.
 pub fn mark_restored(vfs: &dyn Vfs, folder: &Path) -> Result<(), FolderError> {
     for log in raft_logs(vfs, folder).map_err(FolderError::at(folder))? {
-        mark_rejoining(vfs, &log).map_err(FolderError::at(&log))?;
+        // In the directory of a group that failed to start, the marker would pass for a log.
+        if has_log_or_snapshot(vfs, &log).map_err(FolderError::at(&log))? {
+            mark_rejoining(vfs, &log).map_err(FolderError::at(&log))?;
+        }
     }
     Ok(())
 }

@@ -40,7 +40,7 @@ pub use machine::Proposed;
 pub use node::Node;
 pub use options::{GroupOptions, Limits, Network, NodeContext, NodeHost, Reactions, Timing};
 pub use rejoin::RejoinOptions;
-pub(crate) use rejoin::{is_rejoining, mark_rejoining};
+pub(crate) use rejoin::{PeerLog, answer_in, is_rejoining, mark_rejoining, question};
 pub use salvage::{Salvage, salvage};
 #[cfg(feature = "shared-lock")]
 pub use shared::{SharedGuard, SharedNode};

@@ -75,6 +75,36 @@ pub(super) fn mark_rejoined(vfs: &dyn Vfs, folder: &Path) -> io::Result<()> {
     sync_folder(vfs, folder)
 }
 
+/// A peer's knowledge of its group, as far as [`question`] reveals it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PeerLog {
+    /// The peer has entries of the group.
+    Filled,
+    /// The peer has never had an entry.
+    Unused,
+    /// The peer has no entry, but may have had some.
+    Lost,
+}
+
+/// Returns the message that asks the member `to` for its log. The sender needs no node.
+pub(crate) fn question(from: ServerId, to: ServerId, nonce: u64) -> Message {
+    Note::Ask { nonce }.message(from.0, to.0)
+}
+
+/// Returns the nonce and the content of an answer to [`question`], if `message` is one.
+pub(crate) fn answer_in(message: &Message) -> Option<(u64, PeerLog)> {
+    let note = (message.get_msg_type() == CARRIER).then_some(&message.context)?;
+    let Ok(Note::Answer { nonce, state }) = postcard::from_bytes(note) else {
+        return None;
+    };
+    let log = match (state.end, state.memory) {
+        ((_, 0), Memory::Intact) => PeerLog::Unused,
+        (_, Memory::Empty) => PeerLog::Lost,
+        _ => PeerLog::Filled,
+    };
+    Some((nonce, log))
+}
+
 fn marker(folder: &Path) -> PathBuf {
     folder.join("rejoining")
 }
@@ -86,6 +116,20 @@ type LogEnd = (u64, u64);
 enum Note {
     Ask { nonce: u64 },
     Answer { nonce: u64, state: PeerState },
+}
+
+impl Note {
+    fn message(&self, from: u64, to: u64) -> Message {
+        let encoded = postcard::to_extend(self, Vec::new());
+        let mut message = Message {
+            to,
+            from,
+            context: encoded.expect("numbers and sets can be encoded").into(),
+            ..Message::default()
+        };
+        message.set_msg_type(CARRIER);
+        message
+    }
 }
 
 /// The extent to which a member remembers its votes and acknowledgements.
@@ -514,14 +558,7 @@ impl Machine {
     }
 
     fn send_note(&mut self, to: u64, note: &Note) {
-        let encoded = postcard::to_extend(note, Vec::new());
-        let mut message = Message {
-            to,
-            from: self.node.raft.id,
-            context: encoded.expect("numbers and sets can be encoded").into(),
-            ..Message::default()
-        };
-        message.set_msg_type(CARRIER);
+        let message = note.message(self.node.raft.id, to);
         self.node.raft.msgs.push(message);
     }
 }

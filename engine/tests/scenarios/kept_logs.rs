@@ -16,9 +16,10 @@ use interlock_engine::sim::World;
 use tokio::time::sleep;
 
 use crate::harness::{Outcome, expect};
-use crate::operator::{boot_all, eventually, is_whole, stop_all};
+use crate::operator::{boot_all, copy_of, cut_short, eventually, is_whole, stop_all};
 use crate::write_errors::{
-    EIO, MINUTE, SOON, break_store, filled, has_files, leader, node, other_than, replicated, stream,
+    EIO, MINUTE, SOON, break_store, filled, has_files, is_red, leader, node, other_than,
+    replicated, stream,
 };
 
 /// A time after which a server that has started has cleared away unused directories.
@@ -276,5 +277,100 @@ scenario!(
         mend_all(&mut world).await;
         sleep(SOON).await;
         consumes_from(&world, owner, 5).await
+    }
+);
+
+/// Waits until the health check of `id` names the repair, and then accepts the loss.
+async fn accept_loss_when_asked(world: &mut World, id: ServerId) -> Outcome {
+    let asks = |world: &World| is_red(world, id, "--accept-loss");
+    expect(world.until(MINUTE, asks).await, "no consent is asked for")?;
+    world.stop(id).await;
+    folder::accept_loss(&world.disk(id), &World::folder(id)).unwrap();
+    world.boot(id).await;
+    Ok(())
+}
+
+scenario!(
+    a_kept_log_that_is_copied_to_a_new_disk_founds_its_group,
+    "S-00",
+    [],
+    async {
+        let mut world = replicated(9).await?;
+        let owner = keep_log(&world).await?;
+        resize(&world, owner, 3).await?;
+
+        world.crash(owner);
+        folder::mark_restored(&world.disk(owner), &World::folder(owner)).unwrap();
+        world.boot(owner).await;
+        is_whole(&world, world.ids()).await
+    }
+);
+
+scenario!(
+    the_copy_of_a_failed_founding_keeps_its_store,
+    "S-00",
+    [],
+    async {
+        let mut world = filled(World::start(3, 10).await, 1).await?;
+        let owner = leader(&world)?;
+        let fault = Fault::always(Operation::Write, "groups/S-T", EIO);
+        world.disk(owner).fail(fault);
+        resize(&world, owner, 3).await?;
+
+        world.crash(owner);
+        folder::mark_restored(&world.disk(owner), &World::folder(owner)).unwrap();
+        world.boot(owner).await;
+        accept_loss_when_asked(&mut world, owner).await?;
+        is_whole(&world, world.ids()).await
+    }
+);
+
+scenario!(
+    a_founder_with_a_damaged_log_keeps_the_only_store,
+    "S-00",
+    [],
+    async {
+        let mut world = filled(World::start(3, 11).await, 1).await?;
+        let owner = grow_alone(&world).await?;
+        stop_all(&mut world).await;
+        cut_short(&world.disk(owner), "groups/S-T", "snapshot")?;
+
+        mend_all(&mut world).await;
+        accept_loss_when_asked(&mut world, owner).await?;
+        is_whole(&world, world.ids()).await
+    }
+);
+
+scenario!(
+    a_backup_from_before_the_growth_founds_no_second_group,
+    "S-00",
+    [],
+    async {
+        let mut world = World::start(3, 12).await;
+        world.create_stream("T", 1).await?;
+        let owner = leader(&world)?;
+        world.stop(owner).await;
+        let backup = copy_of(&world.disk(owner));
+        world.boot(owner).await;
+        sleep(SOON).await;
+        resize(&world, owner, 3).await?;
+        for n in 0..10 {
+            world.publish(owner, "T.a", &[n]).await?;
+        }
+        is_whole(&world, world.ids()).await?;
+
+        let group = stream(&world, owner)?.member().group().name;
+        world.stop(owner).await;
+        folder::mark_restored(&backup, &World::folder(owner)).unwrap();
+        folder::accept_loss(&backup, &World::folder(owner)).unwrap();
+        world.mount(owner, backup);
+        for id in world.running() {
+            world.network.cut_group(id, owner, group.as_str());
+        }
+        world.boot(owner).await;
+        let waits = |world: &World| is_red(world, owner, "is missing; it has no vote until");
+        expect(world.until(MINUTE, waits).await, "it ignores silent peers")?;
+        world.network.heal();
+        is_whole(&world, world.ids()).await
     }
 );
