@@ -80,13 +80,18 @@ impl Engine {
         Ok(())
     }
 
+    /// Returns `true` if the operator has allowed this start to give up lost data.
+    pub(crate) fn accepts_loss(&self) -> bool {
+        self.state.read().accepts_loss
+    }
+
     /// Returns the options with which a local raft node rejoins a group of `peers`.
     pub(super) fn rejoin_options(&self, peers: &[ServerId]) -> RejoinOptions {
         RejoinOptions {
             peers: peers.to_vec(),
             nonce: self.context.clock.now_ns(),
             may_found: false,
-            accepts_loss: self.state.read().accepts_loss,
+            accepts_loss: self.accepts_loss(),
         }
     }
 
@@ -249,7 +254,7 @@ impl Engine {
         if !is_lost {
             return Ok(());
         }
-        if self.state.read().accepts_loss {
+        if self.accepts_loss() {
             return self.reset_consumers(stream).await;
         }
 
@@ -345,7 +350,7 @@ impl Engine {
             let silent = list_servers(&silent);
             return Ok(Some(format!("it has no vote until it hears from {silent}")));
         }
-        if may_lack && !self.state.read().accepts_loss {
+        if may_lack && !self.accepts_loss() {
             let advice = "no other server has one; go on from this server's data with \
                           `interlock-engine folder repair DIR --accept-loss`";
             return Ok(Some(advice.to_owned()));

@@ -83,6 +83,16 @@ impl Holdings {
         Ok(all.cloned().collect())
     }
 
+    /// Returns `true` if no peer can have the data, because the replica has no raft group yet.
+    pub(crate) fn is_only_copy(&self, vfs: &dyn Vfs) -> io::Result<bool> {
+        for log in &self.logs {
+            if has_log_or_snapshot(vfs, log)? {
+                return Ok(false);
+            }
+        }
+        Ok(self.kept_log.is_some())
+    }
+
     /// Returns the kept log, if there is one.
     pub(crate) fn kept_log(&self, vfs: &dyn Vfs) -> io::Result<Option<&PathBuf>> {
         match &self.kept_log {

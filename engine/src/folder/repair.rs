@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use super::aside::{Reason, SetAside, list_set_aside, set_aside};
 use super::dry_run::DryRun;
-use super::holdings::{log_of, store_folder};
+use super::holdings::{Holdings, log_of, store_folder};
 use super::{ACCEPT_LOSS, ASSIGNMENTS, FolderError, Identity, list_folders, name_of, stream_in};
 use crate::context::create_dir_durably;
-use crate::core::meta::{Assignments, decode};
+use crate::core::meta::{Assignments, MetaEntry, decode};
 use crate::disk::{Disk, Open, Vfs};
 use crate::engine::meta;
-use crate::raft::{has_log_or_snapshot, is_rejoining, mark_rejoining, salvage};
+use crate::raft::{Salvage, has_log_or_snapshot, is_rejoining, mark_rejoining, salvage};
 use crate::store::{self, Repair, StoreError};
 
 /// The state of one store, raft log or list of streams.
@@ -59,6 +59,13 @@ pub async fn inspect(vfs: Arc<dyn Vfs>, folder: &Path) -> Result<Inspection, Fol
     let (vfs, failed) = (vfs.as_ref(), FolderError::at(folder));
     let groups = raft_logs(vfs, folder).map_err(&failed)?;
 
+    let identity = Identity::read(vfs, folder)?;
+    let meta_log = salvage(&disk, &folder.join(meta::GROUP)).await;
+    let only_copies = match (&identity, meta_log) {
+        (Some(owner), Ok(Some(log))) => only_copies(vfs, folder, owner, log).map_err(&failed)?,
+        _ => Vec::new(),
+    };
+
     let mut logs = Vec::new();
     for path in &groups {
         let note = if is_rejoining(vfs, path) {
@@ -76,7 +83,7 @@ pub async fn inspect(vfs: Arc<dyn Vfs>, folder: &Path) -> Result<Inspection, Fol
         logs.push(Finding {
             path: path.clone(),
             state: state.map_err(|error| error.to_string()),
-            is_replicated: true,
+            is_replicated: !only_copies.contains(path),
         });
     }
 
@@ -85,7 +92,8 @@ pub async fn inspect(vfs: Arc<dyn Vfs>, folder: &Path) -> Result<Inspection, Fol
         if let Some((name, _)) = stream_in(&path) {
             stores.push(Finding {
                 state: state_of_store(&disk, &path),
-                is_replicated: log_of(vfs, folder, &name).map_err(&failed)?.is_some(),
+                is_replicated: !only_copies.contains(&path)
+                    && log_of(vfs, folder, &name).map_err(&failed)?.is_some(),
                 path,
             });
         }
@@ -97,7 +105,7 @@ pub async fn inspect(vfs: Arc<dyn Vfs>, folder: &Path) -> Result<Inspection, Fol
         stores.extend(missing_stores(vfs, folder, assignments));
     }
     Ok(Inspection {
-        identity: Identity::read(vfs, folder)?,
+        identity,
         assignments: listed.map(|listed| Finding {
             path,
             state: listed.map(|found| format!("{} streams", found.streams().count())),
@@ -107,6 +115,31 @@ pub async fn inspect(vfs: Arc<dyn Vfs>, folder: &Path) -> Result<Inspection, Fol
         logs,
         set_aside: list_set_aside(vfs, folder).map_err(failed)?,
     })
+}
+
+/// Returns the directories of a member that no peer can refill, according to its metadata's log.
+fn only_copies(
+    vfs: &dyn Vfs,
+    folder: &Path,
+    owner: &Identity,
+    meta_log: Salvage,
+) -> std::io::Result<Vec<PathBuf>> {
+    let snapshot = meta_log.snapshot.unwrap_or_default().1;
+    let mut assignments = Assignments::from_snapshot(&snapshot).unwrap_or_default();
+    for (_, data) in meta_log.entries {
+        if let Ok(entry) = decode::<MetaEntry>("meta entry", &data) {
+            // Every server refuses the same entries.
+            let _refused = assignments.apply(entry.change);
+        }
+    }
+
+    let mut paths = Vec::new();
+    for holdings in Holdings::of_server(folder, owner.server, &assignments) {
+        if holdings.is_only_copy(vfs)? {
+            paths.extend(holdings.with_data(vfs)?);
+        }
+    }
+    Ok(paths)
 }
 
 fn state_of_store(disk: &Disk, path: &Path) -> Result<String, String> {

@@ -185,7 +185,7 @@ impl Stream {
 
         stream.remove_staged().await;
         if let (Some(salvaged), Some(group)) = (salvaged, lone_log) {
-            stream.take_over(salvaged, group).await?;
+            stream.take_over(engine, salvaged, group).await?;
         }
 
         let quit = stream.context.quit.clone();
@@ -198,15 +198,27 @@ impl Stream {
     }
 
     /// Applies the log that the stream's former raft group left behind, then deletes that log.
-    async fn take_over(&self, salvaged: Salvage, group: &GroupName) -> Result<(), WriteError> {
+    async fn take_over(
+        &self,
+        engine: &Engine,
+        salvaged: Salvage,
+        group: &GroupName,
+    ) -> Result<(), WriteError> {
         let failed = |error: &dyn std::fmt::Display| {
             WriteError::other(format!("stream {}: {error}", self.name))
         };
         if let Some((_, data)) = salvaged.snapshot {
             let snapshot = decode::<StreamSnapshot>("stream snapshot", &data)
                 .map_err(|error| failed(&error))?;
-            let state = StreamState::restore(snapshot, self.store.as_ref())
-                .map_err(|lost| failed(&lost))?;
+            let state = match StreamState::restore(snapshot.clone(), self.store.as_ref()) {
+                Ok(state) => state,
+                Err(_) if engine.accepts_loss() => self
+                    .adopt_rest(snapshot)
+                    .map_err(|error| write_error(&self.name, &error))?,
+                Err(lost) => {
+                    return Err(WriteError::damage(format!("stream {}: {lost}", self.name)));
+                }
+            };
             self.inner.lock().state = state;
         }
         for (index, data) in salvaged.entries {
@@ -218,6 +230,18 @@ impl Stream {
         }
         self.persist().await?;
         self.context.drop_log(group).await
+    }
+
+    /// Returns the state at `snapshot` without the messages that the store has lost.
+    fn adopt_rest(&self, snapshot: StreamSnapshot) -> Result<StreamState, StoreError> {
+        let (index, last_seq) = (snapshot.applied, snapshot.extent.last_seq);
+        if self.store.totals().last_seq < last_seq {
+            self.store.skip(last_seq, index)?;
+        }
+        let mut state = StreamState::new(snapshot.config);
+        adopt_all(&mut state, &self.store, self.context.clock.now_ns())?;
+        state.adopt_end(index, last_seq);
+        Ok(state)
     }
 
     /// Returns the stream's name.

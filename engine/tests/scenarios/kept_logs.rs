@@ -1,6 +1,8 @@
 //! Scenarios in which a store fails during a downgrade to one replica, so that only the kept raft
 //! log has the acknowledged data. No later change, restart or repair may lose that log.
 
+use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use interlock_engine::api::{AckKind, Fetch, Request, Response};
@@ -9,14 +11,14 @@ use interlock_engine::core::config::{ConsumerConfig, StreamConfig};
 use interlock_engine::core::meta::MetaChange;
 use interlock_engine::core::names::{GroupName, ServerId};
 use interlock_engine::core::write_error::WriteError;
-use interlock_engine::disk::{Fault, Operation, Vfs};
+use interlock_engine::disk::{Disk, Fault, Operation, Vfs};
 use interlock_engine::failpoint;
 use interlock_engine::folder::{self, Identity};
 use interlock_engine::sim::World;
 use tokio::time::sleep;
 
 use crate::harness::{Outcome, expect};
-use crate::operator::{boot_all, copy_of, cut_short, eventually, is_whole, stop_all};
+use crate::operator::{boot_all, copy_of, cut_short, eventually, flip_byte, is_whole, stop_all};
 use crate::write_errors::{
     EIO, MINUTE, SOON, break_store, filled, has_files, is_red, leader, node, other_than,
     replicated, stream,
@@ -372,5 +374,67 @@ scenario!(
         expect(world.until(MINUTE, waits).await, "it ignores silent peers")?;
         world.network.heal();
         is_whole(&world, world.ids()).await
+    }
+);
+
+/// Leaves a stopped server with ten messages in its store, and an eleventh only in a kept log.
+async fn stopped_with_kept_log(seed: u64) -> Result<(World, ServerId), String> {
+    let mut world = replicated(seed).await?;
+    mend_all(&mut world).await;
+    sleep(SOON).await;
+    world.publish(leader(&world)?, "T.a", &[10]).await?;
+    let owner = keep_log(&world).await?;
+    world.crash(owner);
+    Ok((world, owner))
+}
+
+/// Returns the one damaged path of a stopped server, which no peer may be said to have.
+async fn damaged_only_copy(world: &World, id: ServerId) -> Result<PathBuf, String> {
+    let inspection = folder::inspect(Arc::new(world.disk(id)), &World::folder(id)).await;
+    let inspection = inspection.unwrap();
+    let mut damaged = inspection.findings().filter(|found| found.state.is_err());
+    let found = damaged.next().ok_or("nothing is damaged")?;
+    expect(
+        !found.is_replicated,
+        format!("it is left to peers: {found:?}"),
+    )?;
+    Ok(found.path.clone())
+}
+
+scenario!(
+    a_damaged_store_is_repaired_and_takes_over_its_kept_log,
+    "S-00",
+    [],
+    async {
+        let (mut world, owner) = stopped_with_kept_log(13).await?;
+        flip_byte(&world.disk(owner), "streams/T", "blk")?;
+        let store = damaged_only_copy(&world, owner).await?;
+        let disk = Disk::in_place(Arc::new(world.disk(owner)));
+        let repair = folder::repair_stream(&disk, &World::folder(owner), &store, 1).unwrap();
+
+        world.boot(owner).await;
+        accept_loss_when_asked(&mut world, owner).await?;
+        sleep(SOON).await;
+        let is_intact = |n: &u8| !repair.lost[0].contains(&(u64::from(*n) + 1));
+        let intact = Vec::from_iter((0..=10).filter(is_intact).map(|n| vec![n]));
+        let found = world.payloads(owner, "T");
+        expect(found == intact, format!("it has {found:?}, not {intact:?}"))?;
+        let seq = world.publish(owner, "T.a", b"after").await?.seq;
+        expect(seq == 12, format!("the next sequence is {seq}"))
+    }
+);
+
+scenario!(
+    a_damaged_kept_log_is_given_up_by_the_operator,
+    "S-00",
+    [],
+    async {
+        let (mut world, owner) = stopped_with_kept_log(14).await?;
+        flip_byte(&world.disk(owner), "groups/S-T", "log")?;
+        let log = damaged_only_copy(&world, owner).await?;
+        folder::discard(&world.disk(owner), &World::folder(owner), &log, 1).unwrap();
+
+        world.boot(owner).await;
+        is_whole(&world, &[owner]).await
     }
 );

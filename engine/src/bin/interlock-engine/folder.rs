@@ -146,7 +146,12 @@ async fn repair(args: &RepairArgs) -> anyhow::Result<()> {
             repair_store(dir, &found.path)?;
         } else {
             folder::discard(&StandardVfs, dir, &found.path, WallClock::system().now_ns())?;
-            println!("{path}: set aside; the next start lists the streams as orphans");
+            let outcome = if inspection.logs.contains(found) {
+                "the replica goes on from its other files"
+            } else {
+                "the next start lists the streams as orphans"
+            };
+            println!("{path}: set aside; {outcome}");
         }
     }
 
