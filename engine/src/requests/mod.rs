@@ -427,7 +427,9 @@ impl Engine {
             Request::MessageGetDirect { at, .. }
                 if stream.is_caught_up() && !stream.member().is_rejoining() =>
             {
-                Ok(read(&stream, &at, allowance))
+                stream
+                    .ensure_readable()
+                    .map(|()| read(&stream, &at, allowance))
             }
             Request::MessageDelete { seq, .. } => stream.remove_message(seq).await,
             _ => Err(NoAnswer::NotLeader),
@@ -471,6 +473,12 @@ impl Engine {
         };
         if !consumer.member().leads() {
             return self.response_without_leadership(&consumer);
+        }
+        if matches!(request, Request::Fetch { .. })
+            && let Some(stream) = self.stream(&key.stream)
+            && let Err(no_answer) = stream.ensure_readable()
+        {
+            return self.response_for_failure(stream.member(), &no_answer);
         }
 
         let answered = match request {

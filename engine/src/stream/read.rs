@@ -1,4 +1,5 @@
-//! Reads a stream's messages and totals. Reads keep working after a write error.
+//! Reads a stream's messages and totals. Reads keep working after a write error, except behind a
+//! kept log.
 
 use std::sync::Arc;
 
@@ -15,12 +16,26 @@ use crate::store::{StoreError, StoredMessage, Totals};
 const READ_LIMIT: Duration = Duration::from_secs(5);
 
 impl Stream {
-    /// Waits until this leader has applied everything committed before the call, which makes a
-    /// following read linearizable.
-    pub(crate) async fn until_current(&self) -> Result<(), NoAnswer> {
+    /// Checks that this replica can answer a read at all, if only with older data.
+    ///
+    /// # Errors
+    /// Fails if acknowledged messages may be only in a kept log, here or on the server that has yet
+    /// to start the replica's group.
+    pub(crate) fn ensure_readable(&self) -> Result<(), NoAnswer> {
         if self.member.is_behind_kept_log() {
             return Err(NoAnswer::NotWritten);
         }
+        match self.member.node() {
+            // A joining member learns the voters with the first data that it gets.
+            Some(node) if node.status().voters.is_empty() => Err(NoAnswer::NotLeader),
+            _ => Ok(()),
+        }
+    }
+
+    /// Waits until this leader has applied everything committed before the call, which makes a
+    /// following read linearizable.
+    pub(crate) async fn until_current(&self) -> Result<(), NoAnswer> {
+        self.ensure_readable()?;
         let leads = self
             .member
             .node()

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use interlock_engine::api::{AckKind, Fetch, Request, Response};
+use interlock_engine::api::{AckKind, Fetch, MessageAt, Request, Response};
 use interlock_engine::core::assignment::RaftGroup;
 use interlock_engine::core::config::{ConsumerConfig, StreamConfig};
 use interlock_engine::core::meta::MetaChange;
@@ -438,3 +438,55 @@ scenario!(
         is_whole(&world, &[owner]).await
     }
 );
+
+/// Checks that every server answers each kind of read with one of these errors.
+async fn refuses_reads(world: &World, codes: &[u16]) -> Outcome {
+    let (stream, at) = ("T".to_owned(), MessageAt::Sequence(10));
+    let reads = [
+        Request::MessageGet {
+            stream: stream.clone(),
+            at: at.clone(),
+        },
+        Request::MessageGetDirect {
+            stream: stream.clone(),
+            at,
+        },
+        Request::Fetch {
+            stream,
+            consumer: "C".to_owned(),
+            fetch: FETCH,
+        },
+    ];
+    for id in world.running() {
+        for read in &reads {
+            let answer = world.request(id, read.clone()).await;
+            let is_refused =
+                matches!(&answer, Response::Error(error) if codes.contains(&error.err_code));
+            expect(is_refused, format!("{id} answers {read:?} with {answer:?}"))?;
+        }
+    }
+    Ok(())
+}
+
+scenario!(no_read_passes_a_kept_log, "S-00", [], async {
+    let mut world = replicated(15).await?;
+    consume_four(&world).await?;
+    let owner = keep_log(&world).await?;
+    refuses_reads(&world, &[10077]).await?;
+
+    // The new replicas are empty, and one of their servers then leads the consumer.
+    resize(&world, owner, 3).await?;
+    sleep(SOON).await;
+    refuses_reads(&world, &[10077, 10008]).await?;
+    world.crash(owner);
+    sleep(SOON).await;
+    expect(
+        world.consumer_leader("T", "C").is_some(),
+        "no consumer leads",
+    )?;
+    refuses_reads(&world, &[10008]).await?;
+
+    world.boot(owner).await;
+    is_whole(&world, world.ids()).await?;
+    consumes_from(&world, owner, 5).await
+});
