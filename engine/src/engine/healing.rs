@@ -21,7 +21,7 @@ use crate::core::write_error::WriteError;
 use crate::disk::{Vfs, sync_folder};
 use crate::events::Event;
 use crate::folder::holdings::Holdings;
-use crate::folder::{ACCEPT_LOSS, Reason, UNCERTAIN, list, set_aside};
+use crate::folder::{ACCEPT_LOSS, RESTORED, Reason, UNCERTAIN, list, set_aside};
 use crate::raft::{Network, PeerLog, RejoinOptions, mark_rejoining, question};
 use crate::stream::Stream;
 
@@ -154,6 +154,8 @@ impl Engine {
                 self.record_held(&group.name).await?;
             }
         }
+        self.take_marker(self.context.settings.folder.join(RESTORED))
+            .await?;
         self.take_marker(marker).await.map(|_existed| ())
     }
 

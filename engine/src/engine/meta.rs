@@ -15,6 +15,7 @@ use crate::core::names::GroupName;
 use crate::core::snapshot::{Kind, SnapshotTrigger, Verdict};
 use crate::core::write_error::WriteError;
 use crate::events::Event;
+use crate::folder::RESTORED;
 use crate::raft::{
     Apply, ApplyQueue, GroupOptions, Node, NodeContext, RejoinOptions, has_log_or_snapshot,
     is_rejoining, mark_rejoining,
@@ -41,7 +42,7 @@ pub async fn start(engine: &Arc<Engine>) -> Result<(), WriteError> {
         timing: settings.timing.clone(),
         seed: settings.seed,
         rejoin: RejoinOptions {
-            may_found: true,
+            may_found: !engine.exists(settings.folder.join(RESTORED)).await,
             ..engine.rejoin_options(&settings.servers)
         },
         ..GroupOptions::new(

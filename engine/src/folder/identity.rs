@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use super::aside::{Reason, set_aside};
-use super::{ASSIGNMENTS, CLUSTER_ID, FolderError, UNCERTAIN, list};
+use super::{ASSIGNMENTS, CLUSTER_ID, FolderError, RESTORED, UNCERTAIN, list};
 use crate::context::create_dir_durably;
 use crate::core::names::ServerId;
 use crate::disk::{Open, Vfs, replace_file};
@@ -210,7 +210,14 @@ pub fn adopt(
         for parent in ["streams", "groups", "consumers"] {
             paths.extend(list(vfs, &folder.join(parent)).map_err(FolderError::at(folder))?);
         }
-        let records = [ASSIGNMENTS, meta::GROUP, CLUSTER_ID, "ended", "held"];
+        let records = [
+            ASSIGNMENTS,
+            meta::GROUP,
+            CLUSTER_ID,
+            RESTORED,
+            "ended",
+            "held",
+        ];
         paths.extend(records.map(|name| folder.join(name)));
     }
     let kept = set_aside(vfs, folder, Reason::Orphaned, now_ns, &paths);

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 use super::FolderError;
-use super::repair::mark_restored;
+use super::repair::mark_copied;
 use crate::disk::StandardVfs;
 
 /// The file that holds its own inode number and creation time. Both differ in a copy. Each
@@ -63,7 +63,7 @@ impl FolderLock {
                  with their peers before they vote",
                 self.folder.display()
             );
-            mark_restored(&StandardVfs, &self.folder)?;
+            mark_copied(&StandardVfs, &self.folder)?;
         }
 
         if let Err(error) = write_stamp(&path) {

@@ -29,6 +29,9 @@ pub(crate) const ASSIGNMENTS: &str = "assignments";
 pub(crate) const CLUSTER_ID: &str = "cluster-id";
 /// The marker of an operator's decision that the next start may give up lost data.
 pub(crate) const ACCEPT_LOSS: &str = "accept-loss";
+/// The marker of an operator's statement that the server's cluster exists, so that the server must
+/// not found one. It stays until the server has rejoined.
+pub(crate) const RESTORED: &str = "restored";
 
 /// The marker of a server that does not know which of its assigned replicas it has run, because its
 /// metadata is new or old, or its directory had no identity.

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use super::aside::{Reason, SetAside, list_set_aside, set_aside};
 use super::dry_run::DryRun;
 use super::holdings::{Holdings, log_of, store_folder};
-use super::{ACCEPT_LOSS, ASSIGNMENTS, FolderError, Identity, list_folders, name_of, stream_in};
+use super::{
+    ACCEPT_LOSS, ASSIGNMENTS, FolderError, Identity, RESTORED, list_folders, name_of, stream_in,
+};
 use crate::context::create_dir_durably;
 use crate::core::meta::{Assignments, MetaEntry, decode};
 use crate::disk::{Disk, Open, Vfs};
@@ -185,12 +187,20 @@ fn raft_logs(vfs: &dyn Vfs, folder: &Path) -> std::io::Result<Vec<PathBuf>> {
     Ok(of_meta.into_iter().chain(of_assets).collect())
 }
 
-/// Marks every raft log in a data directory as an old copy. Each then rejoins its group before it
-/// votes.
+/// Marks a data directory, which may be empty, as an old state of its server. Each raft log then
+/// rejoins its group before it votes, and the server founds no cluster.
 ///
 /// # Errors
 /// Fails on a disk error.
 pub fn mark_restored(vfs: &dyn Vfs, folder: &Path) -> Result<(), FolderError> {
+    if !vfs.exists(&folder.join(ASSIGNMENTS)) {
+        create_dir_durably(vfs, &folder.join(RESTORED)).map_err(FolderError::at(folder))?;
+    }
+    mark_copied(vfs, folder)
+}
+
+/// Marks every raft log in a data directory as an old copy.
+pub(super) fn mark_copied(vfs: &dyn Vfs, folder: &Path) -> Result<(), FolderError> {
     for log in raft_logs(vfs, folder).map_err(FolderError::at(folder))? {
         // In the directory of a group that failed to start, the marker would pass for a log.
         if has_log_or_snapshot(vfs, &log).map_err(FolderError::at(&log))? {

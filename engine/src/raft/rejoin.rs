@@ -17,7 +17,8 @@
 //!
 //! A server with an empty directory rejoins the metadata group this way, and then every group
 //! assigned to it. It founds a new cluster only if all peers answer that they have never had a
-//! leader. Markers in `held/` tell a lost log from a new one.
+//! leader. A server that the operator has restored founds none, and its answer keeps the others
+//! from doing so. Markers in `held/` tell a lost log from a new one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -148,7 +149,7 @@ struct PeerState {
     term: u64,
     leader: u64,
     end: LogEnd,
-    /// The voters. An empty member lists those that it would found the group with.
+    /// The voters. An empty member lists those that it would found the group with, if any.
     voters: BTreeSet<u64>,
     /// The former voters during a joint membership change.
     outgoing: BTreeSet<u64>,
@@ -229,8 +230,12 @@ impl Survey {
         if leaders.any(|state| state.leader != 0 && !has_answered(&state.leader)) {
             return None;
         }
-        // The group may have moved on to voters that `best` does not list yet.
-        let is_outdated = best.is_changing && best.leader != *holder;
+        // The group may have moved on to voters that `best` does not list yet. If all logs are old
+        // copies, only a silent peer may know of that. A server that is not known to be restored
+        // does not wait for this, because its configured peers may include removed servers.
+        let mut memories = self.answers.values().map(|state| state.memory);
+        let are_all_old = !options.may_found && memories.all(|memory| memory != Memory::Intact);
+        let is_outdated = are_all_old || best.is_changing && best.leader != *holder;
         if is_outdated && !options.peers.iter().all(|peer| has_answered(&peer.0)) {
             return None;
         }
@@ -459,7 +464,8 @@ impl Machine {
 
         if state.memory == Memory::Empty {
             let is_first = survey.were_empty.insert(peer);
-            if is_first && self.rejoin.options.may_found && state.voters != self.rejoin.founders {
+            let differs = !state.voters.is_empty() && state.voters != self.rejoin.founders;
+            if is_first && self.rejoin.options.may_found && differs {
                 tracing::warn!(
                     "s{peer} lists the servers {:?} in `[peers]`, and this server lists {:?}",
                     state.voters,
@@ -524,7 +530,8 @@ impl Machine {
         };
         let members = raft.prs().conf().to_conf_state();
         let has_no_members = members.voters.is_empty();
-        let is_founder = memory == Memory::Empty || self.rejoin.options.may_found && raft.term == 1;
+        let is_founder =
+            self.rejoin.options.may_found && (memory == Memory::Empty || raft.term == 1);
         let unapplied =
             raft.raft_log
                 .entries(self.delivered + 1, None, GetEntriesContext::empty(false));

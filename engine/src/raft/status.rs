@@ -53,7 +53,7 @@ impl fmt::Display for Rejoining {
                 f,
                 "its log is lost here and on {}; bring a disk back, or, if any server has the \
                  log, accept the loss with \
-                 `interlock-engine folder repair DIR --accept-loss`",
+                 `interlock-engine folder repair DIR --restored --accept-loss`",
                 list_servers(empty)
             ),
             Self::Asking { silent, .. } if silent.is_empty() => {

@@ -1,6 +1,6 @@
 //! Follows `docs/engine/operating.md`, and runs each of its commands as it is printed.
 
-use crate::site::{N_MESSAGES, Site, assert_has, until};
+use crate::site::{ELECTION, N_MESSAGES, Site, assert_has, until, within};
 
 const PAGE: &str = include_str!("../../../docs/engine/operating.md");
 const TESTS: &str = include_str!("manual.rs");
@@ -35,13 +35,17 @@ fn printed(command: &str) -> &str {
     command
 }
 
-/// Lengthens the election timeout, after which emptied servers that accept a loss would found a
-/// cluster without a server that is only slow.
-fn wait_long_for_the_survivor(site: &Site, emptied: [u16; 2]) {
-    for id in emptied {
-        site.edit(id, "election_min_ms = 600", "election_min_ms = 60000");
-        site.edit(id, "election_max_ms = 1000", "election_max_ms = 70000");
+/// Starts the emptied servers 2 and 3 long before server 1, which has the only data.
+fn start_the_survivor_last(site: &mut Site) {
+    site.start(2);
+    site.start(3);
+    for id in [2, 3] {
+        site.until_health_has(id, "status");
     }
+    let has_founded = || site.log(2).contains("the cluster has a leader");
+    assert!(!within(3 * ELECTION, has_founded), "a second cluster runs");
+    site.until_health_has(2, "has no vote until it hears from s1");
+    site.start_all([1]);
 }
 
 #[test]
@@ -145,15 +149,15 @@ fn two_lost_disks_of_three_wait_for_the_operator() {
     }
     site.until_health_has(2, "its log is lost here and on s3; bring a disk back");
 
+    site.stop(1);
     for id in [2, 3] {
         site.stop(id);
         site.run(
             id,
-            printed("interlock-engine folder repair data --accept-loss"),
+            printed("interlock-engine folder repair data --restored --accept-loss"),
         );
     }
-    wait_long_for_the_survivor(&site, [2, 3]);
-    site.start_all([2, 3]);
+    start_the_survivor_last(&mut site);
     site.verify("S");
 }
 
@@ -252,9 +256,9 @@ fn a_whole_cluster_is_restored_from_one_backup() {
             printed("interlock-engine folder repair data --restored --accept-loss"),
         );
     }
-    wait_long_for_the_survivor(&site, [2, 3]);
-    site.start_all(1..=3);
+    start_the_survivor_last(&mut site);
     site.verify("S");
+    site.run(2, "test ! -e data/restored");
 }
 
 #[test]

@@ -411,6 +411,69 @@ scenario!(
     }
 );
 
+/// Does what `folder repair --restored --accept-loss` does to a stopped server.
+fn restore(world: &World, id: ServerId) {
+    folder::mark_restored(&world.disk(id), &World::folder(id)).unwrap();
+    folder::accept_loss(&world.disk(id), &World::folder(id)).unwrap();
+}
+
+scenario!(
+    one_restored_server_keeps_the_others_from_founding,
+    "S-00",
+    [],
+    async {
+        let mut world = filled(World::start(3, 5).await, 3).await?;
+        stop_all(&mut world).await;
+        world.replace_disk(S2);
+        world.replace_disk(S3);
+        restore(&world, S2);
+        folder::accept_loss(&world.disk(S3), &World::folder(S3)).unwrap();
+
+        world.boot(S2).await;
+        world.boot(S3).await;
+        sleep(ELECTION).await;
+        let term = world.engine(S3).unwrap().meta().unwrap().status().term;
+        expect(term == 0, "a second cluster is founded")?;
+        world.boot(S1).await;
+        is_whole(&world, &[S1, S2, S3]).await
+    }
+);
+
+scenario!(
+    backups_from_before_a_new_server_wait_for_it,
+    "S-00",
+    [],
+    async {
+        let mut world = World::start(2, 6).await;
+        sleep(ELECTION).await;
+        stop_all(&mut world).await;
+        let backups = [S1, S2].map(|id| (id, copy_of(&world.disk(id))));
+        let server = world.add_machine();
+        boot_all(&mut world).await;
+        sleep(ELECTION).await;
+        let address = "s3:7501".to_owned();
+        world.ask(Request::ServerAdd { server, address }).await;
+        sleep(ELECTION).await;
+        world = filled(world, 3).await?;
+        is_whole(&world, &[S1, S2, S3]).await?;
+
+        stop_all(&mut world).await;
+        restore(&world, S3);
+        for (id, backup) in backups {
+            world.mount(id, backup);
+            restore(&world, id);
+            world.boot(id).await;
+        }
+        sleep(ELECTION).await;
+        expect(
+            world.meta_leader().is_none(),
+            "the old backups form a cluster of their own",
+        )?;
+        world.boot(S3).await;
+        is_whole(&world, &[S1, S2, S3]).await
+    }
+);
+
 /// Mounts a follower's disk from before the stream existed. With `steps_down`, both groups get
 /// another leader first, which knows nothing of the follower's acknowledgements.
 async fn mount_old_disk(steps_down: bool) -> Outcome {

@@ -122,7 +122,7 @@ pub(crate) struct RepairArgs {
     /// Give up the data that no server has any more, and keep what is intact
     #[arg(long)]
     pub(crate) accept_loss: bool,
-    /// Treat the directory as an old state, such as a disk snapshot that was rolled back
+    /// Treat the directory as an old state, such as a backup or a replaced disk; the server founds no cluster
     #[arg(long)]
     pub(crate) restored: bool,
 }

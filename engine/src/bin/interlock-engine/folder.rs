@@ -41,9 +41,16 @@ fn lock(dir: &Path) -> anyhow::Result<FolderLock> {
     let lock = FolderLock::acquire(dir)?;
     let is_empty = std::fs::read_dir(dir)?
         .all(|entry| entry.is_ok_and(|entry| entry.file_name() == "lost+found"));
-    let is_data = ["identity", "assignments", "meta", "streams", "accept-loss"]
-        .iter()
-        .any(|name| dir.join(name).exists());
+    let is_data = [
+        "identity",
+        "assignments",
+        "meta",
+        "streams",
+        "accept-loss",
+        "restored",
+    ]
+    .iter()
+    .any(|name| dir.join(name).exists());
     ensure!(
         is_data || is_empty,
         "{} is no data directory; give the one that `data` names in the configuration",
@@ -162,6 +169,12 @@ async fn repair(args: &RepairArgs) -> anyhow::Result<()> {
     if args.accept_loss {
         folder::accept_loss(&StandardVfs, dir)?;
         println!("the next start gives up the data that no server has any more");
+        if !args.restored && inspection.findings().next().is_none() {
+            println!(
+                "a majority of such empty servers founds a new cluster; add `--restored` if \
+                 another server has data"
+            );
+        }
     } else if inspection.findings().all(|found| found.state.is_ok()) {
         println!("nothing is damaged");
     }
