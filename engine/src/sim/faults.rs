@@ -20,7 +20,7 @@ use crate::disk::{Fault, Operation};
 use crate::failpoint;
 
 /// The duration of the part of a run in which faults are injected.
-const LENGTH: Duration = Duration::from_secs(40);
+pub(super) const LENGTH: Duration = Duration::from_secs(40);
 /// The longest pause between two actions, in milliseconds.
 const PAUSE_MS: u64 = 2_000;
 /// The longest time for which a task is paused at a failpoint (a named test hook in the engine), in
@@ -56,15 +56,18 @@ impl FaultInjector<'_> {
             invariants::check_while_running(self.world)?;
             let action = self.swarm.draw(&mut self.random);
             let what = self.perform(action).await?;
-            tracing::info!("{what}");
-            self.log.push(format!(
-                "{:>9.3} s {what}",
-                self.clients.started.elapsed().as_secs_f64()
-            ));
+            self.note(&what);
             n_actions += 1;
         }
         failpoint::linger(None);
         Ok(n_actions)
+    }
+
+    /// Adds a line to the run's log.
+    pub(super) fn note(&mut self, what: &str) {
+        tracing::info!("{what}");
+        let seconds = self.clients.started.elapsed().as_secs_f64();
+        self.log.push(format!("{seconds:>9.3} s {what}"));
     }
 
     fn some_server(&mut self) -> ServerId {
@@ -72,7 +75,7 @@ impl FaultInjector<'_> {
         *self.pick(&ids)
     }
 
-    fn pick<'b, T>(&mut self, all: &'b [T]) -> &'b T {
+    pub(super) fn pick<'b, T>(&mut self, all: &'b [T]) -> &'b T {
         &all[usize::try_from(self.random.below(all.len() as u64)).unwrap_or(0)]
     }
 
@@ -102,6 +105,7 @@ impl FaultInjector<'_> {
                 self.crash(id);
                 format!("{broken}, and then it loses power")
             }
+            Action::KeepDiskBad => self.keep_disk_bad(id).await?,
             Action::BreakReads => {
                 let nth = 1 + self.random.below(10);
                 self.world
@@ -158,7 +162,7 @@ impl FaultInjector<'_> {
 
     /// Cuts a server's power. The other servers either see the connection close at once, or notice
     /// later that the server is silent.
-    fn crash(&mut self, id: ServerId) {
+    pub(super) fn crash(&mut self, id: ServerId) {
         self.world.crash(id);
         if self.random.chance(50) {
             let others = self
@@ -241,7 +245,7 @@ impl FaultInjector<'_> {
         (TestStream::A.name().to_owned(), name)
     }
 
-    fn ask(&mut self, request: Request) -> String {
+    pub(super) fn ask(&mut self, request: Request) -> String {
         let server = self.clients.servers.draw(&mut self.random);
         let Some(server) = server else {
             return "nobody is there to be asked".to_owned();
@@ -261,7 +265,7 @@ impl FaultInjector<'_> {
         text
     }
 
-    async fn restart(&mut self, id: ServerId) -> Result<String, Violation> {
+    pub(super) async fn restart(&mut self, id: ServerId) -> Result<String, Violation> {
         // End any simulated disk hang first. A shutdown on a hung disk leaves tasks behind, and
         // this action does not test that case.
         STALLED
@@ -275,7 +279,7 @@ impl FaultInjector<'_> {
         Ok(format!("{id} is stopped and started: {started}"))
     }
 
-    async fn restart_all(&mut self) -> String {
+    pub(super) async fn restart_all(&mut self) -> String {
         for id in self.world.ids().to_vec() {
             if self.world.server(id).is_none() {
                 self.world.disk(id).heal();

@@ -29,6 +29,9 @@
 //! - **Faults** are power loss, partitions, lost, duplicated or reordered frames, a hanging disk,
 //!   and tasks delayed at failpoints. Any kind of disk call can also fail with EIO, ENOSPC or
 //!   EACCES, optionally followed by a power loss.
+//! - **A disk stays bad** in about a quarter of the runs, also across restarts and power losses.
+//!   Meanwhile, `B` is resized, or `A` with `sync_always`. The operator also restarts the server and
+//!   waits long. The faults of such a run last up to three minutes.
 //!
 //! # Checks
 //!
@@ -47,6 +50,7 @@
 //!   never again once its acknowledgement is confirmed. Exactly the inactive consumers are deleted.
 //!   A connection's acknowledged publishes are in order.
 
+mod bad_disk;
 mod clients;
 mod connection;
 mod consumer_clients;

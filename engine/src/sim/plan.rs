@@ -101,10 +101,13 @@ async fn begin(seed: u64, swarm: &Swarm) -> Result<World, Violation> {
     world.host = swarm.host;
     world.keeps_marks = swarm.has_operator;
     let (snapshot_every, sync_every) = (swarm.snapshot_every, swarm.sync_every);
+    // With one replica, only this keeps the durable consumer from messages that a power loss takes.
+    let sync_always = swarm.resized == TestStream::A;
     world.adjust = Arc::new(move |settings| {
         settings.block_bytes = BLOCK_BYTES;
         settings.snapshot_every = snapshot_every;
         settings.sync_every = sync_every;
+        settings.sync_always = sync_always;
     });
 
     for id in world.ids().to_vec() {

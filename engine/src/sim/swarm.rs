@@ -91,6 +91,7 @@ pub(super) enum Action {
     Lose,
     BreakDisk,
     BreakAndCrash,
+    KeepDiskBad,
     BreakReads,
     StallDisk,
     Pace,
@@ -178,6 +179,8 @@ pub(super) struct Swarm {
     pub has_folder_syncs: bool,
     /// `true` if the run loses disks and replaces servers. All its streams have three replicas.
     pub has_operator: bool,
+    /// The stream that is resized while a disk stays bad.
+    pub resized: TestStream,
     actions: Vec<(Action, u64)>,
 }
 
@@ -205,6 +208,7 @@ impl Swarm {
 
         let swarm = Self {
             has_operator: false,
+            resized: TestStream::B,
             host: host(&mut random),
             parts,
             has_ephemerals: random.chance(50),
@@ -221,11 +225,24 @@ impl Swarm {
         };
 
         let mut of_operator = Random::split(seed, "operator");
+        let mut of_bad_disk = Random::split(seed, "bad disk");
         if of_operator.chance(30) {
             swarm.with_operator(&mut of_operator)
+        } else if of_bad_disk.chance(40) {
+            swarm.with_bad_disk(&mut of_bad_disk)
         } else {
             swarm
         }
+    }
+
+    /// Makes about every tenth action one that keeps a disk bad.
+    fn with_bad_disk(mut self, random: &mut Random) -> Self {
+        if random.chance(50) {
+            self.resized = TestStream::A;
+        }
+        let total: u64 = self.actions.iter().map(|(_, weight)| weight).sum();
+        self.actions.push((Action::KeepDiskBad, total.div_ceil(9)));
+        self
     }
 
     fn with_operator(mut self, random: &mut Random) -> Self {

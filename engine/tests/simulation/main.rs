@@ -33,6 +33,9 @@ use scale::scaled;
 /// whose thread hangs.
 const N_AT_A_TIME: usize = 4;
 
+/// The number of seeds that are run at the scale `ci`.
+const N_SEEDS_OF_CI: u64 = 40;
+
 /// Returns the single seed to replay, if `INTERLOCK_SEED` is set.
 fn replayed() -> Option<u64> {
     std::env::var("INTERLOCK_SEED").ok()?.parse().ok()
@@ -67,8 +70,10 @@ fn side_by_side<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) ->
 #[test]
 fn no_seed_breaks_a_promise() {
     print_logs();
-    let seeds: Vec<u64> =
-        replayed().map_or_else(|| (0..scaled(4, 40, 2_000)).collect(), |seed| vec![seed]);
+    let seeds: Vec<u64> = replayed().map_or_else(
+        || (0..scaled(4, N_SEEDS_OF_CI, 2_000)).collect(),
+        |seed| vec![seed],
+    );
     let mut total = RunStats::default();
     let mut runs = side_by_side(&seeds, |seed| (*seed, run(*seed, None)));
     runs.sort_by_key(|(seed, _)| *seed);
@@ -100,6 +105,17 @@ fn the_bugs_of_earlier_releases_are_found_within_200_seeds() {
         assert!(found.contains(symptom), "{bug:?}: {found}");
     }
     Regression::set(None);
+}
+
+#[test]
+fn the_seeds_of_ci_find_the_loss_of_a_kept_log() {
+    Regression::set(Some(Regression::KeptLogIsSwept));
+    // The search begins with a seed that is known to find it, which only saves time.
+    let mut seeds = (0..N_SEEDS_OF_CI).map(|n| (n + 8) % N_SEEDS_OF_CI);
+    let found = seeds.find_map(|seed| run(seed, None).err());
+    Regression::set(None);
+    let (found, _log) = found.unwrap();
+    assert!(found.contains("acknowledged and lost"), "{found}");
 }
 
 /// A row of the table in `seeds.md`: a mutation, the first seed that detects it,
