@@ -190,7 +190,16 @@ impl Engine {
             network: context.clone(),
             reactions: context.clone(),
         };
-        Node::start(options, node_context).await
+        let (node, queue) = Node::start(options, node_context).await?;
+
+        // Without its first snapshot, the group would start empty, and the store be cut back to it.
+        let status = node.status();
+        if is_founded_here && status.snapshot_index == 0 && status.rejoining.is_none() {
+            node.stop().await;
+            let reason = format!("the snapshot of {} is missing", group.name);
+            return Err(WriteError::damage(reason));
+        }
+        Ok((node, queue))
     }
 
     /// Fails if `tombstone` exists.

@@ -490,3 +490,36 @@ scenario!(no_read_passes_a_kept_log, "S-00", [], async {
     is_whole(&world, world.ids()).await?;
     consumes_from(&world, owner, 5).await
 });
+
+scenario!(
+    a_grown_group_never_starts_without_its_snapshot,
+    "S-00",
+    [],
+    async {
+        let mut world = filled(World::start(3, 16).await, 1).await?;
+        let owner = leader(&world)?;
+        let fault = Fault::always(Operation::SyncFolder, "groups/S-T", EIO);
+        world.disk(owner).fail(fault);
+        resize(&world, owner, 3).await?;
+        world.stop(owner).await;
+        world.boot(owner).await;
+        sleep(Duration::from_secs(2)).await;
+
+        // A power loss could keep a segment, and lose the snapshot whose name was never synced.
+        let groups = World::folder(owner).join("groups");
+        let mut files = world.disk(owner).files().into_keys();
+        let is_segment = |path: &PathBuf| path.extension().is_some_and(|kind| kind == "log");
+        let segment = files.find(|path| path.starts_with(&groups) && is_segment(path));
+        expect(
+            segment.is_none(),
+            format!("{segment:?} precedes the snapshot"),
+        )?;
+
+        world.stop(owner).await;
+        world.disk(owner).heal();
+        cut_short(&world.disk(owner), "groups/S-T", "snapshot")?;
+        world.boot(owner).await;
+        accept_loss_when_asked(&mut world, owner).await?;
+        is_whole(&world, world.ids()).await
+    }
+);

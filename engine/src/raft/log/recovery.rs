@@ -10,11 +10,11 @@
 //!    ends before the mark, it is damaged. It is then set aside, and the member
 //!    rejoins.
 //! 4. Rewrite and sync the last frame, which a failed sync may have left only in the page cache.
-//! 5. Load the latest complete snapshot. If the log lacks the snapshot's index and term, discard
+//! 5. Sync the directory.
+//! 6. Load the latest complete snapshot. If the log lacks the snapshot's index and term, discard
 //!    all entries. Refuse to start if the log begins after the snapshot.
-//! 6. Lower the commit index if it is past the last entry. Raise it if it is before the snapshot or
+//! 7. Lower the commit index if it is past the last entry. Raise it if it is before the snapshot or
 //!    the start of the log.
-//! 7. Sync the directory.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -78,14 +78,15 @@ pub(in crate::raft) fn recover(
     reading.synced = mark::read(vfs.as_ref(), folder).map_err(failed)?;
     reading.segments(&paths)?;
     reading.state.snapshot = latest(vfs.as_ref(), folder).map_err(failed)?;
+    // Make renames and removals from before the crash durable before anything depends on them. A
+    // segment that outlives its snapshot would pass for the log of an empty group.
+    sync_folder(vfs.as_ref(), folder).map_err(failed)?;
     reading.adopt_snapshot()?;
 
     // A segment alone proves nothing, because the write of its first batch may have failed.
     let is_new = reading.state.last_index() == 0
         && reading.state.hard_state.term == 0
         && reading.state.snapshot.position.index == 0;
-    // Make renames and removals from before the crash durable before anything depends on them.
-    sync_folder(vfs.as_ref(), folder).map_err(failed)?;
     let LogRecovery { state, writer, .. } = reading;
     Ok(Recovered {
         view: LogView::new(state, vfs.clone(), folder),
