@@ -132,7 +132,7 @@ fn a_very_long_line_is_clipped_in_every_format() {
 
 #[test]
 fn a_very_long_cycle_is_one_short_assumed_finding() {
-    for (n_locks, level, rest) in [(33, "deny", "25 more"), (34, "warn", "26 more")] {
+    for (n_locks, certainty, rest) in [(33, "derived", "25 more"), (34, "assumed", "26 more")] {
         let scratch = Scratch::new("long-cycle");
         scratch.package(&lock_orders(
             n_locks,
@@ -141,7 +141,8 @@ fn a_very_long_cycle_is_one_short_assumed_finding() {
 
         let found = findings(&check(&scratch, "json"));
         assert_eq!(found.len(), 1);
-        assert_eq!(found[0]["level"], level);
+        assert_eq!(found[0]["level"], "warn");
+        assert_eq!(found[0]["certainty"], certainty);
         assert!(found[0]["message"].as_str().unwrap().contains(rest));
     }
 }

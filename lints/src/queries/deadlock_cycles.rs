@@ -68,6 +68,9 @@ pub(crate) struct DeadlockCycle {
     pub(crate) is_unlikely: bool,
     /// `true` if the cycle is certain, and the source shows that its threads can run at once.
     pub(crate) is_seen: bool,
+    /// The number of threads that the deadlock needs at once, waiting writers included. If the cycle
+    /// is seen, this is the fewest among the locations that are seen to close it.
+    pub(crate) n_parties: usize,
     /// The number of unexamined cycles in the same strongly connected component of the lock graph,
     /// and a lock that names the component.
     pub(crate) unexamined: Option<(usize, LockClass)>,
@@ -324,11 +327,10 @@ impl Search<'_> {
             .or_else(|| self.choose(links, excludes))
         {
             let cycle = self.build_cycle(links, &chosen, excludes);
-            return Some(DeadlockCycle {
+            return Some(self.with_evidence(DeadlockCycle {
                 likelier: self.likelier(&cycle),
-                is_seen: self.is_seen(&cycle),
                 ..cycle
-            });
+            }));
         }
         let chosen = self.choose(links, |fit| fit >= Fit::BehindWriter)?;
         let cycle = self.build_cycle(links, &chosen, |fit| fit >= Fit::BehindWriter);
@@ -430,6 +432,7 @@ impl Search<'_> {
             certainty,
             is_unlikely,
             is_seen: false,
+            n_parties: self.n_parties(chosen),
             unexamined: None,
             likelier: Vec::new(),
         }

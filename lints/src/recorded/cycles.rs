@@ -374,7 +374,9 @@ impl<'j> Search<'j> {
 
         let certainty = self.certainty(&cycle);
         let is_unlikely = cycle.len() > 2 && certainty != Certainty::Derived;
+        let n_writers = links.iter().filter(|link| link.writer.is_some()).count();
         let whole = DeadlockCycle {
+            n_parties: links.len() + n_writers,
             links,
             certainty,
             is_unlikely,

@@ -21,6 +21,9 @@ const MAX_FURTHER: usize = 24;
 /// The maximum number of locks named in a message.
 const MAX_NAMED: usize = 8;
 
+/// The most threads of a `deny` finding, waiting writers included. More seldom meet by chance.
+const MAX_PARTIES: usize = 3;
+
 declare_lint! {
     /// ## What it finds
     /// A lock-order cycle: one place acquires B while holding A, and another acquires A while
@@ -90,7 +93,8 @@ declare_lint! {
     ///
     /// ## Limits
     /// Locks are compared by declaration: if the instances may differ, the finding is marked
-    /// `assumed`. For each "A before B" pair, only the shortest cycle is shown.
+    /// `assumed`. For each "A before B" pair, only the shortest cycle is shown. A cycle that needs
+    /// four or more threads at once, waiting writers included, is at most a warning.
     pub(crate) static LINT = {
         id: "lock-order-inversion",
         level: Level::Deny,
@@ -223,16 +227,21 @@ fn needs_writer(cycle: &DeadlockCycle) -> bool {
     cycle.links.iter().any(|link| link.writer.is_some())
 }
 
-/// Builds the finding, which is `deny` only if the threads of one of its cycles are seen to run at
-/// once, or if the user has set the level.
+/// Builds the finding. It is `deny` only if one of its cycles needs few threads, and if those are
+/// seen to run at once or the user has set the level.
 fn with_level(context: &LintContext<'_>, cycles: Vec<DeadlockCycle>) -> Finding {
-    let is_seen = cycles.iter().any(|cycle| cycle.is_seen);
+    let small = || cycles.iter().filter(|cycle| cycle.n_parties <= MAX_PARTIES);
+    let (is_small, is_seen) = (small().next().is_some(), small().any(|cycle| cycle.is_seen));
     let found = with_likeliest_party(context, cycles);
     let is_chosen = context.config.levels.contains_key(LINT.id);
-    if is_seen || is_chosen || found.certainty != Certainty::Derived {
+    if found.certainty != Certainty::Derived {
         found
-    } else {
+    } else if !is_small {
+        found.capped(Level::Warn, "it needs four or more threads at once")
+    } else if !is_seen && !is_chosen {
         found.capped(Level::Warn, "the places are not seen to run at once")
+    } else {
+        found
     }
 }
 

@@ -345,3 +345,45 @@ fn a_level_that_the_user_sets_needs_no_evidence() {
         [Level::Deny; 2]
     );
 }
+
+/// Returns the levels of a cycle whose threads each take two of the locks `a` to `d`, with or without
+/// a level that the user has set.
+fn levels_of_cycle(threads: &[&str]) -> Vec<Level> {
+    let functions = threads.iter().enumerate().map(|(idx, locks)| {
+        let (held, wanted) = locks.split_once(' ').unwrap();
+        format!("pub fn f{idx}(s: &S) {{ let held = s.{held}(); s.{wanted}(); }}\n")
+    });
+    let text = format!(
+        "use parking_lot::RwLock;
+        pub struct S {{ a: RwLock<u8>, b: RwLock<u8>, c: RwLock<u8>, d: RwLock<u8> }}
+        pub fn set(s: &S) {{ s.a.write(); s.b.write(); }}
+        {}",
+        String::from_iter(functions)
+    );
+    let chosen = Config {
+        levels: [("lock-order-inversion".to_owned(), Level::Deny)].into(),
+    };
+    let levels = levels_with(&Config::default(), &text);
+    assert_eq!(levels_with(&chosen, &text), levels);
+    levels
+}
+
+#[test]
+fn a_cycle_of_four_threads_is_a_warning() {
+    let (ab, bc) = ("a.write b.write", "b.write c.write");
+    assert_eq!(levels_of_cycle(&[ab, bc, "c.write a.write"]), [Level::Deny]);
+    let four = [ab, bc, "c.write d.write", "d.write a.write"];
+    assert_eq!(levels_of_cycle(&four), [Level::Warn]);
+    let with_shortcut = [&four[..], &["b.write a.write"]].concat();
+    assert_eq!(levels_of_cycle(&with_shortcut), [Level::Deny]);
+}
+
+#[test]
+fn a_waiting_writer_counts_as_a_thread_of_its_cycle() {
+    let (ab, ba) = ("a.read b.read", "b.read a.read");
+    assert_eq!(levels_of_cycle(&[ab, ba]), [Level::Warn]);
+    assert_eq!(levels_of_cycle(&[ab, "b.write a.read"]), [Level::Deny]);
+    assert_eq!(levels_of_cycle(&[ab, ba, "b.write a.read"]), [Level::Deny]);
+    let three = [ab, "b.write c.write", "c.write a.read"];
+    assert_eq!(levels_of_cycle(&three), [Level::Warn]);
+}

@@ -103,11 +103,11 @@ impl<'a> Conditions<'a> {
 }
 
 impl Search<'_> {
-    /// Computes [`DeadlockCycle::is_seen`]. One thread's code may be any of its `others` that closes
-    /// the cycle as certainly.
-    pub(super) fn is_seen(&self, cycle: &DeadlockCycle) -> bool {
+    /// Sets [`DeadlockCycle::is_seen`] and [`DeadlockCycle::n_parties`]. One thread's code may be
+    /// any of its `others` that closes the cycle as certainly.
+    pub(super) fn with_evidence(&self, cycle: DeadlockCycle) -> DeadlockCycle {
         if cycle.certainty != Certainty::Derived || cycle.is_unlikely {
-            return false;
+            return cycle;
         }
         let together = |one: &Witness, other: &Witness| {
             are_seen_together(
@@ -123,16 +123,34 @@ impl Search<'_> {
         };
 
         let chosen = Vec::from_iter(cycle.links.iter().map(|link| &link.witness));
-        are_seen(&chosen)
-            || cycle.links.iter().enumerate().any(|(at, link)| {
-                link.others.iter().any(|other| {
-                    let mut threads = chosen.clone();
-                    threads[at] = other;
-                    are_seen(&threads)
-                        && self.certainty(&threads) == Certainty::Derived
-                        && !self.is_unlikely(other)
-                })
-            })
+        let mut fewest = are_seen(&chosen).then_some(cycle.n_parties);
+        for (at, link) in cycle.links.iter().enumerate() {
+            for other in &link.others {
+                let mut threads = chosen.clone();
+                threads[at] = other;
+                let n_parties = self.n_parties(&threads);
+                if fewest.is_none_or(|known| n_parties < known)
+                    && are_seen(&threads)
+                    && self.certainty(&threads) == Certainty::Derived
+                    && !self.is_unlikely(other)
+                {
+                    fewest = Some(n_parties);
+                }
+            }
+        }
+        DeadlockCycle {
+            is_seen: fewest.is_some(),
+            n_parties: fewest.unwrap_or(cycle.n_parties),
+            ..cycle
+        }
+    }
+
+    /// Counts the threads of a cycle, and the writers that must queue between two of its readers.
+    pub(super) fn n_parties(&self, threads: &[&Witness]) -> usize {
+        let next = threads.iter().cycle().skip(1);
+        let pairs = threads.iter().zip(next);
+        let writers = pairs.filter_map(|(wants, holds)| self.writer(wants, holds));
+        threads.len() + writers.count()
     }
 
     /// Returns `true` if `wants` needs no writer to wait for `holds`, or if one is seen to run at
