@@ -80,6 +80,7 @@ pub mod internal {
         Feasibility, MAX_BRANCHING_CALLS, PathCondition, best_path, feasibility, node_at,
         path_conditions, runs_another_impl,
     };
+    pub use crate::analysis::gates::are_one_gate_by_back_reference;
     pub use crate::analysis::library_calls::{LibraryCall, call_does};
     pub use crate::analysis::line_coverage::{type_text, unknown_call_cause};
     pub use crate::analysis::objects::{Sameness, differ_in_type, sameness, written_class};

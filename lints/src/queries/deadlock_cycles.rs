@@ -314,7 +314,7 @@ fn ends(witness: &Witness) -> [Span; 2] {
 impl Search<'_> {
     /// Builds the cycle from the most certain code location for each edge, if it can deadlock. A
     /// cycle in which a reader blocks a reader also needs a queued writer. Such a cycle is accepted
-    /// only if it assumes no more than that two threads meet at one element.
+    /// only if it assumes no more than that two threads meet at one element, or pass two gates.
     fn cycle(&self, links: &[&Witnesses]) -> Option<DeadlockCycle> {
         let excludes = |fit: Fit| matches!(fit, Fit::Perhaps(_) | Fit::Surely);
         if let Some(chosen) = self
@@ -332,8 +332,12 @@ impl Search<'_> {
                 ..cycle
             }));
         }
-        let chosen = self.choose(links, |fit| fit >= Fit::BehindWriter)?;
-        let cycle = self.build_cycle(links, &chosen, |fit| fit >= Fit::BehindWriter);
+        let queues = |fit| fit >= Fit::BehindWriter;
+        let may_queue = |fit| queues(fit) || fit == Fit::Perhaps(Premise::ForeignGate);
+        let chosen = self
+            .choose(links, queues)
+            .or_else(|| self.choose(links, may_queue))?;
+        let cycle = self.build_cycle(links, &chosen, may_queue);
         let has_one_root = |witness: &&Witness| {
             let [held, wanted] = [&witness.held.acquisition, &witness.acquired.acquisition]
                 .map(|own| own.lock.path.as_ref().map(|path| &path.root));
@@ -342,10 +346,8 @@ impl Search<'_> {
         let is_through_element = self.rests_on(&chosen, Premise::SameObjects)
             && chosen.iter().all(has_one_root)
             && !cycle.is_unlikely;
-        (cycle.certainty == Certainty::Derived || is_through_element).then(|| DeadlockCycle {
-            is_seen: self.is_seen(&cycle),
-            ..cycle
-        })
+        let is_likely = is_through_element || self.rests_on(&chosen, Premise::ForeignGate);
+        (cycle.certainty == Certainty::Derived || is_likely).then(|| self.with_evidence(cycle))
     }
 
     /// Computes [`DeadlockCycle::likelier`] for a cycle of two threads.
@@ -404,7 +406,7 @@ impl Search<'_> {
             });
         let needs_two_runs = self.rests_on(chosen, Premise::TwoRuns);
         let run_together = |one: &Witness, other: &Witness| match self.concurrency(one, other) {
-            Fit::Surely => true,
+            Fit::Surely | Fit::Perhaps(Premise::ForeignGate) => true,
             Fit::Perhaps(Premise::TwoRuns) => needs_two_runs,
             Fit::Perhaps(Premise::RunConcurrently) => is_given(one) || is_given(other) || is_plain,
             _ => false,

@@ -1,5 +1,6 @@
 //! Finds gates: locks that two code locations both hold, so that they cannot run at the same time.
 
+use interlock_source::internal::are_one_gate_by_back_reference;
 use interlock_source::{Aliasing, BodyId, Gate, Held, LockClass, LockRef, Mode, Workspace};
 
 /// A body that acquires `locks`, with the guards that it holds at that point.
@@ -9,6 +10,16 @@ pub(crate) struct Guarded<'a> {
     pub(crate) locks: &'a [&'a LockRef],
 }
 
+/// The evidence that two code locations hold one gate, from weakest to strongest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Gated {
+    /// One location runs inside the data of the gate, which probably refers back to its owner.
+    ByBackReference,
+    /// Both reach the inner lock from the gate by one path, which has a pointer.
+    ThroughPointer,
+    Surely,
+}
+
 /// Looks for a gate: an outer lock that keeps `first` and `second` from running at the same time.
 /// Both must hold it, and at least one exclusively. It must be one object whenever the inner lock
 /// that both acquire is one object. Returns how certain the gate is.
@@ -16,7 +27,7 @@ pub(crate) fn gate_between(
     workspace: &Workspace,
     first: &Guarded<'_>,
     second: &Guarded<'_>,
-) -> Option<Aliasing> {
+) -> Option<Gated> {
     let mut found = None;
     let others = second.gates(workspace);
     for gate in first.gates(workspace) {
@@ -25,10 +36,12 @@ pub(crate) fn gate_between(
             .filter(|other| gate.mode == Mode::Exclusive || other.mode == Mode::Exclusive)
         {
             for (lock, wanted) in first.shared_with(second) {
-                match workspace.are_one_gate((&gate, lock), (other, wanted)) {
-                    Some(Aliasing::Certain) => return Some(Aliasing::Certain),
-                    meeting => found = meeting.or(found),
-                }
+                let sides = [(&gate, lock), (other, wanted)];
+                found = found.max(match workspace.are_one_gate(sides[0], sides[1]) {
+                    Some(Aliasing::Certain) => return Some(Gated::Surely),
+                    Some(Aliasing::Assumed(_)) => Some(Gated::ThroughPointer),
+                    None => are_one_gate_by_back_reference(sides).then_some(Gated::ByBackReference),
+                });
             }
         }
     }

@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use interlock_source::internal::are_seen_together;
 use interlock_source::{
-    Acquisition, Aliasing, Body, BodyId, BodyKind, Condition, Held, LockClass, LockRef, Mode, Name,
-    Overlap, Point, PointKind, Root, Span, Wait, Workspace,
+    Acquisition, Body, BodyId, BodyKind, Condition, Held, LockClass, LockRef, Mode, Name, Overlap,
+    Point, PointKind, Root, Span, Wait, Workspace,
 };
 
 use crate::findings::finding::{Finding, place};
 use crate::findings::step::{Step, StepKind};
-use crate::queries::gates::{Guarded, gate_between};
+use crate::queries::gates::{Gated, Guarded, gate_between};
 use crate::queries::holders::{ObjectOrigins, owner};
 use crate::{Level, Lint, LintContext, Place};
 
@@ -284,7 +284,7 @@ impl<'a> Opponents<'a> {
             locks: &[wanted],
         };
         let gate = gate_between(self.workspace, &own, &other);
-        if gate == Some(Aliasing::Certain) {
+        if gate == Some(Gated::Surely) {
             return Overlap::Never;
         }
 

@@ -1,7 +1,7 @@
 //! Tests of gates: an outer lock that all parties hold makes conflicting inner lock orders
 //! harmless.
 
-use interlock_lints::{Config, run};
+use interlock_lints::{Config, Level, run};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{Edition, Sources, Workspace};
 
@@ -192,4 +192,66 @@ fn a_function_that_is_also_stored_has_no_gate() {
         rings(&gated("ab"), &(gated("ba") + "other::jobs([Self::ba]);")),
         1
     );
+}
+
+/// A shop whose journal is a trait object that refers back to a shop. `sell` calls it.
+const SHOP: &str = "use std::sync::Arc; use parking_lot::{Mutex, RwLock};
+trait Journal { fn note(&self); }
+pub struct Shop { journal: RwLock<Option<Box<dyn Journal>>>, prices: RwLock<u8>, stock: Mutex<u8> }
+struct Book { shop: Arc<Shop> }
+impl Journal for Book {
+    fn note(&self) { let stock = self.shop.stock.lock(); self.shop.prices.write(); }
+}
+impl Shop {
+    pub fn restock(&self) { let gate = self.journal.write(); let prices = self.prices.write(); self.stock.lock(); }
+    pub fn sell(&self) { if let Some(journal) = self.journal.read().as_ref() { journal.note(); } }
+}";
+
+fn levels(text: &str) -> Vec<Level> {
+    let findings = crate::objects::findings(text);
+    findings.iter().map(|finding| finding.level).collect()
+}
+
+#[test]
+fn the_lock_around_an_object_that_refers_back_is_an_assumed_gate() {
+    assert_eq!(levels(SHOP), [Level::Warn]);
+    let weak = SHOP
+        .replace("Arc<Shop>", "std::sync::Weak<Shop>")
+        .replace(
+            "{ let stock",
+            "{ let shop = self.shop.upgrade().unwrap(); let stock",
+        )
+        .replace("self.shop.stock", "shop.stock")
+        .replace("self.shop.prices", "shop.prices");
+    assert_eq!(levels(&weak), [Level::Warn]);
+    let readers = SHOP.replace("prices.write()", "prices.read()")
+        + "pub fn raise(shop: &Shop) { shop.prices.write(); }";
+    assert_eq!(levels(&readers), [Level::Warn]);
+
+    for (gated, open) in [
+        ("let gate = self.journal.write();", ""),
+        ("self.journal.write()", "self.journal.read()"),
+        (
+            "pub fn sell",
+            "pub fn audit(book: &Book) { book.note(); } pub fn sell",
+        ),
+        (
+            "pub fn sell",
+            "pub fn pay(&self) { let stock = self.stock.lock(); self.prices.write(); } pub fn sell",
+        ),
+    ] {
+        assert_eq!(levels(&SHOP.replace(gated, open)), [Level::Deny], "{open}");
+    }
+}
+
+#[test]
+fn the_locks_around_the_elements_of_a_list_are_no_gate() {
+    let text = SHOP
+        .replace(
+            "RwLock<Option<Box<dyn Journal>>>",
+            "Vec<RwLock<Option<Box<dyn Journal>>>>",
+        )
+        .replace("self.journal.write", "self.journal[0].write")
+        .replace("self.journal.read", "self.journal[1].read");
+    assert_eq!(levels(&text), [Level::Deny]);
 }

@@ -150,8 +150,7 @@ impl Gate {
         down.drain(..n_common);
         // Data behind a guard is always protected by that guard's lock, even if it is unknown which
         // element of a collection the lock is.
-        let is_within = down.is_empty() && up.first() == Some(&Projection::Guarded);
-        let is_one = is_within || common.iter().all(is_exact);
+        let is_one = is_within(&up, &down) || common.iter().all(is_exact);
         (is_one && up.len() <= MAX_STEPS).then_some((up, down))
     }
 
@@ -172,6 +171,23 @@ impl Gate {
     }
 }
 
+/// Returns `true` if two gates are one object provided that the data behind one of them refers back
+/// to its owner, as a listener in `shop.journal` does with its own `shop`. Each gate comes with a
+/// lock that is acquired under it, and those are assumed to be one object.
+#[must_use]
+pub fn are_one_gate_by_back_reference(sides: [(&Gate, &LockRef); 2]) -> bool {
+    let class = &sides[0].0.class;
+    let [Some(one), Some(other)] = sides.map(|(gate, lock)| gate.seen_from(lock.path.as_ref()?))
+    else {
+        return false;
+    };
+    // The elements of a collection are many gates, whatever their data refers to.
+    *class == sides[1].0.class
+        && class.is_declaration()
+        && one.1.iter().chain(&other.1).all(is_exact)
+        && (is_within(&one.0, &one.1) || is_within(&other.0, &other.1))
+}
+
 /// Returns `true` if two roots are equal, ignoring parameter names, which are only for display.
 fn is_one_root(first: &Root, second: &Root) -> bool {
     match (first, second) {
@@ -185,6 +201,11 @@ fn is_one_root(first: &Root, second: &Root) -> bool {
         ) => body == other && index == at,
         _ => first == second,
     }
+}
+
+/// Returns `true` if these are the paths of a gate that guards the data at the end of `up`.
+fn is_within(up: &[Projection], down: &[Projection]) -> bool {
+    down.is_empty() && up.first() == Some(&Projection::Guarded)
 }
 
 fn is_exact(step: &Projection) -> bool {

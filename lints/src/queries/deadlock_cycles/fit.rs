@@ -4,15 +4,15 @@
 use interlock_lockgraph::Witness;
 use interlock_source::internal::{are_seen_together, differ_in_type, share_one_run};
 use interlock_source::{
-    Acquisition, Aliasing, Assumption, Body, Held, LockClass, LockFamily, LockRef, Mode, Name,
-    Overlap, Projection, Root, Workspace,
+    Acquisition, Assumption, Body, Held, LockClass, LockFamily, LockRef, Mode, Name, Overlap,
+    Projection, Root, Workspace,
 };
 
 use super::flags::follows_by_flag;
 use super::{DeadlockCycle, ObjectOrigins, Search, Writer, has_unshared_lock};
 use crate::Certainty;
 use crate::findings::context::exclusive_on_either_side;
-use crate::queries::gates::{Guarded, gate_between};
+use crate::queries::gates::{Gated, Guarded, gate_between};
 use crate::queries::opponents::{Opponent, Opponents};
 
 /// The likelihood that two code locations can be part of the same deadlock.
@@ -45,6 +45,7 @@ pub(crate) enum Premise {
     TwoGates,
     TwoRuns,
     TwoOwners,
+    ForeignGate,
 }
 
 /// The first thing that a cycle takes for granted.
@@ -63,6 +64,9 @@ impl Premise {
             Premise::TwoGates => "the two places hold different instances of their outer lock",
             Premise::TwoRuns => "the one function that leads to both places runs twice at once",
             Premise::TwoOwners => "two objects of one type share these locks",
+            Premise::ForeignGate => {
+                "the data behind the common outer lock refers to another object than that lock's owner"
+            }
         };
         Certainty::Assumed(text.to_owned())
     }
@@ -257,15 +261,12 @@ impl Search<'_> {
                 .map(|other| gates(first, gate, second, other))
                 .max()
         };
-        match first
-            .gates
-            .iter()
-            .filter_map(gate)
-            .max()
-            .max(self.gate_around(first, second))
-        {
-            Some(Fit::Surely) => Fit::Never,
-            Some(Fit::Perhaps(_)) => Fit::Perhaps(Premise::TwoGates),
+        let own_gate = first.gates.iter().filter_map(gate).max();
+        match (own_gate, self.gate_around(first, second)) {
+            (Some(Fit::Surely), _) | (_, Some(Gated::Surely)) => Fit::Never,
+            (Some(Fit::Perhaps(_)), _) | (_, Some(Gated::ThroughPointer)) => {
+                Fit::Perhaps(Premise::TwoGates)
+            }
             _ if self.borrows_against(&receivers.0, second)
                 || self.borrows_against(&receivers.1, first) =>
             {
@@ -278,13 +279,14 @@ impl Search<'_> {
             {
                 Fit::Perhaps(Premise::TwoRuns)
             }
+            (_, Some(Gated::ByBackReference)) => Fit::Perhaps(Premise::ForeignGate),
             _ => Fit::Surely,
         }
     }
 
     /// Decides if a common outer lock serialises the two threads. Locks held by their callers count
     /// too.
-    fn gate_around(&self, first: &Witness, second: &Witness) -> Option<Fit> {
+    fn gate_around(&self, first: &Witness, second: &Witness) -> Option<Gated> {
         let locks = |of: &Witness| {
             [
                 of.held.acquisition.lock.clone(),
@@ -303,10 +305,7 @@ impl Search<'_> {
             held: &second.gates,
             locks: &other,
         };
-        gate_between(self.workspace, &first, &second).map(|meeting| match meeting {
-            Aliasing::Certain => Fit::Surely,
-            Aliasing::Assumed(_) => Fit::Perhaps(Premise::SameObjects),
-        })
+        gate_between(self.workspace, &first, &second)
     }
 
     /// Returns `true` if `other` needs to borrow the object that `receiver` has borrowed
