@@ -28,6 +28,8 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashSet as HashSet;
 
+pub(crate) use self::uses::is_wrapper;
+
 use crate::analysis::call_graph::Follow;
 use crate::analysis::cuts::CallBudget;
 use crate::analysis::workspace::Workspace;

@@ -14,12 +14,12 @@ mod variants;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use self::conditions::is_variant;
 pub use self::conditions::{PathCondition, path_conditions};
-use self::variants::{Variants, first_source};
+use self::variants::Variants;
 use crate::analysis::cuts::may_go_on;
 use crate::analysis::typed::{Node, NodeKind, Trees, node_around};
 use crate::analysis::value_flow::Object;
+use crate::analysis::value_flow::parts::{Part, first_source, is_variant};
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::{AccessPath, Acquisition, LockRef, Root, Wait};
 use crate::base::names::Name;
@@ -277,11 +277,8 @@ pub fn runs_another_impl(trees: &Trees<'_>, chain: &[ChainStep]) -> bool {
                 .iter()
                 .map(|target| trees.workspace().body(*target).item),
         );
-        let types = Variants::of(
-            trees,
-            node.receiver().filter(|_| impls.contains(&last.callee))?,
-            outer,
-        );
+        let receiver = node.receiver().filter(|_| impls.contains(&last.callee))?;
+        let types = Variants::of(trees, &Part::of(receiver, outer));
         Some(types.are_all(|ty| {
             Some(ty) != owner(last.callee) && impls.iter().any(|other| owner(*other) == Some(ty))
         }))
@@ -306,7 +303,7 @@ fn decide<'t>(
         return test_of_constants(trees, condition, calls);
     };
 
-    let found = Variants::of(trees, *value, calls);
+    let found = Variants::of(trees, &Part::of(*value, calls));
     if found.are_all(|variant| !condition.admits(variant)) {
         return Feasibility::Impossible;
     }

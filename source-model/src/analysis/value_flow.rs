@@ -9,6 +9,7 @@ pub(crate) mod handles;
 pub(crate) mod library;
 pub(crate) mod operations;
 pub(crate) mod origins;
+pub(crate) mod parts;
 pub(crate) mod uses;
 
 use std::fmt;

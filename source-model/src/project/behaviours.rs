@@ -47,6 +47,14 @@ behaviours! {
     Drops,
     /// Fails on text of the wrong form.
     Parses,
+    /// Returns the values of its receiver in another container, iterator or pointer.
+    KeepsValues,
+    /// Returns data from outside the program: its arguments, environment or files.
+    ReadsInput,
+    /// Returns a piece, property or decoding of its first operand, which decides the variant.
+    Extracts,
+    /// Like `Extracts`, for the variant alone. Its closure chooses or changes the content.
+    Searches,
     /// Returns a new collection or object.
     Creates,
     /// Stores its last argument in its receiver.
@@ -69,6 +77,8 @@ behaviours! {
     AddsPermits,
     /// Returns an iterator that reads its receiver to the end.
     Adapts,
+    /// Replaces each element, or the value of an `Option` or `Result`, by its closure's result.
+    MapsEach,
     /// With an argument, ends an iterator after that many items.
     Limits,
     /// Reads an iterator to its end.

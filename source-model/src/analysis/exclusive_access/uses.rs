@@ -426,7 +426,7 @@ impl<'a> Walk<'a> {
 }
 
 /// Returns `true` for a call that only wraps its argument, such as `Arc::new` or `Some`.
-pub(super) fn is_wrapper(call: Node<'_>) -> bool {
+pub(crate) fn is_wrapper(call: Node<'_>) -> bool {
     call.kind() == NodeKind::Call
         && matches!(
             (call.library_type(), call.name()),

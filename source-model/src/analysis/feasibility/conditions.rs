@@ -1,6 +1,7 @@
 //! Lists the conditions under which a function reaches one of its nodes.
 
 use crate::analysis::typed::{Node, NodeKind};
+use crate::analysis::value_flow::parts::is_variant;
 
 /// A test whose outcome a path needs.
 #[derive(Clone, Debug)]
@@ -82,11 +83,6 @@ pub fn path_conditions(node: Node<'_>) -> Vec<PathCondition<'_>> {
     }
 
     found
-}
-
-/// Returns `true` for a name in the case of a variant or struct, and not of a constant.
-pub(super) fn is_variant(name: &str) -> bool {
-    name.starts_with(char::is_uppercase) && name.contains(char::is_lowercase) && name != "Self"
 }
 
 fn is_catch_all(pattern: Node<'_>) -> bool {

@@ -1,11 +1,11 @@
 //! Recognises the slow path of a lookup, for a key that the holder of the guard has just found.
 
-use super::variants::{fixed_source, is_fixed};
 use super::{Feasibility, PathCondition, frames, path_conditions};
 use crate::analysis::cuts::CallBudget;
 use crate::analysis::typed::{Node, NodeKind, Trees};
 use crate::analysis::value_flow::derivation;
 use crate::analysis::value_flow::library::is_unwrap;
+use crate::analysis::value_flow::parts::{fixed_source, is_fixed};
 use crate::base::locks::{Acquisition, BodyId, Extent, Mode};
 use crate::body::facts::Held;
 

@@ -1,10 +1,10 @@
 //! Finds tests whose outcome the code on the path has probably settled, in a way that is not followed.
 
-use super::variants::first_source;
 use super::{Feasibility, PathCondition};
 use crate::analysis::typed::{Node, NodeKind, Trees};
 use crate::analysis::value_flow::handles::calls_own_function;
 use crate::analysis::value_flow::inputs;
+use crate::analysis::value_flow::parts::first_source;
 use crate::body::facts::Held;
 
 /// Doubts a test of the data that `held` guards, if an accessor has returned that guard. A lazy
