@@ -301,3 +301,53 @@ fn main() { let t = Arc::new(Tanks { ..other::rest() }); start(&t); pour(&t); }"
         ("start(&t); pour(&t);", "pour(&t); start(&t);"),
     );
 }
+
+/// `reload` holds the printers while it runs `CODE`, and `apply` locks them for a plan with a printer.
+const OFFICE: &str = "use std::env;
+#[derive(Deserialize)]
+pub struct Plan { printer: Option<String> }
+static PRINTERS: parking_lot::Mutex<u8> = parking_lot::Mutex::new(0);
+fn apply(plan: &Plan) { if let Some(name) = &plan.printer { PRINTERS.lock(); } }
+fn read() -> other::Result<Vec<Plan>> { Ok(serde_json::from_str(&std::fs::read_to_string(other::PATH)?)?) }
+pub fn reload(given: &[Plan], word: &str, known: &other::Map) -> other::Result<()> {
+    let printers = PRINTERS.lock();
+    CODE;
+    Ok(())
+}";
+
+#[test]
+fn a_setting_from_the_input_can_have_any_variant() {
+    for code in [
+        "let plans: Vec<Plan> = env::args().map(|word| Plan { printer: word.strip_prefix('+').map(String::from) }).collect();
+        for plan in &plans { apply(plan) }",
+        "apply(&Plan { printer: env::var(other::KEY).ok() })",
+        "apply(&Plan { printer: word.strip_prefix('+').map(String::from) })",
+        "apply(&Plan { printer: if env::args().any(|word| word == other::FLAG) { Some(other::name()) } else { None } })",
+        "for plan in read()? { apply(&plan) }",
+        "let plans = read(); if let Ok(plans) = plans { for plan in &plans { apply(plan) } }",
+        "apply(&Plan::parse())",
+        "for plan in given.iter() { apply(plan) }",
+    ] {
+        assert_eq!(levels(&OFFICE.replace("CODE", code)), [Level::Deny], "{code}");
+    }
+}
+
+#[test]
+fn a_setting_that_the_caller_may_fix_stays_undecided() {
+    for code in [
+        "for plan in env::args().map(|word| Plan { printer: None }) { apply(&plan) }",
+        "apply(&env::args().map(other::plan).next().unwrap())",
+        "apply(&Plan { printer: other::DEFAULT.strip_prefix('+').map(String::from) })",
+        "apply(&Plan { printer: known.get(1).cloned() })",
+        "apply(&Plan { printer: if other::is_set() { env::var(other::KEY).ok() } else { None } })",
+        "for mut plan in read()? { plan.forget_printer(); apply(&plan) }",
+        "for plan in given.iter().filter(|plan| plan.is_local()) { apply(plan) }",
+        "for plan in given { let is_local = plan.is_local(); if is_local { apply(plan) } }",
+    ] {
+        assert_eq!(
+            levels(&OFFICE.replace("CODE", code)),
+            [Level::Warn],
+            "{code}"
+        );
+    }
+}

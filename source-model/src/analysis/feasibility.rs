@@ -6,6 +6,7 @@
 
 mod conditions;
 mod identity;
+mod input;
 mod keys;
 mod known_state;
 mod unbuilt;
@@ -324,6 +325,9 @@ fn decide<'t>(
         Some(Feasibility::Impossible) => Feasibility::Impossible,
         Some(verdict) if is_receiver && !is_free => verdict,
         _ if is_free || is_receiver => Feasibility::Possible,
+        Some(Feasibility::Possible) | None if input::can_pass(trees, condition, calls) => {
+            Feasibility::Possible
+        }
         _ => {
             let verb = if *holds {
                 "can be"
