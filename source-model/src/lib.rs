@@ -86,7 +86,9 @@ pub mod internal {
     pub use crate::analysis::objects::{Sameness, differ_in_type, sameness, written_class};
     pub use crate::analysis::second_pass::SecondPass;
     pub use crate::analysis::suspended_conditions::query_without;
-    pub use crate::analysis::threads::{activity, are_seen_together, share_one_run};
+    pub use crate::analysis::threads::{
+        activity, are_seen_together, have_own_receivers, share_one_run,
+    };
     pub use crate::analysis::typed::facts::{NodeFacts, Type, has_field, is_public_field};
     pub use crate::analysis::typed::node_around;
     pub use crate::analysis::value_flow::handles::{

@@ -1,6 +1,8 @@
 //! `lost-wakeup`: a notification can arrive when its waiter does not listen, and is not repeated.
 
-use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts, Object, creation};
+use interlock_source::internal::{
+    Behaviour, LibraryCall, NodeFacts, Object, creation, have_own_receivers,
+};
 use interlock_source::{Body, BodyKind, Node, NodeKind, Operation, PointKind, Primitive, Trees};
 
 use crate::findings::finding::{Finding, place_of};
@@ -21,7 +23,7 @@ declare_lint! {
     /// - `notified()` is created after the check, anew in each turn, or by a task that starts
     ///   late, against `notify_waiters`.
     /// - A condvar's state changes without its mutex or never, or its wait has no predicate or loop.
-    /// - `notify_one` announces a flag that several threads wait for.
+    /// - `notify_one` announces a flag that several threads wait for, on one object.
     /// - The error of `watch::Sender::send` is ignored, and no receiver is kept.
     ///
     /// ## Why it matters
@@ -461,7 +463,8 @@ fn single_wakeup(trees: &Trees<'_>, operation: &Operation) -> Option<Finding> {
         })
     });
     let bodies: Vec<_> = waits.iter().map(|wait| wait.body().id).collect();
-    if is_passed_on || !run_on_several_threads(trees, &bodies) {
+    if is_passed_on || !run_on_several_threads(trees, &bodies) || have_own_receivers(trees, &waits)
+    {
         return None;
     }
     let finding = finding_at(

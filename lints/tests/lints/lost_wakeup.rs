@@ -177,6 +177,99 @@ fn flag_for_several_waiters_needs_a_broadcast() {
     }
 }
 
+/// A flag with one notification. `start` spawns its waiters with `SPAWNS`.
+const BELL: &str = "#[derive(Default)]
+struct Bell { rung: Mutex<bool>, changed: Condvar }
+impl Bell {
+    fn ring(&self) { let mut rung = self.rung.lock().unwrap(); *rung = true; self.changed.notify_one(); } MARK
+    fn listen(&self) { let mut rung = self.rung.lock().unwrap(); while !*rung { rung = self.changed.wait(rung).unwrap(); } }
+}
+#[derive(Clone)]
+struct Room { door: Arc<Bell> }
+impl Room {
+    fn new() -> Room { Room { door: Arc::new(Bell::default()) } }
+    fn behind(door: Arc<Bell>) -> Room { Room { door } }
+}
+fn start(shared: Arc<Bell>) { use std::thread::spawn; SPAWNS }";
+
+#[test]
+fn one_waiter_for_each_object_needs_no_broadcast() {
+    let (new, listen) = (
+        "Arc::new(Bell::default())",
+        "let own = bell.clone(); spawn(move || own.listen());",
+    );
+    let enter = "let own = room.clone(); spawn(move || own.door.listen());";
+    for [bug, correct] in [
+        [
+            format!("let bell = {new}; for _ in 0..4 {{ {listen} }}"),
+            format!("for _ in 0..4 {{ let bell = {new}; {listen} }}"),
+        ],
+        [
+            format!("let bell = {new}; {listen} {listen}"),
+            format!("let bell = {new}; {listen} let bell = {new}; {listen}"),
+        ],
+        [
+            format!("for _ in 0..4 {{ let bell = {new}; {listen} bell.listen(); }}"),
+            format!("(0..4).for_each(|_| {{ let bell = {new}; {listen} bell.ring(); }});"),
+        ],
+        [
+            format!("for _ in 0..4 {{ let room = Room::behind(shared.clone()); {enter} }}"),
+            format!("for _ in 0..4 {{ let room = Room::new(); {enter} }}"),
+        ],
+        [
+            format!(
+                "let one = {new}; let all: Vec<_> = (0..4).map(|_| one.clone()).collect(); for bell in &all {{ {listen} }}"
+            ),
+            format!(
+                "let all: Vec<_> = (0..4).map(|_| {new}).collect(); for bell in &all {{ {listen} }}"
+            ),
+        ],
+        [
+            format!("for _ in 0..4 {{ let mut bell = {new}; bell = shared.clone(); {listen} }}"),
+            format!("for _ in 0..4 {{ let mut bell = {new}; {listen} }}"),
+        ],
+    ] {
+        check(
+            "",
+            &BELL
+                .replace("SPAWNS", &bug)
+                .replace("MARK", "//~ warn only one"),
+        );
+        check("", &BELL.replace("SPAWNS", &correct).replace("MARK", ""));
+    }
+
+    let spawns = format!(
+        "for _ in 0..4 {{ let (bell, other) = ({new}, OTHER); spawn(move || both(&bell, &other)); }}"
+    );
+    let text = BELL.replace("SPAWNS", &spawns)
+        + "fn both(one: &Bell, other: &Bell) { one.listen(); other.listen(); }";
+    check(
+        "",
+        &text
+            .replace("OTHER", "shared.clone()")
+            .replace("MARK", "//~ warn"),
+    );
+    check("", &text.replace("OTHER", new).replace("MARK", ""));
+}
+
+#[test]
+fn one_task_for_each_notify_needs_no_broadcast() {
+    crate::marked::check_with_twin(
+        "lost-wakeup",
+        &format!(
+            "{PRELUDE}
+        async fn work(s: Arc<S>) {{ while !s.open.load(SeqCst) {{ s.bell.notified().await; }} }}
+        fn stop(s: &S) {{ s.open.store(true, SeqCst); s.bell.notify_one(); }} //~ warn only one
+        fn make() -> Arc<S> {{ Arc::new(S {{ bell: Notify::new(), ..other::rest() }}) }}
+        fn start() {{ let s = make(); for _ in 0..4 {{ tokio::spawn(work(s.clone())); }} }}"
+        ),
+        (
+            "let s = make(); for _ in 0..4 {",
+            "for _ in 0..4 { let s = make();",
+        ),
+    );
+}
+
 #[test]
 fn watch_without_a_receiver_discards_the_value() {
     let text = |made: &str, send: &str| {

@@ -16,6 +16,7 @@ mod evidence;
 mod lifetimes;
 mod one_run;
 mod own_objects;
+mod own_receivers;
 mod parts;
 mod phases;
 mod possible_joins;
@@ -41,6 +42,7 @@ pub use evidence::are_seen_together;
 use lifetimes::{Join, Surroundings};
 pub use one_run::share_one_run;
 use own_objects::OwnObject;
+pub use own_receivers::have_own_receivers;
 use roots::{Roots, ThreadRoot};
 
 /// The results of the thread analysis of a workspace.
