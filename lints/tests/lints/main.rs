@@ -60,6 +60,7 @@ mod service_libraries;
 mod spelling;
 mod stale_map_slot;
 mod swallowed_io_error;
+mod swapped_pointers;
 mod task_outlives_owner;
 mod tasks;
 mod unawaited_task_handle;

@@ -9,6 +9,7 @@ mod identity;
 mod input;
 mod keys;
 mod known_state;
+mod reloads;
 mod unbuilt;
 mod variants;
 
@@ -79,6 +80,7 @@ pub fn best_path(trees: &Trees<'_>, held: &Held, effect: &Effect) -> (Feasibilit
                 &path.chain,
                 (&path.item, path.acquisition.span),
             )
+            .min(reloads::with_stores(trees, held, &path))
         };
         // No other path would make such a finding `deny`.
         let is_weak = path.assumed.is_some() || effect.chain.len() > MAX_BRANCHING_CALLS;

@@ -218,7 +218,7 @@ impl<'w> Trees<'w> {
             .then(|| self.any_root(function))?
     }
 
-    fn any_root(&self, function: u32) -> Option<Node<'_>> {
+    pub(crate) fn any_root(&self, function: u32) -> Option<Node<'_>> {
         let (functions, at) = (
             &self.workspace.trees.functions,
             self.workspace.trees.position(function)?,

@@ -69,6 +69,10 @@ behaviours! {
     ReadsFlag,
     /// Changes an atomic, and tells the caller whether it was the first to do so.
     Exchanges,
+    /// Returns the object to which a swappable pointer leads now.
+    LoadsPointer,
+    /// Lets a swappable pointer lead to its last argument, or to the result of that closure.
+    StoresPointer,
     /// Runs its closure for the first caller only.
     RunsOnce,
     /// Returns a guard or permit of its receiver.
@@ -240,11 +244,16 @@ static NAMES: LazyLock<Vec<Vec<&str>>> = LazyLock::new(|| {
 });
 
 impl Behaviour {
+    /// Returns the behaviour's row of the table.
+    pub(crate) fn names(self) -> &'static [&'static str] {
+        &NAMES[self as usize]
+    }
+
     /// Returns `true` if a library function of this name has the behaviour. A rule may choose its
     /// candidates by it, but asks the call itself, which may run a function of the workspace.
     #[must_use]
     pub fn has_name(self, name: &str) -> bool {
-        NAMES[self as usize]
+        self.names()
             .iter()
             .any(|listed| match listed.strip_suffix('*') {
                 Some(start) => name.starts_with(start),

@@ -1,0 +1,231 @@
+//! Tells apart two objects that are loaded from one swappable pointer, such as an `ArcSwap`, with a
+//! store in between. Their access paths are equal.
+
+use super::{Feasibility, frames};
+use crate::analysis::call_graph::Follow;
+use crate::analysis::cuts::CallBudget;
+use crate::analysis::library_calls::LibraryCall;
+use crate::analysis::typed::facts::NodeFacts;
+use crate::analysis::typed::{Node, NodeKind, Trees};
+use crate::analysis::value_flow::Object;
+use crate::analysis::value_flow::parts::{CONTENT, Part, is_failure};
+use crate::base::locks::BodyId;
+use crate::base::span::Span;
+use crate::body::facts::{ChainStep, Effect, Held};
+use crate::project::behaviours::Behaviour;
+use crate::project::conditions::Condition;
+
+/// Two loads of one pointer, in the order in which they run.
+struct Loads<'t, 'w> {
+    trees: &'t Trees<'w>,
+    pointer: Object<'t>,
+    /// Each load is the value of a part, whose fields lead to the lock.
+    earlier: Part<'t>,
+    later: Part<'t>,
+}
+
+/// The lock in a stored value, compared with that in the value before.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stored {
+    Same,
+    Unknown,
+    Another,
+}
+
+/// Decides whether the locks of `held` and `effect` can belong to one object, given the stores
+/// between their loads.
+pub(super) fn with_stores(trees: &Trees<'_>, held: &Held, effect: &Effect) -> Feasibility {
+    let Some(loads) = Loads::of(trees, held, effect) else {
+        return Feasibility::Possible;
+    };
+    let stores = loads.stores();
+    let stored = Vec::from_iter(stores.iter().map(|store| loads.stored(store)));
+    if stores.is_empty() || stored.contains(&Stored::Same) {
+        return Feasibility::Possible;
+    }
+
+    // Two different locks are an edge of a cycle, which other threads may still close.
+    if held.acquisition.lock == effect.acquisition.lock
+        && !stored.contains(&Stored::Unknown)
+        && stores.iter().any(|store| loads.is_certain(store))
+    {
+        return Feasibility::Impossible;
+    }
+    Feasibility::Undecided(format!(
+        "`{}` leads to the same locks as before, although a store may come between",
+        loads.pointer
+    ))
+}
+
+impl<'t, 'w> Loads<'t, 'w> {
+    fn of(trees: &'t Trees<'w>, held: &Held, effect: &Effect) -> Option<Self> {
+        let (first, second) = (&held.acquisition, &effect.acquisition);
+        if first.lock.path.as_ref()?.root != second.lock.path.as_ref()?.root
+            || !trees.workspace().is_enabled(Condition::Objects)
+        {
+            return None;
+        }
+
+        let holder = effect.chain.first().map_or(effect.item, |call| call.item);
+        let taker = held.chain.last().map_or(holder, |call| call.callee);
+        let mut earlier = load_of(trees, &held.chain, (&taker, first.span))?;
+        let mut later = load_of(trees, &effect.chain, (&effect.item, second.span))?;
+        if precedes(&later, &earlier) {
+            std::mem::swap(&mut earlier, &mut later);
+        }
+        let pointer =
+            pointer_of(&earlier).filter(|own| pointer_of(&later).as_ref() == Some(own))?;
+        precedes(&earlier, &later).then_some(Loads {
+            trees,
+            pointer,
+            earlier,
+            later,
+        })
+    }
+
+    /// Returns the stores into the pointer that may run between the loads, also in callees.
+    fn stores(&self) -> Vec<Part<'t>> {
+        let (workspace, load) = (self.trees.workspace(), self.earlier.value);
+        let budget = || CallBudget::new(workspace, "stores of a pointer", load.span());
+        let owner = |path: Option<&'static str>| Some(path?.rsplit_once("::")?.0);
+        let names = Behaviour::StoresPointer.names().iter();
+        let sites = names
+            .flat_map(|name| workspace.calls().external_calls(name))
+            .filter(|site| {
+                let path = site.call().and_then(|call| call.path);
+                owner(path.map(|path| path.as_str())) == owner(load.path())
+            });
+        let storing = Vec::from_iter(sites.map(|site| site.caller.id));
+        let storing = budget().explore(&storing, |body| {
+            let sites = workspace.calls().sites(body, Follow::Certain);
+            sites.map(|site| site.caller.id)
+        });
+
+        let (mut found, outermost) = (Vec::new(), self.later.frames()[0]);
+        let root = outermost.ancestors().last().unwrap_or(outermost);
+        let mut open = vec![(Part::of(root, &[]), budget())];
+        while let Some((function, budget)) = open.pop() {
+            for part in function.value.descendants().map(|node| function.at(node)) {
+                if precedes(&part, &self.earlier) || precedes(&self.later, &part) {
+                    continue;
+                }
+                if let [target @ BodyId { part: 0, .. }] = part.value.targets()[..]
+                    && storing.contains(&target)
+                {
+                    let callee = self.trees.any_root(target.function);
+                    let callee = callee.map(|callee| Part::of(callee, &part.frames()));
+                    open.extend(callee.zip(budget.enter(target)));
+                } else if part.value.does(Behaviour::StoresPointer)
+                    && pointer_of(&part).as_ref() == Some(&self.pointer)
+                    && precedes(&self.earlier, &part)
+                    && precedes(&part, &self.later)
+                {
+                    found.push(part);
+                }
+            }
+        }
+        found
+    }
+
+    fn stored(&self, store: &Part<'t>) -> Stored {
+        let given = store.value.last_child().unwrap_or(store.value);
+        let result = given.last_child().filter(|_| given.starts().is_some());
+        let lock = Part {
+            fields: self.later.fields.clone(),
+            ..store.at(result.unwrap_or(given))
+        };
+        let budget = CallBudget::new(self.trees.workspace(), "stored values", given.span());
+        let owners = lock.owners(self.trees, &budget);
+        let Some(mut source) = owners.last().cloned() else {
+            return Stored::Unknown;
+        };
+
+        if source.value.does(Behaviour::LoadsPointer)
+            && pointer_of(&source).as_ref() == Some(&self.pointer)
+            && source.fields == self.later.fields
+        {
+            return Stored::Same;
+        }
+        // An object that was used before the first load may be the one that it has loaded.
+        let was_used = owners.iter().any(|owner| {
+            let mut uses = owner.value.binding().into_iter().flat_map(Node::uses);
+            uses.any(|used| precedes(&owner.at(used), &self.earlier))
+        });
+        let is_made = source.is_made();
+        source.fields.retain(|field| *field != CONTENT);
+        let declaration = source.value.binding().and_then(Node::parent);
+        let is_given = declaration.is_some_and(|owner| owner.kind() == NodeKind::Function)
+            && source.calls.is_empty()
+            && source.is_inline();
+        if (is_made || is_given) && !was_used {
+            Stored::Another
+        } else {
+            Stored::Unknown
+        }
+    }
+
+    /// Returns `true` if every path to the later load makes this store.
+    fn is_certain(&self, store: &Part<'t>) -> bool {
+        let (own, later) = (store.frames(), self.later.frames());
+        let depth = n_common(&own, &later);
+        let is_plain = |outer: Node<'t>| {
+            use NodeKind::{Await, Block, Call, Let, MethodCall, Statement, Try};
+            matches!(
+                outer.kind(),
+                Await | Block | Call | Let | MethodCall | Statement | Try
+            )
+        };
+        let runs_in_callee = |pair: &[Node<'t>]| {
+            let (call, node) = (pair[0], pair[1]);
+            let user = call.ancestors().find(|user| user.kind() != NodeKind::Await);
+            let is_checked = user.is_some_and(|user| {
+                user.kind() == NodeKind::Try || user.does(Behaviour::PanicsOnError)
+            });
+            let mut exits = node.scope().own_descendants().filter(|exit| {
+                (matches!(exit.kind(), NodeKind::Return | NodeKind::Try)
+                    || exit.does(Behaviour::Fails))
+                    && (exit.id() < node.id() || node.contains(*exit))
+                    && !exit.contains(node)
+            });
+            let mut around = node.ancestors();
+            around.all(|outer| is_plain(outer) || outer.kind() == NodeKind::Function)
+                && exits.all(|exit| is_checked && is_failure(exit))
+        };
+
+        // A further argument is the expected value of a store that may fail.
+        let mut around = own[depth].ancestors();
+        store.value.child(2).is_none()
+            && around.all(|outer| outer.contains(later[depth]) || is_plain(outer))
+            && own[depth..].windows(2).all(runs_in_callee)
+    }
+}
+
+/// Returns the load through which the acquisition at the end of `chain` reaches its lock.
+fn load_of<'t>(trees: &'t Trees<'_>, chain: &[ChainStep], end: (&str, Span)) -> Option<Part<'t>> {
+    let frames = frames(trees, chain, end)?;
+    let (acquisition, calls) = frames.split_last()?;
+    let budget = CallBudget::new(trees.workspace(), "loaded values", end.1);
+    let mut owners = Part::of(acquisition.child(0)?, calls).owners(trees, &budget);
+    owners
+        .pop()
+        .filter(|part| part.value.does(Behaviour::LoadsPointer))
+}
+
+fn pointer_of<'t>(call: &Part<'t>) -> Option<Object<'t>> {
+    Object::of(call.value.child(0)?, &call.calls)
+}
+
+/// Returns `true` if one run of the outermost function can evaluate `first` and then `second`.
+fn precedes<'t>(first: &Part<'t>, second: &Part<'t>) -> bool {
+    let (first, second) = (first.frames(), second.frames());
+    let depth = n_common(&first, &second);
+    let pair = first.get(depth).zip(second.get(depth));
+    pair.is_some_and(|(first, second)| first.precedes(*second))
+}
+
+fn n_common(first: &[Node<'_>], second: &[Node<'_>]) -> usize {
+    let pairs = first.iter().zip(second);
+    pairs
+        .take_while(|(one, other)| one.id() == other.id())
+        .count()
+}
