@@ -11,6 +11,7 @@ pub mod future {
     pub async fn join<A: Future, B: Future>(a: A, b: B) -> (<A as Future>::Output, <B as Future>::Output) {}
     pub async fn join3<A: Future, B: Future, C: Future>(a: A, b: B, c: C) -> (<A as Future>::Output, <B as Future>::Output, <C as Future>::Output) {}
     #[lazy] pub fn lazy<T, F: FnOnce(&mut std::task::Context) -> T>(f: F) -> impl Future<Output = T> {}
+    #[in_place] #[bounded] pub fn poll_immediate<F: Future>(future: F) -> impl Future<Output = Option<<F as Future>::Output>> {}
     pub trait FutureExt {}
     impl<F: Future> FutureExt for F { #[in_place] #[bounded] fn now_or_never(self) -> Option<<Self as Future>::Output> {} }
     pub type BoxFuture<T> = std::pin::Pin<Box<dyn Future<Output = T>>>;

@@ -5,7 +5,7 @@ pub use async_lock as lock;
 #[spawn] pub fn spawn<F: Future>(future: F) -> Task<<F as Future>::Output> {}
 #[spawn] pub fn unblock<T, F: FnOnce() -> T>(f: F) -> Task<T> {}
 #[in_place] pub fn block_on<F: Future>(future: F) -> <F as Future>::Output {}
-pub mod future { pub use smol::block_on; pub use std::future::{Future, pending, poll_fn, ready}; pub async fn yield_now() {} }
+pub mod future { pub use smol::block_on; pub use futures_lite::future::poll_once; pub use std::future::{Future, pending, poll_fn, ready}; pub async fn yield_now() {} }
 pub struct Task<T>;
 impl<T> Task<T> { pub fn detach(self) {} pub async fn cancel(self) -> Option<T> {} pub fn is_finished(&self) -> bool {} }
 impl<T> Future for Task<T> { type Output = T; }

@@ -225,6 +225,18 @@ impl LintContext<'_> {
             return None;
         }
 
+        // A future that has yielded its guard at a single poll is finished, and not awaited again.
+        let polled_once = Acquisition {
+            wait: Wait::Never,
+            ..Acquisition::clone(&effect.acquisition)
+        };
+        if is_same_place
+            && effect.acquisition.wait == Wait::Task
+            && *held.acquisition == polled_once
+        {
+            return None;
+        }
+
         let mut doubts = Vec::new();
         if !path.is_exact() {
             doubts.push(format!("`{path}` is the same object both times"));

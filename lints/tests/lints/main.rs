@@ -57,6 +57,7 @@ mod reported_once;
 mod restart_before_join;
 mod return_values;
 mod service_libraries;
+mod single_polls;
 mod spelling;
 mod stale_map_slot;
 mod swallowed_io_error;

@@ -95,8 +95,10 @@ behaviours! {
     Buffers,
     /// Returns a future that only polls the given one.
     WrapsFuture,
-    /// Polls a future once, and returns at once.
+    /// Polls a future or stream once, and returns at once.
     PollsOnce,
+    /// Returns a future that ends with the first of two.
+    Races,
     /// Polls the futures that are passed to it.
     PollsArguments,
     /// Polls any number of futures on one task.

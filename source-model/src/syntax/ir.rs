@@ -962,6 +962,8 @@ pub struct SelectBranch {
     pub body: Expr,
     /// `true` if the branches are polled in their written order.
     pub is_biased: bool,
+    /// `true` for `default`, which runs if no other branch is ready.
+    pub(crate) is_default: bool,
     /// The branch's `cfg` predicate.
     pub cfg: Option<CfgExpr>,
 }

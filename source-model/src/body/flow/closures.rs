@@ -20,6 +20,19 @@ use std::sync::Arc;
 use thin_vec::ThinVec;
 
 impl Builder<'_> {
+    /// Returns `true` for a closure that gets a task's context, and whose caller does not wait for
+    /// a `Poll` that it returns.
+    fn polls_once(&self, closure: Option<&CallableTy>) -> bool {
+        let is = |ty: &Ty, path: &str| {
+            let head = ty.peeled().head();
+            head.is_some_and(|id| self.index.type_data(id).path == path)
+        };
+        closure.is_some_and(|closure| {
+            matches!(&closure.params[..], [context] if is(context, "std::task::Context"))
+                && !is(&closure.ret, "std::task::Poll")
+        })
+    }
+
     /// Lowers a closure into its own control-flow graph, which runs wherever the closure is called.
     /// `place` is the location that the closure's first parameter refers to.
     pub(crate) fn closure(
@@ -69,7 +82,7 @@ impl Builder<'_> {
         let declared = self.index.lower(&def.ret, &self.types);
         let value = self.in_scope(|builder| builder.expr(&def.body));
         self.keep_yielded(id, &value.place);
-        let polls = if def.is_async {
+        let polls = if def.is_async || value.ty.is_unknown() && self.polls_once(expected) {
             None
         } else {
             self.polling_body(&value)

@@ -6,8 +6,11 @@ use crate::base::locks::{BodyId, Wait};
 use crate::base::span::Span;
 use crate::body::facts::{BodyKind, Branch};
 use crate::body::flow::build::{Builder, Pending, Value};
+use crate::body::flow::callee::Callee;
 use crate::body::flow::closures::{body_of_future, call_of, param_of, run_of, run_through};
 use crate::body::flow::graph::{Op, ParamCall, Place, RawCall, SlotId};
+use crate::project::behaviours::Behaviour;
+use crate::syntax::ir::{Expr, ExprKind, MacroArgs, Name};
 use crate::types::{CallableTy, FutureTy, Ty};
 
 use std::sync::Arc;
@@ -78,7 +81,7 @@ impl Builder<'_> {
             .map(|(_, value)| value);
         let is_adapter =
             runs_closures && receiver.is_some_and(|receiver| self.is_polled_type(receiver));
-        let given: Vec<Vec<Pending>> = receiver
+        let mut given: Vec<Vec<Pending>> = receiver
             .into_iter()
             .chain(args)
             .map(|value| match self.within(value) {
@@ -88,7 +91,7 @@ impl Builder<'_> {
                         .filter(|_| self.callable(&value.ty).is_some())
                         .map(Pending::Call),
                 ),
-                none if none.is_empty() && matches!(name, "pin" | "select" | "race" | "or") => {
+                none if none.is_empty() && (name == "pin" || Behaviour::Races.has_name(name)) => {
                     Vec::from_iter(
                         value
                             .pending
@@ -104,6 +107,12 @@ impl Builder<'_> {
             return Vec::new();
         }
 
+        // A closure may return the `Poll` of a manual poll to `poll_fn`, which then waits.
+        let is_repeated = given.len() > 1 && self.state().kind == BodyKind::Closure;
+        if Behaviour::PollsOnce.has_name(name) && !is_repeated {
+            given[0] = given[0].drain(..).map(bounded).collect();
+        }
+
         let branches = self.branches_of(name, given.len());
         let mut all = Vec::new();
         for (at, pending) in given.into_iter().enumerate() {
@@ -117,11 +126,53 @@ impl Builder<'_> {
             }));
         }
 
-        if matches!(name, "select" | "race" | "or") && all.iter().any(is_timer) {
+        if Behaviour::Races.has_name(name) && all.iter().any(is_timer) {
             all = all.into_iter().map(against_timer).collect();
         }
         all.truncate(MAX_INNER_FUTURES);
         all
+    }
+
+    /// Bounds the futures of a race that one of its `operands` wins at its first poll.
+    pub(super) fn against_ready<'e>(
+        &mut self,
+        name: &str,
+        mut operands: impl Iterator<Item = &'e Expr>,
+        within: Vec<Pending>,
+    ) -> Vec<Pending> {
+        if Behaviour::Races.has_name(name) && operands.any(|operand| self.is_ready(operand)) {
+            return within.into_iter().map(bounded).collect();
+        }
+        within
+    }
+
+    /// Returns `true` for a future that completes at its first poll: `ready(value)`, or an async
+    /// block that only names a value.
+    pub(super) fn is_ready(&mut self, future: &Expr) -> bool {
+        let wraps = |name: Name| Behaviour::WrapsFuture.has_name(&name);
+        match &future.kind {
+            ExprKind::Call { callee, args }
+                if callee.path().is_some_and(|path| wraps(path.name())) =>
+            {
+                matches!(&args[..], [inner] if self.is_ready(inner))
+            }
+            ExprKind::Macro(call) if call.path.last().copied().is_some_and(wraps) => {
+                matches!(&call.args, MacroArgs::Exprs(all) if all.len() == 1 && self.is_ready(&all[0]))
+            }
+            ExprKind::MethodCall {
+                receiver, method, ..
+            } if wraps(*method) => self.is_ready(receiver),
+            ExprKind::Async { block, .. } => {
+                let is_value =
+                    |tail: &Expr| matches!(tail.kind, ExprKind::Path(_) | ExprKind::Literal(_));
+                block.stmts.is_empty() && block.tail.as_deref().is_none_or(is_value)
+            }
+            ExprKind::Call { callee, .. } => matches!(
+                callee.path().map(|path| self.callee(path)),
+                Some(Callee::Function(id, _)) if self.index.fn_data(id).path == "std::future::ready"
+            ),
+            _ => false,
+        }
     }
 
     /// Returns `true` for a future or stream, whose adapters run their closures when it is polled.
@@ -378,8 +429,8 @@ pub(super) fn polled_by(ty: Ty, body: BodyId) -> Ty {
     }
 }
 
-/// Marks a future's call or lock acquisition as running under a timeout, so that it cannot wait
-/// forever.
+/// Marks a future's call or lock acquisition as running under a timeout or for a single poll, so
+/// that it cannot wait forever.
 pub(super) fn bounded(mut pending: Pending) -> Pending {
     match &mut pending {
         Pending::Call(call) => call.is_bounded = true,

@@ -6,7 +6,7 @@ use crate::base::span::TextRange;
 use crate::body::facts::Branch;
 use crate::body::flow::blocks::is_place;
 use crate::body::flow::build::{Builder, Value};
-use crate::body::flow::combinators::{against_timer, is_timer, may_run};
+use crate::body::flow::combinators::{against_timer, bounded, is_timer, may_run};
 use crate::body::flow::exprs::position_name;
 use crate::body::flow::graph::{Op, SlotId};
 use crate::body::flow::polling::{exact_poll_targets, is_format_call};
@@ -483,6 +483,11 @@ impl Builder<'_> {
             {
                 // In a loop, the wait would start again.
                 future.pending = future.pending.map(|work| Box::new(against_timer(*work)));
+            }
+            if self.state().loop_depth == 0 && branches.iter().any(|other| self.always_wins(other))
+            {
+                future.pending = future.pending.map(|work| Box::new(bounded(*work)));
+                future.within = future.within.into_iter().map(bounded).collect();
             }
             let range = branch
                 .future

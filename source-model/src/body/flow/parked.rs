@@ -145,14 +145,11 @@ impl Builder<'_> {
             .filter(|_| branch.cond.is_none() && !may_fail)
     }
 
-    /// Returns `true` for a branch such as `_ = ready(()) => ..`, which wins once it is polled.
-    fn always_wins(&self, branch: &SelectBranch) -> bool {
-        let Some(ExprKind::Call { callee, .. }) =
-            self.unconditional(branch).map(|future| &future.kind)
-        else {
-            return false;
-        };
-        callee.is_named("ready")
+    /// Returns `true` for `default`, and for a branch such as `_ = ready(()) => ..`, which wins once
+    /// it is polled.
+    pub(super) fn always_wins(&mut self, branch: &SelectBranch) -> bool {
+        let future = self.unconditional(branch);
+        branch.is_default || future.is_some_and(|future| self.is_ready(future))
     }
 }
 

@@ -94,6 +94,7 @@ impl Builder<'_> {
         // A method that only wraps a future has already passed that future's work on to `value`.
         let own = value.pending.is_none().then_some(&receiver);
         let within = self.combined(method, own, &values, is_polled);
+        let within = self.against_ready(method, args.1.iter().chain([written]), within);
         self.put_into(&receiver.place, method, &values);
         let chain = if value.chain.is_empty() {
             chain
@@ -367,6 +368,7 @@ impl Builder<'_> {
         self.run_borrowing_closures(name, path.ok(), &values, range, false);
 
         let within = self.combined(&name, None, &values, name.ends_with("unfold"));
+        let within = self.against_ready(&name, args.1.iter(), within);
         Value {
             within,
             owner,

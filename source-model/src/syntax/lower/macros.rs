@@ -267,6 +267,7 @@ impl Lowerer {
                 cond: branch.cond.as_ref().map(|cond| self.expr(cond)),
                 body: self.expr(&branch.body),
                 is_biased: parsed.is_biased || name == "select_biased",
+                is_default: branch.is_default,
                 cfg: super::attrs::predicate(&branch.attrs),
             })
             .collect();

@@ -11,6 +11,7 @@ pub(crate) struct Branch {
     pub(crate) future: Option<syn::Expr>,
     pub(crate) cond: Option<syn::Expr>,
     pub(crate) body: syn::Expr,
+    pub(crate) is_default: bool,
 }
 
 /// All branches of a `select!` call.
@@ -41,6 +42,7 @@ impl Parse for Branches {
 
 fn branch(input: ParseStream<'_>) -> syn::Result<Branch> {
     let attrs = input.call(syn::Attribute::parse_outer)?;
+    let word = input.fork().parse::<syn::Ident>();
     let mut branch = if is_fallback(input)? {
         Branch {
             attrs: Vec::new(),
@@ -48,6 +50,7 @@ fn branch(input: ParseStream<'_>) -> syn::Result<Branch> {
             future: None,
             cond: None,
             body: unit(),
+            is_default: word.is_ok_and(|word| word == "default"),
         }
     } else if is_channel_operation(input) {
         channel_operation(input)?
@@ -113,6 +116,7 @@ fn channel_operation(input: ParseStream<'_>) -> syn::Result<Branch> {
         future: Some(future),
         cond: None,
         body: unit(),
+        is_default: false,
     })
 }
 
@@ -133,6 +137,7 @@ fn future(input: ParseStream<'_>) -> syn::Result<Branch> {
         future: Some(future),
         cond,
         body: unit(),
+        is_default: false,
     })
 }
 
