@@ -15,9 +15,8 @@ const WAITS: [&str; 5] = ["blocking", "join", "recv", "send", "wait"];
 /// The types that pass on a guard without being one.
 const CARRIERS: [&str; 3] = ["Iterator", "Option", "Result"];
 /// The files with constant lists of library methods, and the lint that shows their effect.
-const LISTS: [(&str, &str); 3] = [
+const LISTS: [(&str, &str); 2] = [
     ("queries/waits", "guard-held-over-blocking-wait"),
-    ("rules/cancel_unsafe_in_select", "cancel-unsafe-in-select"),
     ("rules/reentrant_init", "reentrant-init"),
 ];
 
@@ -72,6 +71,19 @@ fn each_statement_has_an_example() {
         all.extend(names.map(|name| format!("{lint}::{name}")));
         assert!(all.len() > n_before, "{file} has no list");
     }
+
+    // The methods for one type of number, such as `read_u16*`, go by that type.
+    let behaviours = read(&root().join("source-model/models/behaviours.txt"));
+    let mut rows = behaviours.lines();
+    let transfers = rows.find_map(|row| row.strip_prefix("TransfersInSteps: "));
+    for name in transfers.unwrap().split(' ') {
+        let number = name.strip_suffix('*').and_then(|it| it.rsplit('_').next());
+        all.insert(format!(
+            "cancel-unsafe-in-select::{}",
+            number.unwrap_or(name)
+        ));
+    }
+
     let (n_statements, examples) = (all.len(), tables::all().into_values().flatten());
     let left = without_example(all, &Vec::from_iter(examples));
     assert_excused("exempt.txt", &left, n_statements);
