@@ -86,7 +86,8 @@ impl Subject {
             let result = &results[&format!("{:?}", script.name)];
             assert_eq!(result["outcome"], script.end.outcome(), "{result}");
             n_faults += usize::from(
-                result["fault_search"]["executions"].as_u64() > Some(0) && result["outcome"] == "ok",
+                result["fault_search"]["executions"].as_u64() > Some(0)
+                    && result["outcome"] == "ok",
             );
             let mut found = Tree::of(&self.path("data").join(&script.name));
             if script.end == End::Passes {
