@@ -17,6 +17,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("check-1.json", 2, "84d2b4f85f701944b568de529a759832"),
     ("explore-1.json", 1, "74731eb98d54ca59587ed5ba5dacab7f"),
     ("explore-1.json", 2, "85f62fcd9e3af5c5b1ae11ae0e6baa81"),
+    ("explore-1.json", 3, "c2461a855a7c55b625454f451ac8f58e"),
     ("graph-1.json", 1, "b69e9eae6852df8132b2e6846e6a06ed"),
     ("graph-change-1.json", 1, "f2e56ef1f6dffd41cddd4c48951a8ef1"),
     ("held-at-1.json", 1, "01ff21fb04632173ebc55801f3d58a75"),
