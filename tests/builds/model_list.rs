@@ -80,6 +80,8 @@ fn list_afresh(name: &str, arguments: &[&str]) -> (String, bool) {
         .env_remove("CI")
         .env("INTERLOCK_SCALE", "full")
         .env("CARGO_TARGET_DIR", &target)
+        // No model runs, and optimising the checkers would take most of the time.
+        .env("RUSTFLAGS", "-Copt-level=0")
         .output()
         .unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
