@@ -1,5 +1,10 @@
 //! Tests that the replay tokens of released versions still lead to their failures.
+//!
+//! The tokens are never written anew. They count steps of compiled code, so they hold for Rust 1.95
+//! on x86-64 and the fixtures' lock files.
 
+use super::harness::{Scratch, interlock_with, root};
+use super::model_command::scratch;
 use super::overlay::command_with;
 
 #[test]
@@ -12,8 +17,39 @@ fn the_tokens_of_5d022d72_replay() {
     check_replays(include_str!("../../fixtures/overlaid/tokens-5d022d72.tsv"));
 }
 
-/// The tokens are never written anew. They count steps of compiled code, so they hold for Rust 1.95
-/// on x86-64 and the fixture's lock file.
+/// These are tokens of `test --explore`, without faults and with each kind of fault.
+#[test]
+fn the_tokens_of_b5f97a15_replay() {
+    let table = include_str!("../../fixtures/tokens-b5f97a15.tsv");
+    let rows = Vec::from_iter(table.lines().skip(1));
+    assert!(rows.len() >= 30);
+    let files = Scratch::new("released-tokens");
+    files.write("older", "a");
+    for row in rows {
+        let [fixture, target, test, token, failure] = row.split('\t').collect::<Vec<_>>()[..]
+        else {
+            panic!("a row has five fields: {row}");
+        };
+        let mut arguments = vec!["test", "--explore", "--locked", target, "--replay", token];
+        if fixture == "overlaid" {
+            arguments.push("--package=stock");
+        }
+        let run = interlock_with(
+            &root().join("fixtures").join(fixture),
+            &[
+                ("CARGO_TARGET_DIR", &scratch("target")),
+                ("OLDER_FILE", &files.0.join("older")),
+            ],
+            &arguments,
+        );
+        // A replay that had to search for the failure would print another token.
+        run.assert_exit(1, test)
+            .assert_exit(1, failure)
+            .assert_exit(1, token);
+        assert!(!run.out.contains("no longer fits"), "{row}\n{}", run.out);
+    }
+}
+
 fn check_replays(table: &str) {
     let rows = Vec::from_iter(table.lines().skip(1));
     assert!(rows.len() >= 20);
