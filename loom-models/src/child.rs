@@ -18,6 +18,8 @@ use crate::{bug_enabled, session, source};
 /// reason.
 pub(crate) fn answer(model: &Model, body: Body, out: &Path, request: &str) {
     let request = Request::read(request).unwrap_or_else(|error| panic!("{error}"));
+    #[cfg(unix)]
+    end_with_parent();
     let twin = request.twin.as_deref().map(|bug| {
         model
             .twin(bug)
@@ -70,6 +72,20 @@ pub(crate) fn answer(model: &Model, body: Body, out: &Path, request: &str) {
         ),
         RequestKind::Run | RequestKind::Describe => run(&plan, body),
     }
+}
+
+/// Ends this process once its parent is gone. A search would otherwise use up its whole budget for nobody.
+#[cfg(unix)]
+fn end_with_parent() {
+    use std::os::unix::process::parent_id;
+
+    let parent = parent_id();
+    drop(std::thread::spawn(move || {
+        while parent_id() == parent {
+            std::thread::sleep(Duration::from_millis(500));
+        }
+        std::process::exit(1)
+    }));
 }
 
 /// Returns the model checker that runs a search.

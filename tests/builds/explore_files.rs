@@ -7,7 +7,7 @@ mod tree;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
@@ -16,10 +16,10 @@ use serde_json::Value;
 use self::scripts::{End, Script};
 use self::tree::{Tree, plant};
 use super::harness::{Run, Scratch, command, interlock_with};
+use super::processes::{descendants, is_alive, signal_to, wait_until};
 
 /// The tests that are written by hand.
 const CASES: &str = include_str!("../../fixtures/isolation/src/files.rs");
-const PATIENCE: Duration = Duration::from_secs(600);
 
 /// A package with the generated tests.
 struct Subject {
@@ -242,46 +242,4 @@ impl Subject {
             .env("TMPDIR", temporary.path());
         assert!(test.output().unwrap().status.success());
     }
-}
-
-fn wait_until(condition: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !condition() {
-        assert!(start.elapsed() < PATIENCE);
-        std::thread::sleep(Duration::from_micros(200));
-    }
-}
-
-fn signal_to(signal: &str, targets: &[String]) {
-    let script = format!("kill -s {signal} -- {}", targets.join(" "));
-    assert!(
-        Command::new("sh")
-            .args(["-c", &script])
-            .status()
-            .unwrap()
-            .success()
-    );
-}
-
-/// Returns the state and the parent of a process (proc(5)).
-fn status(process: u32) -> Option<(String, u32)> {
-    let line = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-    let mut fields = line.rsplit_once(") ")?.1.split(' ');
-    Some((fields.next()?.to_owned(), fields.next()?.parse().ok()?))
-}
-
-fn is_alive(process: u32) -> bool {
-    status(process).is_some_and(|(state, _)| state != "Z")
-}
-
-fn descendants(ancestor: u32) -> Vec<u32> {
-    let names = std::fs::read_dir("/proc").unwrap().flatten();
-    let all = names.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    let parents =
-        BTreeMap::from_iter(all.filter_map(|process| Some((process, status(process)?.1))));
-    let has_ancestor = |process: &u32| {
-        std::iter::successors(parents.get(process), |parent| parents.get(parent))
-            .any(|own| *own == ancestor)
-    };
-    parents.keys().copied().filter(has_ancestor).collect()
 }

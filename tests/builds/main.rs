@@ -65,6 +65,8 @@ mod overlay_system_calls;
 mod overlay_tokens;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod private_names;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod processes;
 mod prove;
 #[cfg(unix)]
 mod recorder;

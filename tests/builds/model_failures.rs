@@ -219,6 +219,38 @@ fn run_bank(manifest: &str) -> (Run, Vec<Value>) {
     (run, lines)
 }
 
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[test]
+fn a_model_ends_when_its_command_is_killed() {
+    use crate::processes::{descendants, is_alive, wait_until};
+
+    let manifest = bank("orphan", "");
+    let file = Path::new(&manifest).with_file_name("tests/models.rs");
+    let started = Path::new(&manifest).with_file_name("started");
+    let _ = std::fs::remove_file(&started);
+    let body = format!(
+        "fn body() {{ std::fs::write({started:?}, []).unwrap(); \
+         std::thread::sleep(std::time::Duration::from_secs(900));"
+    );
+    let model = std::fs::read_to_string(&file).unwrap();
+    std::fs::write(&file, model.replace("fn body() {", &body)).unwrap();
+
+    let mut command = crate::harness::command()
+        .args(["model", "run", "--quiet", "--manifest-path", &manifest])
+        .env("RUSTFLAGS", "-Copt-level=0")
+        .env("CARGO_TARGET_DIR", scratch("target"))
+        .stdout(std::process::Stdio::null())
+        .stderr(std::process::Stdio::null())
+        .spawn()
+        .unwrap();
+    wait_until(|| started.exists());
+    let searches = descendants(command.id());
+    assert!(!searches.is_empty());
+    command.kill().unwrap();
+    command.wait().unwrap();
+    wait_until(|| !searches.iter().any(|process| is_alive(*process)));
+}
+
 /// Commits the working tree's libraries to a repository of their own, and returns its URL and the
 /// commit. Both stay the same while the libraries do, so cargo keeps its checkout and its build.
 fn published_libraries() -> (String, String) {

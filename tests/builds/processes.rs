@@ -1,0 +1,49 @@
+//! Watches and signals the processes that a test has started.
+
+use std::collections::BTreeMap;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+const PATIENCE: Duration = Duration::from_secs(600);
+
+pub(crate) fn wait_until(condition: impl Fn() -> bool) {
+    let start = Instant::now();
+    while !condition() {
+        assert!(start.elapsed() < PATIENCE);
+        std::thread::sleep(Duration::from_micros(200));
+    }
+}
+
+pub(crate) fn signal_to(signal: &str, targets: &[String]) {
+    let script = format!("kill -s {signal} -- {}", targets.join(" "));
+    assert!(
+        Command::new("sh")
+            .args(["-c", &script])
+            .status()
+            .unwrap()
+            .success()
+    );
+}
+
+/// Returns the state and the parent of a process (proc(5)).
+fn status(process: u32) -> Option<(String, u32)> {
+    let line = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    let mut fields = line.rsplit_once(") ")?.1.split(' ');
+    Some((fields.next()?.to_owned(), fields.next()?.parse().ok()?))
+}
+
+pub(crate) fn is_alive(process: u32) -> bool {
+    status(process).is_some_and(|(state, _)| state != "Z")
+}
+
+pub(crate) fn descendants(ancestor: u32) -> Vec<u32> {
+    let names = std::fs::read_dir("/proc").unwrap().flatten();
+    let all = names.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    let parents =
+        BTreeMap::from_iter(all.filter_map(|process| Some((process, status(process)?.1))));
+    let has_ancestor = |process: &u32| {
+        std::iter::successors(parents.get(process), |parent| parents.get(parent))
+            .any(|own| *own == ancestor)
+    };
+    parents.keys().copied().filter(has_ancestor).collect()
+}
