@@ -351,3 +351,16 @@ fn a_setting_that_the_caller_may_fix_stays_undecided() {
         );
     }
 }
+
+#[test]
+fn a_setting_that_a_caller_passes_or_a_function_rejects_stays_undecided() {
+    let called = OFFICE.replace("CODE", "for plan in given.iter() { apply(plan) }")
+        + "pub fn start() { reload(&[Plan { printer: None }], other::WORD, &other::map()); }";
+    assert_eq!(levels(&called), [Level::Warn]);
+
+    let validated = OFFICE.replace(
+        "CODE",
+        "for plan in read()? { validate(&plan)?; apply(&plan) }",
+    ) + "fn validate(plan: &Plan) -> other::Result<()> { other::ensure(plan.printer.is_none()) }";
+    assert_eq!(levels(&validated), [Level::Warn]);
+}

@@ -55,7 +55,15 @@ fn a_future_that_races_a_ready_one_is_polled_once() {
     check(&[
         [
             "future::join(FUTURE, ready(())).await;",
-            "future::select(pin!(FUTURE), ready(())).await;",
+            "other::race(FUTURE, ready(())).await;",
+        ],
+        [
+            "if let future::Either::Right((_, rest)) = future::select(pin!(FUTURE), ready(())).await { rest.await; }",
+            "other::race(FUTURE, ready(())).await;",
+        ],
+        [
+            "while other::race(FUTURE, ready(None)).await.is_none() {}",
+            "other::race(FUTURE, ready(None)).await;",
         ],
         [
             "FUTURE.or(async { other::never().await }).await;",

@@ -14,6 +14,8 @@ impl Log {
     fn append(&self) { self.head().rows.lock(); }
     fn set(&self, segment: Arc<Segment>) { self.head.store(segment); }
     fn open(&self) -> std::io::Result<()> { other::create()?; self.set(segment()); Ok(()) }
+    fn reopen(&self) -> std::io::Result<()> { self.open()?; Ok(()) }
+    async fn set_later(&self) { self.set(segment()); }
     pub fn roll(&self, given: Arc<Segment>) -> std::io::Result<()> {
         let old = self.head.load_full();
         let rows = old.rows.lock();
@@ -38,6 +40,7 @@ fn a_load_after_a_store_is_another_object() {
         "self.head.swap(given); self.append()",
         "self.head.rcu(|_| segment()); self.append()",
         "self.open()?; self.append()",
+        "self.reopen()?; self.append()",
         "if other::is_full() { self.set(segment()); self.append(); }",
     ];
     check(LOG, &[], &codes);
@@ -73,6 +76,10 @@ fn an_uncertain_store_is_an_assumption() {
         "if other::is_full() { self.set(segment()); } self.append()",
         "self.open().ok(); self.append()",
         "self.set(other::next(&old)); self.append()",
+        "self.reopen().ok(); self.append()",
+        "self.head.rcu(|old| { if other::is_small() { return old.clone(); } segment() }); self.append()",
+        "let later = self.set_later(); self.append(); other::keep(later)",
+        "'full: { if other::is_small() { break 'full; } self.set(segment()); } self.append()",
         "self.head.compare_and_swap(&given, segment()); self.append()",
     ];
     check(LOG, &[Level::Warn], &codes);
@@ -81,6 +88,19 @@ fn an_uncertain_store_is_an_assumption() {
         "let own = segment(); self.set(own.clone()); let old",
     );
     check(&stored, &[Level::Warn], &["self.set(own); self.append()"]);
+}
+
+#[test]
+fn a_caller_or_a_destructor_may_store_the_old_object() {
+    let code = "self.set(given); self.append()";
+    let called = |given| format!("{LOG} pub fn turn(log: &Log) {{ log.roll({given}); }}");
+    check(&called("segment()"), &[], &[code]);
+    check(&called("log.head()"), &[Level::Warn], &[code]);
+
+    let undo = "struct Undo<'a>(&'a Log, Arc<Segment>);
+        impl Drop for Undo<'_> { fn drop(&mut self) { self.0.set(self.1.clone()); } }";
+    let code = "{ let undo = Undo(self, old.clone()); self.set(segment()); } self.append()";
+    check(&format!("{LOG} {undo}"), &[Level::Warn], &[code]);
 }
 
 #[test]

@@ -3,12 +3,13 @@
 
 use super::variants::Variants;
 use super::{PathCondition, path_conditions};
+use crate::analysis::call_graph::Follow;
 use crate::analysis::cuts::CallBudget;
 use crate::analysis::library_calls::LibraryCall;
 use crate::analysis::typed::facts::NodeFacts;
 use crate::analysis::typed::{Node, NodeKind, Trees};
 use crate::analysis::value_flow::inputs;
-use crate::analysis::value_flow::parts::{CONTENT, Part, is_fixed};
+use crate::analysis::value_flow::parts::{CONTENT, Part, is_checked, is_fixed};
 use crate::project::behaviours::Behaviour;
 use crate::types::Ty;
 
@@ -33,6 +34,7 @@ pub(super) fn can_pass<'t>(
     let mut earlier = calls.iter().flat_map(|call| path_conditions(*call));
     search.is_input(Part::of(condition.value, calls), Some(condition))
         && !earlier.any(|test| search.is_narrowed_by(test.value))
+        && !search.is_validated(calls)
 }
 
 impl<'t> Search<'t, '_> {
@@ -78,13 +80,32 @@ impl<'t> Search<'t, '_> {
         }
     }
 
-    /// Returns `true` for a parameter of the outermost function, whose callers may pass anything.
+    /// Returns `true` for a parameter of the outermost function, if only other crates call that. They
+    /// may pass anything.
     fn is_from_outside(&self, part: &Part<'t>) -> bool {
         let is_parameter = |binding: Node<'_>| {
             binding.parent().map(Node::kind) == Some(NodeKind::Function)
                 && is_fixed(self.trees, binding)
+                && (self.trees.workspace().calls())
+                    .program_sites(binding.body().id, Follow::ThroughSpawns)
+                    .next()
+                    .is_none()
         };
         part.calls.is_empty() && part.value.binding().is_some_and(is_parameter)
+    }
+
+    /// Returns `true` if the data is also passed to a function of the workspace that may reject it.
+    fn is_validated(&self, calls: &[Node<'t>]) -> bool {
+        let may_reject = |call: Node<'t>| {
+            !call.targets().is_empty()
+                && !calls.contains(&call)
+                && !self.seen.iter().any(|part| part.value == call)
+                && is_checked(call)
+        };
+        let variables = self.seen.iter().filter_map(|part| part.value.binding());
+        variables
+            .flat_map(Node::uses)
+            .any(|used| used.ancestors().any(may_reject))
     }
 
     /// Returns `true` if a caller's test looks at the data on its way, and does more than unwrap it.

@@ -8,10 +8,10 @@ use crate::analysis::library_calls::LibraryCall;
 use crate::analysis::typed::facts::NodeFacts;
 use crate::analysis::typed::{Node, NodeKind, Trees};
 use crate::analysis::value_flow::Object;
-use crate::analysis::value_flow::parts::{CONTENT, Part, is_failure};
+use crate::analysis::value_flow::parts::{CONTENT, Part, is_checked, is_failure};
 use crate::base::locks::BodyId;
 use crate::base::span::Span;
-use crate::body::facts::{ChainStep, Effect, Held};
+use crate::body::facts::{BodyKind, ChainStep, Dispatch, Effect, Held};
 use crate::project::behaviours::Behaviour;
 use crate::project::conditions::Condition;
 
@@ -48,6 +48,7 @@ pub(super) fn with_stores(trees: &Trees<'_>, held: &Held, effect: &Effect) -> Fe
     if held.acquisition.lock == effect.acquisition.lock
         && !stored.contains(&Stored::Unknown)
         && stores.iter().any(|store| loads.is_certain(store))
+        && !loads.may_be_restored()
     {
         return Feasibility::Impossible;
     }
@@ -83,10 +84,9 @@ impl<'t, 'w> Loads<'t, 'w> {
         })
     }
 
-    /// Returns the stores into the pointer that may run between the loads, also in callees.
-    fn stores(&self) -> Vec<Part<'t>> {
+    /// Returns the functions that store into a pointer of this type, themselves or in callees.
+    fn storing(&self) -> Vec<BodyId> {
         let (workspace, load) = (self.trees.workspace(), self.earlier.value);
-        let budget = || CallBudget::new(workspace, "stores of a pointer", load.span());
         let owner = |path: Option<&'static str>| Some(path?.rsplit_once("::")?.0);
         let names = Behaviour::StoresPointer.names().iter();
         let sites = names
@@ -96,14 +96,35 @@ impl<'t, 'w> Loads<'t, 'w> {
                 owner(path.map(|path| path.as_str())) == owner(load.path())
             });
         let storing = Vec::from_iter(sites.map(|site| site.caller.id));
-        let storing = budget().explore(&storing, |body| {
+        Vec::from_iter(self.budget().explore(&storing, |body| {
             let sites = workspace.calls().sites(body, Follow::Certain);
             sites.map(|site| site.caller.id)
-        });
+        }))
+    }
 
+    fn budget(&self) -> CallBudget<'w> {
+        let span = self.earlier.value.span();
+        CallBudget::new(self.trees.workspace(), "stores of a pointer", span)
+    }
+
+    /// Returns `true` if a destructor stores. The typed trees do not show where it runs.
+    fn may_be_restored(&self) -> bool {
+        let calls = self.trees.workspace().calls();
+        let storing = self.storing().into_iter();
+        storing
+            .flat_map(|body| calls.sites(body, Follow::Possible))
+            .any(|site| {
+                site.call()
+                    .is_some_and(|call| call.dispatch == Dispatch::Drop)
+            })
+    }
+
+    /// Returns the stores into the pointer that may run between the loads, also in callees.
+    fn stores(&self) -> Vec<Part<'t>> {
+        let storing = self.storing();
         let (mut found, outermost) = (Vec::new(), self.later.frames()[0]);
         let root = outermost.ancestors().last().unwrap_or(outermost);
-        let mut open = vec![(Part::of(root, &[]), budget())];
+        let mut open = vec![(Part::of(root, &[]), self.budget())];
         while let Some((function, budget)) = open.pop() {
             for part in function.value.descendants().map(|node| function.at(node)) {
                 if precedes(&part, &self.earlier) || precedes(&self.later, &part) {
@@ -130,6 +151,10 @@ impl<'t, 'w> Loads<'t, 'w> {
     fn stored(&self, store: &Part<'t>) -> Stored {
         let given = store.value.last_child().unwrap_or(store.value);
         let result = given.last_child().filter(|_| given.starts().is_some());
+        let mut inner = result.into_iter().flat_map(Node::descendants);
+        if inner.any(|node| node.kind() == NodeKind::Return) {
+            return Stored::Unknown;
+        }
         let lock = Part {
             fields: self.later.fields.clone(),
             ..store.at(result.unwrap_or(given))
@@ -156,12 +181,31 @@ impl<'t, 'w> Loads<'t, 'w> {
         let declaration = source.value.binding().and_then(Node::parent);
         let is_given = declaration.is_some_and(|owner| owner.kind() == NodeKind::Function)
             && source.calls.is_empty()
-            && source.is_inline();
+            && source.is_inline()
+            && self.is_made_by_callers(&source);
         if (is_made || is_given) && !was_used {
             Stored::Another
         } else {
             Stored::Unknown
         }
+    }
+
+    /// Returns `true` if each caller in the workspace passes a new object for a parameter.
+    fn is_made_by_callers(&self, parameter: &Part<'t>) -> bool {
+        let (calls, budget) = (self.trees.workspace().calls(), self.budget());
+        let mut sites = calls.program_sites(parameter.value.body().id, Follow::Possible);
+        sites.all(|site| {
+            self.trees
+                .at(site.caller.id, site.point)
+                .is_some_and(|call| {
+                    let argument = Part {
+                        calls: vec![call],
+                        ..parameter.clone()
+                    };
+                    let owners = argument.owners(self.trees, &budget);
+                    owners.last().is_some_and(Part::is_made)
+                })
+        })
     }
 
     /// Returns `true` if every path to the later load makes this store.
@@ -172,15 +216,15 @@ impl<'t, 'w> Loads<'t, 'w> {
             use NodeKind::{Await, Block, Call, Let, MethodCall, Statement, Try};
             matches!(
                 outer.kind(),
-                Await | Block | Call | Let | MethodCall | Statement | Try
-            )
+                Await | Call | Let | MethodCall | Statement | Try
+            ) || outer.kind() == Block && outer.expr().is_plain_block()
         };
-        let runs_in_callee = |pair: &[Node<'t>]| {
-            let (call, node) = (pair[0], pair[1]);
-            let user = call.ancestors().find(|user| user.kind() != NodeKind::Await);
-            let is_checked = user.is_some_and(|user| {
-                user.kind() == NodeKind::Try || user.does(Behaviour::PanicsOnError)
-            });
+        let runs_in_callee = |level: usize| {
+            let (call, node) = (own[level - 1], own[level]);
+            // A failure must end every function up to the one that makes the later load.
+            let is_checked = own[depth..level].iter().copied().all(is_checked);
+            let is_run = node.body().kind != BodyKind::AsyncFunction
+                || call.parent().map(Node::kind) == Some(NodeKind::Await);
             let mut exits = node.scope().own_descendants().filter(|exit| {
                 (matches!(exit.kind(), NodeKind::Return | NodeKind::Try)
                     || exit.does(Behaviour::Fails))
@@ -188,7 +232,8 @@ impl<'t, 'w> Loads<'t, 'w> {
                     && !exit.contains(node)
             });
             let mut around = node.ancestors();
-            around.all(|outer| is_plain(outer) || outer.kind() == NodeKind::Function)
+            is_run
+                && around.all(|outer| is_plain(outer) || outer.kind() == NodeKind::Function)
                 && exits.all(|exit| is_checked && is_failure(exit))
         };
 
@@ -196,7 +241,7 @@ impl<'t, 'w> Loads<'t, 'w> {
         let mut around = own[depth].ancestors();
         store.value.child(2).is_none()
             && around.all(|outer| outer.contains(later[depth]) || is_plain(outer))
-            && own[depth..].windows(2).all(runs_in_callee)
+            && (depth + 1..own.len()).all(runs_in_callee)
     }
 }
 

@@ -277,6 +277,12 @@ pub(crate) fn is_failure(exit: Node<'_>) -> bool {
         || exit.child(0).is_some_and(is_error)
 }
 
+/// Returns `true` if the code after a call runs only when the call has not failed.
+pub(crate) fn is_checked(call: Node<'_>) -> bool {
+    let user = call.ancestors().find(|user| user.kind() != NodeKind::Await);
+    user.is_some_and(|user| user.kind() == NodeKind::Try || user.does(Behaviour::PanicsOnError))
+}
+
 /// Returns `true` for a call such as `Arc::new`.
 fn is_pointer(call: Node<'_>) -> bool {
     is_wrapper(call) && !is_variant(call.name())

@@ -133,14 +133,19 @@ impl Builder<'_> {
         all
     }
 
-    /// Bounds the futures of a race that one of its `operands` wins at its first poll.
+    /// Bounds the futures of a race that one of its `operands` wins at its first poll. The wait may
+    /// go on if the race is in a loop, or hands back its loser.
     pub(super) fn against_ready<'e>(
         &mut self,
         name: &str,
         mut operands: impl Iterator<Item = &'e Expr>,
         within: Vec<Pending>,
     ) -> Vec<Pending> {
-        if Behaviour::Races.has_name(name) && operands.any(|operand| self.is_ready(operand)) {
+        if Behaviour::Races.has_name(name)
+            && !Behaviour::ReturnsLoser.has_name(name)
+            && self.state().loop_depth == 0
+            && operands.any(|operand| self.is_ready(operand))
+        {
             return within.into_iter().map(bounded).collect();
         }
         within
