@@ -38,6 +38,8 @@ fn the_users_files_survive() {
     subject.check_signals(&mut random, if is_full { 60 } else { 6 });
     subject.check_next_start_after_a_kill();
     subject.check_what_cannot_be_kept();
+    subject.check_repairs();
+    subject.check_another_writer();
 
     // On another file system, a removed file can be neither linked nor moved.
     let journals = tempfile::tempdir_in("/dev/shm").unwrap();
@@ -137,6 +139,9 @@ impl Subject {
             child.wait().unwrap();
             wait_until(|| !processes.iter().any(|process| is_alive(*process)));
             assert_ne!(Tree::of(&folder), before);
+            // A container's restart does this.
+            std::fs::remove_dir_all(self.path("tmp")).unwrap();
+            std::fs::create_dir(self.path("tmp")).unwrap();
 
             if !is_edited {
                 self.explore("--no-run").assert_exit(0, "are put back");
@@ -183,6 +188,43 @@ impl Subject {
         assert_eq!(std::fs::read_to_string(copy).unwrap(), "the only copy");
         std::fs::remove_dir_all(self.path("tmp")).unwrap();
         std::fs::create_dir(self.path("tmp")).unwrap();
+    }
+
+    /// A test's own repair of a file is not undone, and what a failure leaves does not hide its race.
+    fn check_repairs(&self) {
+        let files = ["a", "b", "c", "d", "e", "f"].map(|name| format!("data/repairs/{name}"));
+        for (test, code, text) in [
+            ("repairs_what_a_program", 1, "FAILED"),
+            ("repairs_what_a_raw_call", 1, "should show it"),
+            ("repairs_in_a_detached_thread", 0, "ok"),
+            ("locks_a_folder_for_a_program", 1, "FAILED"),
+        ] {
+            for file in &files {
+                self.scratch.write(file, "the user's");
+            }
+            self.explore(test).assert_exit(code, text);
+            for file in &files {
+                assert_eq!(self.scratch.read(file), "the user's", "{test}: {file}");
+            }
+        }
+        assert!(!self.path("pid").exists());
+        std::fs::remove_dir_all(self.path("tmp")).unwrap();
+        std::fs::create_dir(self.path("tmp")).unwrap();
+    }
+
+    fn check_another_writer(&self) {
+        self.scratch.write("shared", "old");
+        let mut child = self.start("shares_a_file --steps=9000000000000");
+        wait_until(|| self.path("opened").exists());
+        self.scratch.write("shared", "the user's work");
+        signal_to("INT", &[format!("-{}", child.id())]);
+        child.wait().unwrap();
+
+        assert_eq!(self.scratch.read("shared"), "old");
+        let kept = self.path("target/interlock/undo/kept").read_dir().unwrap();
+        let mut copies =
+            kept.map(|folder| std::fs::read_to_string(folder.unwrap().path().join("shared")));
+        assert!(copies.any(|copy| copy.is_ok_and(|text| text == "the user's work")));
     }
 
     fn path(&self, name: &str) -> PathBuf {

@@ -68,13 +68,15 @@ pub enum EntryKind {
     SettingAttributes,
     /// A file is about to lose its name. `other` is a link to it or a copy, unless it is a directory.
     Removing,
+    /// A file that the execution or one of its processes has made is about to lose its name.
+    Discarding,
     /// A file is about to move to `other`.
     Moving,
     /// Like `Moving`, out of the test's private `TMPDIR`.
     Publishing,
     /// A change has given a file `new_id`, as overlayfs does when it copies a file up.
     Renumbered,
-    /// A process is about to start, whose changes are unknown.
+    /// A process is about to start, whose changes are unknown. `file.modified_ns` is the present time.
     Spawning,
     /// The test was stopped, because another one uses the port or path in `path`.
     Collided,
@@ -91,13 +93,14 @@ pub enum EntryKind {
     Stranded,
 }
 
-const KINDS: [EntryKind; 16] = [
+const KINDS: [EntryKind; 17] = [
     EntryKind::Creating,
     EntryKind::Created,
     EntryKind::Linking,
     EntryKind::Writing,
     EntryKind::SettingAttributes,
     EntryKind::Removing,
+    EntryKind::Discarding,
     EntryKind::Moving,
     EntryKind::Publishing,
     EntryKind::Renumbered,

@@ -1,5 +1,6 @@
 //! The directory of a journal, and the decision whether an execution's changes stay.
 
+use std::cell::OnceCell;
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::DirBuilderExt;
@@ -9,14 +10,22 @@ use super::entry::{Entry, EntryKind, FileState};
 use super::files;
 use super::rollback::Rollback;
 
-/// The number of executions of one search whose temporary files are kept. A failure is repeated
+/// The number of executions of one search whose doubtful files are kept. A failure is repeated
 /// hundreds of times.
-const N_TEMPORARY_KEPT_MAX: usize = 8;
+const N_KEPT_MAX: usize = 8;
 
 /// The journal of a process that runs a test, once or many times.
 #[derive(Clone, Debug)]
 pub struct Journal {
     folder: PathBuf,
+}
+
+/// The files that an unfinished execution has made before it started a process, or in `TMPDIR`. One may be
+/// the only copy of a file which that process has changed.
+pub(super) struct Backups<'a> {
+    journal: &'a Journal,
+    /// Their directory, once one is needed, or `None` if those of enough executions are kept.
+    directory: OnceCell<Option<PathBuf>>,
 }
 
 /// A file in a journal's directory.
@@ -70,15 +79,14 @@ pub enum KeptFile {
         /// The place of its old content.
         copy: PathBuf,
     },
-    /// An unknown file had taken the place of an older one.
+    /// An unknown file or content had taken the place of an older file.
     InTheWay {
         /// The older file's path.
         path: PathBuf,
         /// The new place of the unknown file.
         copy: PathBuf,
     },
-    /// The temporary files of an unfinished execution that had started a process. They may be the only
-    /// copy of a file which that process has changed.
+    /// The new files of unfinished executions that had started a process.
     Temporary {
         /// Their directory.
         copy: PathBuf,
@@ -166,9 +174,13 @@ impl Journal {
         };
         let mut restored = None;
         if !stays {
-            restored = Rollback::new(self, &log, ending, has_spawned).run(&entries)?;
+            let backups = Backups {
+                journal: self,
+                directory: OnceCell::new(),
+            };
+            restored = Rollback::new(self, &log, ending, has_spawned, &backups).run(&entries)?;
             if has_spawned {
-                self.keep_temporary_files()?;
+                backups.take_temporary_files()?;
             }
         }
 
@@ -204,8 +216,7 @@ impl Journal {
 
     /// Moves a file into a new directory beside the journal, under the name that it has in `path`.
     pub(super) fn set_aside(&self, file: &Path, path: &Path) -> io::Result<PathBuf> {
-        let place = new_numbered_directory(&self.folder.with_file_name("kept"))?
-            .join(path.file_name().unwrap_or_default());
+        let place = self.new_place_for(path)?;
         files::move_to(file, &place)?;
         Ok(place)
     }
@@ -225,26 +236,70 @@ impl Journal {
         list.write_all(&entry.encode(|parts| parts.concat()))
     }
 
-    fn keep_temporary_files(&self) -> io::Result<()> {
-        let Some(temporary) = self.temporary() else {
+    /// Copies a file that is about to be put back, and that somebody else may have written to. So may
+    /// the test in each execution, through a memory map, and so only the first copies are made.
+    pub(super) fn keep_unseen_content(&self, file: &Path, path: &Path) -> io::Result<()> {
+        let is_same =
+            |kept: &KeptFile| matches!(kept, KeptFile::InTheWay { path: own, .. } if own == path);
+        if self.kept_files()?.into_iter().filter(is_same).count() >= N_KEPT_MAX {
+            return Ok(());
+        }
+        let copy = self.new_place_for(path)?;
+        fs::copy(file, &copy)?;
+        let path = path.to_owned();
+        self.note_kept(&KeptFile::InTheWay { path, copy })
+    }
+
+    fn new_place_for(&self, path: &Path) -> io::Result<PathBuf> {
+        let directory = new_numbered_directory(&self.folder.with_file_name("kept"))?;
+        Ok(directory.join(path.file_name().unwrap_or_default()))
+    }
+}
+
+impl Backups<'_> {
+    /// Moves a file among the backups, under `name`. If there are enough of them, it is removed.
+    pub(super) fn take(&self, file: &Path, name: &Path) -> io::Result<()> {
+        if self.directory.get().is_none() {
+            let directory = self.new_directory()?;
+            self.directory.get_or_init(|| directory);
+        }
+        match self.directory.get().and_then(Option::as_ref) {
+            Some(directory) => files::move_to(
+                file,
+                &directory.join(name.strip_prefix("/").unwrap_or(name)),
+            ),
+            None => files::remove_all(file),
+        }
+    }
+
+    fn take_temporary_files(&self) -> io::Result<()> {
+        let Some(temporary) = self.journal.temporary() else {
             return Ok(());
         };
-        let names = fs::read_dir(&temporary).into_iter().flatten().flatten();
-        let names = Vec::from_iter(names.map(|entry| entry.file_name()));
-        let kept = temporary.with_extension("kept");
-        if names.is_empty() || kept.join(N_TEMPORARY_KEPT_MAX.to_string()).exists() {
-            return Ok(());
-        }
-
-        let is_first = !kept.exists();
-        let place = new_numbered_directory(&kept)?;
-        if is_first {
-            self.note_kept(&KeptFile::Temporary { copy: kept })?;
-        }
-        for name in names {
-            fs::rename(temporary.join(&name), place.join(&name))?;
+        let files = fs::read_dir(&temporary).into_iter().flatten().flatten();
+        for file in Vec::from_iter(files) {
+            let taken = self.take(&file.path(), file.file_name().as_ref());
+            // The fork server removes the rest, whatever its permissions.
+            if self.directory.get() != Some(&None) {
+                taken?;
+            }
         }
         Ok(())
+    }
+
+    fn new_directory(&self) -> io::Result<Option<PathBuf>> {
+        let all = match self.journal.temporary() {
+            Some(temporary) => temporary.with_extension("kept"),
+            None => new_numbered_directory(&self.journal.folder.with_file_name("kept"))?,
+        };
+        if all.join(N_KEPT_MAX.to_string()).exists() {
+            return Ok(None);
+        }
+        if !all.join("1").exists() {
+            self.journal
+                .note_kept(&KeptFile::Temporary { copy: all.clone() })?;
+        }
+        new_numbered_directory(&all).map(Some)
     }
 }
 

@@ -10,6 +10,7 @@
 
 #![cfg(unix)]
 
+mod changes;
 mod entry;
 mod files;
 mod journal;

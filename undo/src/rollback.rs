@@ -9,9 +9,10 @@ use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use super::changes::{Change, changes};
 use super::entry::{Entry, EntryKind, FileId, FileState};
 use super::files::{self, have_same_content, state};
-use super::journal::{Ending, Journal, KeptFile, Part};
+use super::journal::{Backups, Ending, Journal, KeptFile, Part};
 use super::stamps::Stamp;
 
 /// A rollback in progress. Files go by the identities that they have in the entries.
@@ -23,8 +24,10 @@ pub(super) struct Rollback<'a> {
     /// The files that were restored from a copy, each with the identity of that copy.
     copies: BTreeSet<(FileId, FileId)>,
     stranded: BTreeMap<FileId, Stranded>,
-    /// For each file that was looked at after a kill, `true` if nobody has written to it since.
-    is_untouched: BTreeMap<FileId, bool>,
+    /// For each file that was looked at, `true` if it was in the last state that the journal knows.
+    is_as_noted: BTreeMap<FileId, bool>,
+    /// The directory for the files that may be backups.
+    backups: &'a Backups<'a>,
     /// The path of the last older file that was put back.
     restored: Option<PathBuf>,
 }
@@ -34,21 +37,13 @@ struct Stranded {
     place: PathBuf,
 }
 
-/// An entry about a change, with what the other entries say about it.
-struct Change<'a> {
-    entry: Entry<'a>,
-    /// `true` if the execution has created the file, or has put it together in `TMPDIR`.
-    is_new: bool,
-    /// The entry with the file's first content, if the execution has written to it before.
-    first_writing: Option<Entry<'a>>,
-}
-
 impl<'a> Rollback<'a> {
     pub(super) fn new(
         journal: &'a Journal,
         log: &'a File,
         ending: Ending,
         has_spawned: bool,
+        backups: &'a Backups<'a>,
     ) -> Rollback<'a> {
         Rollback {
             journal,
@@ -57,7 +52,8 @@ impl<'a> Rollback<'a> {
             has_spawned,
             copies: BTreeSet::new(),
             stranded: BTreeMap::new(),
-            is_untouched: BTreeMap::new(),
+            is_as_noted: BTreeMap::new(),
+            backups,
             restored: None,
         }
     }
@@ -86,7 +82,7 @@ impl<'a> Rollback<'a> {
         let entry = &change.entry;
         match entry.kind {
             EntryKind::Creating => remove_if_empty(entry.path),
-            EntryKind::Created | EntryKind::Linking => self.remove(entry)?,
+            EntryKind::Created | EntryKind::Linking => self.remove(change)?,
             EntryKind::Writing if !change.is_new => self.rewrite(entry)?,
             EntryKind::SettingAttributes => self.reset_attributes(change),
             EntryKind::Removing if entry.file.is_directory() => self.recreate(change)?,
@@ -99,7 +95,8 @@ impl<'a> Rollback<'a> {
 
     /// Removes a name that the execution has made. One that cannot be removed stays: it holds no older
     /// data, and if it matters, a schedule that has passed will fail.
-    fn remove(&mut self, entry: &Entry<'_>) -> io::Result<()> {
+    fn remove(&mut self, change: &Change<'_>) -> io::Result<()> {
+        let entry = &change.entry;
         let is_created = entry.kind == EntryKind::Created;
         let path = match is_created {
             true => self.place_of(entry, entry.path),
@@ -118,8 +115,13 @@ impl<'a> Rollback<'a> {
             && path.metadata().is_ok_and(|file| file.nlink() == 1);
         if file.is_directory() {
             let _ = fs::remove_dir(&path);
-        } else if !may_be_only_copy && self.is_untouched(entry, &file) {
-            let _ = fs::remove_file(&path);
+        } else if self.is_untouched(entry, &file) {
+            match (may_be_only_copy, change.follows_spawn) {
+                (false, _) => _ = fs::remove_file(&path),
+                (true, false) => _ = self.backups.take(&path, entry.path),
+                // The process may have removed the user's file from this path.
+                (true, true) => {}
+            }
         }
         Ok(())
     }
@@ -136,6 +138,9 @@ impl<'a> Rollback<'a> {
         };
         let is_untouched = self.is_untouched(entry, &file);
         if !have_same_content(&path, copy) {
+            if is_untouched && !self.is_as_noted(entry, &file) {
+                self.journal.keep_unseen_content(&path, entry.path)?;
+            }
             if !is_untouched || files::rewrite(&path, copy).is_err() {
                 return self.mark_stranded(entry, Some(copy));
             }
@@ -286,14 +291,19 @@ impl<'a> Rollback<'a> {
         stranded.map_or(path, |own| &own.place).to_owned()
     }
 
-    /// Returns `false` if the user may have written to a file since the execution was killed. The
-    /// first answer holds, because the rollback changes the file too.
+    /// Returns `false` if the user may have written to a file since the execution was killed.
     fn is_untouched(&mut self, entry: &Entry<'_>, file: &FileState) -> bool {
-        if !self.is_abandoned || !file.is_regular() {
+        self.is_as_noted(entry, file) || !self.is_abandoned
+    }
+
+    /// Returns `false` if a file was written after the test's last watched call. The first answer holds,
+    /// because the rollback changes the file too.
+    fn is_as_noted(&mut self, entry: &Entry<'_>, file: &FileState) -> bool {
+        if !file.is_regular() {
             return true;
         }
         let stamps = self.journal.path(Part::Stamps);
-        *self.is_untouched.entry(entry.file.id).or_insert_with(|| {
+        *self.is_as_noted.entry(entry.file.id).or_insert_with(|| {
             (file.size, file.modified_ns) == (entry.file.size, entry.file.modified_ns)
                 || Stamp::of(file).is_in(&stamps)
         })
@@ -335,7 +345,7 @@ impl<'a> Rollback<'a> {
         match entry.kind {
             EntryKind::Restored => {
                 self.copies.insert((id, entry.new_id));
-                self.is_untouched.insert(id, true);
+                self.is_as_noted.insert(id, true);
             }
             EntryKind::Stranded if entry.other.as_os_str().is_empty() => {
                 self.stranded.remove(&id);
@@ -347,38 +357,6 @@ impl<'a> Rollback<'a> {
             _ => {}
         }
     }
-}
-
-/// Returns the changes among the entries, by their positions.
-fn changes<'a>(entries: &[Entry<'a>]) -> BTreeMap<usize, Change<'a>> {
-    let renumbered = (entries.iter()).filter(|entry| entry.kind == EntryKind::Renumbered);
-    let new_ids = BTreeMap::from_iter(renumbered.map(|entry| (entry.file.id, entry.new_id)));
-    let mut created = BTreeSet::new();
-    let mut writings = BTreeMap::new();
-    let mut attempts = BTreeMap::new();
-    let mut changes = BTreeMap::new();
-    for (index, mut entry) in entries.iter().copied().enumerate() {
-        entry.file.id = *new_ids.get(&entry.file.id).unwrap_or(&entry.file.id);
-        match entry.kind {
-            EntryKind::Undone | EntryKind::Restored | EntryKind::Stranded => continue,
-            EntryKind::Creating => _ = attempts.insert(entry.path, index),
-            EntryKind::Writing => _ = writings.entry(entry.file.id).or_insert(entry),
-            EntryKind::Created | EntryKind::Publishing => {
-                created.insert(entry.file.id);
-                if let Some(attempt) = attempts.remove(entry.path) {
-                    changes.remove(&attempt);
-                }
-            }
-            _ => {}
-        }
-        let change = Change {
-            entry,
-            is_new: created.contains(&entry.file.id),
-            first_writing: writings.get(&entry.file.id).copied(),
-        };
-        changes.insert(index, change);
-    }
-    changes
 }
 
 /// Removes what a call may have created just before its process was killed.

@@ -23,14 +23,14 @@ pub enum FileNotice {
         /// The place of its old content.
         copy: PathBuf,
     },
-    /// An unknown file had taken the place of one that was put back.
+    /// An unknown file or content had taken the place of a file that was put back.
     InTheWay {
         /// The path of the file that was put back.
         path: PathBuf,
         /// The new place of the unknown file.
         copy: PathBuf,
     },
-    /// The temporary files of unfinished executions that had started a program are in this directory.
+    /// The new files of unfinished executions that had started a program are in this directory.
     TemporaryKept(PathBuf),
     /// A journal could not be undone.
     NotUndone {
@@ -81,13 +81,13 @@ impl fmt::Display for FileNotice {
             ),
             FileNotice::InTheWay { path, copy } => write!(
                 f,
-                "{} is put back; the file that something else had put there is in {}",
+                "{} is put back; what was there instead, which may not be from the test, is in {}",
                 path.display(),
                 copy.display()
             ),
             FileNotice::TemporaryKept(folder) => write!(
                 f,
-                "the test started a program and did not pass, so its temporary files, which may be \
+                "the test started a program and did not pass, so its new files, which may be \
                  a backup, are kept in {}",
                 folder.display()
             ),

@@ -3,10 +3,30 @@
 
 use super::protocol;
 use super::runs::Runs;
+use super::token::Schedule;
 use crate::json::json;
 use crate::shared::Recording;
 use crate::sys;
 use crate::undo::internal::{Ending, EntryKind};
+
+/// The effect of the passing executions so far on older files.
+pub(super) enum Changing {
+    NoPass,
+    /// Each has changed one. This is the schedule of the first.
+    Always(Box<Schedule>),
+    /// One has left them alone, so a change is an accident of the schedule, such as a restore that is late.
+    NotAlways,
+}
+
+impl Changing {
+    pub(super) fn note_pass(&mut self, schedule: &Schedule, has_changed_file: bool) {
+        if !has_changed_file {
+            *self = Changing::NotAlways;
+        } else if matches!(self, Changing::NoPass) {
+            *self = Changing::Always(Box::new(schedule.clone()));
+        }
+    }
+}
 
 impl Runs<'_> {
     /// Undoes or keeps the changes of the last execution, and returns `true` if an older file was put
@@ -34,10 +54,12 @@ impl Runs<'_> {
         sys::exit(0)
     }
 
-    /// Repeats an execution that has passed and changed an older file, such as a snapshot, and lets its
+    /// If each passing execution has changed an older file, such as a snapshot, repeats one and lets its
     /// changes stay. It does not count.
     pub(super) fn leave_changes(&mut self) {
-        if let Some(schedule) = self.changing.take() {
+        if let Changing::Always(schedule) =
+            std::mem::replace(&mut self.changing, Changing::NotAlways)
+        {
             let work = self.work;
             self.keeps_changes = true;
             self.execute(&schedule, Recording::Off);

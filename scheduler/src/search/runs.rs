@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::allowance::SOCKET_WAIT_WORK;
 use super::faults::{self, Account, Verdict};
+use super::files::Changing;
 use super::numbers;
 use super::places::Places;
 use super::protocol;
@@ -40,8 +41,7 @@ pub(super) struct Runs<'a> {
     /// The first execution that passed without a delay. A delay also helps a test whose only trouble is
     /// the virtual clock.
     pub(super) control: Option<Run>,
-    /// The first schedule that passed, and whose change of an older file was undone.
-    pub(super) changing: Option<Schedule>,
+    pub(super) changing: Changing,
     /// `true` if the changes of a passing execution stay.
     pub(super) keeps_changes: bool,
     /// `true` once the test has failed in another way when it got the same random numbers again.
@@ -100,7 +100,7 @@ impl<'a> Runs<'a> {
             stream: None,
             has_missed_aims: false,
             control: None,
-            changing: None,
+            changing: Changing::NoPass,
             keeps_changes: false,
             has_lasting_names: false,
             faults: Account::default(),
@@ -233,8 +233,8 @@ impl<'a> Runs<'a> {
             return self.execute(schedule, recording);
         }
         let run = Run::read(shared, schedule, status);
-        if has_passed && has_changed_file && self.changing.is_none() {
-            self.changing = Some(run.schedule.clone());
+        if has_passed {
+            self.changing.note_pass(&run.schedule, has_changed_file);
         }
         Some(run)
     }

@@ -170,9 +170,9 @@ fn before_removing(file: &mut Subject) {
         if !origins::is_of_process(&status) {
             file.note(EntryKind::Removing, &status, None);
         }
-    } else if origins::of(&status) != Origin::New
-        && let Err(reason) = journal::save(EntryKind::Removing, &file.path, &status)
-    {
+    } else if origins::of(&status) == Origin::New {
+        file.note(EntryKind::Discarding, &status, None);
+    } else if let Err(reason) = journal::save(EntryKind::Removing, &file.path, &status) {
         let mut parent = file.path.clone();
         parent.pop();
         stop_if_writable(reason, &file.path, parent.at());
@@ -192,6 +192,13 @@ fn before_moving(mut from: Subject, mut to: Subject) -> Option<Status> {
     } else {
         status = from.claim()?;
         origins::expose(&to.path);
+        // A restart after a kill may empty `TMPDIR`. Short of that, the move itself can be undone.
+        if origins::is_temporary(&to.path)
+            && status.file.is_regular()
+            && origins::of(&status) != Origin::New
+        {
+            let _ = journal::save(EntryKind::Removing, &from.path, &status);
+        }
     }
     before_removing(&mut to);
     from.note(kind, &status, Some(&to.path));

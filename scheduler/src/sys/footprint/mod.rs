@@ -28,7 +28,7 @@ use paths::{AbsolutePath, At, Descriptor};
 use super::linux::kernel::{self, Arguments, Result};
 use crate::undo::internal::{Aftermath, Ending, Entry, EntryKind, Journal, Part};
 
-/// The variables of `model-runner/src/run/journal.rs`, `isolation.rs` and `plain.rs`.
+/// The variables of `model-runner/src`: `process/journal.rs`, `run/isolation.rs` and `run/plain.rs`.
 const JOURNAL_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_JOURNAL";
 const CLAIMS_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_CLAIMS";
 const PLAIN_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_PLAIN";
@@ -107,10 +107,12 @@ pub(super) fn watch() {
 
 /// Notes that this process is about to start another, and has the runner say so.
 pub(super) fn note_spawn() {
-    if !journal::is_open() || !origins::note_spawn() {
+    let Some(now_ns) = journal::is_open().then(origins::note_spawn).flatten() else {
         return;
-    }
-    if journal::append(&Entry::new(EntryKind::Spawning)).is_err() {
+    };
+    let mut entry = Entry::new(EntryKind::Spawning);
+    entry.file.modified_ns = now_ns as i64;
+    if journal::append(&entry).is_err() {
         journal::stop(EntryKind::NotCopied, "the files of a program".as_ref());
     }
     if let Some(Ok(out)) = (OUT.get()).map(|out| Descriptor::open(out, c::O_WRONLY | c::O_APPEND)) {

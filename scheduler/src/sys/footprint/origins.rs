@@ -88,10 +88,11 @@ pub(super) fn is_any_known() -> bool {
     IS_ANY_KNOWN.load(Ordering::Acquire)
 }
 
-/// Takes all files that are born from now on for those of a process. Returns `false` if it did already.
-pub(super) fn note_spawn() -> bool {
+/// Takes all files that are born from now on for those of a process. Returns the present date, or `None`
+/// if it did so already.
+pub(super) fn note_spawn() -> Option<u64> {
     if FIRST_SPAWN_NS.load(Ordering::Acquire) != u64::MAX {
-        return false;
+        return None;
     }
     // Files are dated by a coarse clock, which must pass this moment first.
     let now_ns = kernel::real_date_ns();
@@ -99,7 +100,7 @@ pub(super) fn note_spawn() -> bool {
         kernel::poll(&mut [], 1);
     }
     FIRST_SPAWN_NS.store(now_ns, Ordering::Release);
-    true
+    Some(now_ns)
 }
 
 /// Returns a hash of a file's identity, which is even and not zero.
@@ -116,7 +117,8 @@ fn slot_of(status: &Status) -> Option<u64> {
         .find(|value| value & !1 == key)
 }
 
-fn is_temporary(path: &AbsolutePath) -> bool {
+/// Returns `true` for a path in the private `TMPDIR`.
+pub(super) fn is_temporary(path: &AbsolutePath) -> bool {
     let temporary = TEMPORARY.get();
     temporary.is_some_and(|temporary| path.as_path().starts_with(temporary.as_path()))
 }
