@@ -115,15 +115,12 @@ pub fn instrument_in(
     let configuration = configuration_at(&workspace.root);
     let users_wrapper = RUSTC.users_program(|key| configured_program(&configuration, key));
     let journals = workspace.target.join("undo");
-    workspace
-        .target
-        .push(build_folder_name(&workspace.root, &users_wrapper));
+    let name = build_folder_name(&workspace.root, &users_wrapper);
+    workspace.target.push(name);
     let lock = stand_ins::lock(&workspace.target, waits)?;
     recover_files(&journals)?;
-    let folder = workspace
-        .target
-        .join("mirrors")
-        .join(digest(&workspace.root));
+    let mirrors = workspace.target.join("mirrors");
+    let folder = mirrors.join(digest(&workspace.root));
     let mut mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
     // A mirror lacks the dependencies of examples and benchmarks.
     mirrored.take_if(|_| flags.targets.iter().any(TargetFilter::goes_beyond_tests));
