@@ -220,10 +220,10 @@ fn check_programs(scratch: &Scratch) {
         "#,
     );
     let target = scratch.0.join("target");
-    scratch.write("tests/broken.rs", "#[test] fn broken() { panic!() }");
-    let arguments = ["test", "--explore", "--test=broken"];
+    scratch.write("tests/quiet.rs", "#[test] fn starts_nothing() {}");
+    let arguments = ["test", "--explore", "--test=quiet"];
     interlock_with(&scratch.0, &[("CARGO_TARGET_DIR", &target)], &arguments)
-        .assert_exit(1, "1 failed");
+        .assert_exit(0, "1 passed");
     assert!(!target.join("debug/sample").exists());
 
     let arguments = ["test", "--explore", "--test=programs"];
