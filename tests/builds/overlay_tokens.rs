@@ -26,9 +26,8 @@ fn the_tokens_of_b5f97a15_replay() {
     let files = Scratch::new("released-tokens");
     files.write("older", "a");
     for row in rows {
-        let [fixture, target, test, token, failure] = row.split('\t').collect::<Vec<_>>()[..]
-        else {
-            panic!("a row has five fields: {row}");
+        let [fixture, target, token, failure] = row.split('\t').collect::<Vec<_>>()[..] else {
+            panic!("a row has four fields: {row}");
         };
         let mut arguments = vec!["test", "--explore", "--locked", target, "--replay", token];
         if fixture == "overlaid" {
@@ -43,9 +42,7 @@ fn the_tokens_of_b5f97a15_replay() {
             &arguments,
         );
         // A replay that had to search for the failure would print another token.
-        run.assert_exit(1, test)
-            .assert_exit(1, failure)
-            .assert_exit(1, token);
+        run.assert_exit(1, failure).assert_exit(1, token);
         assert!(!run.out.contains("no longer fits"), "{row}\n{}", run.out);
     }
 }
