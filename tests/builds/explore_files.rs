@@ -16,7 +16,7 @@ use serde_json::Value;
 use self::scripts::{End, Script};
 use self::tree::{Tree, plant};
 use super::harness::{Run, Scratch, command, interlock_with};
-use super::processes::{descendants, is_alive, signal_to, wait_until};
+use super::processes::{descendants, freeze_when, is_alive, signal_to, wait_until};
 
 /// The tests that are written by hand.
 const CASES: &str = include_str!("../../fixtures/isolation/src/files.rs");
@@ -130,12 +130,8 @@ impl Subject {
             plant(&folder);
             let before = Tree::of(&folder);
             let mut child = self.start("stays_changed --steps=9000000000000");
-            wait_until(|| folder.join("done").exists());
-            let mut processes = descendants(child.id());
-            processes.push(child.id());
-            let ids = Vec::from_iter(processes.iter().map(u32::to_string));
-            signal_to("STOP", &ids);
-            signal_to("KILL", &ids);
+            let processes = freeze_when(child.id(), || folder.join("done").exists());
+            signal_to("KILL", &processes);
             child.wait().unwrap();
             wait_until(|| !processes.iter().any(|process| is_alive(*process)));
             assert_ne!(Tree::of(&folder), before);
@@ -215,8 +211,9 @@ impl Subject {
     fn check_another_writer(&self) {
         self.scratch.write("shared", "old");
         let mut child = self.start("shares_a_file --steps=9000000000000");
-        wait_until(|| self.path("opened").exists());
+        let processes = freeze_when(child.id(), || self.path("opened").exists());
         self.scratch.write("shared", "the user's work");
+        signal_to("CONT", &processes);
         signal_to("INT", &[format!("-{}", child.id())]);
         child.wait().unwrap();
 

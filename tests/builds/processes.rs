@@ -14,15 +14,28 @@ pub(crate) fn wait_until(condition: impl Fn() -> bool) {
     }
 }
 
-pub(crate) fn signal_to(signal: &str, targets: &[String]) {
+/// Sends a signal to processes, or to groups with `-` before their ids. Some may have ended.
+pub(crate) fn signal_to(signal: &str, targets: &[impl ToString]) {
+    let targets = Vec::from_iter(targets.iter().map(ToString::to_string));
     let script = format!("kill -s {signal} -- {}", targets.join(" "));
-    assert!(
-        Command::new("sh")
-            .args(["-c", &script])
-            .status()
-            .unwrap()
-            .success()
-    );
+    Command::new("sh").args(["-c", &script]).output().unwrap();
+}
+
+/// Stops a command and its descendants at a moment at which `condition` holds, and returns them all.
+pub(crate) fn freeze_when(command: u32, condition: impl Fn() -> bool) -> Vec<u32> {
+    let family = || [vec![command], descendants(command)].concat();
+    let is_running =
+        |process: &u32| status(*process).is_some_and(|(state, _)| state != "T" && state != "Z");
+    loop {
+        wait_until(&condition);
+        let processes = family();
+        signal_to("STOP", &processes);
+        wait_until(|| !processes.iter().any(is_running));
+        if processes == family() && condition() {
+            return processes;
+        }
+        signal_to("CONT", &processes);
+    }
 }
 
 /// Returns the state and the parent of a process (proc(5)).
