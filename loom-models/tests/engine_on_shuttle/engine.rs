@@ -93,7 +93,7 @@ interlock_models::model! {
         search: Search::Delays { delays: 1 },
         full: Some(Search::Delays { delays: 2 }),
         twins: &[Twin { bug: "M-01", symptom: "unmonitored", found_within: 0 }],
-        pinned: Some(1_238),
+        pinned: Some(1_241),
         arm: Some(enable_bug),
         limits: LIMITS,
     };

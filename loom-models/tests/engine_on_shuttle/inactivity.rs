@@ -141,7 +141,7 @@ interlock_models::model! {
             Twin { bug: "M-30", symptom: "gone before its removal was committed", found_within: 0 },
             Twin { bug: "M-31", symptom: "not proposed again", found_within: 0 },
         ],
-        pinned: Some(11_701),
+        pinned: Some(11_835),
         arm: Some(enable_bug),
         limits: LIMITS,
     };
