@@ -1,5 +1,6 @@
 //! Watches and signals the processes that a test has started.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -23,7 +24,7 @@ pub(crate) fn signal_to(signal: &str, targets: &[impl ToString]) {
 
 /// Stops a command and its descendants at a moment at which `condition` holds, and returns them all.
 pub(crate) fn freeze_when(command: u32, condition: impl Fn() -> bool) -> Vec<u32> {
-    let family = || [vec![command], descendants(command)].concat();
+    let family = || [descendants(command), vec![command]].concat();
     let is_running =
         |process: &u32| status(*process).is_some_and(|(state, _)| state != "T" && state != "Z");
     loop {
@@ -49,14 +50,18 @@ pub(crate) fn is_alive(process: u32) -> bool {
     status(process).is_some_and(|(state, _)| state != "Z")
 }
 
+/// Returns children before their parents. A stopped process is continued when its group is orphaned, so
+/// that is the order in which to kill them.
 pub(crate) fn descendants(ancestor: u32) -> Vec<u32> {
     let names = std::fs::read_dir("/proc").unwrap().flatten();
     let all = names.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
     let parents =
         BTreeMap::from_iter(all.filter_map(|process| Some((process, status(process)?.1))));
-    let has_ancestor = |process: &u32| {
-        std::iter::successors(parents.get(process), |parent| parents.get(parent))
-            .any(|own| *own == ancestor)
+    let depth = |process: u32| {
+        std::iter::successors(parents.get(&process), |parent| parents.get(parent))
+            .position(|own| *own == ancestor)
     };
-    parents.keys().copied().filter(has_ancestor).collect()
+    let mut found = Vec::from_iter(parents.keys().copied().filter(|own| depth(*own).is_some()));
+    found.sort_by_key(|process| Reverse(depth(*process)));
+    found
 }
