@@ -24,7 +24,7 @@ const BUGS: [(&str, &str, &str, &str); 9] = [
 ];
 
 /// Runs the command in a copy of the fixture, which shares its build of tokio with other fixtures.
-fn run(arguments: &[&str]) -> Run {
+pub(super) fn run(arguments: &[&str]) -> Run {
     static COPY: LazyLock<Scratch> = LazyLock::new(|| {
         let copy = Scratch(scratch("faults-cancel"));
         let fixture = root().join("fixtures/cancels");

@@ -4,36 +4,43 @@ use std::sync::LazyLock;
 
 use serde_json::Value;
 
-use super::harness::{Scratch, interlock_with, root};
+use super::harness::{Run, Scratch, interlock_with, root};
 use super::model_command::{lines, scratch};
 
-/// The JSON line of each test. The run is in a copy, since it saves the failures' schedules.
-static RESULTS: LazyLock<Vec<Value>> = LazyLock::new(|| {
-    let copy = Scratch::new("faults-capacity");
-    for file in [
-        "Cargo.toml",
-        "Cargo.lock",
-        "interlock.toml",
-        "src/lib.rs",
-        "src/tests.rs",
-    ] {
-        copy.write(
-            file,
-            std::fs::read(root().join("fixtures/capacity").join(file)).unwrap(),
-        );
-    }
-    let run = interlock_with(
-        &copy.0,
+/// Runs the command in a copy of the fixture, since it saves the failures' schedules.
+pub(super) fn run(arguments: &[&str]) -> Run {
+    static COPY: LazyLock<Scratch> = LazyLock::new(|| {
+        let copy = Scratch(scratch("faults-capacity"));
+        let fixture = root().join("fixtures/capacity");
+        for file in [
+            "Cargo.toml",
+            "Cargo.lock",
+            "interlock.toml",
+            "src/lib.rs",
+            "src/tests.rs",
+        ] {
+            copy.write(file, std::fs::read(fixture.join(file)).unwrap());
+        }
+        let _ = std::fs::remove_file(copy.0.join("interlock-regressions.toml"));
+        copy
+    });
+    interlock_with(
+        &COPY.0,
         &[("CARGO_TARGET_DIR", &scratch("target"))],
-        &[
-            "test",
-            "--explore",
-            "--faults=io,capacity",
-            "--executions=8",
-            "--locked",
-            "--format=json",
-        ],
-    );
+        arguments,
+    )
+}
+
+/// The JSON line of each test.
+static RESULTS: LazyLock<Vec<Value>> = LazyLock::new(|| {
+    let run = run(&[
+        "test",
+        "--explore",
+        "--faults=io,capacity",
+        "--executions=8",
+        "--locked",
+        "--format=json",
+    ]);
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
     let mut tests = lines(&run.out);
     tests.retain(|line| line["reason"] == "test");

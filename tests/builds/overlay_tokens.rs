@@ -6,6 +6,7 @@
 use super::harness::{Scratch, interlock_with, root};
 use super::model_command::scratch;
 use super::overlay::command_with;
+use super::{faults_cancel, faults_capacity};
 
 #[test]
 fn the_tokens_of_09bd164_replay() {
@@ -33,14 +34,19 @@ fn the_tokens_of_b5f97a15_replay() {
         if fixture == "overlaid" {
             arguments.push("--package=stock");
         }
-        let run = interlock_with(
-            &root().join("fixtures").join(fixture),
-            &[
-                ("CARGO_TARGET_DIR", &scratch("target")),
-                ("OLDER_FILE", &files.0.join("older")),
-            ],
-            &arguments,
-        );
+        // Cargo confuses two copies of a package that share a target directory.
+        let run = match fixture {
+            "cancels" => faults_cancel::run(&arguments),
+            "capacity" => faults_capacity::run(&arguments),
+            _ => interlock_with(
+                &root().join("fixtures").join(fixture),
+                &[
+                    ("CARGO_TARGET_DIR", &scratch("target")),
+                    ("OLDER_FILE", &files.0.join("older")),
+                ],
+                &arguments,
+            ),
+        };
         // A replay that had to search for the failure would print another token.
         run.assert_exit(1, failure).assert_exit(1, token);
         assert!(!run.out.contains("no longer fits"), "{row}\n{}", run.out);
