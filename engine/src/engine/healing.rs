@@ -3,7 +3,7 @@
 //! A marker in `held/` records that this server has run a replica of a group. Missing files then
 //! mean a loss, not a new replica. A replicated stream or consumer rejoins its group without a
 //! vote. A stream with one replica is refused until the operator accepts the loss. The data from
-//! which a group has grown stays in place until a peer says that it has the group's log.
+//! which a group has grown stays in place until another voter says that it has the group's log.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -170,15 +170,18 @@ impl Engine {
             && !self.has_log(group).await?)
     }
 
-    /// Opens a stream. A damaged store is replaced by an empty one if a raft group can refill it.
+    /// Opens a stream. A damaged store is replaced by an empty one if another voter can refill it.
     pub(super) async fn open_stream(
         self: &Arc<Self>,
         assignment: &StreamAssignment,
     ) -> Result<Arc<Stream>, WriteError> {
         self.ensure_store_exists(assignment).await?;
         let group = &assignment.group;
+        let has_other_voter = self
+            .node(&group.name)
+            .is_some_and(|node| !node.status().is_sole_voter(self.me()));
         let stream = match Stream::open(self, assignment).await {
-            Err(error) if error.is_damage() && self.node(&group.name).is_some() => {
+            Err(error) if error.is_damage() && has_other_voter => {
                 let asset = format!("stream {}", assignment.config.name);
                 let store = crate::stream::folder(&self.context, assignment);
                 self.set_aside_damaged(asset, error.to_string(), vec![store])
@@ -337,12 +340,14 @@ impl Engine {
         // Without this tombstone, these files have never been part of the group.
         let has_handed_over = self.context.unreplicated_tombstone(grown_from);
         let (mut may_lack, mut silent) = (self.exists(has_handed_over).await, Vec::new());
+        let mut learners = Vec::new();
         for peer in group.peers.iter().copied().filter(|id| *id != self.me()) {
             let call = self.questions.begin();
             let asking = question(self.me(), peer, call.number());
             self.context.send(peer, &group.name, asking);
             match call.wait(ANSWER_LIMIT).await {
                 Some(PeerLog::Filled) => return Ok(None),
+                Some(PeerLog::Joining) => learners.push(peer),
                 Some(PeerLog::Unused) => {}
                 Some(PeerLog::Lost) => may_lack = true,
                 None => silent.push(peer),
@@ -351,6 +356,14 @@ impl Engine {
         if !silent.is_empty() {
             let silent = list_servers(&silent);
             return Ok(Some(format!("it has no vote until it hears from {silent}")));
+        }
+        // They cannot lead, and their entries would conflict with those of a second founding.
+        if !learners.is_empty() {
+            let (learners, name) = (list_servers(&learners), &group.name);
+            return Ok(Some(format!(
+                "no other server has joined; to go on from this server's data, stop {learners} and \
+                 move `groups/{name}` out of the data directory there"
+            )));
         }
         if may_lack && !self.accepts_loss() {
             let advice = "no other server has one; go on from this server's data with \

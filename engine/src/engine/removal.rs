@@ -84,8 +84,10 @@ impl Engine {
     /// Recreates a stream: empty if `is_wiped` and another voter can refill it, otherwise from its
     /// data on disk.
     async fn recreate(self: Arc<Self>, stream: Arc<Stream>, is_wiped: bool) {
+        let mut is_refilled = false;
         if is_wiped {
             let pause = self.resets.lock().pause(stream.name(), Instant::now());
+            is_refilled = !pause.is_zero();
             let (quit, stopping) = (self.context.quit.clone(), self.stopping.clone());
             interlock_sync::select! {
                 biased;
@@ -102,10 +104,9 @@ impl Engine {
         }
 
         stream.member().slot.stop().await;
-        let mut has_other_copy = false;
+        let mut starts_empty = false;
         if let Some(node) = stream.member().take_node() {
-            // A server votes only once it has the messages, whatever the assignment lists.
-            has_other_copy = node.status().voters != [self.me()];
+            starts_empty = is_wiped && !node.status().is_sole_voter(self.me());
             node.stop().await;
         }
         self.forget_stream(&stream);
@@ -114,10 +115,9 @@ impl Engine {
             .nodes
             .remove(&stream.member().group().name);
 
-        if is_wiped && has_other_copy {
-            stream.remove(&self).await;
-        } else {
-            stream.close(&self).await;
+        stream.close(&self).await;
+        if starts_empty {
+            self.clear_store(&stream, is_refilled).await;
         }
 
         failpoint!("between_close_and_place");
@@ -130,6 +130,21 @@ impl Engine {
             new: Some(assignment),
         })
         .await;
+    }
+
+    /// Makes room for a new copy of a closed stream. The other voters may have new disks, so the
+    /// store is set aside. One that `is_refilled` has just come from them, and would only fill the
+    /// disk.
+    async fn clear_store(&self, stream: &Stream, is_refilled: bool) {
+        if is_refilled {
+            return stream.delete_files().await;
+        }
+        let asset = format!("stream {}", stream.name());
+        let store = vec![stream.store().folder().to_owned()];
+        let reason = "it is reset".to_owned();
+        if let Err(error) = self.set_aside_damaged(asset, reason, store).await {
+            tracing::warn!("stream {}: its store stays: {error}", stream.name());
+        }
     }
 }
 

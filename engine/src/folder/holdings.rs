@@ -13,13 +13,14 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use super::{list_folders, name_of};
 use crate::core::assignment::{ConsumerAssignment, RaftGroup, StreamAssignment};
 use crate::core::meta::Assignments;
 use crate::core::names::{GroupName, ServerId};
 use crate::disk::Vfs;
-use crate::raft::has_log_or_snapshot;
+use crate::raft::{has_log_or_snapshot, voters_in};
 
 /// The directories of one replica. They need not exist.
 #[derive(Clone, Debug)]
@@ -83,11 +84,13 @@ impl Holdings {
         Ok(all.cloned().collect())
     }
 
-    /// Returns `true` if no peer can have the data, because the replica has no raft group yet.
-    pub(crate) fn is_only_copy(&self, vfs: &dyn Vfs) -> io::Result<bool> {
+    /// Returns `true` if no peer is sure to have the data of the server `me`, because the replica has
+    /// no raft group yet or is its only voter. The server must not be running.
+    pub(crate) fn is_only_copy(&self, vfs: &Arc<dyn Vfs>, me: ServerId) -> io::Result<bool> {
         for log in &self.logs {
-            if has_log_or_snapshot(vfs, log)? {
-                return Ok(false);
+            if has_log_or_snapshot(vfs.as_ref(), log)? {
+                // A damaged log is left to the server, which asks its peers.
+                return Ok(voters_in(vfs, log).is_ok_and(|voters| voters == [me]));
             }
         }
         Ok(self.kept_log.is_some())

@@ -64,7 +64,9 @@ pub async fn inspect(vfs: Arc<dyn Vfs>, folder: &Path) -> Result<Inspection, Fol
     let identity = Identity::read(vfs, folder)?;
     let meta_log = salvage(&disk, &folder.join(meta::GROUP)).await;
     let only_copies = match (&identity, meta_log) {
-        (Some(owner), Ok(Some(log))) => only_copies(vfs, folder, owner, log).map_err(&failed)?,
+        (Some(owner), Ok(Some(log))) => {
+            only_copies(disk.vfs(), folder, owner, log).map_err(&failed)?
+        }
         _ => Vec::new(),
     };
 
@@ -121,7 +123,7 @@ pub async fn inspect(vfs: Arc<dyn Vfs>, folder: &Path) -> Result<Inspection, Fol
 
 /// Returns the directories of a member that no peer can refill, according to its metadata's log.
 fn only_copies(
-    vfs: &dyn Vfs,
+    vfs: &Arc<dyn Vfs>,
     folder: &Path,
     owner: &Identity,
     meta_log: Salvage,
@@ -137,8 +139,8 @@ fn only_copies(
 
     let mut paths = Vec::new();
     for holdings in Holdings::of_server(folder, owner.server, &assignments) {
-        if holdings.is_only_copy(vfs)? {
-            paths.extend(holdings.with_data(vfs)?);
+        if holdings.is_only_copy(vfs, owner.server)? {
+            paths.extend(holdings.with_data(vfs.as_ref())?);
         }
     }
     Ok(paths)

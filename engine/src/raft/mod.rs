@@ -41,6 +41,7 @@ pub use node::Node;
 pub use options::{GroupOptions, Limits, Network, NodeContext, NodeHost, Reactions, Timing};
 pub use rejoin::RejoinOptions;
 pub(crate) use rejoin::{PeerLog, answer_in, is_rejoining, mark_rejoining, question};
+pub(crate) use salvage::voters_in;
 pub use salvage::{Salvage, salvage};
 #[cfg(feature = "shared-lock")]
 pub use shared::{SharedGuard, SharedNode};

@@ -79,8 +79,10 @@ pub(super) fn mark_rejoined(vfs: &dyn Vfs, folder: &Path) -> io::Result<()> {
 /// A peer's knowledge of its group, as far as [`question`] reveals it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PeerLog {
-    /// The peer has entries of the group.
+    /// The peer is a voter, and has entries of the group.
     Filled,
+    /// The peer has entries, but no vote. It may still lack the messages.
+    Joining,
     /// The peer has never had an entry.
     Unused,
     /// The peer has no entry, but may have had some.
@@ -101,7 +103,8 @@ pub(crate) fn answer_in(message: &Message) -> Option<(u64, PeerLog)> {
     let log = match (state.end, state.memory) {
         ((_, 0), Memory::Intact) => PeerLog::Unused,
         (_, Memory::Empty) => PeerLog::Lost,
-        _ => PeerLog::Filled,
+        _ if state.voters.contains(&message.from) => PeerLog::Filled,
+        _ => PeerLog::Joining,
     };
     Some((nonce, log))
 }

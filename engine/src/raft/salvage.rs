@@ -7,8 +7,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use raft::eraftpb::EntryType;
 
-use super::log::{LogSizeLimits, recover};
+use super::log::{LogSizeLimits, LogView, recover};
 use super::options::Limits;
+use crate::core::names::ServerId;
 use crate::core::write_error::WriteError;
 use crate::disk::{Disk, Vfs};
 
@@ -42,13 +43,24 @@ pub async fn salvage(disk: &Disk, folder: &Path) -> Result<Option<Salvage>, Writ
     .await
 }
 
-fn read(vfs: &Arc<dyn Vfs>, folder: &Path) -> Result<Salvage, WriteError> {
+/// Returns the voters that the log in `folder` records. Changes files as [`salvage`] does.
+pub(crate) fn voters_in(vfs: &Arc<dyn Vfs>, folder: &Path) -> Result<Vec<ServerId>, WriteError> {
+    let members = open(vfs, folder)?.with(|state| state.members.conf_state.clone());
+    let voters = members.voters.into_iter().chain(members.voters_outgoing);
+    Ok(voters.map(ServerId).collect())
+}
+
+fn open(vfs: &Arc<dyn Vfs>, folder: &Path) -> Result<LogView, WriteError> {
     let limits = Limits::default();
     let bytes = LogSizeLimits {
         segment: limits.segment_bytes,
         recent: limits.recent_bytes,
     };
-    let view = recover(vfs, folder, bytes)?.view;
+    Ok(recover(vfs, folder, bytes)?.view)
+}
+
+fn read(vfs: &Arc<dyn Vfs>, folder: &Path) -> Result<Salvage, WriteError> {
+    let view = open(vfs, folder)?;
     let (snapshot, base, last_index) =
         view.with(|state| (state.snapshot.clone(), state.base.index, state.last_index()));
 

@@ -113,4 +113,10 @@ impl Status {
     pub fn is_leader(&self) -> bool {
         self.role == Role::Leader
     }
+
+    /// Returns `true` if `me` is the only voter. A server votes only once it has the group's data,
+    /// so no other may have a copy then, whatever the assignment lists.
+    pub(crate) fn is_sole_voter(&self, me: ServerId) -> bool {
+        self.voters == [me]
+    }
 }

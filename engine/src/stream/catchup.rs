@@ -22,8 +22,8 @@
 //! A follower fetching missing messages waits 5 s for each response and makes three attempts, 2 s
 //! apart. If all fail, the messages may no longer exist, so it asks the leader for a newer
 //! snapshot. If none arrives within 20 s, or its own store has lost messages, the follower *resets*
-//! the stream: it deletes its copy and fetches everything again. Consecutive resets are 1, 2, 4, 8
-//! and then 16 s apart.
+//! the stream: it sets its copy aside and fetches everything again. Consecutive resets are 1, 2, 4,
+//! 8 and then 16 s apart. A group's only voter fails instead, until the operator accepts the loss.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -159,6 +159,13 @@ impl Stream {
             () = engine.context().quit.cancelled() => None,
             end = self.fetch_missing(engine, node, &snapshot) => Some(end),
         };
+        if let Some(Err(CatchupEnd::NeedsReset(reason) | CatchupEnd::NeedsNewerSnapshot(reason))) =
+            &caught_up
+            && node.status().is_sole_voter(engine.me())
+        {
+            self.catching_up.send_replace(false);
+            return self.give_up_missing(engine, snapshot, reason);
+        }
         // A stream that waits for a newer snapshot still counts as catching up.
         self.catching_up.send_replace(matches!(
             caught_up,
@@ -392,17 +399,34 @@ impl Stream {
             return CatchupEnd::Failed(error.into());
         }
         match StreamState::restore(snapshot, self.store.as_ref()) {
-            Ok(state) => {
-                let last_seq = state.extent().last_seq;
-                let mut inner = self.inner.lock();
-                inner.state = state;
-                inner.is_caught_up = true;
-                drop(inner);
-                self.last_seq.send_replace(last_seq);
-                CatchupEnd::Complete
-            }
+            Ok(state) => self.complete_catchup(state),
             Err(lost) => CatchupEnd::NeedsReset(lost.to_string()),
         }
+    }
+
+    /// Goes on without messages that no other server can supply, if the operator allows it.
+    fn give_up_missing(&self, engine: &Engine, snapshot: StreamSnapshot, why: &str) -> CatchupEnd {
+        if !engine.accepts_loss() {
+            return CatchupEnd::Failed(Failure::Write(WriteError::damage(format!(
+                "stream {}: {why}, and no other server has joined it; restore the directory, or \
+                 accept the loss with `interlock-engine folder repair DIR --accept-loss`",
+                self.name
+            ))));
+        }
+        match self.adopt_rest(snapshot) {
+            Ok(state) => self.complete_catchup(state),
+            Err(error) => CatchupEnd::Failed(error.into()),
+        }
+    }
+
+    fn complete_catchup(&self, state: StreamState) -> CatchupEnd {
+        let last_seq = state.extent().last_seq;
+        let mut inner = self.inner.lock();
+        inner.state = state;
+        inner.is_caught_up = true;
+        drop(inner);
+        self.last_seq.send_replace(last_seq);
+        CatchupEnd::Complete
     }
 }
 

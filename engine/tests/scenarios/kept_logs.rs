@@ -264,6 +264,21 @@ scenario!(a_reset_does_not_wipe_the_only_copy, "S-00", [], async {
     is_whole(&world, world.ids()).await
 });
 
+scenario!(a_reset_sets_the_store_aside_once, "S-00", [], async {
+    let world = replicated(17).await?;
+    let follower = other_than(&world, &[leader(&world)?])?;
+    for _ in 0..3 {
+        stream(&world, follower)?.diverge();
+        world.publish(leader(&world)?, "T.a", b"resets").await?;
+        sleep(SOON).await;
+    }
+    is_whole(&world, world.ids()).await?;
+
+    let (disk, home) = (world.disk(follower), World::folder(follower));
+    let kept = disk.list(&home.join("aside")).unwrap_or_default();
+    expect(kept.len() == 1, format!("{kept:?} are set aside"))
+});
+
 scenario!(
     a_consumer_that_cannot_load_does_not_save,
     "S-00",
@@ -344,6 +359,68 @@ scenario!(
 );
 
 scenario!(
+    a_founder_does_not_rely_on_servers_that_still_copy,
+    "S-00",
+    [],
+    async {
+        let mut world = filled(World::start(3, 18).await, 1).await?;
+        let owner = leader(&world)?;
+        let others = Vec::from_iter(world.ids().iter().copied().filter(|id| *id != owner));
+        for id in &others {
+            let fault = Fault::always(Operation::Write, "streams/T", EIO);
+            world.disk(*id).fail(fault);
+        }
+        resize(&world, owner, 3).await?;
+        sleep(SOON).await;
+        let log = format!("groups/{}", stream(&world, owner)?.member().group().name);
+        stop_all(&mut world).await;
+        cut_short(&world.disk(owner), &log, "snapshot")?;
+
+        mend_all(&mut world).await;
+        let advises = |world: &World| is_red(world, owner, &format!("move `{log}` out"));
+        expect(world.until(MINUTE, advises).await, "no way out is named")?;
+        for id in others {
+            world.stop(id).await;
+            let folder = World::folder(id).join(&log);
+            world.disk(id).remove_folder(&folder).unwrap();
+            world.boot(id).await;
+        }
+        accept_loss_when_asked(&mut world, owner).await?;
+        is_whole(&world, world.ids()).await
+    }
+);
+
+scenario!(
+    the_damaged_store_of_a_sole_voter_is_repaired,
+    "S-00",
+    [],
+    async {
+        let mut world = filled(World::start(3, 19).await, 1).await?;
+        let owner = grow_alone(&world).await?;
+        world.publish(owner, "T.a", &[10]).await?;
+        stop_all(&mut world).await;
+        flip_byte(&world.disk(owner), "streams/T", "blk")?;
+
+        mend_all(&mut world).await;
+        let asks = |world: &World| is_red(world, owner, "--accept-loss");
+        expect(world.until(MINUTE, asks).await, "no repair is asked for")?;
+        world.stop(owner).await;
+        let intact = repair_and_restart(&mut world, owner).await?;
+        sleep(MINUTE).await;
+
+        // The consent lasts for one start.
+        mend_all(&mut world).await;
+        sleep(SOON).await;
+        for id in world.ids() {
+            let found = world.payloads(*id, "T");
+            expect(found == intact, format!("{id} has {found:?}"))?;
+        }
+        let seq = world.publish(owner, "T.a", b"after").await?.seq;
+        expect(seq == 12, format!("the next sequence is {seq}"))
+    }
+);
+
+scenario!(
     a_backup_from_before_the_growth_founds_no_second_group,
     "S-00",
     [],
@@ -401,6 +478,19 @@ async fn damaged_only_copy(world: &World, id: ServerId) -> Result<PathBuf, Strin
     Ok(found.path.clone())
 }
 
+/// Repairs the store of a stopped server, and starts the server as its operator would. Returns which
+/// of the eleven messages are intact.
+async fn repair_and_restart(world: &mut World, id: ServerId) -> Result<Vec<Vec<u8>>, String> {
+    let store = damaged_only_copy(world, id).await?;
+    let disk = Disk::in_place(Arc::new(world.disk(id)));
+    let repair = folder::repair_stream(&disk, &World::folder(id), &store, 1).unwrap();
+
+    world.boot(id).await;
+    accept_loss_when_asked(world, id).await?;
+    let is_intact = |n: &u8| !repair.lost[0].contains(&(u64::from(*n) + 1));
+    Ok((0..=10).filter(is_intact).map(|n| vec![n]).collect())
+}
+
 scenario!(
     a_damaged_store_is_repaired_and_takes_over_its_kept_log,
     "S-00",
@@ -408,15 +498,8 @@ scenario!(
     async {
         let (mut world, owner) = stopped_with_kept_log(13).await?;
         flip_byte(&world.disk(owner), "streams/T", "blk")?;
-        let store = damaged_only_copy(&world, owner).await?;
-        let disk = Disk::in_place(Arc::new(world.disk(owner)));
-        let repair = folder::repair_stream(&disk, &World::folder(owner), &store, 1).unwrap();
-
-        world.boot(owner).await;
-        accept_loss_when_asked(&mut world, owner).await?;
+        let intact = repair_and_restart(&mut world, owner).await?;
         sleep(SOON).await;
-        let is_intact = |n: &u8| !repair.lost[0].contains(&(u64::from(*n) + 1));
-        let intact = Vec::from_iter((0..=10).filter(is_intact).map(|n| vec![n]));
         let found = world.payloads(owner, "T");
         expect(found == intact, format!("it has {found:?}, not {intact:?}"))?;
         let seq = world.publish(owner, "T.a", b"after").await?.seq;
