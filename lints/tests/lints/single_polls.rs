@@ -81,6 +81,10 @@ fn a_future_that_races_a_ready_one_is_polled_once() {
             "loop { tokio::select! { _ = FUTURE => break, _ = async {} => {} } }",
             "tokio::select! { _ = FUTURE => {}, _ = async {} => {} }",
         ],
+        [
+            "while other::is_late() { futures::select! { _ = FUTURE.fuse() => break, default => {} } }",
+            "for _ in 0..3 { futures::select! { _ = FUTURE.fuse() => break, default => {} } }",
+        ],
     ]);
 }
 

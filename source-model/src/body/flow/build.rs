@@ -137,6 +137,8 @@ pub(crate) struct LoopFrame {
     pub(crate) result: SlotId,
     pub(crate) ty: Option<Ty>,
     pub(crate) has_break: bool,
+    /// `true` for `loop` and `while`, which may repeat an attempt until it succeeds.
+    pub(crate) may_retry: bool,
 }
 
 /// A variable that a closure or async block captures. `body` declares the variable, and `slot`

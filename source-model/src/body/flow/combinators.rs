@@ -134,7 +134,7 @@ impl Builder<'_> {
     }
 
     /// Bounds the futures of a race that one of its `operands` wins at its first poll. The wait may
-    /// go on if the race is in a loop, or hands back its loser.
+    /// go on if a loop retries the race, or if it hands back its loser.
     pub(super) fn against_ready<'e>(
         &mut self,
         name: &str,
@@ -143,7 +143,7 @@ impl Builder<'_> {
     ) -> Vec<Pending> {
         if Behaviour::Races.has_name(name)
             && !Behaviour::ReturnsLoser.has_name(name)
-            && self.state().loop_depth == 0
+            && !self.may_retry()
             && operands.any(|operand| self.is_ready(operand))
         {
             return within.into_iter().map(bounded).collect();

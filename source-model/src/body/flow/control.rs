@@ -312,6 +312,7 @@ impl Builder<'_> {
             result,
             ty: None,
             has_break: false,
+            may_retry: false,
         };
         let state = self.state_mut();
         if continue_to.is_some() {
@@ -319,6 +320,18 @@ impl Builder<'_> {
             state.has_loop = true;
         }
         state.loops.push(frame);
+    }
+
+    /// Enters a `loop` or `while`.
+    fn enter_open_loop(&mut self, label: Option<&Name>, break_to: u32, continue_to: u32) {
+        self.enter_loop(label, break_to, Some(continue_to));
+        let frame = self.state_mut().loops.last_mut();
+        frame.expect("a loop was entered").may_retry = true;
+    }
+
+    /// Returns `true` inside a loop that may repeat an attempt until it succeeds.
+    pub(super) fn may_retry(&self) -> bool {
+        self.state().loops.iter().any(|frame| frame.may_retry)
     }
 
     fn leave_loop(&mut self) -> LoopFrame {
@@ -333,7 +346,7 @@ impl Builder<'_> {
     fn loop_expr(&mut self, label: Option<&Name>, body: &Block) -> Value {
         let after = self.new_block();
         let head = self.new_block();
-        self.enter_loop(label, after, Some(head));
+        self.enter_open_loop(label, after, head);
         self.edge(head);
         self.switch_to(head);
         self.in_scope(|builder| builder.block(body));
@@ -355,7 +368,7 @@ impl Builder<'_> {
         let after = self.new_block();
         let failed = self.new_block();
         let head = self.new_block();
-        self.enter_loop(label, after, Some(head));
+        self.enter_open_loop(label, after, head);
         self.edge(head);
         self.switch_to(head);
         // Each iteration is a scope: a `while let` scrutinee lives through the body and is dropped

@@ -484,8 +484,7 @@ impl Builder<'_> {
                 // In a loop, the wait would start again.
                 future.pending = future.pending.map(|work| Box::new(against_timer(*work)));
             }
-            if self.state().loop_depth == 0 && branches.iter().any(|other| self.always_wins(other))
-            {
+            if !self.may_retry() && branches.iter().any(|other| self.always_wins(other)) {
                 future.pending = future.pending.map(|work| Box::new(bounded(*work)));
                 future.within = future.within.into_iter().map(bounded).collect();
             }
