@@ -5,6 +5,9 @@ use std::process::Command;
 use crate::model_command::{lines, model, scratch};
 use serde_json::Value;
 
+/// The place of the models' build in a target directory.
+const BUILD: &str = "interlock/interlock-model";
+
 const LIST: [&str; 6] = [
     "list",
     "--manifest-path",
@@ -86,7 +89,7 @@ fn list_afresh(name: &str, arguments: &[&str]) -> (String, bool) {
         .unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(output.status.success(), "{text}");
-    (text, target.join("interlock/interlock-model").exists())
+    (text, target.join(BUILD).exists())
 }
 
 #[test]
@@ -101,9 +104,11 @@ fn a_target_is_built_only_if_its_source_does_not_settle_it() {
         "{text}"
     );
 
-    let (text, is_built) = list_afresh("listed-generated", &["--own-tests", "--test", "generated"]);
+    // A build in a new directory would compile the checkers once more.
+    let run = model(&[&LIST[..4], &["--own-tests", "--test", "generated"]].concat());
     let reason = "building `generated` to list it: tests/generated.rs:9: `cases!` may generate";
-    assert!(is_built && text.contains(reason), "{text}");
+    run.assert_exit(0, reason);
+    assert!(scratch("target").join(BUILD).exists());
 }
 
 #[test]
