@@ -84,10 +84,8 @@ impl Engine {
     /// Recreates a stream: empty if `is_wiped` and another voter can refill it, otherwise from its
     /// data on disk.
     async fn recreate(self: Arc<Self>, stream: Arc<Stream>, is_wiped: bool) {
-        let mut is_refilled = false;
         if is_wiped {
             let pause = self.resets.lock().pause(stream.name(), Instant::now());
-            is_refilled = !pause.is_zero();
             let (quit, stopping) = (self.context.quit.clone(), self.stopping.clone());
             interlock_sync::select! {
                 biased;
@@ -117,7 +115,7 @@ impl Engine {
 
         stream.close(&self).await;
         if starts_empty {
-            self.clear_store(&stream, is_refilled).await;
+            self.clear_store(&stream).await;
         }
 
         failpoint!("between_close_and_place");
@@ -133,17 +131,20 @@ impl Engine {
     }
 
     /// Makes room for a new copy of a closed stream. The other voters may have new disks, so the
-    /// store is set aside. One that `is_refilled` has just come from them, and would only fill the
-    /// disk.
-    async fn clear_store(&self, stream: &Stream, is_refilled: bool) {
-        if is_refilled {
+    /// store is set aside. Its successors in a series of resets have just come from those voters,
+    /// and would only fill the disk.
+    async fn clear_store(&self, stream: &Stream) {
+        let (name, store) = (stream.name(), stream.store().folder());
+        if self.resets.lock().has_set_aside(name, store) {
             return stream.delete_files().await;
         }
-        let asset = format!("stream {}", stream.name());
-        let store = vec![stream.store().folder().to_owned()];
-        let reason = "it is reset".to_owned();
-        if let Err(error) = self.set_aside_damaged(asset, reason, store).await {
-            tracing::warn!("stream {}: its store stays: {error}", stream.name());
+        let (asset, reason) = (format!("stream {name}"), "it is reset".to_owned());
+        match self
+            .set_aside_damaged(asset, reason, vec![store.to_owned()])
+            .await
+        {
+            Ok(()) => self.resets.lock().record_set_aside(name, store),
+            Err(error) => tracing::warn!("stream {name}: its store stays: {error}"),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Scenarios in which a store fails during a downgrade to one replica, so that only the kept raft
 //! log has the acknowledged data. No later change, restart or repair may lose that log.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -267,15 +268,20 @@ scenario!(a_reset_does_not_wipe_the_only_copy, "S-00", [], async {
 scenario!(a_reset_sets_the_store_aside_once, "S-00", [], async {
     let world = replicated(17).await?;
     let follower = other_than(&world, &[leader(&world)?])?;
+    let fault = Fault::always(Operation::Create, "aside", EIO);
+    world.disk(follower).fail(fault);
     for _ in 0..3 {
         stream(&world, follower)?.diverge();
         world.publish(leader(&world)?, "T.a", b"resets").await?;
         sleep(SOON).await;
+        world.disk(follower).heal();
     }
     is_whole(&world, world.ids()).await?;
 
-    let (disk, home) = (world.disk(follower), World::folder(follower));
-    let kept = disk.list(&home.join("aside")).unwrap_or_default();
+    let aside = World::folder(follower).join("aside");
+    let files = world.disk(follower).files().into_keys();
+    let stores = files.filter(|path| path.starts_with(&aside));
+    let kept = BTreeSet::from_iter(stores.filter_map(|path| Some(path.parent()?.to_owned())));
     expect(kept.len() == 1, format!("{kept:?} are set aside"))
 });
 
