@@ -182,6 +182,15 @@ impl Subject {
         let (_, kept) = run.err.split_once("are kept in ").unwrap();
         let copy = Path::new(kept.lines().next().unwrap()).join("1/lent");
         assert_eq!(std::fs::read_to_string(copy).unwrap(), "the only copy");
+
+        if cfg!(target_arch = "x86_64") {
+            self.scratch.write("raw", "the only copy");
+            let run = self.explore("fails_after_a_raw_call");
+            let (_, kept) = run.err.split_once("are kept in ").unwrap();
+            let backup = self.scratch.0.canonicalize().unwrap().join("raw.bak");
+            let copy = format!("{}/1{}", kept.lines().next().unwrap(), backup.display());
+            assert_eq!(std::fs::read_to_string(copy).unwrap(), "the only copy");
+        }
         std::fs::remove_dir_all(self.path("tmp")).unwrap();
         std::fs::create_dir(self.path("tmp")).unwrap();
     }
@@ -189,10 +198,12 @@ impl Subject {
     /// A test's own repair of a file is not undone, and what a failure leaves does not hide its race.
     fn check_repairs(&self) {
         let files = ["a", "b", "c", "d", "e", "f"].map(|name| format!("data/repairs/{name}"));
+        self.scratch.write("data/snapshot", "old");
         for (test, code, text) in [
             ("repairs_what_a_program", 1, "FAILED"),
             ("repairs_what_a_raw_call", 1, "should show it"),
             ("repairs_in_a_detached_thread", 0, "ok"),
+            ("moves_back_in_a_detached_thread", 0, "ok"),
             ("locks_a_folder_for_a_program", 1, "FAILED"),
         ] {
             for file in &files {
@@ -204,6 +215,7 @@ impl Subject {
             }
         }
         assert!(!self.path("pid").exists());
+        assert_eq!(self.scratch.read("data/snapshot"), "new");
         std::fs::remove_dir_all(self.path("tmp")).unwrap();
         std::fs::create_dir(self.path("tmp")).unwrap();
     }
@@ -214,6 +226,7 @@ impl Subject {
         let processes = freeze_when(child.id(), || self.path("opened").exists());
         self.scratch.write("shared", "the user's work");
         signal_to("CONT", &processes);
+        wait_until(|| self.path("written").exists());
         signal_to("INT", &[format!("-{}", child.id())]);
         child.wait().unwrap();
 
@@ -221,7 +234,7 @@ impl Subject {
         let kept = self.path("target/interlock/undo/kept").read_dir().unwrap();
         let mut copies =
             kept.map(|folder| std::fs::read_to_string(folder.unwrap().path().join("shared")));
-        assert!(copies.any(|copy| copy.is_ok_and(|text| text == "the user's work")));
+        assert!(copies.any(|copy| copy.is_ok_and(|text| text.starts_with("the user's work"))));
     }
 
     fn path(&self, name: &str) -> PathBuf {

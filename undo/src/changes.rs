@@ -10,6 +10,7 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use super::entry::{Entry, EntryKind, FileId};
+use super::files::state;
 
 /// An entry about a change, with what the other entries say about it.
 pub(super) struct Change<'a> {
@@ -71,6 +72,28 @@ pub(super) fn changes<'a>(entries: &[Entry<'a>]) -> BTreeMap<usize, Change<'a>> 
         }
     }
     changes
+}
+
+/// Returns `true` if a new file is gone although no entry says so. An unseen call has then moved it, as
+/// `tempfile` does, and may have replaced an older file.
+pub(super) fn has_unseen_move(changes: &BTreeMap<usize, Change<'_>>) -> bool {
+    let mut places = BTreeMap::new();
+    for Change { entry, .. } in changes.values() {
+        match entry.kind {
+            EntryKind::Created if entry.file.is_regular() => {
+                places.insert(entry.file.id, entry.path);
+            }
+            // The paths of the files in it no longer hold.
+            EntryKind::Moving if entry.file.is_directory() => {
+                places.retain(|_, path| !path.starts_with(entry.path));
+            }
+            EntryKind::Moving | EntryKind::Discarding | EntryKind::Removing => {
+                places.remove(&entry.file.id);
+            }
+            _ => {}
+        }
+    }
+    places.into_values().any(|path| state(path).is_none())
 }
 
 impl<'a> Gaps<'a> {

@@ -76,6 +76,8 @@ pub enum EntryKind {
     Publishing,
     /// A change has given a file `new_id`, as overlayfs does when it copies a file up.
     Renumbered,
+    /// Something else has written to a file since the test's last call.
+    Shared,
     /// A process is about to start, whose changes are unknown. `file.modified_ns` is the present time.
     Spawning,
     /// The test was stopped, because another one uses the port or path in `path`.
@@ -93,7 +95,7 @@ pub enum EntryKind {
     Stranded,
 }
 
-const KINDS: [EntryKind; 17] = [
+const KINDS: [EntryKind; 18] = [
     EntryKind::Creating,
     EntryKind::Created,
     EntryKind::Linking,
@@ -104,6 +106,7 @@ const KINDS: [EntryKind; 17] = [
     EntryKind::Moving,
     EntryKind::Publishing,
     EntryKind::Renumbered,
+    EntryKind::Shared,
     EntryKind::Spawning,
     EntryKind::Collided,
     EntryKind::TooLarge,

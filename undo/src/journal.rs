@@ -6,8 +6,10 @@ use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+use super::changes::{changes, has_unseen_move};
 use super::entry::{Entry, EntryKind, FileState};
 use super::files;
+use super::outcome::Outcome;
 use super::rollback::Rollback;
 
 /// The number of executions of one search whose doubtful files are kept. A failure is repeated
@@ -67,6 +69,8 @@ pub struct Aftermath {
     pub stop: Option<(EntryKind, PathBuf)>,
     /// A file from before the execution that was put back.
     pub restored: Option<PathBuf>,
+    /// After [`Ending::Passed`], the number of such files that the execution had left changed.
+    pub n_changed: usize,
 }
 
 /// A file that was saved from a rollback, and that the user must be told about.
@@ -86,7 +90,7 @@ pub enum KeptFile {
         /// The new place of the unknown file.
         copy: PathBuf,
     },
-    /// The new files of unfinished executions that had started a process.
+    /// The new files of executions whose journal may lack a change.
     Temporary {
         /// Their directory.
         copy: PathBuf,
@@ -172,14 +176,20 @@ impl Journal {
             Ending::PassedLast => stop.is_none(),
             Ending::Unfinished | Ending::Abandoned => false,
         };
-        let mut restored = None;
+        let (mut restored, mut n_changed) = (None, 0);
         if !stays {
+            let changes = changes(&entries);
+            let is_resumed = (entries.iter()).any(|entry| entry.kind == EntryKind::Undone);
+            let has_gaps = has_spawned || !is_resumed && has_unseen_move(&changes);
+            let outcome = (ending == Ending::Passed).then(|| Outcome::read(&changes));
             let backups = Backups {
                 journal: self,
                 directory: OnceCell::new(),
             };
-            restored = Rollback::new(self, &log, ending, has_spawned, &backups).run(&entries)?;
-            if has_spawned {
+            restored =
+                Rollback::new(self, &log, ending, has_gaps, &backups).run(&entries, &changes)?;
+            n_changed = outcome.map_or(0, |outcome| outcome.n_changed());
+            if has_gaps {
                 backups.take_temporary_files()?;
             }
         }
@@ -188,7 +198,11 @@ impl Journal {
         for copy in fs::read_dir(self.path(Part::Copies))? {
             fs::remove_file(copy?.path())?;
         }
-        Ok(Aftermath { stop, restored })
+        Ok(Aftermath {
+            stop,
+            restored,
+            n_changed,
+        })
     }
 
     /// Returns the files that the rollbacks so far have saved.

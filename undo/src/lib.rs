@@ -14,6 +14,7 @@ mod changes;
 mod entry;
 mod files;
 mod journal;
+mod outcome;
 mod rollback;
 mod stamps;
 

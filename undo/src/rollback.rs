@@ -9,7 +9,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use super::changes::{Change, changes};
+use super::changes::Change;
 use super::entry::{Entry, EntryKind, FileId, FileState};
 use super::files::{self, have_same_content, state};
 use super::journal::{Backups, Ending, Journal, KeptFile, Part};
@@ -20,7 +20,8 @@ pub(super) struct Rollback<'a> {
     journal: &'a Journal,
     log: &'a File,
     is_abandoned: bool,
-    has_spawned: bool,
+    /// `true` if calls that the journal lacks may have changed older files.
+    has_gaps: bool,
     /// The files that were restored from a copy, each with the identity of that copy.
     copies: BTreeSet<(FileId, FileId)>,
     stranded: BTreeMap<FileId, Stranded>,
@@ -42,14 +43,14 @@ impl<'a> Rollback<'a> {
         journal: &'a Journal,
         log: &'a File,
         ending: Ending,
-        has_spawned: bool,
+        has_gaps: bool,
         backups: &'a Backups<'a>,
     ) -> Rollback<'a> {
         Rollback {
             journal,
             log,
             is_abandoned: ending == Ending::Abandoned,
-            has_spawned,
+            has_gaps,
             copies: BTreeSet::new(),
             stranded: BTreeMap::new(),
             is_as_noted: BTreeMap::new(),
@@ -59,7 +60,11 @@ impl<'a> Rollback<'a> {
     }
 
     /// Undoes the entries that are not undone yet. Returns the path of an older file that was put back.
-    pub(super) fn run(mut self, entries: &[Entry<'_>]) -> io::Result<Option<PathBuf>> {
+    pub(super) fn run(
+        mut self,
+        entries: &[Entry<'_>],
+        changes: &BTreeMap<usize, Change<'_>>,
+    ) -> io::Result<Option<PathBuf>> {
         let mut n_left = entries.len();
         for entry in entries {
             self.learn(entry);
@@ -67,7 +72,7 @@ impl<'a> Rollback<'a> {
                 n_left = entry.index as usize;
             }
         }
-        for (index, change) in changes(entries).range(..n_left).rev() {
+        for (index, change) in changes.range(..n_left).rev() {
             self.undo(change)?;
             self.write(&Entry {
                 index: *index as u64,
@@ -108,8 +113,8 @@ impl<'a> Rollback<'a> {
         let Some(file) = self.find(entry, &path) else {
             return Ok(());
         };
-        // The file may be a backup of one that a process has changed.
-        let may_be_only_copy = self.has_spawned
+        // The file may be a backup of one that an unseen call has changed.
+        let may_be_only_copy = self.has_gaps
             && file.is_regular()
             && file.size > 0
             && path.metadata().is_ok_and(|file| file.nlink() == 1);
@@ -296,7 +301,7 @@ impl<'a> Rollback<'a> {
         self.is_as_noted(entry, file) || !self.is_abandoned
     }
 
-    /// Returns `false` if a file was written after the test's last watched call. The first answer holds,
+    /// Returns `false` if a file was written by a call that is not watched. The first answer holds,
     /// because the rollback changes the file too.
     fn is_as_noted(&mut self, entry: &Entry<'_>, file: &FileState) -> bool {
         if !file.is_regular() {
@@ -347,6 +352,7 @@ impl<'a> Rollback<'a> {
                 self.copies.insert((id, entry.new_id));
                 self.is_as_noted.insert(id, true);
             }
+            EntryKind::Shared => _ = self.is_as_noted.insert(id, false),
             EntryKind::Stranded if entry.other.as_os_str().is_empty() => {
                 self.stranded.remove(&id);
             }

@@ -87,8 +87,8 @@ impl fmt::Display for FileNotice {
             ),
             FileNotice::TemporaryKept(folder) => write!(
                 f,
-                "the test started a program and did not pass, so its new files, which may be \
-                 a backup, are kept in {}",
+                "a program or a raw system call of the test may have changed your files, so the \
+                 test's new files, which may be a backup, are kept in {}",
                 folder.display()
             ),
             FileNotice::NotUndone { journal, error } => write!(

@@ -211,7 +211,7 @@ impl<'a> Runs<'a> {
         let is_whole = status.success() && shared.outcome.stop == Stop::None;
         let has_passed = ending(&shared.outcome, status) == Ending::Passed;
         let has_passed = has_passed && shared.faults.strikes.is_empty();
-        let has_changed_file = self.settle_files(has_passed);
+        let n_changed_files = self.settle_files(has_passed);
         if self.last_progress.elapsed() > Duration::from_millis(500) {
             self.last_progress = Instant::now();
             protocol::progress(self.settings, self.n_executions, self.started);
@@ -234,7 +234,7 @@ impl<'a> Runs<'a> {
         }
         let run = Run::read(shared, schedule, status);
         if has_passed {
-            self.changing.note_pass(&run.schedule, has_changed_file);
+            self.changing.note_pass(&run.schedule, n_changed_files);
         }
         Some(run)
     }

@@ -41,6 +41,7 @@ pub(crate) mod c {
         SYS_openat = 56,
         SYS_ppoll = 73,
         SYS_preadv2 = 286,
+        SYS_pread64 = 67,
         SYS_pwrite64 = 68,
         SYS_pwritev2 = 287,
         SYS_read = 63,

@@ -43,6 +43,7 @@ pub(crate) mod c {
         SYS_poll = 7,
         SYS_ppoll = 271,
         SYS_preadv2 = 327,
+        SYS_pread64 = 17,
         SYS_pwrite64 = 18,
         SYS_pwritev2 = 328,
         SYS_read = 0,

@@ -6,7 +6,7 @@ use std::ffi::c_int;
 
 use super::origins::{self, Origin, is_private};
 use super::paths::{AbsolutePath, At, Status};
-use super::{c, claims, journal};
+use super::{c, claims, is_in_search, journal};
 use crate::sys::linux::kernel::{self, Errno, Result};
 use crate::undo::internal::{Entry, EntryKind, FileState};
 
@@ -77,6 +77,10 @@ pub(in crate::sys) unsafe fn with_effect(effect: Effect, call: impl FnOnce() -> 
         return call();
     }
     let sequel = match effect {
+        Effect::Writes(file) if origins::is_any_known() => {
+            before_writing(file);
+            Sequel::None
+        }
         Effect::None | Effect::Writes(_) => Sequel::None,
         // SAFETY: the precondition is the same.
         _ => unsafe { prepare(effect) }.unwrap_or(Sequel::None),
@@ -151,14 +155,33 @@ fn before_opening(at: At, mut file: Subject) -> Option<Sequel> {
         Some(_) if is_there => return None,
         _ => return Some(file.announce(at)),
     };
+    note_other_writer(&status);
     if origins::of(&status) == Origin::Older {
         if let Err(reason) = journal::save(EntryKind::Writing, &file.path, &status) {
             stop_if_writable(reason, &file.path, at);
             return None;
         }
         origins::set(&status, Origin::Copied);
+        journal::stamp(&status.file);
     }
     Some(Sequel::Changed(at, status))
+}
+
+#[inline(never)]
+fn before_writing(descriptor: usize) {
+    if let Ok(status) = At::descriptor(descriptor).status() {
+        note_other_writer(&status);
+    }
+}
+
+/// Notes a write of something else to an older file, which the test's next stamp would hide. Outside a
+/// search, it could be that of another thread.
+fn note_other_writer(status: &Status) {
+    let is_copied = status.file.is_regular() && origins::of(status) == Origin::Copied;
+    if is_copied && is_in_search() && !journal::has_stamp(&status.file) {
+        // Without the entry, the rollback keeps no copy of what was written.
+        let _ = journal::append(&Entry::about(EntryKind::Shared, status.file, "".as_ref()));
+    }
 }
 
 fn before_removing(file: &mut Subject) {

@@ -121,6 +121,27 @@ pub(super) fn stamp(file: &FileState) {
     }
 }
 
+/// Returns `true` if a file is in the state in which the test has left it.
+#[inline(never)]
+pub(super) fn has_stamp(file: &FileState) -> bool {
+    let stamp = Stamp::of(file);
+    let mut bytes = stamp.bytes;
+    let read = path_of(Part::Stamps)
+        .at()
+        .open(c::O_RDONLY)
+        .and_then(|stamps| {
+            let arguments = [
+                stamps.0,
+                bytes.as_mut_ptr() as usize,
+                bytes.len(),
+                stamp.offset as usize,
+            ];
+            // SAFETY: the buffer is a local variable of this size.
+            unsafe { kernel::call(c::SYS_pread64, arguments) }
+        });
+    read.is_err() || bytes == stamp.bytes
+}
+
 fn link(from: At, to: At) -> Result {
     let arguments = [
         from.directory as usize,

@@ -81,6 +81,11 @@ pub(super) fn before_search() {
     end_with_command();
 }
 
+/// Returns `true` in the executions of a search, where one thread runs at a time.
+fn is_in_search() -> bool {
+    OUT.get().is_some()
+}
+
 /// Tells the journal which directory is the executions' private `TMPDIR`.
 pub(super) fn share_temporary(temporary: &Path) -> io::Result<()> {
     let Some(journal) = journal() else {
