@@ -1,12 +1,10 @@
 //! Tests that `cargo interlock model list` reads from the source what a build would list.
 
+use std::path::Path;
 use std::process::Command;
 
 use crate::model_command::{lines, model, scratch};
 use serde_json::Value;
-
-/// The place of the models' build in a target directory.
-const BUILD: &str = "interlock/interlock-model";
 
 const LIST: [&str; 6] = [
     "list",
@@ -75,6 +73,11 @@ fn tests_are_listed_as_if_built() {
 fn list_afresh(name: &str, arguments: &[&str]) -> (String, bool) {
     let target = scratch(name);
     let _ = std::fs::remove_dir_all(&target);
+    list_in(&target, arguments)
+}
+
+/// Returns stdout and stderr of a listing, and `true` if `target` has a build.
+fn list_in(target: &Path, arguments: &[&str]) -> (String, bool) {
     let output = Command::new(env!("CARGO_BIN_EXE_cargo-interlock"))
         .args(["interlock", "model"])
         .args(&LIST[..4])
@@ -82,14 +85,14 @@ fn list_afresh(name: &str, arguments: &[&str]) -> (String, bool) {
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .env_remove("CI")
         .env("INTERLOCK_SCALE", "full")
-        .env("CARGO_TARGET_DIR", &target)
+        .env("CARGO_TARGET_DIR", target)
         // No model runs, and optimising the checkers would take most of the time.
         .env("RUSTFLAGS", "-Copt-level=0")
         .output()
         .unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(output.status.success(), "{text}");
-    (text, target.join(BUILD).exists())
+    (text, target.join("interlock/interlock-model").exists())
 }
 
 #[test]
@@ -105,10 +108,9 @@ fn a_target_is_built_only_if_its_source_does_not_settle_it() {
     );
 
     // A build in a new directory would compile the checkers once more.
-    let run = model(&[&LIST[..4], &["--own-tests", "--test", "generated"]].concat());
+    let (text, is_built) = list_in(&scratch("target"), &["--own-tests", "--test", "generated"]);
     let reason = "building `generated` to list it: tests/generated.rs:9: `cases!` may generate";
-    run.assert_exit(0, reason);
-    assert!(scratch("target").join(BUILD).exists());
+    assert!(is_built && text.contains(reason), "{text}");
 }
 
 #[test]
