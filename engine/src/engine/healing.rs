@@ -342,10 +342,7 @@ impl Engine {
         let (mut may_lack, mut silent) = (self.exists(has_handed_over).await, Vec::new());
         let mut learners = Vec::new();
         for peer in group.peers.iter().copied().filter(|id| *id != self.me()) {
-            let call = self.questions.begin();
-            let asking = question(self.me(), peer, call.number());
-            self.context.send(peer, &group.name, asking);
-            match call.wait(ANSWER_LIMIT).await {
+            match self.ask_for_log(peer, group).await {
                 Some(PeerLog::Filled) => return Ok(None),
                 Some(PeerLog::Joining) => learners.push(peer),
                 Some(PeerLog::Unused) => {}
@@ -376,6 +373,24 @@ impl Engine {
             self.take_marker(self.held_marker(name)).await?;
         }
         Ok(Some("it starts again from this server's data".to_owned()))
+    }
+
+    /// Returns `true` if another voter answers that it has entries of `group`.
+    pub(super) async fn has_filled_peer(&self, group: &RaftGroup) -> bool {
+        for peer in group.peers.iter().copied().filter(|id| *id != self.me()) {
+            if self.ask_for_log(peer, group).await == Some(PeerLog::Filled) {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Returns `None` if the peer stays silent.
+    async fn ask_for_log(&self, peer: ServerId, group: &RaftGroup) -> Option<PeerLog> {
+        let call = self.questions.begin();
+        let asking = question(self.me(), peer, call.number());
+        self.context.send(peer, &group.name, asking);
+        call.wait(ANSWER_LIMIT).await
     }
 
     /// Moves the files of a replica that is about to be rebuilt out of the way, and reports it.

@@ -102,9 +102,9 @@ impl Engine {
         }
 
         stream.member().slot.stop().await;
-        let mut starts_empty = false;
+        let mut has_other_voter = false;
         if let Some(node) = stream.member().take_node() {
-            starts_empty = is_wiped && !node.status().is_sole_voter(self.me());
+            has_other_voter = !node.status().is_sole_voter(self.me());
             node.stop().await;
         }
         self.forget_stream(&stream);
@@ -113,9 +113,11 @@ impl Engine {
             .nodes
             .remove(&stream.member().group().name);
 
-        stream.close(&self).await;
-        if starts_empty {
-            self.clear_store(&stream).await;
+        // The other voters may have new disks.
+        if is_wiped && has_other_voter && self.has_filled_peer(&stream.member().group()).await {
+            stream.remove(&self).await;
+        } else {
+            stream.close(&self).await;
         }
 
         failpoint!("between_close_and_place");
@@ -128,24 +130,6 @@ impl Engine {
             new: Some(assignment),
         })
         .await;
-    }
-
-    /// Makes room for a new copy of a closed stream. The other voters may have new disks, so the
-    /// store is set aside. Its successors in a series of resets have just come from those voters,
-    /// and would only fill the disk.
-    async fn clear_store(&self, stream: &Stream) {
-        let (name, store) = (stream.name(), stream.store().folder());
-        if self.resets.lock().has_set_aside(name, store) {
-            return stream.delete_files().await;
-        }
-        let (asset, reason) = (format!("stream {name}"), "it is reset".to_owned());
-        match self
-            .set_aside_damaged(asset, reason, vec![store.to_owned()])
-            .await
-        {
-            Ok(()) => self.resets.lock().record_set_aside(name, store),
-            Err(error) => tracing::warn!("stream {name}: its store stays: {error}"),
-        }
     }
 }
 

@@ -22,9 +22,9 @@
 //! A follower fetching missing messages waits 5 s for each response and makes three attempts, 2 s
 //! apart. If all fail, the messages may no longer exist, so it asks the leader for a newer
 //! snapshot. If none arrives within 20 s, or its own store has lost messages, the follower *resets*
-//! the stream: it sets its copy aside and fetches everything again. Consecutive resets are 1, 2, 4,
-//! 8 and then 16 s apart, and keep only the first copy. A group's only voter fails instead, until the
-//! operator accepts the loss.
+//! the stream: if another voter answers that it has the log, it deletes its copy and fetches
+//! everything again. Consecutive resets are 1, 2, 4, 8 and then 16 s apart. A group's only voter
+//! fails instead, until the operator accepts the loss.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;

@@ -458,11 +458,6 @@ impl Stream {
     /// Closes the stream and removes its data from this server.
     pub(crate) async fn remove(&self, engine: &Engine) {
         self.close(engine).await;
-        self.delete_files().await;
-    }
-
-    /// Removes the data of a closed stream from this server.
-    pub(crate) async fn delete_files(&self) {
         let (store, folder) = (self.store.clone(), self.store.folder().to_owned());
         let removed = self
             .context

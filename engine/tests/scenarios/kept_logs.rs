@@ -1,7 +1,6 @@
 //! Scenarios in which a store fails during a downgrade to one replica, so that only the kept raft
 //! log has the acknowledged data. No later change, restart or repair may lose that log.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -265,25 +264,37 @@ scenario!(a_reset_does_not_wipe_the_only_copy, "S-00", [], async {
     is_whole(&world, world.ids()).await
 });
 
-scenario!(a_reset_sets_the_store_aside_once, "S-00", [], async {
-    let world = replicated(17).await?;
-    let follower = other_than(&world, &[leader(&world)?])?;
-    let fault = Fault::always(Operation::Create, "aside", EIO);
-    world.disk(follower).fail(fault);
-    for _ in 0..3 {
-        stream(&world, follower)?.diverge();
-        world.publish(leader(&world)?, "T.a", b"resets").await?;
-        sleep(SOON).await;
-        world.disk(follower).heal();
-    }
-    is_whole(&world, world.ids()).await?;
+scenario!(
+    a_reset_wipes_only_if_a_peer_has_the_log,
+    "S-00",
+    [],
+    async {
+        let world = replicated(17).await?;
+        let follower = other_than(&world, &[leader(&world)?])?;
+        let marker = stream(&world, follower)?.store().folder().join("marker");
+        world.disk(follower).create_folders(&marker).unwrap();
+        let group = stream(&world, follower)?.member().group().name;
+        for id in world.ids() {
+            world.network.cut_group(follower, *id, group.as_str());
+        }
 
-    let aside = World::folder(follower).join("aside");
-    let files = world.disk(follower).files().into_keys();
-    let stores = files.filter(|path| path.starts_with(&aside));
-    let kept = BTreeSet::from_iter(stores.filter_map(|path| Some(path.parent()?.to_owned())));
-    expect(kept.len() == 1, format!("{kept:?} are set aside"))
-});
+        for is_heard in [false, true] {
+            let before = stream(&world, follower)?;
+            before.diverge();
+            world.publish(leader(&world)?, "T.a", b"resets").await?;
+            sleep(SOON).await;
+            let is_reset = !Arc::ptr_eq(&before, &stream(&world, follower)?);
+            let is_wiped = !world.disk(follower).exists(&marker);
+            expect(
+                is_reset && is_wiped == is_heard,
+                format!("reset: {is_reset}, wiped: {is_wiped}"),
+            )?;
+            world.network.heal();
+            sleep(SOON).await;
+        }
+        is_whole(&world, world.ids()).await
+    }
+);
 
 scenario!(
     a_consumer_that_cannot_load_does_not_save,
