@@ -107,7 +107,9 @@ fn the_committed_report_is_what_the_audit_prints() {
     run.assert_exit(0, "");
     let report = scratch.read("audits/p0-3-fixture/report.md");
     let lines = report.split_inclusive('\n');
-    let report: String = lines.filter(|own| !own.starts_with("- **Date")).collect();
+    // The stamp at the end is a digest of the date too.
+    let is_dated = |line: &str| line.starts_with("- **Date") || line.starts_with("<!-- Unless");
+    let report: String = lines.filter(|line| !is_dated(line)).collect();
 
     let file = root().join("audits/p0-3-fixture/report.md");
     if std::env::var_os("INTERLOCK_BLESS").is_some() {
