@@ -3,7 +3,7 @@
 //! A marker in `held/` records that this server has run a replica of a group. Missing files then
 //! mean a loss, not a new replica. A replicated stream or consumer rejoins its group without a
 //! vote. A stream with one replica is refused until the operator accepts the loss. The data from
-//! which a group has grown stays in place until another voter says that it has the group's log.
+//! which a group has grown stays in place until another voter says that it has a whole copy.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -340,11 +340,11 @@ impl Engine {
         // Without this tombstone, these files have never been part of the group.
         let has_handed_over = self.context.unreplicated_tombstone(grown_from);
         let (mut may_lack, mut silent) = (self.exists(has_handed_over).await, Vec::new());
-        let mut learners = Vec::new();
+        let mut copying = Vec::new();
         for peer in group.peers.iter().copied().filter(|id| *id != self.me()) {
             match self.ask_for_log(peer, group).await {
-                Some(PeerLog::Filled) => return Ok(None),
-                Some(PeerLog::Joining) => learners.push(peer),
+                Some(PeerLog::Filled(_)) => return Ok(None),
+                Some(PeerLog::Joining | PeerLog::Copying) => copying.push(peer),
                 Some(PeerLog::Unused) => {}
                 Some(PeerLog::Lost) => may_lack = true,
                 None => silent.push(peer),
@@ -354,12 +354,12 @@ impl Engine {
             let silent = list_servers(&silent);
             return Ok(Some(format!("it has no vote until it hears from {silent}")));
         }
-        // They cannot lead, and their entries would conflict with those of a second founding.
-        if !learners.is_empty() {
-            let (learners, name) = (list_servers(&learners), &group.name);
+        // They cannot refill this replica, and their entries would conflict with a second founding.
+        if !copying.is_empty() {
+            let (copying, name) = (list_servers(&copying), &group.name);
             return Ok(Some(format!(
-                "no other server has joined; to go on from this server's data, stop {learners} and \
-                 move `groups/{name}` out of the data directory there"
+                "no other server has a whole copy; to go on from this server's data, stop {copying} \
+                 and move `groups/{name}` out of the data directory there"
             )));
         }
         if may_lack && !self.accepts_loss() {
@@ -375,10 +375,11 @@ impl Engine {
         Ok(Some("it starts again from this server's data".to_owned()))
     }
 
-    /// Returns `true` if another voter answers that it has entries of `group`.
-    pub(super) async fn has_filled_peer(&self, group: &RaftGroup) -> bool {
+    /// Returns `true` if another voter answers that it has the data of `group` up to `index`.
+    pub(super) async fn has_filled_peer(&self, group: &RaftGroup, index: u64) -> bool {
         for peer in group.peers.iter().copied().filter(|id| *id != self.me()) {
-            if self.ask_for_log(peer, group).await == Some(PeerLog::Filled) {
+            let answer = self.ask_for_log(peer, group).await;
+            if matches!(answer, Some(PeerLog::Filled(reached)) if reached >= index) {
                 return true;
             }
         }

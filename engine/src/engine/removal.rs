@@ -102,10 +102,11 @@ impl Engine {
         }
 
         stream.member().slot.stop().await;
-        let mut has_other_voter = false;
+        let (mut has_other_voter, mut snapshot_index) = (false, 0);
         if let Some(node) = stream.member().take_node() {
             has_other_voter = !node.status().is_sole_voter(self.me());
             node.stop().await;
+            snapshot_index = node.status().snapshot_index;
         }
         self.forget_stream(&stream);
         self.state
@@ -113,8 +114,9 @@ impl Engine {
             .nodes
             .remove(&stream.member().group().name);
 
-        // The other voters may have new disks.
-        if is_wiped && has_other_voter && self.has_filled_peer(&stream.member().group()).await {
+        // The other voters may lag or have new disks. The log here has all that follows its snapshot.
+        let group = stream.member().group();
+        if is_wiped && has_other_voter && self.has_filled_peer(&group, snapshot_index).await {
             stream.remove(&self).await;
         } else {
             stream.close(&self).await;

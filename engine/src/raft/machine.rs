@@ -60,6 +60,8 @@ pub(super) struct Machine {
     /// The index of the last entry that the state machine has processed. Updated once per iteration
     /// of the driver's loop.
     processed: u64,
+    /// Like `processed`, but the snapshot of the node's start counts only once it is restored.
+    pub(super) reported: u64,
     pub(super) backlog: Backlog,
     voters: Vec<ServerId>,
     learners: Vec<ServerId>,
@@ -120,6 +122,7 @@ impl Machine {
             asked: 0,
             delivered: applied,
             processed: applied,
+            reported: 0,
             backlog: Backlog::default(),
             voters: Vec::new(),
             learners: Vec::new(),
@@ -141,7 +144,8 @@ impl Machine {
     }
 
     pub(super) fn set_processed(&mut self, processed: u64) {
-        self.processed = processed;
+        self.reported = processed;
+        self.processed = self.processed.max(processed);
         self.backlog.remove_up_to(processed);
     }
 

@@ -29,7 +29,8 @@ pub(super) struct Shared {
     pub(super) applies: Arc<ApplyChannel>,
     pub(super) status: watch::Sender<Status>,
     /// The last log index that the state machine has reported as applied. `processed` can be
-    /// higher, because it also counts the entries of an unfinished atomic batch.
+    /// higher, because it also counts the entries of an unfinished atomic batch. It is lower until
+    /// the snapshot from which the node starts is restored.
     pub(super) applied: AtomicU64,
     pub(super) processed: AtomicU64,
     /// The numbers of messages and proposals in the driver's input queue.
@@ -477,7 +478,12 @@ impl Node {
 }
 
 impl Shared {
-    pub(super) fn new(options: GroupOptions, context: NodeContext, view: LogView) -> Self {
+    pub(super) fn new(
+        options: GroupOptions,
+        context: NodeContext,
+        view: LogView,
+        processed: u64,
+    ) -> Self {
         let applied = options.applied;
         Self {
             options,
@@ -486,7 +492,7 @@ impl Shared {
             applies: Arc::default(),
             status: watch::Sender::new(Status::default()),
             applied: AtomicU64::new(applied),
-            processed: AtomicU64::new(applied),
+            processed: AtomicU64::new(processed),
             n_messages: AtomicUsize::new(0),
             n_proposals: AtomicUsize::new(0),
             n_dropped: AtomicU64::new(0),

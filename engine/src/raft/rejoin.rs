@@ -79,8 +79,10 @@ pub(super) fn mark_rejoined(vfs: &dyn Vfs, folder: &Path) -> io::Result<()> {
 /// A peer's knowledge of its group, as far as [`question`] reveals it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PeerLog {
-    /// The peer is a voter, and has entries of the group.
-    Filled,
+    /// The peer is a voter, and has the group's data up to this log index.
+    Filled(u64),
+    /// The peer is a voter with entries, but has yet to copy lost ones, or its snapshot's messages.
+    Copying,
     /// The peer has entries, but no vote. It may still lack the messages.
     Joining,
     /// The peer has never had an entry.
@@ -103,8 +105,11 @@ pub(crate) fn answer_in(message: &Message) -> Option<(u64, PeerLog)> {
     let log = match (state.end, state.memory) {
         ((_, 0), Memory::Intact) => PeerLog::Unused,
         (_, Memory::Empty) => PeerLog::Lost,
-        _ if state.voters.contains(&message.from) => PeerLog::Filled,
-        _ => PeerLog::Joining,
+        _ if !state.voters.contains(&message.from) => PeerLog::Joining,
+        _ if message.reject => PeerLog::Copying,
+        // Earlier releases describe only their log.
+        ((_, last_index), _) if message.index == 0 => PeerLog::Filled(last_index),
+        _ => PeerLog::Filled(message.index),
     };
     Some((nonce, log))
 }
@@ -449,11 +454,25 @@ impl Machine {
         }
 
         let state = self.own_state();
-        self.send_note(peer, &Note::Answer { nonce, state });
+        let mut answer = Note::Answer { nonce, state }.message(self.node.raft.id, peer);
+        // Earlier releases read only the note, and leave these fields empty.
+        (answer.reject, answer.index) = (self.is_copying(), self.reported);
+        self.node.raft.msgs.push(answer);
         if is_new {
             // The peer has just started, so it missed this member's own question.
             self.ask_peers();
         }
+    }
+
+    /// Returns `true` while this member fetches lost entries, or its state machine has yet to reach
+    /// the snapshot. A stream's snapshot has no messages, so the log says nothing about them.
+    fn is_copying(&self) -> bool {
+        let snapshot_index = match self.node.raft.snap() {
+            Some(unwritten) => unwritten.get_metadata().index,
+            None => self.view.with(|state| state.snapshot.position.index),
+        };
+        self.reported < snapshot_index.max(1)
+            || matches!(self.rejoin.stage, Stage::CatchingUp(_)) && !self.is_intact()
     }
 
     fn take_answer(&mut self, peer: u64, nonce: u64, state: PeerState) {
@@ -570,5 +589,19 @@ impl Machine {
     fn send_note(&mut self, to: u64, note: &Note) {
         let message = note.message(self.node.raft.id, to);
         self.node.raft.msgs.push(message);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Note, PeerLog, answer_in};
+
+    #[test]
+    fn a_voter_of_an_earlier_release_is_judged_by_its_log() {
+        // The answer to question 7 from the intact voter 2, whose log ends at index 9 of term 3.
+        let note = [1, 7, 0, 3, 2, 3, 9, 2, 1, 2, 0, 0];
+        let message = postcard::from_bytes::<Note>(&note).unwrap().message(2, 1);
+        assert_eq!(message.context[..], note);
+        assert_eq!(answer_in(&message), Some((7, PeerLog::Filled(9))));
     }
 }

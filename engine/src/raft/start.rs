@@ -61,7 +61,8 @@ pub(super) async fn start(
 
     // Restore the snapshot even if the log still has the entries that the snapshot covers. The data
     // that the state machine stores elsewhere matches the snapshot, not an earlier index.
-    let restores = options.applied < snapshot.position.index;
+    let processed = options.applied;
+    let restores = processed < snapshot.position.index;
     if restores {
         options.applied = snapshot.position.index;
     }
@@ -72,7 +73,7 @@ pub(super) async fn start(
     }
     let (inputs, receiver) = mpsc::unbounded_channel();
     let host = options.host;
-    let shared = Arc::new(Shared::new(options, context, view));
+    let shared = Arc::new(Shared::new(options, context, view, processed));
     if restores {
         shared.applies.push(vec![installed(&snapshot)]);
     }

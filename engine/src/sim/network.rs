@@ -58,6 +58,8 @@ struct State {
     cut: BTreeSet<(ServerId, ServerId)>,
     /// The raft groups whose messages are dropped between two servers, as `(from, to, group)`.
     cut_groups: BTreeSet<(ServerId, ServerId, String)>,
+    /// `true` if the requests of lagging replicas for messages are dropped.
+    are_catchups_cut: bool,
     /// The number of proposals still to drop on their way from a follower to the leader.
     n_proposals_to_lose: u64,
     /// The number of catch-up responses (batches of messages for a lagging replica) still to
@@ -98,6 +100,7 @@ impl SimulatedNetwork {
             powered: BTreeMap::new(),
             cut: BTreeSet::new(),
             cut_groups: BTreeSet::new(),
+            are_catchups_cut: false,
             n_proposals_to_lose: 0,
             n_catchups_to_damage: 0,
             n_catchup_requests: 0,
@@ -171,11 +174,17 @@ impl SimulatedNetwork {
         self.with(|state| state.cut_groups.insert((from, to, group.to_owned())));
     }
 
+    /// Drops the requests of lagging replicas for messages, until [`Self::heal`].
+    pub fn cut_catchups(&self) {
+        self.with(|state| state.are_catchups_cut = true);
+    }
+
     /// Restores all links to their default state.
     pub fn heal(&self) {
         self.with(|state| {
             state.cut.clear();
             state.cut_groups.clear();
+            state.are_catchups_cut = false;
             state.link = Link::default();
         });
     }
@@ -253,6 +262,7 @@ impl State {
                 self.n_proposals_to_lose -= u64::from(is_lost);
                 is_lost
             }
+            PeerFrame::CatchupRequest { .. } => self.are_catchups_cut,
             _ => false,
         }
     }

@@ -22,7 +22,7 @@
 //! A follower fetching missing messages waits 5 s for each response and makes three attempts, 2 s
 //! apart. If all fail, the messages may no longer exist, so it asks the leader for a newer
 //! snapshot. If none arrives within 20 s, or its own store has lost messages, the follower *resets*
-//! the stream: if another voter answers that it has the log, it deletes its copy and fetches
+//! the stream: if another voter answers that it has the messages, it deletes its copy and fetches
 //! everything again. Consecutive resets are 1, 2, 4, 8 and then 16 s apart. A group's only voter
 //! fails instead, until the operator accepts the loss.
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use interlock_engine::api::{AckKind, Fetch, MessageAt, Request, Response};
+use interlock_engine::core::api_error::Effect;
 use interlock_engine::core::assignment::RaftGroup;
 use interlock_engine::core::config::{ConsumerConfig, StreamConfig};
 use interlock_engine::core::meta::MetaChange;
@@ -32,7 +33,7 @@ const FETCH: Fetch = Fetch {
 };
 
 /// Asks for a number of replicas, and waits until `owner` knows that they are assigned.
-async fn resize(world: &World, owner: ServerId, replicas: u8) -> Outcome {
+pub(crate) async fn resize(world: &World, owner: ServerId, replicas: u8) -> Outcome {
     let assigned = || world.engine(owner)?.stream_assignment("T");
     let config = assigned().ok_or("no stream")?.config;
     let request = Request::StreamUpdate(StreamConfig { replicas, ..config });
@@ -244,7 +245,7 @@ async fn grow_alone(world: &World) -> Result<ServerId, String> {
 }
 
 /// Restarts all servers on healthy disks.
-async fn mend_all(world: &mut World) {
+pub(crate) async fn mend_all(world: &mut World) {
     stop_all(world).await;
     for id in world.ids() {
         world.disk(*id).heal();
@@ -315,7 +316,7 @@ scenario!(
 );
 
 /// Waits until the health check of `id` names the repair, and then accepts the loss.
-async fn accept_loss_when_asked(world: &mut World, id: ServerId) -> Outcome {
+pub(crate) async fn accept_loss_when_asked(world: &mut World, id: ServerId) -> Outcome {
     let asks = |world: &World| is_red(world, id, "--accept-loss");
     expect(world.until(MINUTE, asks).await, "no consent is asked for")?;
     world.stop(id).await;
@@ -370,38 +371,6 @@ scenario!(
         cut_short(&world.disk(owner), "groups/S-T", "snapshot")?;
 
         mend_all(&mut world).await;
-        accept_loss_when_asked(&mut world, owner).await?;
-        is_whole(&world, world.ids()).await
-    }
-);
-
-scenario!(
-    a_founder_does_not_rely_on_servers_that_still_copy,
-    "S-00",
-    [],
-    async {
-        let mut world = filled(World::start(3, 18).await, 1).await?;
-        let owner = leader(&world)?;
-        let others = Vec::from_iter(world.ids().iter().copied().filter(|id| *id != owner));
-        for id in &others {
-            let fault = Fault::always(Operation::Write, "streams/T", EIO);
-            world.disk(*id).fail(fault);
-        }
-        resize(&world, owner, 3).await?;
-        sleep(SOON).await;
-        let log = format!("groups/{}", stream(&world, owner)?.member().group().name);
-        stop_all(&mut world).await;
-        cut_short(&world.disk(owner), &log, "snapshot")?;
-
-        mend_all(&mut world).await;
-        let advises = |world: &World| is_red(world, owner, &format!("move `{log}` out"));
-        expect(world.until(MINUTE, advises).await, "no way out is named")?;
-        for id in others {
-            world.stop(id).await;
-            let folder = World::folder(id).join(&log);
-            world.disk(id).remove_folder(&folder).unwrap();
-            world.boot(id).await;
-        }
         accept_loss_when_asked(&mut world, owner).await?;
         is_whole(&world, world.ids()).await
     }
@@ -551,6 +520,10 @@ async fn refuses_reads(world: &World, codes: &[u16]) -> Outcome {
             stream: stream.clone(),
             at,
         },
+        Request::ConsumerInfo {
+            stream: stream.clone(),
+            consumer: "C".to_owned(),
+        },
         Request::Fetch {
             stream,
             consumer: "C".to_owned(),
@@ -590,6 +563,28 @@ scenario!(no_read_passes_a_kept_log, "S-00", [], async {
     is_whole(&world, world.ids()).await?;
     consumes_from(&world, owner, 5).await
 });
+
+scenario!(
+    a_consumer_may_be_created_although_its_info_is_refused,
+    "S-00",
+    [],
+    async {
+        let world = replicated(23).await?;
+        let owner = keep_log(&world).await?;
+        let config = ConsumerConfig {
+            name: "C".to_owned(),
+            durable: true,
+            ..ConsumerConfig::default()
+        };
+        let stream = "T".to_owned();
+        let answer = world
+            .request(owner, Request::ConsumerCreate { stream, config })
+            .await;
+        let is_open =
+            matches!(&answer, Response::Error(error) if error.effect() == Some(Effect::Unknown));
+        expect(is_open, format!("it answers {answer:?}"))
+    }
+);
 
 scenario!(
     a_grown_group_never_starts_without_its_snapshot,

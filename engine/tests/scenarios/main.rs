@@ -41,6 +41,7 @@ mod handoff;
 mod heartbeat;
 mod inactivity;
 mod kept_logs;
+mod last_copies;
 mod lifecycle_errors;
 mod liveness;
 mod moves;
