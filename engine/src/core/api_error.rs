@@ -195,6 +195,12 @@ impl ApiError {
         self
     }
 
+    /// Takes back the promise that the request had no effect.
+    pub(crate) fn with_unknown_effect(mut self) -> Self {
+        self.description = self.description.replace(NO_EFFECT, UNKNOWN_EFFECT).into();
+        self
+    }
+
     /// Returns the class of the write error that caused this error, if one did.
     pub fn write_class(&self) -> Option<ClientClass> {
         use ClientClass::{Full, Other, Permission, ReadOnly};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::placing::{n_replicas_in, renamed_group, servers_of_consumer};
 use crate::api::{Request, Response};
 use crate::core::admission::{refuse_change, refuse_config, refuse_consumer};
-use crate::core::api_error::ApiError;
+use crate::core::api_error::{ApiError, Effect};
 use crate::core::assignment::{ConsumerAssignment, RaftGroup, RequestOrigin, StreamAssignment};
 use crate::core::config::{ConsumerConfig, Retention};
 use crate::core::meta::{Identity, MetaChange};
@@ -146,10 +146,16 @@ impl Engine {
             stream: key.stream.clone(),
             consumer: key.name.clone(),
         };
-        self.info_after_change(&request, |info| {
+        let info = self.info_after_change(&request, |info| {
             self.consumer_assignment(key).is_none() || matches!(info, Response::Consumer(_))
-        })
-        .await
+        });
+        match info.await {
+            // Only the request for the info had no effect. The change is decided.
+            Response::Error(error) if error.effect() == Some(Effect::None) => {
+                Response::Error(error.with_unknown_effect())
+            }
+            response => response,
+        }
     }
 
     pub(super) async fn delete_consumer(self: &Arc<Self>, key: ConsumerKey) -> Response {

@@ -474,8 +474,11 @@ impl Engine {
         if !consumer.member().leads() {
             return self.response_without_leadership(&consumer);
         }
-        if matches!(request, Request::Fetch { .. })
-            && let Some(stream) = self.stream(&key.stream)
+        // The info counts the pending messages in the stream's store.
+        if matches!(
+            request,
+            Request::Fetch { .. } | Request::ConsumerInfo { .. }
+        ) && let Some(stream) = self.stream(&key.stream)
             && let Err(no_answer) = stream.ensure_readable()
         {
             return self.response_for_failure(stream.member(), &no_answer);
