@@ -67,6 +67,35 @@ fn side_by_side<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) ->
     done.into_inner()
 }
 
+/// Runs all seeds, and adds up their figures. An error has the log of the first seed that fails, and
+/// then the violation of each.
+fn run_all(seeds: &[u64], bug: Option<Mutation>) -> Result<RunStats, String> {
+    let mut runs = side_by_side(seeds, |seed| (*seed, run(*seed, bug)));
+    runs.sort_by_key(|(seed, _)| *seed);
+
+    let (mut total, mut lines) = (RunStats::default(), Vec::new());
+    for (seed, result) in runs {
+        match result {
+            Ok(figures) => total.add(figures),
+            Err((what, log)) => {
+                if lines.is_empty() {
+                    lines = log;
+                    lines.push(format!("INTERLOCK_SEED={seed} replays the run above"));
+                }
+                lines.push(format!("seed {seed}: {what}"));
+            }
+        }
+    }
+    lines.is_empty().then_some(total).ok_or(lines.join("\n"))
+}
+
+#[test]
+fn every_failing_seed_is_listed() {
+    // `seeds.md` promises only that this one seed finds the bug, so it runs twice.
+    let failures = run_all(&[0, 0], "M-113".parse().ok()).unwrap_err();
+    assert_eq!(failures.matches("\nseed 0: ").count(), 2, "{failures}");
+}
+
 #[test]
 fn no_seed_breaks_a_promise() {
     print_logs();
@@ -74,17 +103,10 @@ fn no_seed_breaks_a_promise() {
         || (0..scaled(4, N_SEEDS_OF_CI, 2_000)).collect(),
         |seed| vec![seed],
     );
-    let mut total = RunStats::default();
-    let mut runs = side_by_side(&seeds, |seed| (*seed, run(*seed, None)));
-    runs.sort_by_key(|(seed, _)| *seed);
-    for (seed, result) in runs {
-        match result {
-            Ok(figures) => total.add(figures),
-            Err((what, log)) => panic!(
-                "seed {seed}: {what}\nINTERLOCK_SEED={seed} replays it\n{}",
-                log.join("\n")
-            ),
-        }
+    let total = run_all(&seeds, None).unwrap_or_else(|failures| panic!("{failures}"));
+    #[expect(clippy::print_stdout, reason = "the manual quotes these figures")]
+    {
+        println!("{} seeds: {total:?}", seeds.len());
     }
     // A run in which most messages are never acknowledged proves nothing.
     assert!(total.n_acknowledged * 2 > total.n_sent, "{total:?}");
