@@ -111,3 +111,30 @@ fn a_new_object_may_point_to_the_old_lock() {
     let code = "self.set(Arc::new(Segment { rows: Mutex::new(0), index: old.index.clone() })); self.append()";
     check(&text, &[Level::Deny], &[code]);
 }
+
+#[test]
+fn a_caller_may_load_the_old_object() {
+    let text = LOG.replace("let rows = old.rows.lock();", "")
+        + "impl Log {
+        fn seal(&self, old: &Segment) {
+            drop(old.rows.lock());
+            let rows = old.rows.lock(); self.set(segment()); self.head.load().rows.lock();
+        }
+        fn copy(&self, from: &Segment, to: &Segment) { let rows = from.rows.lock(); to.rows.lock(); }
+        fn after_roll(&self, then: impl Fn()) { self.set(segment()); then(); } }";
+    let codes = [
+        "self.set(segment()); self.copy(&old, &self.head())",
+        "self.set(segment()); self.copy(&self.head(), &old)",
+    ];
+    check(&text, &[], &codes);
+    // The note is about `seal` by itself, where the origin of `old` is unknown.
+    check(
+        &text,
+        &[Level::Note],
+        &["self.seal(&old)", "self.seal(&self.head.load())"],
+    );
+    let same = "self.copy(&old, &self.head()); self.set(segment())";
+    check(&text, &[Level::Deny], &[same]);
+    let called_back = "let rows = old.rows.lock(); self.after_roll(|| self.append())";
+    check(&text, &[Level::Warn, Level::Note], &[called_back]);
+}

@@ -95,10 +95,13 @@ pub fn best_path(trees: &Trees<'_>, held: &Held, effect: &Effect) -> (Feasibilit
             };
             feasibility(trees, held, before, (&call.item, call.span)) > Feasibility::Impossible
         };
+        // This is false for a guard that the same call has returned in an earlier iteration.
+        let is_nested = is_under_guard(workspace, held, &path);
         for depth in (n_fixed..=path.chain.len()).take_while(is_reached) {
             open.extend(
                 detours(workspace, &path, depth)
                     .into_iter()
+                    .filter(|other| !is_nested || is_under_guard(workspace, held, other))
                     .map(|other| (other, depth + 1)),
             );
         }
@@ -198,15 +201,34 @@ fn lock_at<'w>(
     depth: usize,
 ) -> Option<(&'w Body, Span, LockRef)> {
     let end = effect.acquisition.span;
-    let (item, span) = effect
-        .chain
-        .get(depth)
-        .map_or((effect.item, end), |step| (step.item, step.span));
+    let (item, span) = step_at(effect, depth);
     let body = body_at(workspace, &item, span)?;
     let points = body.points.iter().filter(|point| point.span == span);
     let mut inner =
         points.flat_map(|point| workspace.effects_where(body, point, |other, _| other.span == end));
     Some((body, span, inner.next()?.acquisition.lock.clone()))
+}
+
+/// Returns `false` if `path` enters the callee that takes `held`, and goes on from a point without
+/// that guard.
+fn is_under_guard(workspace: &Workspace, held: &Held, path: &Effect) -> bool {
+    let steps = held.chain.iter().zip(&path.chain);
+    let depth = steps.take_while(|(one, other)| one == other).count();
+    let (item, span) = step_at(path, depth);
+    depth == 0
+        || body_at(workspace, &item, span).is_none_or(|body| {
+            let points = body.points.iter().filter(|point| point.span == span);
+            let mut guards = points.flat_map(|point| &point.held);
+            guards.any(|guard| guard.acquisition.span == held.acquisition.span)
+        })
+}
+
+/// Returns the function and the span of a path's call or acquisition after `depth` calls.
+fn step_at(path: &Effect, depth: usize) -> (Name, Span) {
+    let end = (path.item, path.acquisition.span);
+    path.chain
+        .get(depth)
+        .map_or(end, |step| (step.item, step.span))
 }
 
 /// Returns the paths to the lock of `path` that leave it after `depth` calls.

@@ -139,7 +139,7 @@ impl<'t, 'w> Loads<'t, 'w> {
                 } else if part.value.does(Behaviour::StoresPointer)
                     && pointer_of(&part).as_ref() == Some(&self.pointer)
                     && precedes(&self.earlier, &part)
-                    && precedes(&part, &self.later)
+                    && (precedes(&part, &self.later) || is_called_back(&self.later, &part))
                 {
                     found.push(part);
                 }
@@ -266,6 +266,14 @@ fn precedes<'t>(first: &Part<'t>, second: &Part<'t>) -> bool {
     let depth = n_common(&first, &second);
     let pair = first.get(depth).zip(second.get(depth));
     pair.is_some_and(|(first, second)| first.precedes(*second))
+}
+
+/// Returns `true` if `load` is in a closure that runs, at an unknown time, in the call of `store`.
+fn is_called_back<'t>(load: &Part<'t>, store: &Part<'t>) -> bool {
+    let (load, store) = (load.frames(), store.frames());
+    let depth = n_common(&load, &store);
+    let pair = load.get(depth).zip(store.get(depth));
+    pair.is_some_and(|(load, store)| load.body().id.function != store.body().id.function)
 }
 
 fn n_common(first: &[Node<'_>], second: &[Node<'_>]) -> usize {
