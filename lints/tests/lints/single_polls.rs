@@ -1,6 +1,6 @@
 //! Tests of futures that are polled once, and so wait for no lock.
 
-use crate::objects::check_filled;
+use crate::objects::{check_filled, findings};
 
 /// A function that runs `HOLE` while it holds the lock that `FUTURE` needs.
 const TEXT: &str = "use std::{future::{Future, poll_fn, ready}, pin::pin, task::{Context, Poll}};
@@ -95,4 +95,104 @@ fn a_single_poll_may_yield_the_guard() {
         &format!("{text} {{ Some(rows) => {{ FUTURE.await; }} None => {{}} }}"),
         &format!("{text} {{ Some(rows) => {{}} None => {{ FUTURE.await; }} }}"),
     ]]);
+}
+
+#[test]
+fn a_select_against_a_ready_future_leaves_the_wait_to_its_loser() {
+    let race = "future::select(pin!(FUTURE), ready(())).await";
+    let stored = "let end = future::select(ready(()), Box::pin(FUTURE)).await;";
+    let rest = "if let future::Either::Left((_, rest)) = end { rest.await; }";
+    check(&[
+        [
+            "future::select(pin!(FUTURE), future::pending()).await;",
+            &format!("{race};"),
+        ],
+        [
+            &format!("match {race} {{ Right((_, rest)) => {{ rest.await; }} _ => {{}} }}"),
+            &format!("match {race} {{ Left((_, rest)) => {{ rest.await; }} _ => {{}} }}"),
+        ],
+        [
+            &format!("if let Right(pair) = {race} {{ pair.1.await; }}"),
+            &format!("if let Right((done, _rest)) = {race} {{ other::tell(done).await; }}"),
+        ],
+        [
+            &format!("{stored} {rest}"),
+            &format!("{stored} drop(rows); {rest}"),
+        ],
+    ]);
+}
+
+#[test]
+fn a_loop_waits_if_only_the_success_of_its_poll_ends_it() {
+    let pairs = [
+        [
+            "while POLL.is_none() { other::pause().await; }",
+            "while POLL.is_none() && other::has_time() {}",
+        ],
+        ["while let None = POLL {}", "while let Some(_) = POLL {}"],
+        [
+            "while !POLL.is_some() {}",
+            "while !POLL.is_some() { other::check_deadline()?; }",
+        ],
+        [
+            "loop { if let Some(_) = POLL { break; } }",
+            "loop { if let Some(_) = POLL { break; } if other::is_late() { return; } }",
+        ],
+        [
+            "loop { let got = POLL; if got.is_some() { return; } }",
+            "loop { other::work().await; if POLL.is_some() { other::tell(); } }",
+        ],
+        [
+            "loop { let Some(_got) = POLL else { continue }; break; }",
+            "loop { let Some(_got) = POLL else { break }; }",
+        ],
+        [
+            "let got = loop { match POLL { Some(got) => break got, None => other::pause().await } };",
+            "let mut rows = Some(rows); while POLL.is_none() { rows = None; }",
+        ],
+    ];
+    for poll in [
+        "future::poll_immediate(FUTURE).await",
+        "FUTURE.now_or_never()",
+    ] {
+        for pair in pairs {
+            let [bug, correct] = pair.map(|code| code.replace("POLL", poll));
+            check(&[[&bug, &correct]]);
+        }
+    }
+}
+
+#[test]
+fn a_loop_that_backs_off_closes_no_cycle() {
+    let text = "use futures::future::poll_immediate; use tokio::sync::Mutex;
+        pub struct Log { rows: Mutex<u8>, index: Mutex<u8> }
+        pub async fn find(log: &Log) { let index = log.index.lock().await; log.rows.lock().await; }
+        pub async fn add(log: &Log) { HOLE if poll_immediate(log.index.lock()).await.is_some() { break; } } }";
+    let lock = "let rows = log.rows.lock().await;";
+    check_filled(
+        "lock-order-inversion",
+        text,
+        [&format!("{lock} loop {{"), &format!("loop {{ {lock}")],
+    );
+}
+
+#[test]
+fn a_single_poll_does_not_end_a_block_on() {
+    let text = format!(
+        "{TEXT} use futures::executor::block_on;
+        fn append_now(log: &Log) {{ block_on(append(log)); }}
+        fn finish<F: Future>(future: F) {{ block_on(async {{ future.await }}); }}"
+    );
+    for (code, waits) in [
+        ("block_on(log.rows.lock())", true),
+        ("append_now(log)", true),
+        ("finish(append(log))", true),
+        ("block_on(future::poll_immediate(append(log)))", false),
+        ("block_on(other::work()); append(log).await", false),
+    ] {
+        let poll = format!("future::poll_immediate(async {{ {code}; }}).await;");
+        let found = findings(&text.replace("HOLE", &poll));
+        let is_found = found.iter().any(|own| own.lint.id == "reentrant-lock");
+        assert_eq!(is_found, waits, "{code}");
+    }
 }

@@ -37,6 +37,8 @@ pub(crate) struct CallPath {
     /// A bit set of parameter positions. A bit is set if that parameter is a guard that is released
     /// before the acquisition.
     pub(crate) ended: u32,
+    /// `true` if some path passes a `block_on`, so that the wait for an async lock blocks the thread.
+    pub(crate) blocks_thread: bool,
 }
 
 impl CallPath {
@@ -48,6 +50,7 @@ impl CallPath {
             depth: 0,
             assumed: None,
             ended,
+            blocks_thread: false,
         }
     }
 }
@@ -153,7 +156,9 @@ impl Entries {
             // A guard counts as released only if it is released on both paths.
             let ended = call_path.ended & old.call_path.ended;
             let depth = call_path.depth.min(old.call_path.depth);
+            old.call_path.blocks_thread |= call_path.blocks_thread;
             let call_path = CallPath {
+                blocks_thread: old.call_path.blocks_thread,
                 depth,
                 ended,
                 ..call_path

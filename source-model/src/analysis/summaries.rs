@@ -294,12 +294,16 @@ impl Summaries {
             let at = crate::base::ids::position(at);
             let feasible = solved.feasible.get(&at);
             let given = solved.given.get(&at).cloned().unwrap_or_default();
+            let blocks_thread = solved.blocked_on.contains(&point.span);
             match &point.kind {
                 PointKind::Acquire(acquisition) => {
                     let needs = feasible.map(Feasible::here).unwrap_or_default();
                     let entry = entries.add(
                         AcquisitionView::directly(acquisition),
-                        CallPath::here(point.span, given.ended),
+                        CallPath {
+                            blocks_thread,
+                            ..CallPath::here(point.span, given.ended)
+                        },
                         needs,
                     );
                     under_guards.extend((!point.held.is_empty()).then_some((point, entry)));
@@ -312,6 +316,7 @@ impl Summaries {
                         {
                             let call_path = CallPath {
                                 ended: given.within(call_path.ended),
+                                blocks_thread: blocks_thread || call_path.blocks_thread,
                                 ..call_path
                             };
                             let entry = entries.add(seen, call_path, needs);
@@ -381,9 +386,11 @@ impl Summaries {
                 depth: entry.call_path.depth + 1,
                 assumed: assumed.or(entry.call_path.assumed),
                 ended: entry.call_path.ended,
+                blocks_thread: entry.call_path.blocks_thread,
             };
-            // A timeout cannot interrupt a blocked thread.
-            let is_never_waited = (call.is_bounded && entry.acquisition.wait == Wait::Task)
+            // Neither a timeout nor a single poll can interrupt a blocked thread.
+            let suspends = entry.acquisition.wait == Wait::Task && !call_path.blocks_thread;
+            let is_never_waited = (call.is_bounded && suspends)
                 || (call.dispatch == Dispatch::Drop && self.is_own(target, entry));
             let wait = if is_never_waited {
                 Wait::Never

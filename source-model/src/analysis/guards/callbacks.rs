@@ -26,6 +26,8 @@ pub(crate) struct Callback {
     held: Vec<Held>,
     n_calls: usize,
     is_bounded: bool,
+    /// `true` if the parameter runs inside a `block_on`.
+    blocks_thread: bool,
 }
 
 /// Handles the callbacks of one call. If `call` invokes a parameter, records that for this
@@ -49,6 +51,7 @@ pub(super) fn run(
                 held: held(),
                 n_calls: 0,
                 is_bounded,
+                blocks_thread: body.blocked_on.contains(&call.span),
             },
         );
     }
@@ -95,6 +98,9 @@ fn apply_callback(
         );
     } else if let Some(run) = runnable.run(callback, call) {
         push(solved, summaries, &run, callback.held.clone(), in_loop);
+        if callback.blocks_thread {
+            solved.blocked_on.push(run.span);
+        }
         // The closure may call a parameter of this function in turn.
         for target in run
             .targets
@@ -175,6 +181,7 @@ fn callback_in_caller(
         args,
         held,
         n_calls: callback.n_calls + 1,
+        blocks_thread: callback.blocks_thread || body.blocked_on.contains(&call.span),
         ..callback.clone()
     }
 }
@@ -271,7 +278,7 @@ impl Runnable {
             },
             _ => return None,
         };
-        run.is_bounded |= callback.is_bounded || call.is_bounded;
+        run.is_bounded |= callback.is_bounded || call.is_bounded && !callback.blocks_thread;
         Some(run)
     }
 }

@@ -76,6 +76,8 @@ pub(crate) struct Solved {
     pub(crate) points: Vec<Point>,
     /// The arguments of each call that acquires a lock, keyed by its index in `points`.
     pub(crate) args: HashMap<u32, Vec<Place>>,
+    /// The calls and acquisitions whose futures a `block_on` runs, here or in a callee.
+    pub(crate) blocked_on: Vec<Span>,
     /// Guards that the body returns.
     pub(crate) returned: Vec<Returned>,
     /// The guards that the function receives as parameters and returns again, as (parameter index,
@@ -354,6 +356,7 @@ impl Flow<'_> {
         );
         let mut solved = Solved {
             never_suspends: is_future,
+            blocked_on: self.body.blocked_on.clone(),
             only_creates_future: self.body.only_creates_future,
             ..Solved::default()
         };

@@ -111,6 +111,7 @@ impl Builder<'_> {
         Value {
             owner,
             place: value.place,
+            loser: value.loser,
             ..Value::of(ty)
         }
     }

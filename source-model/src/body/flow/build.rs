@@ -22,6 +22,7 @@ use crate::body::flow::graph::{BasicBlock, Op, Place, RawBody, RawCall, Resource
 use crate::body::flow::inference::Inference;
 use crate::body::flow::lent_guards::Releases;
 use crate::body::flow::objects::CyclicObject;
+use crate::body::flow::single_polls::Loser;
 use crate::body::flow::tally::Tally;
 use crate::body::flow::value_facts::Fact;
 use crate::body::notes::Noted;
@@ -55,6 +56,8 @@ pub(crate) struct Value {
     pub(crate) within: Vec<Pending>,
     /// The closures and functions in the fields of a struct expression.
     pub(crate) closures: ThinVec<(Name, BodyId)>,
+    /// The unfinished future in this result of a race, or in the output of this race.
+    pub(crate) loser: Option<Box<Loser>>,
 }
 
 /// The work that a future does when it is polled to completion: a call or a lock acquisition.
@@ -79,6 +82,7 @@ impl Value {
             chain: Vec::new(),
             within: Vec::new(),
             closures: ThinVec::new(),
+            loser: None,
         }
     }
 
@@ -139,6 +143,8 @@ pub(crate) struct LoopFrame {
     pub(crate) has_break: bool,
     /// `true` for `loop` and `while`, which may repeat an attempt until it succeeds.
     pub(crate) may_retry: bool,
+    /// `true` if only the success of its single poll ends the loop.
+    pub(crate) polls_until_ready: bool,
 }
 
 /// A variable that a closure or async block captures. `body` declares the variable, and `slot`
@@ -194,6 +200,7 @@ pub(crate) struct State {
     pub(crate) loop_depth: u32,
     pub(crate) has_loop: bool,
     pub(crate) runs_forever: bool,
+    pub(crate) blocked_on: Vec<Span>,
     pub(crate) n_joins: u16,
     /// The captured variables. Each entry maps a variable of an enclosing body to its id in this
     /// body.
@@ -372,6 +379,7 @@ impl<'a> Builder<'a> {
             loop_depth: 0,
             has_loop: false,
             runs_forever: false,
+            blocked_on: Vec::new(),
             n_joins: 0,
             captures: Vec::new(),
             returned: None,
@@ -427,6 +435,7 @@ impl<'a> Builder<'a> {
             extensions: self.resolve_extension_spans(state.extensions),
             has_loop: state.has_loop,
             runs_forever: state.runs_forever,
+            blocked_on: state.blocked_on,
             yields: None,
             keeps_guards: false,
             lent_params: state.lent_params,

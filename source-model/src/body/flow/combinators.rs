@@ -109,7 +109,7 @@ impl Builder<'_> {
 
         // A closure may return the `Poll` of a manual poll to `poll_fn`, which then waits.
         let is_repeated = given.len() > 1 && self.state().kind == BodyKind::Closure;
-        if Behaviour::PollsOnce.has_name(name) && !is_repeated {
+        if Behaviour::PollsOnce.has_name(name) && !is_repeated && !self.is_retried(name) {
             given[0] = given[0].drain(..).map(bounded).collect();
         }
 
@@ -134,7 +134,7 @@ impl Builder<'_> {
     }
 
     /// Bounds the futures of a race that one of its `operands` wins at its first poll. The wait may
-    /// go on if a loop retries the race, or if it hands back its loser.
+    /// go on if a loop retries the race, or if it [hands back its loser](Self::with_loser).
     pub(super) fn against_ready<'e>(
         &mut self,
         name: &str,

@@ -8,6 +8,7 @@ use crate::body::flow::constants::is_dead_arm;
 use crate::body::flow::exprs::merged;
 use crate::body::flow::extensions::kept_over;
 use crate::body::flow::graph::{Op, RESULT, SlotId};
+use crate::body::flow::single_polls::polls_until_ready;
 use crate::body::typed::SyntaxPtr;
 use crate::project::Edition;
 use crate::syntax::exits::is_diverging_macro;
@@ -313,6 +314,7 @@ impl Builder<'_> {
             ty: None,
             has_break: false,
             may_retry: false,
+            polls_until_ready: false,
         };
         let state = self.state_mut();
         if continue_to.is_some() {
@@ -323,10 +325,18 @@ impl Builder<'_> {
     }
 
     /// Enters a `loop` or `while`.
-    fn enter_open_loop(&mut self, label: Option<&Name>, break_to: u32, continue_to: u32) {
+    fn enter_open_loop(
+        &mut self,
+        label: Option<&Name>,
+        break_to: u32,
+        continue_to: u32,
+        (cond, body): (Option<&Expr>, &Block),
+    ) {
         self.enter_loop(label, break_to, Some(continue_to));
         let frame = self.state_mut().loops.last_mut();
-        frame.expect("a loop was entered").may_retry = true;
+        let frame = frame.expect("a loop was entered");
+        frame.may_retry = true;
+        frame.polls_until_ready = polls_until_ready(cond, body);
     }
 
     /// Returns `true` inside a loop that may repeat an attempt until it succeeds.
@@ -346,7 +356,7 @@ impl Builder<'_> {
     fn loop_expr(&mut self, label: Option<&Name>, body: &Block) -> Value {
         let after = self.new_block();
         let head = self.new_block();
-        self.enter_open_loop(label, after, head);
+        self.enter_open_loop(label, after, head, (None, body));
         self.edge(head);
         self.switch_to(head);
         self.in_scope(|builder| builder.block(body));
@@ -368,7 +378,7 @@ impl Builder<'_> {
         let after = self.new_block();
         let failed = self.new_block();
         let head = self.new_block();
-        self.enter_open_loop(label, after, head);
+        self.enter_open_loop(label, after, head, (Some(cond), body));
         self.edge(head);
         self.switch_to(head);
         // Each iteration is a scope: a `while let` scrutinee lives through the body and is dropped

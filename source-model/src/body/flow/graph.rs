@@ -298,6 +298,8 @@ pub(crate) struct RawBody {
     pub(crate) extensions: Vec<Extension>,
     pub(crate) has_loop: bool,
     pub(crate) runs_forever: bool,
+    /// The calls and acquisitions whose futures a `block_on` runs.
+    pub(crate) blocked_on: Vec<Span>,
     /// The body that runs when the returned future is polled, or the closure called.
     pub(crate) yields: Option<BodyId>,
     /// `true` if the declared return type cannot hold a guard, so no guard escapes the body.

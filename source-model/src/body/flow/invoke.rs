@@ -284,7 +284,7 @@ impl Builder<'_> {
             ..Value::of(ty).at(place)
         };
         if !is_lazy {
-            return self.block_on(value, pending);
+            return self.block_on(data, value, pending);
         }
         if let Some(slot) = owner
             && self.is_bare_guard(&value.ty)
@@ -541,7 +541,7 @@ impl Builder<'_> {
                 false => Vec::new(),
             };
 
-        if !model.bounded {
+        if !model.bounded || self.is_retried(&data.name) {
             return (pending, within);
         }
         (
@@ -587,7 +587,15 @@ impl Builder<'_> {
     }
 
     /// Lowers `block_on(future)`, which runs the future to completion inside the call.
-    fn block_on(&mut self, mut value: Value, pending: Option<Box<Pending>>) -> Value {
+    fn block_on(
+        &mut self,
+        data: &FnData,
+        mut value: Value,
+        pending: Option<Box<Pending>>,
+    ) -> Value {
+        if !data.model.bounded {
+            self.note_blocked_on(pending.as_deref().into_iter().chain(&value.within));
+        }
         let owner = match value.owner {
             Some(slot) => Some(slot),
             None => self.owns(&value.ty).then(|| self.new_temporary()),

@@ -107,6 +107,7 @@ pub(crate) mod polling;
 mod presence;
 mod projections;
 mod returns;
+mod single_polls;
 pub(crate) mod tally;
 mod targets;
 pub(crate) mod tuples;

@@ -91,6 +91,7 @@ impl Builder<'_> {
                     .enumerate()
                     .map(|(at, pat)| (Name::from(at.to_string()), pat));
                 self.bind_fields(path, fields.collect(), &value);
+                self.bind_loser(path.name(), elems, &value);
             }
             Pat::Struct { path, fields } => {
                 let fields = fields.iter().map(|(name, pat)| (name.clone(), pat));
@@ -148,6 +149,7 @@ impl Builder<'_> {
             name.clone(),
             Value {
                 closures: value.closures,
+                loser: value.loser,
                 ty,
                 place,
                 owner,

@@ -110,7 +110,12 @@ impl Builder<'_> {
         }
 
         if let Ty::Unknown(cause) = base.ty.peeled() {
-            return Value::of(Ty::Unknown(cause));
+            // The loser of a race is the second of a pair.
+            let loser = base.loser.filter(|_| name == "1");
+            return Value {
+                within: loser.map(|loser| loser.work).unwrap_or_default(),
+                ..Value::of(Ty::Unknown(cause))
+            };
         }
         let Some((ty, owner)) = self.index.field(&base.ty, name) else {
             return Value::unknown(

@@ -369,11 +369,12 @@ impl Builder<'_> {
 
         let within = self.combined(&name, None, &values, name.ends_with("unfold"));
         let within = self.against_ready(&name, args.1.iter(), within);
-        Value {
+        let result = Value {
             within,
             owner,
             ..by_signature(ty.unwrap_or(Ty::Unknown(cause)), model, &values)
-        }
+        };
+        self.with_loser(&name, args.1, &values, result)
     }
 }
 
