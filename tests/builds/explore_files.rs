@@ -38,6 +38,11 @@ fn the_users_files_survive() {
     subject.check_signals(&mut random, if is_full { 60 } else { 6 });
     subject.check_next_start_after_a_kill();
     subject.check_what_cannot_be_kept();
+    if cfg!(target_arch = "x86_64") {
+        subject.check_backup_after("fails_after_a_raw_call");
+        subject.check_backup_after("fails_after_a_raw_write");
+    }
+    subject.check_large_snapshots();
     subject.check_repairs();
     subject.check_another_writer();
 
@@ -183,16 +188,35 @@ impl Subject {
         let copy = Path::new(kept.lines().next().unwrap()).join("1/lent");
         assert_eq!(std::fs::read_to_string(copy).unwrap(), "the only copy");
 
-        if cfg!(target_arch = "x86_64") {
-            self.scratch.write("raw", "the only copy");
-            let run = self.explore("fails_after_a_raw_call");
-            let (_, kept) = run.err.split_once("are kept in ").unwrap();
-            let backup = self.scratch.0.canonicalize().unwrap().join("raw.bak");
-            let copy = format!("{}/1{}", kept.lines().next().unwrap(), backup.display());
-            assert_eq!(std::fs::read_to_string(copy).unwrap(), "the only copy");
-        }
         std::fs::remove_dir_all(self.path("tmp")).unwrap();
         std::fs::create_dir(self.path("tmp")).unwrap();
+    }
+
+    /// The backup of a test that changes a file unseen is kept, and one note names it.
+    fn check_backup_after(&self, test: &str) {
+        self.scratch.write("raw", "the only copy");
+        let run = self.explore(test);
+        let output = format!("{}{}", run.err, run.out);
+        assert_eq!(output.matches("are kept in ").count(), 1, "{output}");
+        let (_, kept) = run.err.split_once("are kept in ").unwrap();
+        let backup = self.scratch.0.canonicalize().unwrap().join("raw.bak");
+        let copy = format!("{}/1{}", kept.lines().next().unwrap(), backup.display());
+        assert_eq!(std::fs::read_to_string(copy).unwrap(), "the only copy");
+    }
+
+    /// The change of a passing test stays, however late in a file it is.
+    fn check_large_snapshots(&self) {
+        for name in ["large", "large.twin"] {
+            let file = std::fs::File::create(self.path(name)).unwrap();
+            file.set_len((16 << 20) + 3).unwrap();
+        }
+        for (test, name) in [
+            ("updates_the_end", "large"),
+            ("exchanges_large_files", "large.twin"),
+        ] {
+            self.explore(test).assert_exit(0, "ok");
+            assert!(self.scratch.read(name).ends_with("new"), "{test}");
+        }
     }
 
     /// A test's own repair of a file is not undone, and what a failure leaves does not hide its race.

@@ -26,8 +26,9 @@ pub(super) struct Change<'a> {
 /// The signs of calls that the entries so far lack.
 #[derive(Default)]
 struct Gaps<'a> {
-    /// The time at which the first process was started.
-    spawn_ns: Option<i64>,
+    /// The time since which calls may be unseen.
+    since_ns: Option<i64>,
+    has_spawned: bool,
     /// The files whose times the test itself may have set.
     written: BTreeSet<FileId>,
     /// The names that the test has given to files. Their directories may have moved since.
@@ -62,7 +63,7 @@ pub(super) fn changes<'a>(entries: &[Entry<'a>]) -> BTreeMap<usize, Change<'a>> 
         let change = Change {
             entry,
             is_new: created.contains(&entry.file.id),
-            follows_spawn: gaps.spawn_ns.is_some(),
+            follows_spawn: gaps.has_spawned,
             first_writing: writings.get(&entry.file.id).copied(),
         };
         let repair = gaps.repair_ending_with(index, &change);
@@ -101,7 +102,7 @@ impl<'a> Gaps<'a> {
     fn repair_ending_with(&mut self, index: usize, change: &Change<'a>) -> Vec<usize> {
         use EntryKind::{Created, Discarding, Linking, Moving, Publishing, Removing, Writing};
         let entry = &change.entry;
-        let is_damaged = !change.is_new && self.is_written_by_process(entry);
+        let is_damaged = !change.is_new && self.is_written_unseen(entry);
         let is_vacated = match entry.kind {
             Removing | Moving => is_damaged,
             Discarding => !(self.names).contains(&(entry.file.id, entry.path.file_name())),
@@ -118,8 +119,9 @@ impl<'a> Gaps<'a> {
                 self.written.insert(entry.file.id);
                 return Vec::from_iter((is_damaged && entry.kind == Writing).then_some(index));
             }
-            EntryKind::Spawning => {
-                self.spawn_ns.get_or_insert(entry.file.modified_ns);
+            EntryKind::Spawning | EntryKind::Unscheduled => {
+                self.has_spawned |= entry.kind == EntryKind::Spawning;
+                self.since_ns.get_or_insert(entry.file.modified_ns);
                 return Vec::new();
             }
             _ => return Vec::new(),
@@ -132,11 +134,11 @@ impl<'a> Gaps<'a> {
         }
     }
 
-    fn is_written_by_process(&self, entry: &Entry<'_>) -> bool {
+    fn is_written_unseen(&self, entry: &Entry<'_>) -> bool {
         let now_ns = || UNIX_EPOCH.elapsed().map_or(0, |now| now.as_nanos() as i64);
-        let is_later = |spawn_ns: i64| (spawn_ns + 1..=now_ns()).contains(&entry.file.modified_ns);
+        let is_later = |since_ns: i64| (since_ns + 1..=now_ns()).contains(&entry.file.modified_ns);
         entry.file.is_regular()
             && !self.written.contains(&entry.file.id)
-            && self.spawn_ns.is_some_and(is_later)
+            && self.since_ns.is_some_and(is_later)
     }
 }

@@ -93,9 +93,12 @@ pub enum EntryKind {
     Restored,
     /// The rollback could not put a file at `path`, and it is at `other`. Without paths, it is back.
     Stranded,
+
+    /// A plain run begins, whose raw system calls are unknown. `file.modified_ns` is the present time.
+    Unscheduled,
 }
 
-const KINDS: [EntryKind; 18] = [
+const KINDS: [EntryKind; 19] = [
     EntryKind::Creating,
     EntryKind::Created,
     EntryKind::Linking,
@@ -114,6 +117,7 @@ const KINDS: [EntryKind; 18] = [
     EntryKind::Undone,
     EntryKind::Restored,
     EntryKind::Stranded,
+    EntryKind::Unscheduled,
 ];
 
 impl FileState {

@@ -22,8 +22,8 @@ pub struct Journal {
     folder: PathBuf,
 }
 
-/// The files that an unfinished execution has made before it started a process, or in `TMPDIR`. One may be
-/// the only copy of a file which that process has changed.
+/// The new files of an execution whose journal may lack a change. One may be the only copy of a file that
+/// a process or a raw system call has changed.
 pub(super) struct Backups<'a> {
     journal: &'a Journal,
     /// Their directory, once one is needed, or `None` if those of enough executions are kept.
@@ -170,7 +170,8 @@ impl Journal {
             }
             _ => None,
         });
-        let has_spawned = (entries.iter()).any(|entry| entry.kind == EntryKind::Spawning);
+        let has = |kind| entries.iter().any(|entry| entry.kind == kind);
+        let has_spawned = has(EntryKind::Spawning);
         let stays = match ending {
             Ending::Passed => has_spawned && stop.is_none(),
             Ending::PassedLast => stop.is_none(),
@@ -179,8 +180,9 @@ impl Journal {
         let (mut restored, mut n_changed) = (None, 0);
         if !stays {
             let changes = changes(&entries);
-            let is_resumed = (entries.iter()).any(|entry| entry.kind == EntryKind::Undone);
-            let has_gaps = has_spawned || !is_resumed && has_unseen_move(&changes);
+            let has_gaps = has_spawned
+                || has(EntryKind::Unscheduled)
+                || !has(EntryKind::Undone) && has_unseen_move(&changes);
             let outcome = (ending == Ending::Passed).then(|| Outcome::read(&changes));
             let backups = Backups {
                 journal: self,
@@ -221,6 +223,24 @@ impl Journal {
                 _ => KeptFile::InTheWay { path, copy },
             }
         })))
+    }
+
+    /// Moves the executions' directories of a [`KeptFile::Temporary`] to the others that this process
+    /// has gathered, and returns their parent. The numbers keep their order. Only one thread may gather
+    /// at a time.
+    ///
+    /// # Errors
+    /// A directory cannot be moved. It stays in `kept` then, with the later ones.
+    pub fn gather(&self, kept: &Path) -> io::Result<PathBuf> {
+        let name = format!("run-{}", std::process::id());
+        let all = self.folder.with_file_name("kept").join(name);
+        let executions = (1..=N_KEPT_MAX).map(|number| kept.join(number.to_string()));
+        for execution in executions.filter(|execution| execution.exists()) {
+            files::move_to(&execution, &new_numbered_directory(&all)?)?;
+        }
+        // It is empty, or has gone with `TMPDIR`.
+        let _ = fs::remove_dir(kept);
+        Ok(all)
     }
 
     /// Returns the executions' private `TMPDIR`.

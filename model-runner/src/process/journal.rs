@@ -26,6 +26,7 @@ pub(crate) struct Journal {
 pub(crate) struct Settled {
     /// `true` if the process was stopped before a change.
     pub(crate) was_stopped: bool,
+    /// The notices that belong in the result of the test.
     pub(crate) notices: Vec<FileNotice>,
 }
 
@@ -82,7 +83,7 @@ pub(crate) fn recover(journals: &Path) -> io::Result<()> {
 }
 
 fn settle(journal: &undo::Journal, ending: Ending) -> Settled {
-    let settled = try_settle(journal, ending).unwrap_or_else(|error| Settled {
+    let mut settled = try_settle(journal, ending).unwrap_or_else(|error| Settled {
         was_stopped: false,
         notices: vec![FileNotice::NotUndone {
             journal: journal.folder().to_owned(),
@@ -90,6 +91,8 @@ fn settle(journal: &undo::Journal, ending: Ending) -> Settled {
         }],
     });
     settled.notices.iter().for_each(FileNotice::tell);
+    // All tests share that directory.
+    (settled.notices).retain(|notice| !matches!(notice, FileNotice::TemporaryKept(_)));
     settled
 }
 
@@ -99,18 +102,20 @@ fn try_settle(journal: &undo::Journal, ending: Ending) -> io::Result<Settled> {
     entries.lock()?;
     let aftermath = journal.settle(ending)?;
 
+    let _all = match ending {
+        Ending::Abandoned => None,
+        _ => journal.folder().parent().map(lock_all).transpose()?,
+    };
     let restored = aftermath.restored.filter(|_| ending == Ending::Abandoned);
     let mut notices = Vec::from_iter(restored.map(FileNotice::Recovered));
     notices.extend(journal.kept_files()?.into_iter().map(|kept| match kept {
         KeptFile::Older { path, copy } => FileNotice::NotPutBack { path, copy },
         KeptFile::InTheWay { path, copy } => FileNotice::InTheWay { path, copy },
-        KeptFile::Temporary { copy } => FileNotice::TemporaryKept(copy),
+        KeptFile::Temporary { copy } => {
+            FileNotice::TemporaryKept(journal.gather(&copy).unwrap_or(copy))
+        }
     }));
 
-    let _all = match ending {
-        Ending::Abandoned => None,
-        _ => journal.folder().parent().map(lock_all).transpose()?,
-    };
     fs::remove_file(journal.path(Part::Entries))?;
     fs::remove_dir_all(journal.folder())?;
     Ok(Settled {

@@ -49,8 +49,12 @@ pub(super) unsafe fn begin_unscheduled() {
         note_spawn();
     }
 
+    watch();
     if let Some(preload) = variable(PLAIN_VARIABLE) {
         end_with_command();
+        if journal::is_open() {
+            note_gap(EntryKind::Unscheduled, origins::date_before_changes());
+        }
         // SAFETY: there is only one thread.
         unsafe {
             // The runner may have put this library before the user's own.
@@ -61,7 +65,6 @@ pub(super) unsafe fn begin_unscheduled() {
             std::env::remove_var(OsStr::from_bytes(PLAIN_VARIABLE.to_bytes()));
         }
     }
-    watch();
     // SAFETY: the handler has the required signature.
     unsafe { c::pthread_atfork(Some(before_fork), None, None) };
 }
@@ -115,11 +118,7 @@ pub(super) fn note_spawn() {
     let Some(now_ns) = journal::is_open().then(origins::note_spawn).flatten() else {
         return;
     };
-    let mut entry = Entry::new(EntryKind::Spawning);
-    entry.file.modified_ns = now_ns as i64;
-    if journal::append(&entry).is_err() {
-        journal::stop(EntryKind::NotCopied, "the files of a program".as_ref());
-    }
+    note_gap(EntryKind::Spawning, now_ns);
     if let Some(Ok(out)) = (OUT.get()).map(|out| Descriptor::open(out, c::O_WRONLY | c::O_APPEND)) {
         let line = SPAWNING_LINE;
         // SAFETY: the buffer is a constant of this size. The search reports a file that it cannot write.
@@ -155,6 +154,15 @@ pub(super) unsafe fn around(
             c::SYS_connect => sockets::connect(arguments, call),
             _ => files::with_effect(system_calls::effect_of(number, arguments), call),
         }
+    }
+}
+
+/// Notes that the journal may lack changes from now on.
+fn note_gap(cause: EntryKind, now_ns: u64) {
+    let mut entry = Entry::new(cause);
+    entry.file.modified_ns = now_ns as i64;
+    if journal::append(&entry).is_err() {
+        journal::stop(EntryKind::NotCopied, "the files of a program".as_ref());
     }
 }
 

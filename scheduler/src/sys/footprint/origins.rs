@@ -94,13 +94,19 @@ pub(super) fn note_spawn() -> Option<u64> {
     if FIRST_SPAWN_NS.load(Ordering::Acquire) != u64::MAX {
         return None;
     }
+    let now_ns = date_before_changes();
+    FIRST_SPAWN_NS.store(now_ns, Ordering::Release);
+    Some(now_ns)
+}
+
+/// Returns the present date. Each later change to a file has a later one.
+pub(super) fn date_before_changes() -> u64 {
     // Files are dated by a coarse clock, which must pass this moment first.
     let now_ns = kernel::real_date_ns();
     while kernel::coarse_date_ns() <= now_ns && kernel::real_date_ns() >= now_ns {
         kernel::poll(&mut [], 1);
     }
-    FIRST_SPAWN_NS.store(now_ns, Ordering::Release);
-    Some(now_ns)
+    now_ns
 }
 
 /// Returns a hash of a file's identity, which is even and not zero.
