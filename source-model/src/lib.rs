@@ -118,6 +118,7 @@ pub mod internal {
     pub use crate::project::sources::enabling::{
         LineState, Switches, TestedModule, compile_errors, line_states, tested_module,
     };
+    pub use crate::syntax::call_at::{WrittenCall, WrittenCalls};
     pub use crate::syntax::ir::INITIALISER;
     pub use crate::verify::orders::{
         Breach, OrderDoubt, OrderPaths, OrderStep, order_breaches, order_paths,

@@ -1,5 +1,6 @@
 //! Rust text in, the IR of one file out. Nothing here resolves a name.
 
+pub(crate) mod call_at;
 pub(crate) mod conditional;
 pub(crate) mod declared_tests;
 pub(crate) mod encoding;

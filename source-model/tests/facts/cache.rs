@@ -209,10 +209,10 @@ fn entries_of_what_is_gone_are_dropped() {
 }
 
 /// A deterministic pseudo-random number generator.
-struct TestRng(u64);
+pub(super) struct TestRng(pub(super) u64);
 
 impl TestRng {
-    fn next(&mut self, below: usize) -> usize {
+    pub(super) fn next(&mut self, below: usize) -> usize {
         self.0 = self
             .0
             .wrapping_mul(6_364_136_223_846_793_005)

@@ -4,6 +4,7 @@
 
 mod await_points;
 mod cache;
+mod call_at;
 mod calls;
 mod carried_guards;
 mod discarded_guards;
