@@ -11,6 +11,7 @@ mod symptom;
 mod test_table;
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::Instant;
 
 use anyhow::Context;
@@ -73,6 +74,10 @@ pub(crate) fn run(args: &TestArgs) -> anyhow::Result<Outcome> {
     let written = accepted.finish(&gone, &mut report);
     let is_accepting = request.explore.accept && !report.is_interrupted;
     regressions.save(is_accepting.then_some(&gone), &mut report);
+    // The files of a CI job are gone when its log is read.
+    if std::env::var_os("CI").is_none() {
+        offer_names(&request, &selection, &mut report);
+    }
     report.next = if accepted.has_failed_canary {
         Some(retry())
     } else {
@@ -81,11 +86,17 @@ pub(crate) fn run(args: &TestArgs) -> anyhow::Result<Outcome> {
     if report.status() == SuiteStatus::Failed
         && let Some(replay) = first_replay(&report)
     {
-        let accept = report.next.replace(NextCommand::new(
-            "to repeat the first failure, with all its output",
-            replay,
-        ));
-        if let Some(accept) = accept.filter(|_| !accepted.has_failed_canary) {
+        let failed = report
+            .tests
+            .iter()
+            .filter(|it| it.status() == TestStatus::Failed);
+        let has_several = failed.count() > 1;
+        let purpose = match has_several {
+            true => "to repeat the first failure, with all its output and steps",
+            false => "to repeat it with all its output and steps",
+        };
+        let accept = report.next.replace(NextCommand::new(purpose, replay));
+        if let Some(accept) = accept.filter(|_| has_several && !accepted.has_failed_canary) {
             report
                 .notes
                 .push(format!("{}: {}", accept.purpose, accept.command));
@@ -147,10 +158,14 @@ fn search(
 
     let mut failures = Failures::new(built, &request.build, false);
     let mut on_event = |event: ExploreEvent<'_>| match event {
-        ExploreEvent::Started { .. } => {}
+        ExploreEvent::Started { name } => printer.still_running(selection.label(&name), 0, 0),
         ExploreEvent::Progress {
-            name, elapsed_ms, ..
-        } => printer.still_running(selection.label(&name), elapsed_ms),
+            name,
+            executions,
+            elapsed_ms,
+        } => printer.still_running(selection.label(&name), executions, elapsed_ms),
+        ExploreEvent::Paused { .. } if is_interrupted() => {}
+        ExploreEvent::Paused { name } => printer.paused(selection.label(&name)),
         ExploreEvent::Finished(result) => {
             failures.post_process(&mut result.run);
             let found = selection.find(&result.run.name);
@@ -158,6 +173,7 @@ fn search(
                 label: selection.label(&result.run.name).to_owned(),
                 is_accepted: accepted.accepts(result),
                 replay: found.and_then(|test| request.replay_command(test, &result.run)),
+                replay_by_name: None,
                 result: result.clone(),
             };
             printer.ended(&test);
@@ -183,8 +199,30 @@ fn search(
         .tests
         .sort_by(|a, b| a.result.run.id.cmp(&b.result.run.id));
     report.is_interrupted = is_interrupted();
+    report.stopped = std::mem::take(&mut printer.running).into_iter().collect();
+    note_limits_of_a_pass(request, built, &mut report);
     report.elapsed_ms = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
     Ok(report)
+}
+
+/// Keeps the notes that say what a pass is worth only where they help.
+fn note_limits_of_a_pass(request: &Request, built: &Built, report: &mut ExploreReport) {
+    let is_told = |test: &ExploredTest| {
+        test.status() == TestStatus::Failed && !test.result.run.assumes_order()
+    };
+    if report.status() == SuiteStatus::Failed
+        && report.tests.iter().all(is_told)
+        && !request.style.verbose
+    {
+        report.notes.retain(|note| !built.notes.contains(note));
+    }
+    if report.status() != SuiteStatus::Failed
+        && request.build.targets.is_empty()
+        && built.workspace.may_have_doctests()
+    {
+        let note = "doctests are left out; `cargo test --doc` runs them";
+        report.notes.push(note.to_owned());
+    }
 }
 
 /// Returns the tests whose assertions count after a fault.
@@ -216,9 +254,6 @@ fn tolerating_tests(
 /// Returns the ways in which the run does less than `cargo test` would.
 fn notes(request: &Request, built: &Built) -> Vec<String> {
     let mut notes = built.notes.clone();
-    if request.build.targets.is_empty() && built.workspace.may_have_doctests() {
-        notes.push("doctests are left out; `cargo test --doc` runs them".to_owned());
-    }
     if request.libtest.nocapture {
         notes.push(
             "output stays captured, because each test runs many times; a replay shows all of it"
@@ -228,12 +263,31 @@ fn notes(request: &Request, built: &Built) -> Vec<String> {
     notes
 }
 
+/// Adds the short command of each failure whose name now leads to its schedule.
+fn offer_names(request: &Request, selection: &Selection<'_>, report: &mut ExploreReport) {
+    let saved = regressions::saved(&request.workspace.root).unwrap_or_default();
+    for test in &mut report.tests {
+        let run = &test.result.run;
+        let leads_here = |name: &&String| {
+            !Path::new(name).is_file()
+                && !name.contains('=')
+                && regressions::token_of(&saved, name).ok() == run.replay_token()
+        };
+        if run.failure.is_some()
+            && let Some(found) = selection.find(&run.name)
+            && let Some(name) = [&test.label, &run.name].into_iter().find(leads_here)
+        {
+            test.replay_by_name = Some(request.replay_with(found, name));
+        }
+    }
+}
+
 fn first_replay(report: &ExploreReport) -> Option<String> {
     let mut failed = report
         .tests
         .iter()
         .filter(|test| test.status() == TestStatus::Failed);
-    failed.find_map(|test| test.replay.clone())
+    failed.find_map(|test| test.replay_by_name.clone().or(test.replay.clone()))
 }
 
 fn next_command(request: &Request, report: &ExploreReport) -> Option<NextCommand> {

@@ -33,6 +33,7 @@ mod replay;
 mod run;
 mod second_pass;
 mod setup;
+mod status_line;
 mod why;
 
 use std::process::ExitCode;

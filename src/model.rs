@@ -14,7 +14,7 @@ use interlock_model_runner::{
     matching, suites, watches_memory,
 };
 use interlock_reports::internal::{
-    model_github, model_json, model_junit, model_markdown, model_text,
+    model_github, model_html, model_json, model_junit, model_markdown, model_text,
 };
 use interlock_reports::{Heading, ModelTextStyle};
 use interlock_source::LoadOptions;
@@ -56,14 +56,16 @@ pub(crate) type FindModels<'a> =
 pub(crate) enum Format {
     Human,
     Github,
+    Html,
     Json,
     Junit,
     Markdown,
 }
 
-pub(crate) const FORMATS: [(&str, Format); 5] = [
+pub(crate) const FORMATS: [(&str, Format); 6] = [
     ("human", Format::Human),
     ("github", Format::Github),
+    ("html", Format::Html),
     ("json", Format::Json),
     ("junit", Format::Junit),
     ("markdown", Format::Markdown),
@@ -549,6 +551,7 @@ fn write(
                     Err(_) => Some(file.to_owned()),
                 })
             }
+            Format::Html => model_html(report, heading),
             Format::Junit => model_junit(report),
             Format::Markdown => model_markdown(report, heading),
         };

@@ -1,14 +1,11 @@
 //! Post-processes a failed model as soon as its process exits. It looks up the names of the locks
 //! involved, and writes output that is too long to print to files.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use interlock_model_runner::ModelKind;
-use interlock_model_runner::internal::{
-    Annotator, AnnotatorOptions, Failure, ModelRun, Note, StaticFacts, StepRow,
-};
-use interlock_reports::internal::{STEPS_SHOWN, model_steps_text, visible_line};
+use interlock_model_runner::internal::{Annotator, AnnotatorOptions, ModelRun, StaticFacts};
+use interlock_reports::internal::{model_steps_text, visible_line};
 use interlock_source::LoadOptions;
 
 use crate::args::ModelBuildArgs;
@@ -19,8 +16,6 @@ use crate::output::write_file;
 const TOKEN_CHARACTERS_MAX: usize = 160;
 /// The same for `test --explore`. Its failures are often read in the log of a CI job whose files are gone.
 const EXPLORED_TOKEN_CHARACTERS_MAX: usize = 4_000;
-/// The number of characters that are quoted of a line of source.
-const QUOTED_CHARACTERS_MAX: usize = 100;
 
 /// The post-processor for the failures of a run.
 pub(crate) struct Failures<'a> {
@@ -84,10 +79,14 @@ impl<'a> Failures<'a> {
                 if let Some(facts) = self.overlay_facts {
                     facts.add_lints(failure);
                 }
-                run.notes.extend(quoted_source(failure, &self.root));
             }
         } else if self.with_twins || !run.is_fine() {
             self.annotator.annotate(run);
+        }
+        if (self.with_twins || !run.is_fine())
+            && let Some(failure) = &mut run.failure
+        {
+            failure.add_story(&self.root);
         }
         if let Err(error) = keep_long_token(run, &self.folder, self.token_characters_max)
             .and_then(|()| keep_long_table(run, &self.folder))
@@ -95,35 +94,6 @@ impl<'a> Failures<'a> {
             self.error.get_or_insert(error);
         }
     }
-}
-
-/// Returns a note with the source of the steps that are shown. Atomics and channels have no other names.
-fn quoted_source(failure: &Failure, root: &Path) -> Option<Note> {
-    let mut files: BTreeMap<&str, BTreeSet<u32>> = BTreeMap::new();
-    for row in failure.step_rows(STEPS_SHOWN) {
-        if let StepRow::Step(step) = row
-            && let Some(file) = &step.file
-        {
-            files.entry(file).or_default().extend(step.line);
-        }
-    }
-    let mut quotes = String::new();
-    for (file, numbers) in files {
-        let text = std::fs::read_to_string(root.join(file)).unwrap_or_default();
-        let lines = Vec::from_iter(text.lines().map(str::trim));
-        for number in numbers {
-            // A call in a chain is quoted from the chain's start.
-            let above = lines.get(..number as usize).unwrap_or_default();
-            let above =
-                Vec::from_iter(above.iter().copied().filter(|line| !line.starts_with("//")));
-            if let Some(start) = above.iter().rposition(|line| !line.starts_with('.')) {
-                let quote =
-                    String::from_iter(above[start..].concat().chars().take(QUOTED_CHARACTERS_MAX));
-                quotes += &format!("\n  {file}:{number}  {quote}");
-            }
-        }
-    }
-    (!quotes.is_empty()).then(|| Note::about("source", format!("the source of the steps:{quotes}")))
 }
 
 /// Writes a long or unprintable replay token to a file, whose name is then printed instead.

@@ -5,14 +5,14 @@
 //! accurate.
 
 use std::collections::BTreeMap;
-use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
 
 use interlock_model_runner::ModelKind;
 use interlock_model_runner::internal::{ModelRun, RunEvent};
 use interlock_reports::internal::model_result;
 
-use crate::output::{print_stderr, progress, width};
+use crate::output::{print_stderr, progress};
+use crate::status_line::StatusLine;
 
 /// The interval between progress lines for a running model when stderr is not a terminal.
 const PRINT_INTERVAL: Duration = Duration::from_secs(10);
@@ -20,7 +20,7 @@ const PRINT_INTERVAL: Duration = Duration::from_secs(10);
 /// The progress display for the running models.
 pub(crate) struct ModelProgress {
     quiet: bool,
-    is_terminal: bool,
+    status: StatusLine,
     budget: Duration,
     /// The running models, each with its latest progress text and the time when progress was last
     /// printed.
@@ -33,11 +33,9 @@ pub(crate) struct ModelProgress {
 
 impl ModelProgress {
     pub(crate) fn new(quiet: bool, budget: Duration) -> ModelProgress {
-        let is_terminal =
-            !quiet && std::env::var_os("CI").is_none() && std::io::stderr().is_terminal();
         ModelProgress {
             quiet,
-            is_terminal,
+            status: StatusLine::new(quiet),
             budget,
             running: BTreeMap::new(),
             n_sharing: None,
@@ -72,6 +70,7 @@ impl ModelProgress {
                 let words = self.words(&name, bound, executions, elapsed_ms);
                 self.say(name, words);
             }
+            RunEvent::Paused { name } => _ = self.running.remove(&name),
             RunEvent::Finished(run) => self.finish(run),
         }
         self.draw();
@@ -92,7 +91,7 @@ impl ModelProgress {
             .running
             .get(&name)
             .map_or_else(Instant::now, |(_, at)| *at);
-        let is_due = !self.is_terminal && said_at.elapsed() >= PRINT_INTERVAL;
+        let is_due = !self.status.is_shown && said_at.elapsed() >= PRINT_INTERVAL;
         if is_due {
             progress(self.quiet, &words);
         }
@@ -127,27 +126,12 @@ impl ModelProgress {
 
     /// Draws one status line for all running models, overwriting the previous one.
     fn draw(&self) {
-        if self.is_terminal {
-            let words: Vec<&str> = self
-                .running
-                .values()
-                .map(|(words, _)| words.as_str())
-                .collect();
-            let line: String = words
-                .join(" · ")
-                .chars()
-                .take(width().saturating_sub(1))
-                .collect();
-            let mut stderr = std::io::stderr().lock();
-            // There is nowhere left to report a failure of stderr.
-            let _ = write!(stderr, "\r\x1b[K{line}").and_then(|()| stderr.flush());
-        }
+        let words = Vec::from_iter(self.running.values().map(|(words, _)| words.as_str()));
+        self.status.show(&words.join(" · "));
     }
 
     pub(crate) fn clear(&self) {
-        if self.is_terminal {
-            let _ = write!(std::io::stderr().lock(), "\r\x1b[K");
-        }
+        self.status.clear();
     }
 }
 

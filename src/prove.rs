@@ -411,6 +411,7 @@ impl Attempt<'_> {
             match self.hang_of(run) {
                 Ok(mut failure) => {
                     StaticFacts::new(self.workspace, &[]).add_classes(&mut failure);
+                    report.story = failure.story.take();
                     report.proof = Some((name, failure.into()));
                     return;
                 }

@@ -10,6 +10,7 @@ mod test_runs;
 
 use std::collections::BTreeMap;
 
+use interlock_model_runner::internal::story::Story;
 use serde::Deserialize;
 
 use crate::outcome::Status;
@@ -45,6 +46,8 @@ pub struct Execution {
     pub failure: Option<String>,
     /// The waits that never end in a model's failing schedule, one sentence each.
     pub stuck: Vec<String>,
+    /// The story of an explored test's failure. A record does not keep it.
+    pub story: Option<Story>,
     /// The command that runs it again.
     pub command: String,
     /// The argument of `cargo interlock model replay` that repeats the failing schedule.

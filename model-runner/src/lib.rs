@@ -98,6 +98,15 @@ pub mod internal {
     pub use crate::suite::cargo_flags::CargoFlags;
     pub use crate::suite::platform::SCHEDULED_PLATFORMS;
     pub use crate::suite::target_filter::{TargetFilter, TargetKind};
+    pub use interlock_waits::internal::Mode as LockMode;
+
+    /// The story of a failure.
+    pub mod story {
+        pub use crate::protocol::story::{
+            Action, Actor, ActorKind, Awaited, Fate, IoVerb, Object, Peer, Quote, Race, Site, Step,
+            Story, Stuck,
+        };
+    }
 }
 
 /// Returns `true` if the memory of a model's process can be monitored on this system.

@@ -14,6 +14,7 @@ mod model;
 mod page;
 #[cfg(test)]
 mod sample;
+mod story;
 mod text;
 
 pub use audit::draft::audit_draft_tests;
@@ -90,8 +91,8 @@ pub mod internal {
     pub use crate::model::markdown::model_markdown;
     pub use crate::model::result::model_result;
     pub use crate::model::text::{model_steps_text, model_text};
-    pub use crate::model::words::STEPS_SHOWN;
     pub use crate::page::html;
+    pub use crate::page::story::{explore_html, model_html};
     pub use crate::text::next_command::NextCommand;
     pub use crate::text::plural::counted;
     pub use crate::text::visible::{visible_line, without_commands};

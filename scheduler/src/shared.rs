@@ -205,6 +205,10 @@ pub(crate) struct Plan {
     /// The number of first decisions that the sampler leaves alone, and a further seed for it.
     pub(crate) n_fixed: u64,
     pub(crate) variant: u64,
+    /// The thread that runs first after those decisions, and first again if it has had to wait.
+    pub(crate) first_free: Option<u16>,
+    /// `true` if the other threads come to rest after the test's function has returned.
+    pub(crate) lingers: bool,
     /// The number of the decision around which events are recorded too.
     pub(crate) focus: u64,
     pub(crate) n_given: usize,
@@ -252,6 +256,8 @@ pub(crate) enum Recording {
     Records,
     /// The execution writes the [`Trace`] of a hang instead.
     Traces,
+    /// The same, with every turn, operation and access.
+    Details,
     /// Every event is recorded, and read while the execution runs.
     Streams,
 }
@@ -315,6 +321,25 @@ pub(crate) enum Strategy {
     Extreme,
     /// Threads are passed over at some call sites (`execution/stalls.rs`).
     Stalls,
+    /// The thread that is first in a fixed order (`execution/ranks.rs`).
+    Ranked(Ranking),
+}
+
+/// A fixed order of threads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum Ranking {
+    /// The thread that was started last comes first.
+    Newest,
+    /// The order in which the threads were started.
+    TestFirst,
+    /// The same, but for the test's own thread.
+    TestLast,
+    /// Like `TestLast`, but the thread that ran before the first free choice comes last.
+    Others,
+    Shuffled,
+    /// Each poll of a task runs to its end, in the order of the wake-ups, as on a single thread.
+    Serial,
 }
 
 /// The call sites at which [`Strategy::Stalls`] passes threads over.
@@ -376,6 +401,7 @@ pub(crate) struct Outcome {
     /// The number of steps at which more than one thread could run.
     pub(crate) n_choices: u64,
     pub(crate) n_preemptions: u32,
+    pub(crate) n_panics: u32,
     pub(crate) n_decisions: usize,
     /// The number of given deviations that were applied.
     pub(crate) n_applied: usize,

@@ -25,6 +25,8 @@ pub(crate) struct Symbols {
     of_std: Vec<usize>,
     /// The addresses of the functions that make bounded channels.
     constructors: Vec<Range<usize>>,
+    /// The addresses of the functions called `main` that count as general code.
+    hidden_mains: Vec<Range<usize>>,
 }
 
 /// The functions of the test binary.
@@ -82,13 +84,16 @@ impl Functions {
 
     /// Returns the name of the function that contains `address`.
     pub(crate) fn name_at(&self, address: usize) -> Option<Name> {
+        self.symbol_at(address).map(Name::parse)
+    }
+
+    /// Returns that name as it was demangled, with its generic arguments.
+    pub(crate) fn symbol_at(&self, address: usize) -> Option<&str> {
         let after = self
             .all
             .partition_point(|(range, _)| range.start <= address);
         let (range, name) = self.all.get(after.checked_sub(1)?)?;
-        range
-            .contains(&address)
-            .then(|| Name::parse(&self.text[name.clone()]))
+        range.contains(&address).then(|| &self.text[name.clone()])
     }
 }
 
@@ -112,6 +117,7 @@ impl Symbols {
             distinct: vec![Class::default()],
             of_std: Vec::new(),
             constructors: Vec::new(),
+            hidden_mains: Vec::new(),
         };
 
         let test = test.replace("r#", "");
@@ -161,6 +167,7 @@ impl Symbols {
             for range in &mains {
                 symbols.set(range, 0);
             }
+            symbols.hidden_mains = mains;
         }
         Ok((symbols, patchable))
     }
@@ -188,6 +195,11 @@ impl Symbols {
     pub(crate) fn constructor_at(&self, address: usize) -> Option<usize> {
         let mut functions = self.constructors.iter();
         Some(functions.find(|range| range.contains(&address))?.start)
+    }
+
+    /// Returns `true` for an address in the harness's `main`, or in the program's, which has its name.
+    pub(crate) fn is_in_hidden_main(&self, address: usize) -> bool {
+        self.hidden_mains.iter().any(|main| main.contains(&address))
     }
 
     /// Returns the address after the last byte of code.

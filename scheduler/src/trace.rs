@@ -1,18 +1,22 @@
-//! The trace of a hang: the shared memory in which one replay logs who used and awaited what.
+//! The trace of a failure: the shared memory in which one replay logs who used and awaited what.
 //!
 //! The replay must not allocate for it. The scheduler shares the heap with the test, whose behaviour
 //! may depend on addresses. All zero bytes are a valid value of each type.
 
 use std::ops::Range;
 
+use crate::random::mix;
 use crate::shared::Actor;
 use crate::trace_roles::Use;
 use crate::waits::internal::Mode;
 
 /// The number of entries of a trace.
-pub(crate) const ENTRIES_MAX: usize = 1 << 19;
-/// The number of nested calls that an entry keeps.
-const CALLS_MAX: usize = 10;
+pub(crate) const ENTRIES_MAX: usize = 1 << 20;
+/// The number of nested calls that an entry keeps, and the same in a trace with details.
+pub(crate) const N_INNER_CALLS: usize = 10;
+const CALLS_MAX: usize = 30;
+/// The number of bytes that are kept of the end of a file's name.
+const NAME_BYTES_MAX: usize = 31;
 /// The number of allocations that are known at a time. The wait for a further one has no peers.
 const BLOCKS_MAX: usize = 1 << 14;
 
@@ -30,6 +34,35 @@ pub(crate) struct Trace {
     entries: [Entry; ENTRIES_MAX],
     /// The allocations, sorted by address. No two overlap.
     blocks: [Block; BLOCKS_MAX],
+    /// Only a trace with details has these two.
+    pub(crate) turns: Log<Turn>,
+    pub(crate) accesses: Log<Access>,
+}
+
+/// A list that counts the items for which it has no room.
+pub(crate) struct Log<T> {
+    n_items: usize,
+    items: [T; 2 * ENTRIES_MAX],
+}
+
+/// The beginning of a thread's turn, with the numbers of decisions, entries and accesses so far.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Turn {
+    pub(crate) thread: usize,
+    pub(crate) n_decided: u64,
+    pub(crate) n_entries: usize,
+    pub(crate) n_accesses: usize,
+}
+
+/// An access to an atomic or a futex.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Access {
+    /// The entry that began its operation.
+    pub(crate) operation: u32,
+    pub(crate) object: Object,
+    pub(crate) writes: bool,
+    pub(crate) before: u64,
+    pub(crate) after: u64,
 }
 
 /// Something that a thread or task did.
@@ -81,6 +114,61 @@ pub(crate) enum EntryKind {
     Panic,
     Cancel,
     End,
+    Detail(Detail),
+}
+
+/// An entry that only the story of a failure needs. A callee is an address within its function.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Detail {
+    Operation {
+        callee: usize,
+    },
+    Resume,
+    /// The wait that follows is only a future of the code under test that keeps its waker.
+    KeepWaker {
+        callee: usize,
+    },
+    TimeOut,
+    /// An executor has got `Pending`, after this poll of a future.
+    Suspend {
+        callee: usize,
+    },
+    /// The spawn of the task with this header.
+    SpawnTask(Object),
+    /// The poll of the task whose header has this address, or the start of a blocking one.
+    Poll(usize),
+    EndBlockingTask,
+    /// The return of this thread's `join`.
+    Joined(usize),
+    Delay {
+        ns: u64,
+    },
+    /// The fault with this index among the strikes.
+    Fault(usize),
+    Io(Io),
+}
+
+/// A system call on a file, or on a pipe or socket, which has no name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Io {
+    pub(crate) verb: IoVerb,
+    /// A hash of the file's path.
+    pub(crate) identity: u64,
+    /// The end of the file's name, padded with null bytes.
+    name: [u8; NAME_BYTES_MAX],
+}
+
+/// The effect of an [`Io`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum IoVerb {
+    Inspect,
+    Open,
+    Read,
+    OpenToWrite,
+    Create,
+    Write,
+    Replace,
+    Remove,
 }
 
 /// The thing that a thread or task waits for.
@@ -120,11 +208,63 @@ struct Block {
     origin: Origin,
 }
 
+impl Object {
+    /// Returns the object that is known only by its address, as a lock is.
+    pub(crate) fn at(address: usize) -> Object {
+        Object {
+            address,
+            made: None,
+        }
+    }
+}
+
+impl Io {
+    pub(crate) fn new(verb: IoVerb, path: &[u8]) -> Io {
+        let whole = path.rsplit(|byte| *byte == b'/').next().unwrap_or(path);
+        let end = &whole[whole.len().saturating_sub(NAME_BYTES_MAX)..];
+        let mut name = [0; NAME_BYTES_MAX];
+        name[..end.len()].copy_from_slice(end);
+        if end.len() < whole.len() {
+            name[..2].copy_from_slice(b"..");
+        }
+        Io {
+            verb,
+            identity: path.iter().fold(0, |hash, byte| mix(hash, (*byte).into())),
+            name,
+        }
+    }
+
+    pub(crate) fn file_name(&self) -> Option<String> {
+        let name = String::from_utf8_lossy(&self.name);
+        (self.name[0] != 0).then(|| name.trim_end_matches('\0').to_owned())
+    }
+}
+
+impl<T> Log<T> {
+    pub(crate) fn push(&mut self, item: T) {
+        if let Some(slot) = self.items.get_mut(self.n_items) {
+            *slot = item;
+        }
+        self.n_items += 1;
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.n_items
+    }
+
+    /// Returns the items, or `None` if some found no room.
+    pub(crate) fn all(&self) -> Option<&[T]> {
+        self.items.get(..self.n_items)
+    }
+}
+
 impl Trace {
     pub(crate) fn begin(&mut self, start_of_code: usize) {
         self.start_of_code = start_of_code;
         self.n_entries = 0;
         self.n_blocks = 0;
+        self.turns.n_items = 0;
+        self.accesses.n_items = 0;
     }
 
     /// Returns the entries, or `None` if some found no room.

@@ -37,6 +37,11 @@ pub(crate) enum TraceRole {
     /// A future must keep its waker before it returns `Pending`:
     /// <https://doc.rust-lang.org/std/future/trait.Future.html#tymethod.poll>.
     KeepsWaker,
+    Wakes,
+    /// A method of an atomic that calls a closure between its accesses.
+    UpdatesAtomic,
+    /// The runtime of panics, whose crates look like the user's.
+    Unwinds,
     /// The operator `?` passes on an `Err`.
     PassesError,
     Error(ErrorRole),
@@ -77,6 +82,9 @@ impl Name {
         let library = self.path.split("::").next().unwrap_or_default();
         match (library, self.parent(), self.function()) {
             ("core", "Waker", "clone" | "clone_from" | "will_wake") => TraceRole::KeepsWaker,
+            ("core", "Waker", "wake" | "wake_by_ref") => TraceRole::Wakes,
+            ("core", _, "fetch_update" | "try_update") => TraceRole::UpdatesAtomic,
+            ("__rustc" | "panic_unwind", ..) => TraceRole::Unwinds,
             ("core", "Result" | "Poll", "from_residual") => TraceRole::PassesError,
             ("alloc", "Arc", "new" | "default") | ("tokio", _, "new_task") => TraceRole::Allocates,
             ("tokio", _, "cancel_task") => TraceRole::CancelsTask,

@@ -73,8 +73,9 @@ pub(crate) struct ExploreArgs {
     /// Accept the tests that fail or are not explored today, so that only new ones fail the command
     #[arg(long)]
     pub(crate) accept: bool,
-    /// Run the one execution of a failure's token, or of a file that contains it, with all its output
-    #[arg(long, value_name = "TOKEN", conflicts_with_all = ["accept", "shard", "seed", "executions", "steps"])]
+    /// Repeat a failure with all its output and steps: give its test's name, its token, or a file
+    /// that contains the token
+    #[arg(long, value_name = "NAME|TOKEN", conflicts_with_all = ["accept", "shard", "seed", "executions", "steps"])]
     pub(crate) replay: Option<String>,
     /// With --replay: start the execution under gdb
     #[arg(long, requires = "replay")]

@@ -41,7 +41,7 @@ pub(crate) struct RunArgs {
     /// Add to the records in this directory, instead of replacing the latest run
     #[arg(long, value_name = "DIR")]
     pub(crate) record: Option<PathBuf>,
-    /// A format of `check`, or for `test --explore` human, json, junit, markdown or github;
+    /// A format of `check`, or for `test --explore` human, html, json, junit, markdown or github;
     /// `FORMAT=PATH` writes to a file; may be repeated
     #[arg(long, value_name = "FORMAT[=PATH]")]
     pub(crate) format: Vec<String>,

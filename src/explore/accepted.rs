@@ -273,6 +273,7 @@ mod tests {
                 label: String::new(),
                 is_accepted: true,
                 replay: None,
+                replay_by_name: None,
             };
             let mut report = ExploreReport {
                 tests: vec![test],

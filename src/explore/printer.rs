@@ -1,11 +1,12 @@
 //! Prints a line for each test as it ends, and writes the documents after the last.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use interlock_reports::internal::{
-    ExploreReport, ExploreStyle, ExploredTest, explore_end, explore_github, explore_json,
-    explore_junit, explore_line, explore_markdown, explore_start, explore_text, visible_line,
+    ExploreReport, ExploreStyle, ExploredTest, explore_end, explore_github, explore_html,
+    explore_json, explore_junit, explore_line, explore_markdown, explore_start, explore_text,
+    visible_line,
 };
 
 use super::request::Request;
@@ -14,6 +15,7 @@ use crate::exit_code::UsageError;
 use crate::git::path_in_repository;
 use crate::model::{FORMATS, Format};
 use crate::output::{print, print_stderr_lines};
+use crate::status_line::StatusLine;
 
 /// The time after which a running test is named, as libtest does.
 const SLOW_S: u64 = 60;
@@ -27,6 +29,11 @@ pub(super) struct Printer {
     root: PathBuf,
     style: ExploreStyle,
     slow_tests: BTreeSet<String>,
+    status: StatusLine,
+    /// The tests that have started and have no result yet, each with its executions so far.
+    pub(super) running: BTreeMap<String, u64>,
+    n_tests: usize,
+    n_ended: usize,
     /// The first failure to print.
     error: Option<anyhow::Error>,
 }
@@ -49,27 +56,58 @@ impl Printer {
                 ..request.style
             },
             slow_tests: BTreeSet::new(),
+            status: StatusLine::new(request.style.terse),
+            running: BTreeMap::new(),
+            n_tests: 0,
+            n_ended: 0,
             error: None,
         })
     }
 
     pub(super) fn start(&mut self, report: &ExploreReport, n_tests: usize) {
+        self.n_tests = n_tests;
         self.show(&explore_start(report, n_tests));
     }
 
-    pub(super) fn still_running(&mut self, label: &str, elapsed_ms: u64) {
+    pub(super) fn still_running(&mut self, label: &str, n_executions: u64, elapsed_ms: u64) {
+        self.running.insert(label.to_owned(), n_executions);
         if elapsed_ms > SLOW_S * 1000 && self.slow_tests.insert(label.to_owned()) {
             let label = visible_line(label);
             self.show(&format!(
                 "test {label} has been running for over {SLOW_S} seconds\n"
             ));
         }
+        self.show_status();
     }
 
     pub(super) fn ended(&mut self, test: &ExploredTest) {
         if !test.is_interrupted() {
             self.show(&explore_line(test, self.style));
+            self.running.remove(&test.label);
+            self.n_ended += 1;
+            self.show_status();
         }
+    }
+
+    /// Takes a test off the status line while its failure waits to be confirmed.
+    pub(super) fn paused(&mut self, label: &str) {
+        self.running.remove(label);
+        self.show_status();
+    }
+
+    fn show_status(&self) {
+        let running = self.running.iter();
+        let running =
+            Vec::from_iter(running.map(|(label, n)| format!("{label} (execution {})", n + 1)));
+        // Cargo may print between the searches.
+        if running.is_empty() {
+            return self.status.clear();
+        }
+        let (n_ended, n_tests) = (self.n_ended, self.n_tests);
+        self.status.show(&format!(
+            "{n_ended} of {n_tests} done; exploring {}",
+            running.join(", ")
+        ));
     }
 
     /// Prints the end of the text, and writes every document that can be written.
@@ -86,6 +124,7 @@ impl Printer {
                 Format::Github => {
                     explore_github(report, &|file| path_in_repository(&self.root, file))
                 }
+                Format::Html => explore_html(report, version),
                 Format::Json => explore_json(report, version),
                 Format::Junit => explore_junit(report),
                 Format::Markdown => explore_markdown(report, version),
@@ -98,6 +137,7 @@ impl Printer {
     }
 
     fn show(&mut self, text: &str) {
+        self.status.clear();
         if self.uses_stdout {
             if let Err(error) = print(text) {
                 self.error.get_or_insert(error);

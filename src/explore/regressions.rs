@@ -11,6 +11,8 @@ use interlock_reports::internal::{ExploreReport, counted};
 
 use super::gone::GoneTests;
 use super::test_table::{TableFile, TestTable};
+use crate::config::suggestion;
+use crate::exit_code::UsageError;
 use crate::output::print_stderr;
 
 const FILE: &str = "interlock-regressions.toml";
@@ -37,10 +39,7 @@ pub(super) struct Regressions {
 impl Regressions {
     /// Reads the file in a workspace's root.
     pub(super) fn read(root: &Path) -> Regressions {
-        let file = TableFile {
-            path: root.join(FILE),
-            header: HEADER,
-        };
+        let file = file_in(root);
         let tests = file.read();
         if let Err(error) = &tests {
             print_stderr(&format!(
@@ -122,6 +121,49 @@ impl Regressions {
     }
 }
 
+/// Returns the schedules that are saved in a workspace now.
+pub(super) fn saved(root: &Path) -> anyhow::Result<TestTable<String>> {
+    file_in(root).read()
+}
+
+/// Returns the newest token of the one test whose full name is `name`, or ends with that path.
+pub(super) fn token_of(saved: &TestTable<String>, name: &str) -> Result<String, UsageError> {
+    let ending = format!("::{name}");
+    let newest = saved
+        .iter()
+        .filter_map(|(test, all)| Some((test.as_str(), all.first()?)));
+    let found = Vec::from_iter(newest.filter(|(test, _)| *test == name || test.ends_with(&ending)));
+    let problem = match found[..] {
+        [(test, token)] => return Ok(format!("{test}={token}")),
+        [] => {
+            let paths = Vec::from_iter(
+                saved
+                    .keys()
+                    .filter_map(|test| Some(test.split_once("::")?.1)),
+            );
+            format!(
+                "`{name}` is not a replay token, and {FILE} has no failure of such a test{}",
+                suggestion(name, &paths)
+            )
+        }
+        _ => {
+            let tests = Vec::from_iter(found.iter().map(|(test, _)| *test));
+            format!(
+                "`{name}` means several tests; give one of {}",
+                tests.join(", ")
+            )
+        }
+    };
+    Err(UsageError(problem))
+}
+
+fn file_in(root: &Path) -> TableFile {
+    TableFile {
+        path: root.join(FILE),
+        header: HEADER,
+    }
+}
+
 /// Returns `true` if a token fits the limit, also as a JSON string.
 fn is_usable(token: &str) -> bool {
     let bytes_max = if has_faults(token) {
@@ -158,6 +200,19 @@ fn keep_newest(tokens: &mut Vec<String>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_name_stands_for_the_newest_token_of_its_only_test() {
+        let tokens = ["new", "old"].map(str::to_owned).to_vec();
+        let tests = ["a/lib::queue::drains", "b/lib::pool::drains"];
+        let saved = TestTable::from_iter(tests.map(|test| (test.to_owned(), tokens.clone())));
+        let answer = |name| token_of(&saved, name).unwrap_or_else(|error| error.0);
+
+        assert_eq!(answer("pool::drains"), "b/lib::pool::drains=new");
+        assert_eq!(answer(tests[0]), "a/lib::queue::drains=new");
+        assert!(answer("drains").ends_with(&tests.join(", ")));
+        assert!(answer("rains").contains("has no failure of such a test"));
+    }
 
     #[test]
     fn the_newest_schedules_are_kept_once() {

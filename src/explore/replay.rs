@@ -1,14 +1,26 @@
 //! `test --explore --replay`: runs the one execution of a failure again.
 
+use std::path::Path;
+
+use interlock_model_runner::ReplayToken;
 use interlock_model_runner::internal::{Replayed, TestResult, Verdict, has_faults};
 use interlock_reports::internal::{ExploreReport, ExploredTest, NextCommand, SuiteStatus};
 
 use super::printer::Printer;
+use super::regressions;
 use super::request::Request;
 use crate::exit_code::{Outcome, UsageError};
 use crate::replay::{Replay, ReplayRequest};
 
-pub(super) fn run(request: &Request, token: &str) -> anyhow::Result<Outcome> {
+pub(super) fn run(request: &Request, argument: &str) -> anyhow::Result<Outcome> {
+    let is_token = argument.contains('=')
+        || argument.starts_with("is1:")
+        || ReplayToken::parse(argument).is_some();
+    let token = &if is_token || Path::new(argument).is_file() {
+        argument.to_owned()
+    } else {
+        regressions::token_of(&regressions::saved(&request.workspace.root)?, argument)?
+    };
     let mut printer = Printer::new(request)?;
     let replay = Replay::prepare(ReplayRequest {
         token,
@@ -42,6 +54,7 @@ pub(super) fn run(request: &Request, token: &str) -> anyhow::Result<Outcome> {
     report.tests.push(ExploredTest {
         label: replay.test.id.path.clone(),
         is_accepted: false,
+        replay_by_name: None,
         replay: request.replay_command(&replay.test, &run),
         result: TestResult::of_replay(run, options.budget),
     });

@@ -187,11 +187,12 @@ impl Request {
 
     /// Returns the command that replays the failure of `run`, if it has a token.
     pub(super) fn replay_command(&self, test: &FoundModel, run: &ModelRun) -> Option<String> {
-        let token = shell_word(&run.replay_argument()?);
-        Some(format!(
-            "{} --replay {token}",
-            self.target_command(test, false)
-        ))
+        Some(self.replay_with(test, &run.replay_argument()?))
+    }
+
+    pub(super) fn replay_with(&self, test: &FoundModel, argument: &str) -> String {
+        let start = self.target_command(test, false);
+        format!("{start} --replay {}", shell_word(argument))
     }
 
     /// Returns the start of a command that builds no more than `test` needs. It keeps the options

@@ -1,6 +1,7 @@
 //! The places in the steps of a run.
 
 use interlock_lints::{StuckTask, TaskAt};
+use interlock_model_runner::internal::story::Story;
 use interlock_model_runner::internal::{Failure, FailureKind, FailureStep, ModelRun, StepKind};
 
 /// The name that stands in place of a file for the lines of a test.
@@ -46,6 +47,15 @@ fn stuck_task(step: &FailureStep) -> Option<StuckTask> {
 /// Attributes the lines of `file` that follow its first `n_lines` to the test.
 pub(super) fn move_lines(run: &mut ModelRun, (file, n_lines): (&str, usize)) {
     let n_lines = u32::try_from(n_lines).unwrap_or(u32::MAX);
+    let story = run.failure.as_mut().and_then(|it| it.story.as_mut());
+    for site in story.into_iter().flat_map(Story::sites_mut) {
+        if site.file == file && site.line > n_lines {
+            site.file = TEST.to_owned();
+            site.line -= n_lines;
+            // The report prints the whole test.
+            site.quote = None;
+        }
+    }
     for step in run
         .failure
         .iter_mut()

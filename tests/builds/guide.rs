@@ -2,8 +2,7 @@
 //!
 //! A `rust` block is appended to `src/lib.rs`, a `diff` block edits that file, and the commands of a
 //! `console` block run. Other blocks are only shown. In output, a line `..` stands for any lines, and
-//! `..` at the end of a line for its rest. A command that ends in `..` is pasted from earlier
-//! output. A command that is shown without output must succeed.
+//! `..` at the end of a line for its rest. A command that is shown without output must succeed.
 
 use super::harness::{Scratch, root};
 use super::support::recipe::{bash, read};
@@ -13,7 +12,7 @@ const PROFILE: &str = r#"
 cargo() { if [[ $1 == interlock ]]; then cargo-interlock "$@"; else command cargo "$@"; fi; }
 export COLUMNS=100 GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
 export GIT_{AUTHOR,COMMITTER}_{NAME=test,EMAIL=test@example.com}
-unset INTERLOCK_SCALE CARGO_TARGET_DIR RUST_BACKTRACE
+unset CI INTERLOCK_SCALE CARGO_TARGET_DIR RUST_BACKTRACE
 exec 2>&1
 "#;
 
@@ -22,7 +21,6 @@ struct Reader {
     scratch: Scratch,
     folder: String,
     source: String,
-    scrollback: String,
     exit_code: Option<i32>,
 }
 
@@ -32,7 +30,6 @@ impl Reader {
             scratch: Scratch::new(&page.replace('/', "-")),
             folder: ".".to_owned(),
             source: String::new(),
-            scrollback: String::new(),
             exit_code: None,
         };
         for (language, block) in blocks(&read(page)) {
@@ -54,10 +51,7 @@ impl Reader {
     }
 
     fn enter(&mut self, line: &str, shown: &str) {
-        let line = if let Some(start) = line.strip_suffix("..") {
-            let (_, rest) = self.scrollback.rsplit_once(start).unwrap();
-            format!("{start}{}", rest.lines().next().unwrap())
-        } else if line == "echo $?" {
+        let line = if line == "echo $?" {
             format!("echo {}", self.exit_code.unwrap())
         } else {
             line.to_owned()
@@ -79,7 +73,6 @@ impl Reader {
         if let Some((_, folder)) = line.split_once("&& cd ") {
             folder.clone_into(&mut self.folder);
         }
-        self.scrollback += &run.out;
         self.exit_code = Some(run.code);
     }
 }

@@ -73,6 +73,8 @@ mod recorder;
 #[cfg(unix)]
 mod recorder_builds;
 mod recorder_std;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod stories;
 
 #[path = "../support/mod.rs"]
 mod support;

@@ -18,6 +18,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("explore-1.json", 1, "74731eb98d54ca59587ed5ba5dacab7f"),
     ("explore-1.json", 2, "85f62fcd9e3af5c5b1ae11ae0e6baa81"),
     ("explore-1.json", 3, "c2461a855a7c55b625454f451ac8f58e"),
+    ("explore-1.json", 4, "4c37a7ed4fe8cbe6389d834dbf381c02"),
     ("graph-1.json", 1, "b69e9eae6852df8132b2e6846e6a06ed"),
     ("graph-change-1.json", 1, "f2e56ef1f6dffd41cddd4c48951a8ef1"),
     ("held-at-1.json", 1, "01ff21fb04632173ebc55801f3d58a75"),
@@ -27,6 +28,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("model-1.json", 2, "5314d2b3d23971ae7a2f5c2b8992ed43"),
     ("model-1.json", 3, "ae0c155bcfed1530bc2713dbe412ad16"),
     ("model-1.json", 4, "887b8a7e4439a85b5f5d75b3ea302f59"),
+    ("model-1.json", 5, "d43bddcb83b54b5af748c2422a8bdf30"),
 ];
 
 pub(super) const SOURCE: &str = "

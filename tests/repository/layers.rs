@@ -20,7 +20,7 @@ const LAYERS: [(&str, &str); 4] = [
     ),
     (
         "reports",
-        "text model findings explore graph explain page audit compat sample",
+        "text story model findings explore graph explain page audit compat sample",
     ),
 ];
 

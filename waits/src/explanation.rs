@@ -135,7 +135,7 @@ impl<A: Copy + Ord, O: Copy + Ord, S: Copy> WaitGraph<A, O, S> {
     }
 
     /// Returns the peers of a wait, with the likeliest causes first.
-    fn ranked_peers(&self, wait: &Wait<A, O, S>) -> Vec<Peer<A, S>> {
+    pub fn ranked_peers(&self, wait: &Wait<A, O, S>) -> Vec<Peer<A, S>> {
         let mut peers = self.peers(wait);
         peers.sort_by_key(|peer| match peer.status {
             ActorStatus::Ended(Ending::Failed | Ending::Panicked) => 0,

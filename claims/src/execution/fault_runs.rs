@@ -196,7 +196,7 @@ fn search(site: &Site, batch: &[&FaultRequest]) -> Result<Vec<TestResult>, Strin
                 failure.steps.retain(FailureStep::is_stuck);
             }
         }
-        ExploreEvent::Progress { .. } => {}
+        ExploreEvent::Progress { .. } | ExploreEvent::Paused { .. } => {}
     };
     Ok(explore(&tests, &search, &site.run, None, &mut on_event))
 }

@@ -44,7 +44,7 @@ impl Models {
             RunEvent::Finished(run) => run.failure.iter_mut().for_each(|failure| {
                 failure.steps.retain(FailureStep::is_stuck);
             }),
-            RunEvent::Progress { .. } => {}
+            RunEvent::Progress { .. } | RunEvent::Paused { .. } => {}
         };
         let done = match control_mode {
             ControlMode::Run => run_all(&new, &site.run, &mut tell),
@@ -192,6 +192,7 @@ pub(super) fn execution(site: &Site, run: &ModelRun, check: &ModelCheck) -> Exec
         executions: run.counts_executions().then_some(run.executions),
         failure: message.or(cause).map(portable),
         stuck: steps.take(N_STUCK_MAX).map(stuck).collect(),
+        story: run.failure.as_ref().and_then(|it| it.story.clone()),
         command: format!("cargo interlock model run{package}{options} {name}"),
         // A token is of no use without the options of the build.
         replay: run.replay_token().filter(|_| options.is_empty()),

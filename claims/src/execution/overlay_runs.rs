@@ -117,7 +117,7 @@ fn explore(
         RunEvent::Finished(run) => run.failure.iter_mut().for_each(|failure| {
             failure.steps.retain(FailureStep::is_stuck);
         }),
-        RunEvent::Progress { .. } => {}
+        RunEvent::Progress { .. } | RunEvent::Paused { .. } => {}
     };
     Ok(run_without_twins(&models, &site.run, &mut tell).runs)
 }

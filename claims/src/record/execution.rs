@@ -66,6 +66,7 @@ impl Execution {
         internal::Execution {
             check: run.check,
             control: run.control,
+            story: None,
             kind: ExecutionKind::parse(run.kind),
             name: run.name,
             bug: run.bug,

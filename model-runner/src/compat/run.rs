@@ -101,6 +101,7 @@ fn forward(event: run::RunEvent<'_>, on_event: &mut dyn FnMut(RunEvent<'_>)) {
             executions,
             elapsed_ms,
         }),
+        run::RunEvent::Paused { .. } => {}
         run::RunEvent::Finished(run) => {
             // The handler may change the result.
             let mut released = ModelRun::from(std::mem::take(run));

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use crate::protocol::bound::Counted;
 use crate::protocol::faults::Fault;
 use crate::protocol::step::FailureStep;
+use crate::protocol::story::{Story, read_story};
 
 /// The first failure of a model.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
@@ -43,6 +44,9 @@ pub struct Failure {
     pub faults: Vec<Fault>,
     /// The name of the harm that those faults did, such as `died`. It is only passed on.
     pub harm: Option<String>,
+    /// The race or the waits, with the steps that lead there.
+    #[serde(deserialize_with = "read_story")]
+    pub story: Option<Story>,
     /// The test's output, and the account of a hang.
     #[serde(flatten)]
     pub diagnosis: Diagnosis,

@@ -142,6 +142,7 @@ pub(crate) mod old_wording;
 pub(crate) mod replay_token;
 pub(crate) mod shard;
 pub(crate) mod step;
+pub(crate) mod story;
 pub(crate) mod verdict;
 
 use serde::{Deserialize, Deserializer};

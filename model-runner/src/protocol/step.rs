@@ -29,6 +29,8 @@ pub struct FailureStep {
     pub file: Option<String>,
     /// The line in `file`.
     pub line: Option<u32>,
+    /// The column, or 0.
+    pub column: u32,
     /// The action that the task performed or waits to perform.
     pub what: String,
     /// The operation and its object, such as `lock Mutex 1`.
@@ -137,6 +139,10 @@ pub enum ObjectKind {
     Notify,
     /// A task or thread that is joined.
     Task,
+    /// An atomic.
+    Atomic,
+    /// A file.
+    File,
     /// Any other kind, such as one of a later version.
     #[serde(other)]
     Other,
@@ -248,6 +254,8 @@ impl ObjectKind {
             ObjectKind::Channel => "channel",
             ObjectKind::Notify => "notify",
             ObjectKind::Task => "task",
+            ObjectKind::Atomic => "atomic",
+            ObjectKind::File => "file",
             ObjectKind::Other => "other",
         }
     }
@@ -263,7 +271,9 @@ pub fn mode_name(mode: Mode) -> Option<&'static str> {
 }
 
 /// Reads a mode. One of a later version is no error, or the whole failure would be lost.
-fn read_mode<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Mode>, D::Error> {
+pub(super) fn read_mode<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<Mode>, D::Error> {
     let name = Option::<String>::deserialize(deserializer)?;
     let row = MODES
         .iter()

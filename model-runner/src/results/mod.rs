@@ -7,5 +7,7 @@ pub(crate) mod model_report;
 pub(crate) mod model_run;
 pub(crate) mod set_aside;
 pub(crate) mod shard_results;
+mod story_of_steps;
+mod story_source;
 pub(crate) mod test_result;
 pub(crate) mod transcript;

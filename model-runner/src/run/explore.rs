@@ -51,6 +51,11 @@ pub enum ExploreEvent<'a> {
         /// The time since the search started, in milliseconds.
         elapsed_ms: u64,
     },
+    /// A search has ended, and its result waits for the other searches.
+    Paused {
+        /// The test's name.
+        name: String,
+    },
     /// A test has its final result, which the handler may change.
     Finished(&'a mut TestResult),
 }
@@ -88,6 +93,7 @@ pub fn explore(
     let mut never_passed = BTreeMap::new();
     isolation::perform(jobs.collect(), options, &mut |event| match event {
         RunEvent::Started { name } => on_event(ExploreEvent::Started { name }),
+        RunEvent::Paused { name } => on_event(ExploreEvent::Paused { name }),
         RunEvent::Progress {
             name,
             executions,
@@ -107,6 +113,8 @@ pub fn explore(
             }
             result.run.notes.extend(advice(&result));
             if let Some(n_tried) = n_tried_in_vain(&result) {
+                let name = result.run.name.clone();
+                on_event(ExploreEvent::Paused { name });
                 never_passed.insert(id, (result, n_tried));
             } else {
                 on_event(ExploreEvent::Finished(&mut result));

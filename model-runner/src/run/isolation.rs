@@ -51,7 +51,11 @@ pub(super) fn perform(
         options,
         &|at, report| search(claims.as_ref(), at, &jobs[at], options, report),
         &mut |event| match event {
-            RunEvent::Finished(run) if claims.is_some() && is_provisional(run) => {}
+            RunEvent::Finished(run) if claims.is_some() && is_provisional(run) => {
+                on_event(RunEvent::Paused {
+                    name: run.full_name(),
+                })
+            }
             event => on_event(event),
         },
     );

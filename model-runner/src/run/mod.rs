@@ -96,6 +96,11 @@ pub enum RunEvent<'a> {
         /// The time since the process started, in milliseconds.
         elapsed_ms: u64,
     },
+    /// A process has ended, and its result is to be confirmed when no other runs.
+    Paused {
+        /// The test's name.
+        name: String,
+    },
     /// A process has finished. The handler may move large parts of the result to files, because
     /// results stay in memory until all runs are done.
     Finished(&'a mut ModelRun),
@@ -475,6 +480,7 @@ fn run_one(
     transcript.fill(&mut run, &ended, budget_ms);
     if let Some(failure) = &mut run.failure {
         failure.relative_to(&options.root);
+        failure.read_source();
     }
     if let Some(misfit) = &job.model.binary.misfit {
         distrust(&mut run, misfit);

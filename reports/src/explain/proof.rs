@@ -2,6 +2,7 @@
 //! (`docs/schema/prove-1.json`).
 
 use interlock_lints::internal::Finding;
+use interlock_model_runner::internal::story::Story;
 use interlock_model_runner::{Failure, FailureStep};
 use serde_json::{Value, json};
 
@@ -10,6 +11,7 @@ use crate::findings::explanation::short;
 use crate::findings::json::span_object;
 use crate::model::text::table;
 use crate::model::words::declared;
+use crate::story::text::story_text;
 use crate::text::place::{Files, format_location};
 use crate::text::visible::{json_text, visible, visible_line};
 
@@ -35,6 +37,9 @@ pub struct ProofReport {
     pub proof: Option<(String, Failure)>,
     /// The statements of the test that proves the finding, if it was generated.
     pub statements: Vec<String>,
+    /// The story of the hang.
+    #[doc(hidden)]
+    pub story: Option<Story>,
 }
 
 /// Renders an attempt for a terminal.
@@ -74,9 +79,13 @@ pub fn proof_text(report: &ProofReport, finding: &Finding, files: &dyn Files) ->
         lines.extend(report.statements.iter().map(|own| format!("    {own}")));
         lines.push(String::new());
     }
-    let mut rows = vec![["step", "task", "place", "what", "held by"].map(str::to_owned)];
-    rows.extend(shown(&failure.steps).into_iter().map(row));
-    lines.extend(table(&rows, &[0]).iter().map(|own| format!("  {own}")));
+    if let Some(story) = &report.story {
+        lines.push(story_text(story));
+    } else {
+        let mut rows = vec![["step", "task", "place", "what", "held by"].map(str::to_owned)];
+        rows.extend(shown(&failure.steps).into_iter().map(row));
+        lines.extend(table(&rows, &[0]).iter().map(|own| format!("  {own}")));
+    }
     lines.push(format!(
         "\nproven: {name} hangs at the lines that the finding names"
     ));

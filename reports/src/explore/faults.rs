@@ -50,7 +50,7 @@ pub(super) fn line_notes(report: &ExploreReport) -> Vec<LineNote<'_>> {
 }
 
 /// Returns the summary's paragraphs about those notes.
-pub(super) fn note_paragraphs(report: &ExploreReport) -> Vec<String> {
+pub(crate) fn note_paragraphs(report: &ExploreReport) -> Vec<String> {
     let mut paragraphs = Vec::new();
     for topic in line_notes(report).chunk_by(|a, b| a.note.kind == b.note.kind) {
         for note in topic.iter().take(N_NOTES_MAX) {

@@ -2,8 +2,10 @@
 
 use crate::explore::faults::{LineNote, line_notes};
 use crate::explore::report::{ExploreReport, TestStatus};
-use crate::explore::words::{details, notes, order_help, summary, verdict};
+use crate::explore::words::{Extent, account, notes, order_help, summary, verdict};
+use crate::model::failure::headline;
 use crate::model::words::seconds;
+use crate::story::markdown::story_markdown;
 use crate::text::markdown::{cell, code, code_cell, fenced, prose};
 
 /// Renders a run as Markdown.
@@ -36,7 +38,11 @@ pub fn explore_markdown(report: &ExploreReport, version: &str) -> String {
                 code(&test.result.run.name),
                 prose(&verdict(test))
             );
-            let details = details(test);
+            if let Some(failure) = &test.result.run.failure {
+                text += &format!("\n{}", fenced("text", &headline(failure)));
+                text.extend(failure.story.as_ref().map(story_markdown));
+            }
+            let details = account(test, Extent::AfterStory, test.replay.as_ref());
             if !details.is_empty() {
                 text += &format!("\n{}", fenced("text", &details));
             }

@@ -1,10 +1,10 @@
 //! The formats of `test --explore`.
 
-mod faults;
+pub(crate) mod faults;
 pub(crate) mod github;
 pub(crate) mod json;
 pub(crate) mod junit;
 pub(crate) mod markdown;
 pub(crate) mod report;
 pub(crate) mod text;
-mod words;
+pub(crate) mod words;

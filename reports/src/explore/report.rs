@@ -30,6 +30,8 @@ pub struct ExploreReport {
     pub notes: Vec<String>,
     /// `true` if the user interrupted the run.
     pub is_interrupted: bool,
+    /// The tests that the interrupt has stopped, each with its executions so far.
+    pub stopped: Vec<(String, u64)>,
     /// The time after the build, in milliseconds.
     pub elapsed_ms: u64,
     /// The command that the user most likely wants now.
@@ -47,6 +49,8 @@ pub struct ExploredTest {
     pub is_accepted: bool,
     /// The command that replays the failure.
     pub replay: Option<String>,
+    /// The same by the test's name, which works only where its schedule has been saved.
+    pub replay_by_name: Option<String>,
 }
 
 /// The heading under which the summary counts a test.
@@ -143,7 +147,7 @@ impl ExploredTest {
     }
 
     /// Returns `true` if the test keeps the run from succeeding.
-    pub(super) fn needs_attention(&self) -> bool {
+    pub(crate) fn needs_attention(&self) -> bool {
         matches!(
             self.status(),
             TestStatus::Failed | TestStatus::NotExplored | TestStatus::NotSupported

@@ -4,7 +4,7 @@
 use crate::explore::faults::note_paragraphs;
 use crate::explore::report::{ExploreReport, ExploredTest, SuiteStatus, TestStatus};
 use crate::explore::words::{
-    counts, details, notes, order_help, qualifier, status_word, suite_word,
+    Extent, account, counts, notes, order_help, qualifier, status_word, suite_word,
 };
 use crate::text::plural::counted;
 use crate::text::visible::visible_line;
@@ -20,7 +20,7 @@ pub struct ExploreStyle {
     pub color: bool,
     /// `true` if a test gets one character instead of a line.
     pub terse: bool,
-    /// `true` if the details of passing and accepted tests are shown too.
+    /// `true` if the details of passing and accepted tests are shown too, and all steps.
     pub verbose: bool,
 }
 
@@ -78,12 +78,8 @@ pub fn explore_line(test: &ExploredTest, style: ExploreStyle) -> String {
 pub fn explore_end(report: &ExploreReport, style: ExploreStyle) -> String {
     let mut text = String::from(if style.terse { "\n" } else { "" });
     if style.verbose {
-        push_details(&mut text, "successes", report.with_status(TestStatus::Ok));
-        push_details(
-            &mut text,
-            "accepted",
-            report.with_status(TestStatus::Accepted),
-        );
+        push_details(&mut text, report, style, "successes", TestStatus::Ok);
+        push_details(&mut text, report, style, "accepted", TestStatus::Accepted);
     }
     for paragraph in note_paragraphs(report) {
         text += &format!("\n{paragraph}\n");
@@ -95,10 +91,13 @@ pub fn explore_end(report: &ExploreReport, style: ExploreStyle) -> String {
         ("failures", TestStatus::Failed),
     ];
     for (heading, status) in sections {
-        push_details(&mut text, heading, report.with_status(status));
+        push_details(&mut text, report, style, heading, status);
     }
     for (heading, status) in sections {
-        push_names(&mut text, heading, report.with_status(status));
+        // A single failure is right above.
+        if status != TestStatus::Failed || report.count(status) > 1 {
+            push_names(&mut text, heading, report.with_status(status));
+        }
     }
 
     let mut advice = String::new();
@@ -123,14 +122,29 @@ pub fn explore_end(report: &ExploreReport, style: ExploreStyle) -> String {
     text
 }
 
-fn push_details<'a>(
+fn push_details(
     text: &mut String,
+    report: &ExploreReport,
+    style: ExploreStyle,
     heading: &str,
-    tests: impl Iterator<Item = &'a ExploredTest>,
+    status: TestStatus,
 ) {
+    let next = report.next.as_ref().map(|next| &next.command);
     let mut body = String::new();
-    for test in tests.filter(|test| !test.is_interrupted()) {
-        let details = details(test);
+    for test in report
+        .with_status(status)
+        .filter(|test| !test.is_interrupted())
+    {
+        let details = if style.verbose {
+            account(test, Extent::All, test.replay.as_ref())
+        } else {
+            let replay = test.replay_by_name.as_ref().or(test.replay.as_ref());
+            account(
+                test,
+                Extent::Story,
+                replay.filter(|_| replay != next || report.count(status) > 1),
+            )
+        };
         if !details.is_empty() {
             body += &format!(
                 "\n---- {} ----\n{details}\n",

@@ -1,18 +1,28 @@
 //! The text that all formats of `test --explore` share.
 
-use interlock_model_runner::internal::{Failure, ModelRun, NoteKind, TestOutcome};
+use interlock_model_runner::internal::{ModelRun, NoteKind, TestOutcome};
 
 use crate::explore::faults::{test_notes, totals};
 use crate::explore::report::{ExploreReport, ExploredTest, SuiteStatus, TestStatus};
-use crate::model::text::table;
-use crate::model::words::{
-    STEP_HEADER, diagnosis_lines, left_out, lint_lines, message, remarks, step_rows,
-};
+use crate::model::failure::{headline, helpful_remarks, output_lines, table_lines};
+use crate::model::words::{diagnosis_lines, lint_lines, remarks};
+use crate::story::text::story_text;
 use crate::text::plural::counted;
 use crate::text::visible::{visible, visible_line};
 
 /// The notes on a passing test that may point at a bug. The others describe the search.
 const WARNINGS: [NoteKind; 2] = [NoteKind::LateFailure, NoteKind::LeftCycle];
+
+/// The parts of a test's account.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extent {
+    /// The failure, its story, the test's output and the notes that help.
+    Story,
+    /// The same without the first two.
+    AfterStory,
+    /// The table of steps and every note too.
+    All,
+}
 
 pub(super) fn status_word(status: TestStatus) -> &'static str {
     match status {
@@ -46,7 +56,7 @@ pub(super) fn outcome_id(outcome: &TestOutcome) -> &'static str {
 }
 
 /// Returns a test's result, such as `ok (1000 executions)`.
-pub(super) fn verdict(test: &ExploredTest) -> String {
+pub(crate) fn verdict(test: &ExploredTest) -> String {
     format!("{}{}", status_word(test.status()), qualifier(test))
 }
 
@@ -80,23 +90,36 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
     format!(" ({})", visible_line(&text))
 }
 
-/// Returns all that is known of a test, in paragraphs of plain text. The replay command is the last.
+/// Returns the account of a test that a document has, which ends with the command that replays it.
 pub(super) fn details(test: &ExploredTest) -> String {
+    account(test, Extent::Story, test.replay.as_ref())
+}
+
+/// Returns the account of a test, in paragraphs of plain text.
+pub(super) fn account(test: &ExploredTest, extent: Extent, replay: Option<&String>) -> String {
     let run = &test.result.run;
     let mut paragraphs = Vec::new();
     if let Some(failure) = &run.failure {
-        paragraphs.push(vec![message(failure)]);
-        paragraphs.push(steps(failure));
-        paragraphs.push(diagnosis_lines(&failure.diagnosis));
+        if extent != Extent::AfterStory {
+            paragraphs.push(vec![headline(failure)]);
+            paragraphs.push(Vec::from_iter(failure.story.as_ref().map(story_text)));
+        }
+        if extent == Extent::All || failure.story.is_none() {
+            paragraphs.push(table_lines(failure));
+        }
+        paragraphs.push(output_lines(&failure.diagnosis));
         paragraphs.push(labelled("lint", &lint_lines(failure)));
     }
     paragraphs.push(diagnosis_lines(&run.diagnosis));
-    paragraphs.push(labelled("note", &remarks(run)));
+    paragraphs.push(match extent {
+        Extent::All => labelled("note", &remarks(run)),
+        Extent::Story | Extent::AfterStory => labelled("note", &helpful_remarks(run)),
+    });
     // The summary has these too, and they would draw the eye from a failure.
     if test.status() != TestStatus::Failed {
         paragraphs.push(labelled("note", &test_notes(test)));
     }
-    paragraphs.push(labelled("replay", test.replay.as_slice()));
+    paragraphs.push(labelled("replay", replay.cloned().as_slice()));
 
     paragraphs.retain(|lines| !lines.is_empty());
     let paragraphs = Vec::from_iter(paragraphs.iter().map(|lines| lines.join("\n")));
@@ -110,20 +133,8 @@ fn labelled(label: &str, lines: &[String]) -> Vec<String> {
         .collect()
 }
 
-fn steps(failure: &Failure) -> Vec<String> {
-    if failure.steps.is_empty() {
-        return Vec::new();
-    }
-    let mut rows = vec![STEP_HEADER.map(str::to_owned)];
-    rows.extend(step_rows(failure));
-    let mut lines = table(&rows, &[0]);
-    lines.extend(left_out(failure));
-    lines.extend(labelled("all steps", failure.steps_file.as_slice()));
-    lines.iter().map(|line| format!("  {line}")).collect()
-}
-
 /// Returns the notes on the whole run.
-pub(super) fn notes(report: &ExploreReport) -> Vec<String> {
+pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
     let mut notes = report.notes.clone();
     notes.extend(totals(report));
     for kind in &WARNINGS {
@@ -147,9 +158,24 @@ pub(super) fn notes(report: &ExploreReport) -> Vec<String> {
         }
     }
     if report.is_interrupted {
-        notes.push("the run was interrupted".to_owned());
+        notes.push(interruption(report));
     }
     notes
+}
+
+/// Says how much was done before Ctrl-C.
+fn interruption(report: &ExploreReport) -> String {
+    let n_done = report
+        .tests
+        .iter()
+        .filter(|it| !it.is_interrupted())
+        .count();
+    let tests = counted(report.tests.len(), "test");
+    let mut text = format!("the run was interrupted after {n_done} of {tests}");
+    for (name, n_executions) in &report.stopped {
+        text += &format!("; {name} had reached execution {}", n_executions + 1);
+    }
+    text
 }
 
 /// Returns the first note of one kind on a passing test, with the number of the others.
@@ -171,7 +197,7 @@ fn warning(report: &ExploreReport, kind: &NoteKind) -> Option<String> {
 }
 
 /// Returns the advice for the failing tests that assume the order of tasks.
-pub(super) fn order_help(report: &ExploreReport) -> Option<String> {
+pub(crate) fn order_help(report: &ExploreReport) -> Option<String> {
     let runs: Vec<ModelRun> = report
         .with_status(TestStatus::Failed)
         .map(|test| test.result.run.clone())
@@ -180,7 +206,7 @@ pub(super) fn order_help(report: &ExploreReport) -> Option<String> {
 }
 
 /// Returns the run's result and counts in one line.
-pub(super) fn summary(report: &ExploreReport) -> String {
+pub(crate) fn summary(report: &ExploreReport) -> String {
     format!("{}. {}", suite_word(report.status()), counts(report))
 }
 

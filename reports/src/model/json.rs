@@ -30,6 +30,7 @@
 //! Within a schema version, fields and reasons are only added. A reader must ignore those that it
 //! does not know.
 
+use crate::story::json::story_json;
 use crate::text::visible::json_text;
 
 use interlock_model_runner::internal::{
@@ -201,6 +202,8 @@ pub(crate) struct FailureObject<'a> {
     classes: &'a [String],
     lints: Vec<LintObject<'a>>,
     kind: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    story: Option<serde_json::Value>,
     #[serde(flatten)]
     diagnosis: Option<DiagnosisObject<'a>>,
 }
@@ -485,6 +488,7 @@ pub(crate) fn failure_object(failure: &Failure) -> FailureObject<'_> {
         classes: &failure.classes,
         lints: failure.lints.iter().map(lint_object).collect(),
         kind: failure.kind.id(),
+        story: failure.story.as_ref().map(story_json),
         diagnosis: diagnosis_object(&failure.diagnosis),
     }
 }

@@ -3,11 +3,13 @@
 use interlock_model_runner::internal::{Diagnosis, ModelReport, ModelRun};
 
 use crate::Heading;
+use crate::model::failure::headline;
 use crate::model::result::model_result;
 use crate::model::words::{
-    STEP_HEADER, asked, diagnosis_lines, found, left_out, lint_lines, message, remarks, seconds,
-    step_rows, summary, twin_expectation,
+    STEP_HEADER, asked, diagnosis_lines, found, left_out, lint_lines, remarks, seconds, step_rows,
+    summary, twin_expectation,
 };
+use crate::story::markdown::story_markdown;
 use crate::text::markdown::{cell, code, code_cell, prose};
 use crate::text::visible::visible;
 
@@ -109,7 +111,7 @@ fn push_details(text: &mut String, run: &ModelRun) {
     push_diagnosis(text, &run.diagnosis);
 
     let Some(failure) = &run.failure else { return };
-    text.push_str(&format!("- failure: {}\n", cell(&message(failure))));
+    text.push_str(&format!("- failure: {}\n", cell(&headline(failure))));
     text.push_str(
         &found(failure)
             .map(|found| format!("- found at: {}\n", prose(&found)))
@@ -122,7 +124,7 @@ fn push_details(text: &mut String, run: &ModelRun) {
     for line in lint_lines(failure) {
         text.push_str(&format!("- lint: {}\n", cell(&line)));
     }
-    if let Some(left_out) = left_out(failure) {
+    if let Some(left_out) = left_out(failure).filter(|_| failure.story.is_none()) {
         text.push_str(&format!("- shown: {}\n", prose(&left_out)));
     }
     if let Some(file) = &failure.steps_file {
@@ -132,6 +134,14 @@ fn push_details(text: &mut String, run: &ModelRun) {
         text.push_str(&format!("- replay: {}\n", code(&command)));
     }
 
+    if let Some(story) = &failure.story {
+        text.push_str(&story_markdown(story));
+        let output = Diagnosis {
+            explanation: Vec::new(),
+            ..failure.diagnosis.clone()
+        };
+        return push_diagnosis(text, &output);
+    }
     push_diagnosis(text, &failure.diagnosis);
 
     if failure.steps.is_empty() {

@@ -1,5 +1,6 @@
 //! The formats of model results.
 
+pub(crate) mod failure;
 pub(crate) mod json;
 pub(crate) mod junit;
 pub(crate) mod markdown;

@@ -1,15 +1,17 @@
 //! Model results for a terminal: a table of all runs, and the steps and replay token of each
 //! failure.
 
-use interlock_model_runner::internal::{Diagnosis, ModelReport, ModelRun, Verdict};
+use interlock_model_runner::internal::{ModelReport, ModelRun, Verdict};
 use interlock_model_runner::{ModelCommand, ModelKind};
 
+use crate::model::failure::{headline, helpful_remarks, output_lines, table_lines};
 use crate::model::result::model_result;
 use crate::model::suite;
 use crate::model::words::{
-    STEP_HEADER, all_step_rows, asked, diagnosis_lines, found, left_out, lint_lines, message,
-    remarks, row_name, seconds, step_rows, summary, twin_expectation,
+    STEP_HEADER, all_step_rows, asked, diagnosis_lines, found, left_out, lint_lines, remarks,
+    row_name, seconds, summary, twin_expectation,
 };
+use crate::story::text::story_text;
 use crate::text::visible::{visible, visible_line};
 
 /// The number of overlaid tests up to which each has a row.
@@ -42,12 +44,21 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
         .iter()
         .filter(|run| is_failure_shown(run, report, style))
     {
-        push_failure(&mut text, run, style);
+        // A replay shows as much as `--verbose`.
+        let with_twins = style.with_twins || report.command == ModelCommand::Replay;
+        push_failure(
+            &mut text,
+            run,
+            ModelTextStyle {
+                with_twins,
+                ..style
+            },
+        );
     }
     for run in report.runs.iter().filter(|run| !run.diagnosis.is_empty()) {
         let headline = format!("{}: {}", run.full_name(), model_result(run));
         text.push_str(&format!("\n{}\n", painted(&headline, paint(run), style)));
-        push_diagnosis(&mut text, &run.diagnosis);
+        push_paragraph(&mut text, &diagnosis_lines(&run.diagnosis));
     }
     if is_suite {
         let verdicts = match report.runs.len() {
@@ -213,8 +224,8 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
     } else {
         Paint::Good
     };
-    let headline = format!("{}: {}", run.full_name(), model_result(run));
-    text.push_str(&format!("\n{}\n", painted(&headline, paint, style)));
+    let title = format!("{}: {}", run.full_name(), model_result(run));
+    text.push_str(&format!("\n{}\n", painted(&title, paint, style)));
 
     if let Some(description) = &run.description {
         text.push_str(&format!(
@@ -225,7 +236,7 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
     }
     text.push_str(&format!(
         "  failure:  {}\n",
-        visible(&message(failure)).replace('\n', "\n            ")
+        visible(&headline(failure)).replace('\n', "\n            ")
     ));
     if let Some(found) = found(failure) {
         text.push_str(&format!("  found at: {found}\n"));
@@ -237,24 +248,18 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
         text.push_str(&format!("  lint:     {line}\n"));
     }
 
-    push_diagnosis(text, &failure.diagnosis);
-
-    if !failure.steps.is_empty() {
-        let mut rows = vec![STEP_HEADER.map(str::to_owned)];
-        rows.extend(step_rows(failure));
-        text.push('\n');
-        for line in table(&rows, &[0]) {
-            text.push_str(&format!("  {line}\n"));
-        }
-        if let Some(left_out) = left_out(failure) {
-            text.push_str(&format!("\n  {left_out}\n"));
-        }
-        if let Some(file) = &failure.steps_file {
-            text.push_str(&format!("  all steps: {file}\n"));
-        }
+    push_paragraph(text, failure.story.as_ref().map(story_text).as_slice());
+    push_paragraph(text, &output_lines(&failure.diagnosis));
+    if style.with_twins || failure.story.is_none() {
+        push_paragraph(text, &table_lines(failure));
     }
 
-    for remark in remarks(run).iter().filter(|_| is_overlaid(run)) {
+    let remarks = if style.with_twins {
+        remarks(run)
+    } else {
+        helpful_remarks(run)
+    };
+    for remark in remarks.iter().filter(|_| is_overlaid(run)) {
         text.push_str(&format!(
             "\n  note: {}\n",
             visible(remark).replace('\n', "\n  ")
@@ -265,10 +270,10 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
     }
 }
 
-fn push_diagnosis(text: &mut String, diagnosis: &Diagnosis) {
-    if !diagnosis.is_empty() {
-        let lines = visible(&diagnosis_lines(diagnosis).join("\n"));
-        text.push_str(&format!("\n  {}\n", lines.replace('\n', "\n  ")));
+fn push_paragraph(text: &mut String, lines: &[String]) {
+    text.extend((!lines.is_empty()).then_some('\n'));
+    for line in visible(&lines.join("\n")).lines() {
+        text.extend([format!("  {line}").trim_end(), "\n"]);
     }
 }
 

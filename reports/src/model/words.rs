@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use interlock_model_runner::internal::{
-    Diagnosis, Failure, FailureStep, ModelReport, ModelRun, Note, NoteKind, RelatedLint, StepKind,
-    StepRow,
+    Diagnosis, Failure, FailureStep, ModelReport, ModelRun, Note, NoteKind, ObjectKind,
+    RelatedLint, StepKind, StepRow,
 };
 use interlock_model_runner::{Bound, ModelCommand, SearchPlan, SetAside, Twin};
 
@@ -141,7 +141,7 @@ pub(crate) const STEP_HEADER: [&str; 6] = ["step", "task", "where", "what", "obj
 
 /// The usual limit on the steps shown per failure. Steps that are needed to understand the failure
 /// are shown even if they exceed it.
-pub const STEPS_SHOWN: usize = 60;
+const STEPS_SHOWN: usize = 60;
 
 /// The maximum number of characters shown of a failure's message.
 const MESSAGE_MAX: usize = 4_000;
@@ -258,6 +258,9 @@ fn object_cell(step: &FailureStep) -> String {
         None => String::new(),
     };
     match step.class.as_deref().map(declared) {
+        None if step.object_kind == Some(ObjectKind::Atomic) => {
+            format!("{} {}", step.object, step.object_name)
+        }
         None => format!("{}{made}", step.object),
         Some(class) if step.operation.is_empty() || step.object_name.is_empty() => {
             format!("{class} ({})", step.object)
@@ -276,16 +279,29 @@ pub(crate) fn declared(class: &str) -> &str {
 
 /// Returns one line of text for each lint related to a failure.
 pub(crate) fn lint_lines(failure: &Failure) -> Vec<String> {
-    failure.lints.iter().map(lint_line).collect()
+    failure
+        .lints
+        .iter()
+        .map(|lint| lint_line(failure, lint))
+        .collect()
 }
 
-fn lint_line(lint: &RelatedLint) -> String {
-    let RelatedLint { id, because, .. } = lint;
-    let found = match lint.findings.as_slice() {
-        [] => "`check` does not report this".to_owned(),
-        findings => format!("check: {}", findings.join("; ")),
-    };
-    format!("{id}: {because}; {found} (cargo interlock explain {id})")
+fn lint_line(failure: &Failure, lint: &RelatedLint) -> String {
+    let id = &lint.id;
+    let found = lint.findings.join("; ");
+    // A story has said who waits for whom, under other names.
+    match (&failure.story, found.is_empty()) {
+        (Some(_), true) => format!("`cargo interlock explain {id}` describes this kind of bug"),
+        (Some(_), false) => format!("`cargo interlock check` also reports this, as {id}: {found}"),
+        (None, true) => format!(
+            "{id}: {}; `check` does not report this (cargo interlock explain {id})",
+            lint.because
+        ),
+        (None, false) => format!(
+            "{id}: {}; check: {found} (cargo interlock explain {id})",
+            lint.because
+        ),
+    }
 }
 
 /// Returns the final summary line, with the totals.

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use interlock_source::{FileId, Span};
+use interlock_source::{FileId, Span, TextRange};
 
 use crate::findings::explanation::{short, short_path};
 use crate::graph::drawing::markup::{abridged, escaped};
@@ -56,41 +56,54 @@ impl<'a> Excerpts<'a> {
         let split = || self.files.text(span.file).lines().collect();
         let lines = known.entry(span.file).or_insert_with(split);
 
-        let (start, end) = (span.range.start, span.range.end);
-        let first = start.line as usize;
-        let last = (end.line as usize).clamp(first, first + N_LINES_MAX - 1);
+        let first = span.range.start.line as usize;
+        let last = (span.range.end.line as usize).clamp(first, first + N_LINES_MAX - 1);
         let numbered = (first.saturating_sub(1)..=last + 1)
             .filter_map(|number| Some((number, *lines.get(number.checked_sub(1)?)?)));
-        let is_quotable = |line: &str| !line.trim().is_empty() && !is_too_long(line);
-        let shown: Vec<(usize, &str)> = numbered
-            .filter(|(number, line)| *number == first || is_quotable(line))
-            .collect();
-        let indent = shown.iter().map(|(_, line)| indentation(line)).min();
-
-        let mut markup = String::new();
-        for (number, line) in shown {
-            let from = match number == first {
-                true => (start.column as usize).saturating_sub(1),
-                false => indentation(line),
-            };
-            let to = match number {
-                _ if number < first || number > end.line as usize => from,
-                _ if number == end.line as usize => (end.column as usize).saturating_sub(1),
-                _ => usize::MAX,
-            };
-            let code = match is_too_long(line) {
-                true => escaped(&clipped(line, start.column as usize)),
-                false => marked(line, indent.unwrap_or(0), from..to),
-            };
-            markup += &format!("<span data-line=\"{number}\">{code}\n</span>");
-        }
-        markup
+        listing(numbered, span.range)
     }
+}
+
+/// Returns numbered lines without their common indentation, and marks a range of them.
+pub(super) fn listing<'a>(
+    numbered: impl Iterator<Item = (usize, &'a str)>,
+    TextRange { start, end }: TextRange,
+) -> String {
+    let first = start.line as usize;
+    let is_quotable = |line: &str| !line.trim().is_empty() && !is_too_long(line);
+    let shown: Vec<(usize, &str)> = numbered
+        .filter(|(number, line)| *number == first || is_quotable(line))
+        .collect();
+    let indent = shown.iter().map(|(_, line)| indentation(line)).min();
+
+    let mut markup = String::new();
+    for (number, line) in shown {
+        let from = match number == first {
+            true => (start.column as usize).saturating_sub(1),
+            false => indentation(line),
+        };
+        let to = match number {
+            _ if number < first || number > end.line as usize => from,
+            _ if number == end.line as usize => (end.column as usize).saturating_sub(1),
+            _ => usize::MAX,
+        };
+        let code = match is_too_long(line) {
+            true => escaped(&clipped(line, start.column as usize)),
+            false => marked(line, indent.unwrap_or(0), from..to),
+        };
+        markup += &format!("<span data-line=\"{number}\">{code}\n</span>");
+    }
+    markup
 }
 
 /// Returns a message as markup, with its code spans shortened and set as code.
 pub(super) fn prose(message: &str) -> String {
-    let message = escaped(&abridged(&short(message), N_CHARS_MAX));
+    with_code(&short(message))
+}
+
+/// Returns a message as markup, with its code spans as they are.
+pub(super) fn with_code(message: &str) -> String {
+    let message = escaped(&abridged(message, N_CHARS_MAX));
     let (mut markup, mut rest) = (String::new(), message.as_str());
     while let Some((before, opened)) = rest.split_once('`')
         && let Some((code, after)) = opened.split_once('`')

@@ -16,6 +16,7 @@ function followAddress() {
 
 document.documentElement.classList.add("js");
 document.querySelectorAll(".stepper").forEach(bindStepper);
+document.querySelectorAll(".story").forEach(bindStory);
 byId("findings-search")?.addEventListener("input", filterFindings);
 byId("findings-level")?.addEventListener("change", filterFindings);
 bindSearchKey();

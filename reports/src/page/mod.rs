@@ -53,6 +53,7 @@ mod findings;
 mod graph_data;
 mod graph_view;
 mod order_findings;
+pub(crate) mod story;
 mod witness;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -76,6 +77,7 @@ const STYLE: &str = concat!(
     include_str!("page.css"),
     include_str!("findings.css"),
     include_str!("graph.css"),
+    include_str!("story.css"),
 );
 
 const SCRIPT: &str = concat!(
@@ -86,6 +88,7 @@ const SCRIPT: &str = concat!(
     include_str!("picture.js"),
     include_str!("panel.js"),
     include_str!("graph.js"),
+    include_str!("story.js"),
     include_str!("main.js"),
 );
 

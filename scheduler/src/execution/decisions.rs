@@ -25,12 +25,10 @@ impl Execution {
             .map(|value| value as usize)
             .filter(|value| options.contains(value));
         self.shared.outcome.n_applied += usize::from(given.is_some());
-        let may_sample =
-            !self.is_sampler_spent() && self.shared.outcome.n_decided > self.shared.plan.n_fixed;
         let picked = match given {
             Some(given) => given,
-            None if may_sample => self.sampler.pick(kind, options, default),
-            None => default,
+            None if self.shared.outcome.n_decided <= self.shared.plan.n_fixed => default,
+            None => self.pick_freely(kind, options, default),
         };
 
         let is_systematic = self.shared.plan.strategy == Strategy::Systematic;
@@ -53,6 +51,16 @@ impl Execution {
             });
         }
         picked
+    }
+
+    fn pick_freely(&mut self, kind: Choice, options: &[usize], default: usize) -> usize {
+        let favourite = (kind == Choice::Run).then(|| self.favourite(options));
+        match (favourite.flatten(), self.shared.plan.strategy) {
+            (Some(thread), _) => thread,
+            (None, Strategy::Ranked(ranking)) => self.pick_by_rank(ranking, kind, options, default),
+            _ if self.is_sampler_spent() => default,
+            _ => self.sampler.pick(kind, options, default),
+        }
     }
 
     /// Returns the nanoseconds for which the running threads are held back here. `next_timer_ns` is

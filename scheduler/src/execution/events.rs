@@ -23,6 +23,11 @@ impl Execution {
             Recording::Counts | Recording::Records | Recording::Streams => {
                 self.count_and_store(me, kind, value)
             }
+            Recording::Details => {
+                self.detail_event(me, kind, value);
+                self.trace_event(me, kind);
+                None
+            }
             Recording::Traces => {
                 self.trace_event(me, kind);
                 None

@@ -11,6 +11,7 @@ use crate::class::{Class, Owner, Role};
 use crate::faults::FaultKind;
 use crate::shared::{EventKind, Granularity, Seen, Stop};
 use crate::sys::with_stale_frames;
+use crate::trace::Detail;
 use crate::trace_roles::{End, TraceRole, Use};
 
 /// The number of atomic accesses after which an operation is taken to be spinning.
@@ -175,7 +176,7 @@ pub(crate) struct Values {
 
 impl Values {
     /// The values of an access that has no hook, which counts as a change.
-    const UNKNOWN: Values = Values {
+    pub(super) const UNKNOWN: Values = Values {
         before: 0,
         after: 1,
     };
@@ -555,6 +556,10 @@ impl Execution {
             && !self.is_under_test(me)
         {
             self.note_left_cycles();
+            if self.shared.plan.lingers {
+                self.settles_since = Some(self.shared.outcome.n_steps);
+                return Then::Settle;
+            }
         }
         let returns_to_user = self.top(me).is_user;
         match (frame.is_user, returns_to_user) {
@@ -615,6 +620,7 @@ impl Execution {
         }
         if self.is_traced {
             self.trace_access(me, address);
+            self.detail_access(me, address, kind, values);
         }
         self.locate_object(me, address, kind);
         self.touch(me, address, kind);
@@ -641,6 +647,7 @@ impl Execution {
                 break;
             }
         }
+        self.detail(me, Detail::Poll(address));
         if task == poll {
             self.trace_start(me, address);
         }

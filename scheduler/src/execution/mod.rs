@@ -9,6 +9,7 @@ mod clock;
 mod cycles;
 mod decisions;
 mod deferred;
+mod details;
 mod entropy;
 mod events;
 mod faults;
@@ -18,6 +19,7 @@ mod locks;
 mod objects;
 mod outside;
 mod policy;
+mod ranks;
 mod sampler;
 mod spawners;
 mod stalls;
@@ -71,7 +73,7 @@ pub(crate) struct Execution {
     n_polls: usize,
     /// `true` once a thread has entered the test function.
     has_test_begun: bool,
-    /// `true` in the replay that writes the trace of a hang.
+    /// `true` in the replay that writes a trace.
     is_traced: bool,
     graph: WaitGraph<Actor, usize, Site>,
     /// The holders of permits. Forgotten permits pile up, and would slow down each look at `graph`.
@@ -94,6 +96,7 @@ pub(crate) struct Execution {
     pub(crate) clock: Clock,
     run_stack: policy::RunStack,
     sampler: Sampler,
+    ranks: ranks::Ranks,
     entropy: entropy::Entropy,
 }
 
@@ -121,7 +124,7 @@ impl Execution {
     /// Returns an execution with one thread.
     pub(crate) fn new(shared: &'static mut Shared, symbols: Symbols) -> Execution {
         let plan = shared.plan;
-        let is_traced = plan.recording == Recording::Traces;
+        let is_traced = matches!(plan.recording, Recording::Traces | Recording::Details);
         if is_traced {
             shared.trace.begin(symbols.start);
         }
@@ -156,6 +159,7 @@ impl Execution {
             clock: Clock::new(plan.seed),
             run_stack: policy::RunStack::new(&plan),
             sampler: Sampler::new(&plan),
+            ranks: ranks::Ranks::default(),
         };
         execution.choose_code();
         execution.add_thread();
@@ -186,6 +190,7 @@ impl Execution {
     /// Notes that a thread starts to unwind.
     pub(crate) fn panics(&mut self, me: usize) {
         sys::interlock_panic();
+        self.shared.outcome.n_panics += 1;
         self.log_panic(me);
         self.record(me, EventKind::Panics, 0);
     }

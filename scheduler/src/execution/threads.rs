@@ -42,6 +42,8 @@ pub(super) struct Thread {
     /// The signal that has ended the thread's sleep, or its wait for descriptors.
     pub(super) signal: Option<sys::Signal>,
     pub(super) n_decisions: [u32; Choice::COUNT],
+    /// The number of the decision at which the thread last lost its rank.
+    pub(super) gave_way_at: u64,
     pub(super) batch: Batch,
     pub(super) locks: LockState,
     pub(super) tracer: Tracer,
@@ -300,7 +302,12 @@ impl Execution {
             let picked = (!options.is_empty()).then(|| self.pick_among(&mut options));
             self.options = options;
             match picked {
-                Some(thread) => return thread,
+                Some(thread) => {
+                    if self.is_detailed() {
+                        self.detail_turn(thread);
+                    }
+                    return thread;
+                }
                 None => self.idle(),
             }
         }
@@ -392,6 +399,7 @@ impl Execution {
     /// Decides among the runnable threads. By default, the last one goes on; if it cannot or has
     /// yielded, the next one in round-robin order does.
     fn pick_among(&mut self, options: &mut Vec<usize>) -> usize {
+        self.ranks.has_yielded = self.yielding.is_some();
         if self.follows_policy() {
             return self.pick_from_stack(options);
         }

@@ -1,15 +1,16 @@
-//! The writing of the trace of a hang. It runs in one replay only, and adds no frame and no step.
+//! The writing of the trace of a failure. It runs only in replays, and adds no frame and no step.
 
 use std::io::{self, ErrorKind};
 
-use super::Execution;
+use super::details::Details;
 use super::locks::LockContext;
 use super::threads::Wait;
+use super::{Access, Execution, Values};
 use crate::class::{Owner, Role};
 use crate::lock_methods::LockRole;
 use crate::shared::LockEvent;
 use crate::sys;
-use crate::trace::{Awaited, Calls, Entry, EntryKind, Object, Origin};
+use crate::trace::{Awaited, Calls, Detail, Entry, EntryKind, N_INNER_CALLS, Object, Origin};
 use crate::trace_roles::{TraceRole, Use};
 use crate::waits::internal::Target;
 
@@ -29,6 +30,7 @@ pub(super) struct Tracer {
     /// The function of a trusted library that the code under test called last.
     library_function: usize,
     errno: i32,
+    pub(super) details: Details,
 }
 
 #[derive(Clone, Copy)]
@@ -49,6 +51,7 @@ impl Tracer {
     /// Forgets the calls at or below `stack`, which have returned or unwound.
     fn unwind(&mut self, stack: usize) {
         self.call.take_if(|call| call.stack <= stack);
+        self.details.unwind(stack);
         self.inner_lock.take_if(|start| *start <= stack);
         self.maker.take_if(|(start, _)| *start <= stack);
         self.combinator.take_if(|(start, _)| *start <= stack);
@@ -73,7 +76,7 @@ impl Execution {
         }
     }
 
-    fn trace_at(&mut self, me: usize, kind: EntryKind, calls: Calls) {
+    pub(super) fn trace_at(&mut self, me: usize, kind: EntryKind, calls: Calls) {
         let task = self.top(me).task;
         let poll = self.threads[me]
             .tracer
@@ -92,8 +95,14 @@ impl Execution {
     /// innermost frame, if the hook knows it.
     #[cold]
     fn calls(&self, me: usize, caller: Option<usize>) -> Calls {
+        if self.is_detailed() {
+            return self.detailed_calls(me, caller);
+        }
         let mut calls = Calls::default();
-        for (slot, call) in calls.iter_mut().zip(self.calls_in_task(me, caller)) {
+        for (slot, call) in calls[..N_INNER_CALLS]
+            .iter_mut()
+            .zip(self.calls_in_task(me, caller))
+        {
             *slot = call.wrapping_sub(self.symbols.start) as u32;
         }
         calls
@@ -123,9 +132,11 @@ impl Execution {
     fn caller_of_precompiled_code(&self) -> Option<usize> {
         let mut frames = [0; PRECOMPILED_FRAMES_MAX];
         sys::backtrace(&mut frames);
-        frames
-            .into_iter()
-            .find(|address| self.symbols.class(*address).owner == Owner::User)
+        frames.into_iter().find(|address| {
+            // A call that does not return may be its function's last instruction.
+            let class = self.symbols.class(address.wrapping_sub(1));
+            class.owner == Owner::User && class.trace != TraceRole::Unwinds
+        })
     }
 
     /// Follows the entry of a function, before it has a frame.
@@ -135,6 +146,12 @@ impl Execution {
         self.trace_errno(me, Some(caller));
         let class = *self.symbols.class(function);
         let parent = *self.top(me);
+        if self.is_detailed() {
+            if class.role == Role::PollsTask {
+                self.detail_suspension(me);
+            }
+            self.detail_entry(me, caller, function, stack);
+        }
         let tracer = &mut self.threads[me].tracer;
         if class.owner == Owner::Library && parent.is_user {
             tracer.library_function = function;
@@ -157,7 +174,7 @@ impl Execution {
             Role::Elapses => self.trace(me, EntryKind::Elapsed),
             _ => {}
         }
-        if class.trace == TraceRole::None {
+        if matches!(class.trace, TraceRole::None | TraceRole::Wakes) {
             return;
         }
 
@@ -197,7 +214,9 @@ impl Execution {
                     is_pending: false,
                 });
             }
-            (TraceRole::KeepsWaker, None) if parent.touches => self.trace_other_await(me, calls),
+            (TraceRole::KeepsWaker, None) if parent.touches => {
+                self.trace_other_await(me, function, calls)
+            }
             (TraceRole::PassesError, None) if parent.is_owned => {
                 self.trace_at(me, EntryKind::PassedError, calls)
             }
@@ -268,13 +287,16 @@ impl Execution {
         }
     }
 
-    fn trace_other_await(&mut self, me: usize, calls: Calls) {
+    fn trace_other_await(&mut self, me: usize, callee: usize, calls: Calls) {
         let is_in_graph = match self.top(me).context {
             LockContext::Operation(_) => true,
             LockContext::Join => !self.graph.waits_of(self.actor(me)).is_empty(),
             _ => false,
         };
         if !is_in_graph {
+            if self.top(me).is_user {
+                self.detail(me, Detail::KeepWaker { callee });
+            }
             self.trace_at(me, EntryKind::Wait(self.other_awaited(me)), calls);
         }
     }
@@ -324,6 +346,7 @@ impl Execution {
 
     /// Follows the wake-up of a futex. That is all that shows of `Condvar::notify_one` in `std`.
     pub(super) fn trace_wake(&mut self, me: usize, futex: usize) {
+        self.detail_access(me, futex, Access::Write, Values::UNKNOWN);
         if self.is_traced && self.top(me).is_user && self.threads[me].tracer.call.is_none() {
             let kind = EntryKind::Used {
                 usage: Use::Notify,
@@ -368,7 +391,7 @@ impl Execution {
         }
     }
 
-    fn object_at(&self, address: usize) -> Object {
+    pub(super) fn object_at(&self, address: usize) -> Object {
         let made = self
             .shared
             .trace

@@ -3,6 +3,7 @@
 
 use std::time::Instant;
 
+use super::budget::{WORK_MAX, work_of};
 use super::runs::{Ending, Run, Runs};
 use super::token::Schedule;
 use crate::shared::Seen;
@@ -26,16 +27,19 @@ pub(super) enum Cut {
 }
 
 impl Allowance {
+    /// Takes `work` as a share of the default budget, which grows and shrinks with `--steps`.
     pub(super) fn new(runs: &Runs<'_>, n_executions: u64, work: u64) -> Allowance {
         let now = Instant::now();
+        let share = work.saturating_mul(work_of(runs.settings)) / WORK_MAX;
         Allowance {
             n_executions,
-            work,
+            work: share.min(runs.report_work_max.saturating_sub(runs.work)),
             until: now + runs.deadline.saturating_duration_since(now) / 2,
         }
     }
 
-    /// Runs a schedule, and pays for it. The last execution may overdraw the work.
+    /// Runs a schedule, and pays for it. The last execution may overdraw this allowance, but not the
+    /// budget of the whole report.
     pub(super) fn run(&mut self, runs: &mut Runs<'_>, schedule: &Schedule) -> Result<Run, Cut> {
         if self.n_executions == 0 || self.work == 0 {
             return Err(Cut::Budget);
@@ -44,7 +48,12 @@ impl Allowance {
             return Err(Cut::TimeLimit);
         }
         let work_before = runs.work;
-        let run = runs.run(schedule).ok_or(Cut::TimeLimit)?;
+        let mut schedule = schedule.clone();
+        schedule.plan.work_max = runs.report_work_max.saturating_sub(work_before).max(1);
+        let run = runs.run(&schedule).ok_or(Cut::TimeLimit)?;
+        if run.outcome.work() > schedule.plan.work_max {
+            return Err(Cut::Budget);
+        }
         self.n_executions -= 1;
         // The verdict on a fault takes further executions.
         if !run.strikes.is_empty() {
@@ -61,6 +70,16 @@ impl Allowance {
 
     pub(super) fn spend(&mut self, work: u64) {
         self.work = self.work.saturating_sub(work);
+    }
+}
+
+impl Cut {
+    /// Returns the option that raises the limit.
+    pub(super) fn option(self) -> &'static str {
+        match self {
+            Cut::Budget => "`test --explore --steps N`",
+            Cut::TimeLimit => "`test --explore --time-limit TIME`",
+        }
     }
 }
 

@@ -1,14 +1,14 @@
 //! The budget of a counted search, in whole executions and in [work](crate::work).
 
 use super::judge::LIVELOCK_FACTOR;
-use crate::settings::Explore;
+use crate::settings::{Explore, Settings};
 
 /// The number of whole executions from which a test counts as explored: the default schedule twice,
 /// three extreme orders of the threads, and one in which they alternate wherever they meet. With
 /// fewer, a whole kind of race has not been tried.
 pub(super) const N_WHOLE_MIN: u64 = 6;
 /// The default limit on a test's work.
-const WORK_MAX: u64 = 10_000_000;
+pub(super) const WORK_MAX: u64 = 10_000_000;
 /// The factor by which a sample of a dear test may cost more than the default schedule.
 const SAMPLE_FACTOR: u64 = 8;
 /// Numbers of whole executions, each with the work from which it is enough. Most races show early,
@@ -98,6 +98,12 @@ impl Budget {
         let unit = 10_u64.pow(needed.max(1).ilog10());
         needed.div_ceil(unit).saturating_mul(unit)
     }
+}
+
+/// Returns the work that a test's search may take, and so may the examination of its failure.
+pub(super) fn work_of(settings: &Settings) -> u64 {
+    let steps = settings.explore.as_ref().and_then(|explore| explore.steps);
+    steps.unwrap_or(WORK_MAX)
 }
 
 #[cfg(test)]

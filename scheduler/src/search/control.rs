@@ -20,9 +20,11 @@ impl Search<'_> {
         failure::report(&mut self.runs, failed.clone());
         self.runs.deadline = self.runs.deadline.max(deadline);
 
-        // A cycle of waits is a bug even if every schedule has it.
+        // A cycle of waits is a bug even if every schedule has it, and a test that never ends has no pass.
         let n_tried = match &settings.explore {
-            Some(explore) if !failed.has_cycle() => self.seek_control(explore, failed),
+            Some(explore) if !failed.has_cycle() && !self.runs.seems_endless => {
+                self.seek_control(explore, failed)
+            }
             _ => None,
         };
         let line = match (self.runs.control.take(), n_tried) {

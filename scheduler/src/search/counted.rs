@@ -67,7 +67,10 @@ impl Search<'_> {
             schedule.plan.work_max = budget.work.max(1);
             let run = self.runs.run(&schedule).ok_or(Halt::OutOfTime)?;
             let run = self.retry_with_steady_clock(run, schedule.plan.work_max)?;
-            if self.is_regression(&run) && self.fails_today(schedule)? {
+            if self.is_regression(&run)
+                && self.fails_today(schedule)?
+                && !self.keeps_one_thread(&run)
+            {
                 self.runs.is_regression = true;
                 self.runs.n_executions = 1;
                 return Err(Halt::Failed(Box::new(run)));

@@ -3,17 +3,19 @@
 use std::time::{Duration, Instant};
 
 use super::allowance::{Allowance, Cut};
-use super::departure::Nearest;
-use super::notes::{Note, OrderChange};
-use super::runs::{Run, Runs};
+use super::budget::{self, N_WHOLE_MIN};
+use super::notes::Note;
+use super::runs::{Ending, Run, Runs};
 use super::signature::Signature;
-use super::steps::Rows;
+use super::steps::{Row, Rows, StepKind};
+use super::story::Cause;
 use super::symptom::Symptom;
 use super::table::{self, Names, Table};
-use super::{all_steps, departure, faults, hang, nearby, output, protocol};
+use super::token::Schedule;
+use super::{all_steps, departure, faults, hang, nearby, output, probe, protocol, task_order};
 use crate::faults::FAULTS_MAX;
 use crate::json::json;
-use crate::shared::{Choice, Seen};
+use crate::shared::{Actor, Choice, Plan, Policy, Seen};
 
 /// The budget for removing the deviations of a failure, and that for shortening its delays.
 const SIMPLIFY_EXECUTIONS: u64 = 300;
@@ -32,22 +34,37 @@ pub(super) fn report(runs: &mut Runs<'_>, mut run: Run) {
     if runs.is_regression {
         return report_as_it_is(runs, run);
     }
-    extend_deadline(runs);
     let output = runs.server.output();
+    begin_report(runs, &run);
     let cut = simplify(runs, &mut run, None).err();
     examine_and_write(runs, &run, &output, cut.map(Note::NotSimplified));
 }
 
-/// Leaves time to examine a failure, even if the search has used all of its own.
-pub(super) fn extend_deadline(runs: &mut Runs<'_>) {
+/// Leaves time and work to examine a failure, even if the search has used all of its own.
+pub(super) fn begin_report(runs: &mut Runs<'_>, run: &Run) {
     let time = runs.settings.budget.clamp(REPORT_TIME_MIN, REPORT_TIME_MAX);
     runs.deadline = runs.deadline.max(Instant::now() + time);
+    let work = budget::work_of(runs.settings);
+    runs.report_work_max = runs.work.saturating_add(work);
+
+    if runs.control.is_some() || run.harm().is_some() || run.ending == Ending::Steps {
+        return;
+    }
+    let default = Schedule::of(Plan {
+        policy: Policy::RoundRobin,
+        work_max: (work / N_WHOLE_MIN).max(2 * run.outcome.work()),
+        ..run.schedule.plan
+    });
+    runs.seems_endless = runs.totals.n_cut > 0
+        || runs
+            .run(&default)
+            .is_some_and(|it| it.ending == Ending::Steps);
 }
 
 /// Reports the failure of the last execution under its own schedule.
 pub(super) fn report_as_it_is(runs: &mut Runs<'_>, run: Run) {
-    extend_deadline(runs);
     let output = runs.server.output();
+    begin_report(runs, &run);
     examine_and_write(runs, &run, &output, None);
 }
 
@@ -159,6 +176,7 @@ fn remove_deviations(
         let stop = end.min(n);
         end = stop.saturating_sub(size);
         schedule.deviations.drain(end..stop);
+        limit_steps(runs, run, &mut schedule);
         let again = allowance.run(runs, &schedule)?;
         if fails_alike(runs, run, &again, signature) {
             *run = again;
@@ -183,11 +201,19 @@ fn shorten_delays(
             return Ok(());
         };
         longest.value /= 2;
+        limit_steps(runs, run, &mut schedule);
         let again = allowance.run(runs, &schedule)?;
         if !fails_alike(runs, run, &again, signature) {
             return Ok(());
         }
         *run = again;
+    }
+}
+
+/// Ends an execution of a test that never ends once it is well past the failure.
+fn limit_steps(runs: &Runs<'_>, failed: &Run, schedule: &mut Schedule) {
+    if runs.seems_endless {
+        schedule.plan.steps_max = probe::well_past(failed);
     }
 }
 
@@ -204,16 +230,10 @@ fn fails_alike(runs: &mut Runs<'_>, run: &Run, again: &Run, signature: Option<Si
 /// Records a failure, and returns its output and its table, or the reason why it has none.
 pub(super) fn examine(runs: &mut Runs<'_>, run: &Run) -> Result<(String, Table), Note> {
     // The holders of a cycle need no passing schedule to explain them, and neither does a fault.
-    let nearest = if run.has_cycle() || run.harm().is_some() {
-        Nearest::default()
-    } else {
-        departure::nearest(runs, run)
-    };
+    let cause = (!run.has_cycle() && run.harm().is_none()).then(|| Cause::find(runs, run));
+    let nearest = cause.as_ref().and_then(|cause| cause.nearest.as_ref());
     let mut schedule = run.schedule.clone();
-    schedule.plan.focus = nearest
-        .schedule
-        .as_ref()
-        .map_or(0, |passing| passing.plan.focus);
+    schedule.plan.focus = nearest.map_or(0, |nearest| nearest.decision);
     let mut again = runs.record(&schedule).ok_or(Note::NoTimeToRecord)?;
     if again.ending != run.ending {
         return Err(Note::NotRepeated);
@@ -226,18 +246,16 @@ pub(super) fn examine(runs: &mut Runs<'_>, run: &Run) -> Result<(String, Table),
     let is_partial = shared.outcome.n_events < shared.tally.all;
     let threads = table::thread_names(shared, run);
 
-    let departure = departure::compare(runs, &nearest, &rows);
+    let departure = nearest.and_then(|nearest| departure::compare(runs, nearest, &rows));
     let names = Names::new(&threads, &rows, departure.as_ref());
     let mut table = table::render(&names, &rows, departure.as_ref());
     let symptom = Symptom::of(run.ending, &output, &runs.settings.test);
     table.signature = Signature::of(&runs.places, run, &symptom, &rows);
-    if let Some(cut) = nearest.cut {
-        table.notes.push(Note::NoLastChance(cut));
-    } else if changed_order(run).is_some()
-        && run.harm().is_none()
-        && departure::involves_only_the_test(&rows, departure.as_ref())
-    {
-        match departure::is_settled_by_order(runs, run) {
+    let cause = cause.unwrap_or_else(|| Cause::without_race(runs, run, &in_cycle(run, &rows)));
+    table.story = cause.story(runs, run, &names);
+    table.notes.extend(cause.note());
+    if task_order::change(run).is_some() && cause.is_assumed_by_test() {
+        match task_order::settles(runs, run) {
             Ok(is_settled) => table.notes.extend(is_settled.then_some(Note::AssumesOrder)),
             Err(cut) => table.notes.push(Note::OrderUndecided(cut)),
         }
@@ -258,22 +276,28 @@ pub(super) fn examine(runs: &mut Runs<'_>, run: &Run) -> Result<(String, Table),
     Ok((output, table))
 }
 
-fn changed_order(run: &Run) -> Option<OrderChange> {
-    let seen = run.outcome.seen;
-    let mut kinds = run
-        .schedule
-        .deviations
+/// Returns the actors from whose waits a cycle is told.
+fn in_cycle(run: &Run, rows: &[Row]) -> Vec<Actor> {
+    let mut stuck = Vec::from_iter(
+        rows.iter()
+            .filter(|row| run.has_cycle() && row.kind == StepKind::Stuck),
+    );
+    let holders = Vec::from_iter(
+        stuck
+            .iter()
+            .flat_map(|row| &row.holders)
+            .map(|hold| hold.holder),
+    );
+    // Bystanders only queue behind the holders.
+    if stuck
         .iter()
-        .map(|deviation| deviation.key.kind);
-    if seen.has(Seen::MADE_PARALLEL) && seen.has(Seen::TASKS) && seen.has(Seen::THREADS) {
-        Some(OrderChange::Parallel)
-    } else if kinds.clone().any(|kind| kind == Choice::Yield) {
-        Some(OrderChange::Yield)
-    } else {
-        kinds
-            .any(Choice::orders_tasks)
-            .then_some(OrderChange::Polls)
+        .any(|row| holders.contains(&row.actor) && row.lock.is_some())
+    {
+        stuck.retain(|row| holders.contains(&row.actor));
+    } else if !holders.is_empty() {
+        stuck.retain(|row| row.lock.is_some());
     }
+    stuck.iter().map(|row| row.actor).collect()
 }
 
 /// Writes a failure and the verdict.
@@ -294,6 +318,9 @@ pub(super) fn write(runs: &mut Runs<'_>, run: &Run, output: &str, table: Table) 
     if run.ending.is_hang() {
         line["explanation"] = json!(table.explanation);
     }
+    if let Some(story) = table.story {
+        line["story"] = story;
+    }
     if let Some(harm) = run.harm() {
         line["harm"] = json!(harm.id());
         line["faults"] = faults::strikes_to_json(&mut runs.places, &run.strikes);
@@ -308,7 +335,7 @@ pub(super) fn write(runs: &mut Runs<'_>, run: &Run, output: &str, table: Table) 
     if runs.n_executions == 1 && !runs.is_regression && runs.settings.token.is_none() {
         notes.push(Note::FirstExecution);
     }
-    notes.extend(changed_order(run).map(Note::ChangedOrder));
+    notes.extend(task_order::change(run).map(Note::ChangedOrder));
     if run.outcome.delay_ns > 0 {
         notes.push(Note::Delay {
             delay: Duration::from_nanos(run.outcome.delay_ns),

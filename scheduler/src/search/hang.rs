@@ -8,7 +8,7 @@ use super::history::{History, Life};
 use super::places::{Place, Places};
 use super::runs::{Run, Runs};
 use super::table::Names;
-use crate::shared::Actor;
+use crate::shared::{Actor, Recording};
 use crate::trace::{Awaited, ENTRIES_MAX, EntryKind, Object};
 use crate::trace_roles::{End, Use};
 use crate::waits::internal::{ActorStatus, Describe, Mode, Signal, Target, Wait};
@@ -18,6 +18,7 @@ const SHOWN_MAX: usize = 3;
 /// The number of cited lines whose source is quoted, and the length of a quotation.
 const QUOTED_LINES_MAX: usize = 30;
 const QUOTED_CHARS_MAX: usize = 140;
+const DETAILED_STEPS_MAX: u64 = ENTRIES_MAX as u64 / 16;
 
 /// The words for the sites of a [`History`]. Lines and names are looked up only when they are shown.
 struct Account<'a, 'p, 'n> {
@@ -31,8 +32,14 @@ struct Account<'a, 'p, 'n> {
 
 /// Replays a hang with a trace, and returns the lines of its account.
 pub(super) fn explain(runs: &mut Runs<'_>, run: &Run, names: Names<'_>) -> Vec<String> {
+    // Details name more waits, but a long execution has no room for them.
+    let recording = if run.outcome.n_steps < DETAILED_STEPS_MAX {
+        Recording::Details
+    } else {
+        Recording::Traces
+    };
     if runs
-        .trace(&run.schedule)
+        .execute(&run.schedule, recording)
         .is_none_or(|again| again.ending != run.ending)
     {
         return vec![
@@ -208,26 +215,12 @@ impl Account<'_, '_, '_> {
     }
 
     /// Names a future that has a place in the queue of an object, but that nobody awaits.
-    fn unpolled_waiter(&self, awaited: Object) -> Option<String> {
-        let History {
-            open_waits,
-            entries,
-            actors,
-            ..
-        } = self.history;
-        let ((actor, _), (_, site)) = open_waits.iter().find(|((actor, _), (object, site))| {
-            *object == awaited
-                && !self.has_ended(*actor)
-                && !actors[actor].waits.contains(site)
-                && !matches!(
-                    entries[*site].kind,
-                    EntryKind::Wait(Awaited::Signal(Use::Transfer(End::Receiver), _))
-                )
-        })?;
+    fn unpolled_waiter(&self, target: Target<Actor, Object>) -> Option<String> {
+        let (actor, site) = self.history.unpolled_waiter(target)?;
         Some(format!(
             "a future of {} queued for it at {} and is no longer polled; unless it was dropped, it is served first",
-            self.name(*actor),
-            self.line_and_callers(*site)?
+            self.name(actor),
+            self.line_and_callers(site)?
         ))
     }
 
@@ -338,13 +331,10 @@ impl Describe<Actor, Object, usize> for Account<'_, '_, '_> {
             }
             Target::Signal(channel, Signal::Capacity) => {
                 facts.extend(self.ends_of(channel, End::Receiver));
-                facts.extend(self.unpolled_waiter(channel));
-            }
-            Target::Lock(lock, _) if self.history.graph.holds_of(lock).is_empty() => {
-                facts.extend(self.unpolled_waiter(lock))
             }
             _ => {}
         }
+        facts.extend(self.unpolled_waiter(wait.target));
         facts
     }
 

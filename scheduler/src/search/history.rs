@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::shared::{Actor, apply_observed};
-use crate::trace::{Awaited, Calls, Entry, EntryKind, Object};
+use crate::trace::{Awaited, Calls, Detail, Entry, EntryKind, Object};
 use crate::trace_roles::{End, Use};
 use crate::waits::internal::{ActorStatus, Ending, Event, Mode, Signal, Target, WaitGraph};
 
@@ -39,6 +39,7 @@ pub(super) struct Life {
     /// The wait in which the task was cancelled.
     pub(super) cancelled_wait: Option<usize>,
     acquisition: Option<usize>,
+    subscriptions: BTreeSet<Object>,
     ending: Option<Ending>,
     /// The current waits. The graph keeps only one for each target.
     pub(super) waits: Vec<usize>,
@@ -52,6 +53,10 @@ impl<'a> History<'a> {
         };
         for (site, entry) in entries.iter().enumerate() {
             let actor = Actor::of(entry.thread, entry.task);
+            if let EntryKind::Detail(detail) = entry.kind {
+                history.add_detail(actor, detail, site);
+                continue;
+            }
             history.update_life(actor, site);
             history.update_graph(actor, site);
         }
@@ -63,6 +68,39 @@ impl<'a> History<'a> {
     pub(super) fn users(&self, object: Object, usage: Use) -> impl Iterator<Item = (Actor, usize)> {
         let users = self.uses.get(&(object, usage)).into_iter().flatten();
         users.map(|(actor, site)| (*actor, *site))
+    }
+
+    /// Returns a future that has a place in the queue of an awaited object, but that nobody awaits.
+    pub(super) fn unpolled_waiter(&self, target: Target<Actor, Object>) -> Option<(Actor, usize)> {
+        let awaited = match target {
+            Target::Signal(channel, Signal::Capacity) => channel,
+            Target::Lock(lock, _) if self.graph.holds_of(lock).is_empty() => lock,
+            _ => return None,
+        };
+        let ((actor, _), (_, site)) =
+            self.open_waits
+                .iter()
+                .find(|((actor, _), (object, site))| {
+                    *object == awaited
+                        && !matches!(self.graph.status(*actor), ActorStatus::Ended(_))
+                        && !self.actors[actor].waits.contains(site)
+                        && !matches!(
+                            self.entries[*site].kind,
+                            EntryKind::Wait(Awaited::Signal(Use::Transfer(End::Receiver), _))
+                        )
+                })?;
+        Some((*actor, *site))
+    }
+
+    /// Gives a wait to a suspended actor whose future has kept no waker.
+    fn add_detail(&mut self, actor: Actor, detail: Detail, site: usize) {
+        if matches!(detail, Detail::Suspend { .. })
+            && self.graph.status(actor) == ActorStatus::Running
+        {
+            self.actors.entry(actor).or_default().waits.push(site);
+            self.graph
+                .apply(actor, Event::Request(Target::Outside, site));
+        }
     }
 
     fn update_life(&mut self, actor: Actor, site: usize) {
@@ -132,7 +170,7 @@ impl<'a> History<'a> {
                 let child = Actor::Thread(thread);
                 self.actors.entry(child).or_default().spawn = Some(site);
                 if let Some(scope) = scope {
-                    self.graph.apply(child, Event::SpawnIn(at(scope)));
+                    self.graph.apply(child, Event::SpawnIn(Object::at(scope)));
                 }
                 return;
             }
@@ -149,10 +187,10 @@ impl<'a> History<'a> {
             }
             EntryKind::Acquire(lock, mode) => {
                 self.open_waits.remove(&(actor, entry.calls));
-                Event::Acquire(at(lock), mode, site)
+                Event::Acquire(Object::at(lock), mode, site)
             }
-            EntryKind::Convert(lock, mode) => Event::Convert(at(lock), mode),
-            EntryKind::Release(lock) => Event::Release(at(lock)),
+            EntryKind::Convert(lock, mode) => Event::Convert(Object::at(lock), mode),
+            EntryKind::Release(lock) => Event::Release(Object::at(lock)),
             EntryKind::End => Event::End(self.actors[&actor].ending.unwrap_or(Ending::Returned)),
             _ => return,
         };
@@ -161,9 +199,9 @@ impl<'a> History<'a> {
 
     fn target(&mut self, actor: Actor, awaited: Awaited, site: usize) -> Target<Actor, Object> {
         match awaited {
-            Awaited::Lock(lock, mode) => Target::Lock(at(lock), mode),
+            Awaited::Lock(lock, mode) => Target::Lock(Object::at(lock), mode),
             Awaited::Join(other) => Target::Join(other),
-            Awaited::Scope(scope) => Target::Scope(at(scope)),
+            Awaited::Scope(scope) => Target::Scope(Object::at(scope)),
             Awaited::Signal(usage @ Use::Transfer(end), channel) => {
                 self.add_use(actor, usage, channel, site);
                 let signal = match end {
@@ -176,7 +214,11 @@ impl<'a> History<'a> {
             Awaited::Signal(Use::AwaitNotify, object) if !self.subscribed.contains(&object) => {
                 match self.open_waits.get(&(actor, self.entries[site].calls)) {
                     Some((notify, _)) => Target::Signal(*notify, Signal::Notification),
-                    None => Target::Outside,
+                    None => self
+                        .only_subscription(actor)
+                        .map_or(Target::Outside, |notify| {
+                            Target::Signal(notify, Signal::Notification)
+                        }),
                 }
             }
             Awaited::Signal(Use::AwaitNotify, notify) => {
@@ -188,6 +230,15 @@ impl<'a> History<'a> {
             }
             _ => Target::Outside,
         }
+    }
+
+    /// Returns the one `Notify` for which an actor has made futures, perhaps to `enable` them early.
+    fn only_subscription(&self, actor: Actor) -> Option<Object> {
+        let subscriptions = &self.actors[&actor].subscriptions;
+        subscriptions
+            .first()
+            .copied()
+            .filter(|_| subscriptions.len() == 1)
     }
 
     /// Releases the mutex of a condition variable, which no hook sees in `std`. It is taken to be the
@@ -218,7 +269,14 @@ impl<'a> History<'a> {
             Use::Notify => self
                 .graph
                 .apply(actor, Event::Give(object, Signal::Notification, site)),
-            Use::Subscribe => _ = self.subscribed.insert(object),
+            Use::Subscribe => {
+                self.subscribed.insert(object);
+                self.actors
+                    .entry(actor)
+                    .or_default()
+                    .subscriptions
+                    .insert(object);
+            }
             _ => {}
         }
     }
@@ -237,13 +295,6 @@ impl<'a> History<'a> {
                 }
             }
         }
-    }
-}
-
-fn at(address: usize) -> Object {
-    Object {
-        address,
-        made: None,
     }
 }
 

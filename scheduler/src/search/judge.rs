@@ -4,7 +4,7 @@ use super::budget::N_WHOLE_MIN;
 use super::runs::{Ending, Run};
 use super::token::Schedule;
 use super::verdict::Cut;
-use super::{Halt, Search, failure};
+use super::{Halt, Search, failure, task_order};
 use crate::execution::CHOICES_MAX;
 use crate::settings::N_EXECUTIONS_MIN;
 use crate::shared::{Plan, Seen, Strategy};
@@ -27,7 +27,22 @@ impl Search<'_> {
         let run = self.runs.run(&schedule).ok_or(Halt::OutOfTime)?;
         let run = self.retry_with_steady_clock(run, schedule.plan.work_max)?;
         self.learn(&run);
-        self.judge(&schedule.plan, run)
+        match self.judge(&schedule.plan, run) {
+            Err(Halt::Failed(run)) if self.keeps_one_thread(&run) => Ok(Run {
+                ending: Ending::NeedsCurrentThread,
+                ..*run
+            }),
+            result => result,
+        }
+    }
+
+    /// Returns `true` if a failure only shows that the test's tasks must stay on one thread, as they do
+    /// from now on.
+    pub(super) fn keeps_one_thread(&mut self, failed: &Run) -> bool {
+        let needs_it = task_order::needs_one_thread(&mut self.runs, failed);
+        self.coverage.needs_one_thread |= needs_it;
+        self.is_parallel &= !needs_it;
+        needs_it
     }
 
     /// Returns `true` if an execution needed a longer delay than is allowed.

@@ -27,6 +27,7 @@ pub(super) enum Note {
     LostHints,
     MissedAims,
     KeptOrder,
+    OneThread,
     CutExecutions {
         n_cut: u64,
         n_executions: u64,
@@ -41,14 +42,11 @@ pub(super) enum Note {
     LeftCycle(Listing),
 
     AssumesOrder,
-    PassingSchedule {
-        step: usize,
-        lines: Vec<String>,
-    },
     NoTimeToRecord,
     NotRepeated,
     NotSimplified(Cut),
     NoLastChance(Cut),
+    NoPair,
     OrderUndecided(Cut),
     /// A replay has left its token's schedule. Only a token with a signature names its failure.
     FoundNearby {
@@ -109,6 +107,7 @@ impl Note {
             Note::LostHints => ("lost-hints", "the findings of `check` could not be read, so the search does not try their lines first".into()),
             Note::MissedAims => ("missed-aims", "the search may miss a finding's lines: the test takes locks through too many calls".into()),
             Note::KeptOrder => ("kept-order", "tasks on one thread ran only in tokio's own order, as your settings ask".into()),
+            Note::OneThread => ("one-thread", "the tasks stayed on one thread, because the test fails whenever they run on others, as with a thread-local; their order was still varied".into()),
             Note::CutExecutions { n_cut, n_executions } => ("cut-executions", format!("executions that reached the limit on steps before the test ended, and so do not count: {n_cut} of {n_executions}")),
             Note::NoLines(problem) => ("no-lines", problem.clone()),
             Note::LateFailure(account) => ("late-failure", account.clone()),
@@ -116,11 +115,11 @@ impl Note {
             Note::LeftCycle(lines) => ("left-cycle", format!("tasks were still waiting for each other when the test ended; that is not counted as a deadlock, because a cancellation, a moved guard or a new permit could free them: {}", lines.text())),
 
             Note::AssumesOrder => ("assumes-order", "the test's own code seems to assume the order in which one thread polls tasks".into()),
-            Note::PassingSchedule { step, lines } => ("passing-schedule", format!("the test passes if, from step {step}, it goes on like this instead:\n  {}", lines.join("\n  "))),
             Note::NoTimeToRecord => ("no-time-to-record", "there was no time to record the steps; a replay shows them".into()),
             Note::NotRepeated => ("not-repeated", "there are no steps, because the schedule ended in another way when it was repeated".into()),
             Note::NotSimplified(cut) => ("not-simplified", format!("the schedule may have needless switches: its simplification {cut}")),
-            Note::NoLastChance(cut) => ("no-last-chance", format!("no row is marked OVERTAKEN, because the search for the switch that made the test fail {cut}")),
+            Note::NoLastChance(cut) => ("no-last-chance", format!("no race is named, because the search for it {cut}; {} gives it more", cut.option())),
+            Note::NoPair => ("no-pair", "the test passes in another order, but no two steps were confirmed as the cause".into()),
             Note::OrderUndecided(cut) => ("order-undecided", format!("the test may or may not fail in tokio's own order of tasks: that search {cut}")),
             Note::FoundNearby { is_same: true } => ("found-nearby", "the token no longer fits, as after logging or an edit; a schedule nearby has the same failure, and the replay command has its new token".into()),
             Note::FoundNearby { is_same: false } => ("found-nearby", "the token no longer fits, and does not say how the test failed; a schedule nearby has this failure, and the replay command has its new token".into()),
@@ -133,7 +132,7 @@ impl Note {
             Note::NoStepInSource => ("no-step-in-source", "no step is in the workspace's own source".into()),
             Note::PartialSteps => ("partial-steps", "only some of the steps were recorded; a replay with --trace FILE writes them all".into()),
             Note::FirstExecution => ("first-execution", "the very first execution failed, so plain `cargo test` may fail too".into()),
-            Note::ChangedOrder(change) => ("changed-order", format!("{}; `keep-task-order` in interlock.toml or --keep-runtime rules that out", change.text())),
+            Note::ChangedOrder(change) => ("changed-order", change.text().into()),
             Note::Delay { delay, is_limited: true } => ("delay", format!("a thread was held up for {delay:.1?} while timers went on, as on a busy machine; --max-delay limits that")),
             Note::Delay { delay, is_limited: false } => ("delay", format!("a thread was held up for {delay:.1?} in all, to make a timer fire at this point; in a long-running program, that also happens by chance")),
             Note::VirtualClock => ("virtual-clock", "the test's clock is virtual, but other processes keep real time".into()),
@@ -151,9 +150,7 @@ impl Listing {
 impl OrderChange {
     fn text(self) -> &'static str {
         match self {
-            OrderChange::Parallel => {
-                "tasks ran in parallel, though the test asks for a current-thread runtime"
-            }
+            OrderChange::Parallel => "the tasks ran in parallel, as on a multi-threaded runtime",
             OrderChange::Yield => {
                 "a task yielded at an `await`, as tokio makes it do after much work"
             }

@@ -5,6 +5,8 @@ use super::symptom::PANIC;
 /// The number of lines that a search shows of a failing test's output, and the length of each.
 const LINES_MAX: usize = 30;
 const LINE_CHARS_MAX: usize = 400;
+/// The number of panics that a failure's message has.
+const N_PANICS_TOLD: usize = 3;
 
 /// Returns all that a test has printed, without colours and without the lines of libtest.
 pub(super) fn whole(output: &str, test: &str) -> String {
@@ -23,10 +25,15 @@ pub(super) fn whole(output: &str, test: &str) -> String {
 /// Returns the last lines of that, unless they would only repeat the failure's message.
 pub(super) fn end(output: &str, test: &str) -> Option<String> {
     let output = whole(output, test);
-    let is_one_panic = output.starts_with("thread '")
-        && output.matches(PANIC).count() == 1
-        && output.lines().next_back().is_some_and(is_advice);
-    if is_one_panic || output.trim().is_empty() {
+    let is_panic = |text: &str| {
+        text.starts_with("thread '")
+            && text.contains(PANIC)
+            && !text.lines().rev().skip(1).any(is_advice)
+    };
+    let has_only_panics =
+        output.split("\n\n").all(is_panic) && output.matches(PANIC).count() <= N_PANICS_TOLD;
+    let is_one_error = output.starts_with("Error: ") && output.lines().count() == 1;
+    if has_only_panics || is_one_error || output.trim().is_empty() {
         return None;
     }
 

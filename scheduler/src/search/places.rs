@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::hints::Hints;
-use super::symbolizer::Symbolizer;
+use super::symbolizer::{Line, Symbolizer};
 use crate::class::{Name, Owner, Role};
 use crate::lock_methods::LockRole;
 use crate::settings::{Settings, test_crate};
@@ -15,20 +15,6 @@ use crate::symbols::Functions;
 use crate::sys;
 use crate::trace_roles::{TraceRole, Use};
 use crate::waits::internal::{Action, LockKind, Mode};
-
-/// The modules of channels, tasks and timers.
-const MESSAGES: [&str; 10] = [
-    "tokio::sync::mpsc",
-    "tokio::sync::oneshot",
-    "tokio::sync::watch",
-    "tokio::sync::broadcast",
-    "tokio::task",
-    "tokio::runtime",
-    "tokio::time",
-    "futures_",
-    "std::sync::mpsc",
-    "tracing",
-];
 
 /// The modules and types of asynchronous timers.
 const TIMERS: [&str; 3] = ["tokio::time", "async_io::Timer", "futures_timer"];
@@ -59,11 +45,10 @@ struct Symbol {
     owner: Owner,
     /// The file and line, if they are in the source that steps show.
     place: Option<Place>,
+    column: u32,
     role: Role,
     lock: LockRole,
     trace: TraceRole,
-    /// `true` if the function is in the test's module, or in a directory of tests.
-    is_test_code: bool,
 }
 
 /// The call that an event belongs to.
@@ -71,10 +56,8 @@ struct Symbol {
 pub(super) struct Call {
     /// The innermost position in the source that steps show, outside any wrapper of a lock.
     pub(super) place: Place,
-    /// `true` if that position is in test code.
-    pub(super) is_in_test: bool,
-    /// `true` if the object is a channel, a task or a timer, whose order nothing promises.
-    pub(super) is_message: bool,
+    /// The column of that position, or 0.
+    pub(super) column: u32,
     /// `true` if the call polls a timer.
     pub(super) has_timer: bool,
     /// The name of the lock that the call takes.
@@ -83,8 +66,8 @@ pub(super) struct Call {
     pub(super) operation: String,
     pub(super) effect: Effect,
     pub(super) object_kind: Option<ObjectKind>,
-    /// `true` if the call is the load of an atomic.
-    pub(super) only_loads: bool,
+    /// `true` if the call is a method of an atomic.
+    pub(super) is_atomic: bool,
     /// `true` if the call notifies waiters.
     pub(super) notifies: bool,
     /// `true` if the lock is implemented by code under test, so that one call has several steps.
@@ -133,9 +116,19 @@ pub(super) enum ObjectKind {
     Task,
 }
 
+impl ObjectKind {
+    /// Returns `true` for a lock whose waiter blocks its thread.
+    pub(super) fn blocks(self) -> bool {
+        matches!(
+            self,
+            ObjectKind::Lock | ObjectKind::Shard | ObjectKind::Once
+        )
+    }
+}
+
 /// The symbols of the addresses seen so far.
 pub(super) struct Places<'a> {
-    settings: &'a Settings,
+    pub(super) settings: &'a Settings,
     pub(super) hints: Hints,
     functions: OnceCell<Option<Functions>>,
     pub(super) symbolizer: Symbolizer<'a>,
@@ -170,6 +163,41 @@ impl<'a> Places<'a> {
                 self.settings,
             )
         });
+    }
+
+    fn functions(&self) -> Option<&Functions> {
+        let functions = self
+            .functions
+            .get_or_init(|| Functions::of_executable().ok());
+        functions.as_ref()
+    }
+
+    /// Returns the whole symbol of the function that a return address is in.
+    pub(super) fn symbol_text(&self, address: usize) -> Option<&str> {
+        self.functions()?.symbol_at(address.wrapping_sub(1))
+    }
+
+    /// Returns the position of the call before a return address in each function, inlined ones first.
+    pub(super) fn lines_before(&mut self, address: usize) -> Vec<Option<Line>> {
+        let Some(base) = self.functions().map(|functions| functions.base) else {
+            return Vec::new();
+        };
+        self.symbolizer.lines_at(address.wrapping_sub(base + 1))
+    }
+
+    /// Returns the name, the effect and the kind of object of the function that an address is in.
+    pub(super) fn operation(&self, address: usize) -> Option<(String, Effect, Option<ObjectKind>)> {
+        let name = Name::parse(self.symbol_text(address)?);
+        let symbol = Symbol::new(name, self.settings);
+        let is_named =
+            symbol.owner != Owner::Caller || symbol.is_in(&NAMED) || symbol.role == Role::Combines;
+        is_named.then(|| {
+            (
+                operation_name(&symbol.name),
+                symbol.effect(),
+                symbol.object_kind(),
+            )
+        })
     }
 
     /// Returns `true` if a return address is in a line of a finding.
@@ -268,8 +296,7 @@ impl<'a> Places<'a> {
         let mut owners = callees.iter().map(|symbol| symbol.owner);
         Some(Call {
             place: acquisition.or(caller.place.as_ref())?.clone(),
-            is_in_test: caller.is_test_code,
-            is_message: callees.iter().any(|symbol| symbol.is_in(&MESSAGES)),
+            column: caller.column,
             has_timer: callees.iter().any(|symbol| symbol.is_in(&TIMERS)),
             class: acquisition
                 .and_then(|place| self.hints.lock_at(place))
@@ -277,7 +304,7 @@ impl<'a> Places<'a> {
             operation: called.map_or_else(String::new, |symbol| operation_name(&symbol.name)),
             effect,
             object_kind,
-            only_loads: matches!(function, "load" | "atomic_load"),
+            is_atomic: called.is_some_and(|symbol| symbol.is_in(&["core::sync::atomic"])),
             notifies: function.starts_with("notify"),
             is_custom: owners
                 .clone()
@@ -291,15 +318,28 @@ impl<'a> Places<'a> {
 }
 
 impl Symbol {
-    fn inlined(place: Option<Place>) -> Symbol {
+    fn new(name: Name, settings: &Settings) -> Symbol {
+        let class = name.class(&settings.tested_crates, &settings.test);
+        Symbol {
+            name,
+            owner: class.owner,
+            place: None,
+            column: 0,
+            role: class.role,
+            lock: class.lock,
+            trace: class.trace,
+        }
+    }
+
+    fn inlined((place, column): (Option<Place>, u32)) -> Symbol {
         Symbol {
             name: Name::parse(""),
             owner: Owner::Caller,
             place,
+            column,
             role: Role::None,
             lock: LockRole::None,
             trace: TraceRole::None,
-            is_test_code: false,
         }
     }
 
@@ -399,28 +439,16 @@ fn resolve(
         return Vec::new();
     };
     let lines = symbolizer.lines_at(call - functions.base).into_iter();
-    let mut places: Vec<Option<Place>> = lines
-        .map(|line| line.and_then(|(file, line)| Some((shown(&file, settings)?, line))))
-        .collect();
-    let class = name.class(&settings.tested_crates, &settings.test);
-    let place = places.pop().flatten();
-    let module = settings
-        .test
-        .rsplit_once("::")
-        .map(|(module, _)| format!("::{module}::"));
-    let is_in_tests = place
-        .as_ref()
-        .is_some_and(|(file, _)| file.split('/').any(|folder| folder == "tests"));
+    let mut places = Vec::from_iter(lines.map(|line| {
+        let Some(line) = line else { return (None, 0) };
+        let place = shown(&line.file, settings).map(|(_, file)| (file, line.line));
+        (place, line.column)
+    }));
+    let (place, column) = places.pop().unwrap_or_default();
     let outermost = Symbol {
-        is_test_code: class.role == Role::Test
-            || module.is_some_and(|module| name.path.contains(&module))
-            || is_in_tests,
-        owner: class.owner,
-        role: class.role,
-        lock: class.lock,
-        trace: class.trace,
-        name,
+        column,
         place,
+        ..Symbol::new(name, settings)
     };
     places
         .into_iter()
@@ -429,8 +457,8 @@ fn resolve(
         .collect()
 }
 
-/// Returns the name of a file in the source that steps show.
-fn shown(file: &Path, settings: &Settings) -> Option<String> {
+/// Returns the prefix of a file in the source that steps show, and its name.
+pub(super) fn shown<'a>(file: &Path, settings: &'a Settings) -> Option<(&'a str, String)> {
     let file = file.canonicalize().ok()?;
     let within = settings
         .sources
@@ -438,10 +466,8 @@ fn shown(file: &Path, settings: &Settings) -> Option<String> {
         .filter(|(folder, _)| file.starts_with(folder));
     let (folder, prefix) = within.max_by_key(|(folder, _)| folder.components().count())?;
     let prefix = prefix.as_ref()?;
-    Some(format!(
-        "{prefix}{}",
-        file.strip_prefix(folder).ok()?.display()
-    ))
+    let rest = file.strip_prefix(folder).ok()?.display();
+    Some((prefix, format!("{prefix}{rest}")))
 }
 
 /// Returns the name of the function at `address`, or else that of its shared library.

@@ -106,11 +106,9 @@ fn run_exactly(runs: &mut Runs<'_>, schedule: &Schedule) {
 
 /// Reports a failure with all its output.
 fn show(runs: &mut Runs<'_>, replay: &Replay, run: &Run, note: Option<Note>) {
-    failure::extend_deadline(runs);
-    // The output that is saved so far is that of the token's own schedule.
-    if note.is_some() {
-        runs.run(&run.schedule);
-    }
+    failure::begin_report(runs, run);
+    // The output is that of the last execution.
+    runs.run(&run.schedule);
     let output = runs.server.output();
     let unsaved = save_output(runs, replay);
 
@@ -142,6 +140,7 @@ fn save_backtraces(
     {
         return save_output(runs, replay);
     }
+    runs.report_work_max = u64::MAX;
     let allowance = Allowance::new(runs, BACKTRACE_EXECUTIONS, NEARBY_WORK);
     match nearby::find(runs, allowance, &run.schedule, &again, signature) {
         Ok(_) => save_output(runs, replay).or(Some(Note::BacktracesNearby)),

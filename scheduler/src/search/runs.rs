@@ -47,6 +47,10 @@ pub(super) struct Runs<'a> {
     /// `true` once the test has failed in another way when it got the same random numbers again.
     pub(super) has_lasting_names: bool,
     pub(super) faults: Account,
+    /// The value of `work` at which the examination of a failure ends.
+    pub(super) report_work_max: u64,
+    /// `true` if the default schedule of a failed test does not end.
+    pub(super) seems_endless: bool,
 }
 
 /// A finished execution.
@@ -104,6 +108,8 @@ impl<'a> Runs<'a> {
             keeps_changes: false,
             has_lasting_names: false,
             faults: Account::default(),
+            report_work_max: u64::MAX,
+            seems_endless: false,
         }
     }
 
@@ -282,6 +288,7 @@ impl Run {
             day,
             faults,
             strategy: Strategy::Given,
+            first_free: None,
             max_delay_ns: 0,
             n_choices: 0,
             steps_max: 0,
@@ -300,6 +307,12 @@ impl Run {
             salt: shared.salt,
             verdict: None,
         }
+    }
+
+    /// Returns the decisions that are not the default ones.
+    pub(super) fn deviations(&self) -> Vec<Decision> {
+        let all = self.decisions.iter().copied();
+        all.filter(|decision| !decision.is_default).collect()
     }
 
     /// Returns `true` if the execution ended in a cycle of waits.

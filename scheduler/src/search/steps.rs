@@ -284,18 +284,13 @@ impl Rows {
                     && self.last_row(actor).is_some_and(Row::waits_for_lock) => {}
             (EventKind::Resumes, Some(call)) => _ = self.push(actor, StepKind::Resume, call),
             (EventKind::TimesOut, Some(call)) => _ = self.push(actor, StepKind::Timeout, call),
-            (
-                EventKind::Panics,
-                Some(Call {
-                    place, is_in_test, ..
-                }),
-            ) => {
+            (EventKind::Panics, Some(Call { place, column, .. })) => {
                 self.push(
                     actor,
                     StepKind::Panic,
                     Call {
                         place,
-                        is_in_test,
+                        column,
                         ..Call::default()
                     },
                 );
@@ -338,7 +333,18 @@ impl Rows {
                 }
                 self.graph.apply(actor, waits::Event::Convert(lock, mode));
             }
-            (LockEvent::Release(lock), _) => self.graph.apply(actor, waits::Event::Release(lock)),
+            (LockEvent::Release(lock), _) => {
+                // While a thread unwinds, the first atomic that it writes is the lock's poison flag.
+                if let Some(row) = self.rows.last_mut()
+                    && (row.actor, row.kind) == (actor, StepKind::Release)
+                    && row
+                        .lock
+                        .is_some_and(|it| !self.acquisitions.contains_key(&(actor, it)))
+                {
+                    row.lock = Some(lock);
+                }
+                self.graph.apply(actor, waits::Event::Release(lock));
+            }
             _ => {}
         }
     }
@@ -461,6 +467,11 @@ impl Rows {
                     .lock
                     .map_or_else(Vec::new, |lock| self.graph.holds_of(lock).to_vec());
             } else {
+                if row.kind == StepKind::Release {
+                    row.lock = None;
+                    row.call.object_kind = None;
+                    row.call.operation = "somewhere after this line".to_owned();
+                }
                 row.kind = StepKind::Unfinished;
             }
             self.rows.push(row);

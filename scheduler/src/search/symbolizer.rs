@@ -8,8 +8,15 @@ use std::process::{ChildStdin, ChildStdout, Command, Stdio};
 use crate::json::Value;
 use crate::sys;
 
-/// A file and a line, if the debug information has them.
-type Line = Option<(PathBuf, u32)>;
+/// A position in the source.
+pub(super) struct Line {
+    pub(super) file: PathBuf,
+    pub(super) line: u32,
+    /// The column, or 0.
+    pub(super) column: u32,
+    /// The function's name in the debug information, or nothing.
+    pub(super) function: String,
+}
 
 /// A symbolizer that starts at its first use, and ends with this process.
 pub(super) struct Symbolizer<'a> {
@@ -31,7 +38,7 @@ impl<'a> Symbolizer<'a> {
     }
 
     /// Returns the line of each function at an address of the binary's file, inlined ones first.
-    pub(super) fn lines_at(&mut self, address: usize) -> Vec<Line> {
+    pub(super) fn lines_at(&mut self, address: usize) -> Vec<Option<Line>> {
         let Ok(connection) = self
             .connection
             .get_or_insert_with(|| Connection::open(self.command))
@@ -72,7 +79,7 @@ impl Connection {
         })
     }
 
-    fn ask(&mut self, address: usize) -> io::Result<Vec<Line>> {
+    fn ask(&mut self, address: usize) -> io::Result<Vec<Option<Line>>> {
         self.requests.write_all(format!("{address}\n").as_bytes())?;
         let mut answer = String::new();
         self.answers.read_line(&mut answer)?;
@@ -83,8 +90,11 @@ impl Connection {
     }
 }
 
-fn parse_line(frame: &Value) -> Line {
-    let file = frame[0].as_str()?;
-    let line = frame[1].as_u64()?;
-    Some((file.into(), line as u32))
+fn parse_line(frame: &Value) -> Option<Line> {
+    Some(Line {
+        file: frame[0].as_str()?.into(),
+        line: frame[1].as_u64()? as u32,
+        column: frame[2].as_u64().unwrap_or(0) as u32,
+        function: frame[3].as_str().unwrap_or_default().to_owned(),
+    })
 }

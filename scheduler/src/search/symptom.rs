@@ -101,6 +101,11 @@ impl Symptom {
             .collect()
     }
 
+    /// Returns the place of the first panic, unless that is the failure itself.
+    pub(super) fn earlier_panic(&self) -> Option<Place> {
+        self.earlier_panics.last().map(|panic| panic.place.clone())
+    }
+
     /// Returns the protocol's id for this kind of failure.
     pub(super) fn id(&self) -> &'static str {
         match self.kind {
@@ -168,6 +173,10 @@ impl std::fmt::Display for Panic {
         let (file, line) = &self.place;
         write!(formatter, "{} ({file}:{line})", self.message)
     }
+}
+
+pub(super) fn has_panic_at(output: &str, (file, line): &Place) -> bool {
+    output.contains(&format!("{PANIC}{file}:{line}:"))
 }
 
 fn signal_name(signal: Signal) -> String {

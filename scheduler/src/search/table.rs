@@ -29,6 +29,7 @@ pub(super) struct Table {
     /// The account of a hang without a lock cycle.
     pub(super) explanation: Vec<String>,
     pub(super) signature: Option<Signature>,
+    pub(super) story: Option<Value>,
 }
 
 /// The names of actors and locks.
@@ -80,24 +81,13 @@ pub(super) fn render(names: &Names<'_>, rows: &[Row], departure: Option<&Departu
     table
         .steps
         .extend(folded(before, |row| names.step(row, rows)));
-    if let Some(Departure {
-        passing,
-        is_last_chance,
-        ..
-    }) = departure
-    {
-        table.notes.push(Note::PassingSchedule {
-            step: table.steps.len() + 1,
-            lines: passing.iter().map(|row| names.line(row)).collect(),
-        });
-        if *is_last_chance {
-            let marker = Row {
-                kind: StepKind::Overtaken,
-                holders: Vec::new(),
-                ..passing[0].clone()
-            };
-            table.steps.push(names.step(&marker, rows));
-        }
+    if let Some(departure) = departure {
+        let marker = Row {
+            kind: StepKind::Overtaken,
+            holders: Vec::new(),
+            ..departure.overtaken.clone()
+        };
+        table.steps.push(names.step(&marker, rows));
     }
     table
         .steps
@@ -153,7 +143,7 @@ impl<'a> Names<'a> {
             n_namesakes: BTreeMap::new(),
             locks: BTreeMap::new(),
         };
-        let passing = departure.iter().flat_map(|departure| &departure.passing);
+        let passing = departure.map(|departure| &departure.overtaken);
         for actor in BTreeSet::from_iter(rows.iter().chain(passing).map(|row| row.actor)) {
             names.add_actor(actor);
         }
@@ -179,18 +169,22 @@ impl<'a> Names<'a> {
         }
     }
 
+    /// Returns the name that a thread has given itself, unless that is the one of all tokio's.
+    pub(super) fn given_name(&self, actor: Actor) -> Option<&'a str> {
+        match actor {
+            Actor::Clock => Some("clock"),
+            Actor::Thread(thread) => Some(self.threads[thread].as_str())
+                .filter(|name| !name.is_empty() && !name.starts_with("tokio-r")),
+            Actor::Task(_) => None,
+        }
+    }
+
     /// Gives an actor a name that no other has, unless it has one.
     pub(super) fn add_actor(&mut self, actor: Actor) {
         if self.actors.contains_key(&actor) {
             return;
         }
-        let given = match actor {
-            Actor::Clock => "clock",
-            Actor::Thread(thread) if !self.threads[thread].starts_with("tokio-r") => {
-                &self.threads[thread]
-            }
-            Actor::Thread(_) | Actor::Task(_) => "",
-        };
+        let given = self.given_name(actor).unwrap_or_default();
         let count = self.n_namesakes.entry(given).or_default();
         loop {
             *count += 1;
@@ -240,6 +234,7 @@ impl<'a> Names<'a> {
         if !row.call.place.0.is_empty() {
             step["file"] = json!(row.call.place.0);
             step["line"] = json!(row.call.place.1);
+            step["column"] = json!(row.call.column);
         }
 
         let mut object_kind = row.call.object_kind;
@@ -255,6 +250,8 @@ impl<'a> Names<'a> {
         }
         if let Some(kind) = object_kind {
             step["object_kind"] = json!(object_kind_id(kind));
+        } else if row.call.is_atomic {
+            step["object_kind"] = json!("atomic");
         }
         if let Some(mode) = row.mode {
             step["mode"] = json!(mode_id(mode));
@@ -284,14 +281,6 @@ impl<'a> Names<'a> {
         step["held_by"] = json!(texts.join("; "));
         step["holders"] = json!(holders);
     }
-
-    fn line(&self, row: &Row) -> String {
-        let task = &self.actors[&row.actor];
-        let (file, line) = &row.call.place;
-        let (_, what) = kind_and_verb(row);
-        let text = format!("{task:7} {file}:{line}  {what} {}", row.call.operation);
-        text.trim_end().to_owned()
-    }
 }
 
 /// Returns the protocol's id for the kind of a step, and the word that the user sees.
@@ -315,7 +304,7 @@ fn kind_and_verb(row: &Row) -> (&'static str, &'static str) {
     }
 }
 
-fn object_kind_id(kind: ObjectKind) -> &'static str {
+pub(super) fn object_kind_id(kind: ObjectKind) -> &'static str {
     match kind {
         ObjectKind::Lock => "lock",
         ObjectKind::Shard => "shard",
@@ -329,7 +318,7 @@ fn object_kind_id(kind: ObjectKind) -> &'static str {
     }
 }
 
-fn mode_id(mode: Mode) -> &'static str {
+pub(super) fn mode_id(mode: Mode) -> &'static str {
     match mode {
         Mode::Write => "write",
         Mode::Read => "read",

@@ -33,6 +33,8 @@ pub(super) struct Coverage {
     pub(super) seen: Seen,
     pub(super) has_native_code: bool,
     pub(super) has_choice: bool,
+    /// `true` if the test fails whenever its tasks run on other threads.
+    pub(super) needs_one_thread: bool,
     /// `true` if an execution has passed although another process had one of its ports.
     pub(super) copes_with_taken_port: bool,
     pub(super) n_sampled: u64,
@@ -280,6 +282,7 @@ fn notes(runs: &mut Runs<'_>, coverage: &Coverage) -> Vec<Note> {
             seen.has(Seen::LOCAL_TASKS) && runs.keeps_order(),
             Note::KeptOrder,
         ),
+        (coverage.needs_one_thread, Note::OneThread),
         (runs.totals.n_cut > 0, cut),
     ];
     let mut notes = Vec::new();

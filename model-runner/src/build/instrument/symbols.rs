@@ -61,8 +61,8 @@ fn modified(file: &Path) -> io::Result<SystemTime> {
     std::fs::metadata(file)?.modified()
 }
 
-/// Answers each address on stdin with a JSON line that has the file and line of each function there,
-/// inlined ones first.
+/// Answers each address on stdin with a JSON line that has the file, line, column and name of each
+/// function there, inlined ones first.
 pub(crate) fn symbolize(binary: &Path) -> io::Result<()> {
     let failed = |error: Box<dyn std::error::Error>| io::Error::other(error.to_string());
     let debug_information = addr2line::Loader::new(binary).map_err(failed)?;
@@ -71,11 +71,10 @@ pub(crate) fn symbolize(binary: &Path) -> io::Result<()> {
         let mut frames = debug_information.find_frames(address).map_err(failed)?;
         let mut lines = Vec::new();
         while let Some(frame) = frames.next().map_err(io::Error::other)? {
-            lines.push(
-                frame
-                    .location
-                    .map(|location| (location.file, location.line)),
-            );
+            let name = frame
+                .function
+                .and_then(|it| Some(demangle(&it.raw_name().ok()?)));
+            lines.push(frame.location.map(|it| (it.file, it.line, it.column, name)));
         }
         writeln!(io::stdout(), "{}", serde_json::json!(lines))?;
     }

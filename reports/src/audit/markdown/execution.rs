@@ -4,6 +4,7 @@ use interlock_claims::internal::Execution;
 use interlock_claims::shell_word;
 
 use super::one_line;
+use crate::story::markdown::story_markdown;
 use crate::text::markdown::code;
 
 /// The maximum length of a replay token that is printed. The JSON report has every token.
@@ -42,9 +43,9 @@ pub(super) fn push_execution(text: &mut String, run: &Execution) {
         };
         push("message", one_line(&format!("{shown}{rest}")));
     }
-    run.stuck
-        .iter()
-        .for_each(|own| push("stuck", one_line(own)));
+    for wait in run.stuck.iter().filter(|_| run.story.is_none()) {
+        push("stuck", one_line(wait));
+    }
     match &run.replay {
         Some(token) if token.len() <= N_TOKEN_CHARS_MAX => {
             let command = format!("cargo interlock model replay {}", shell_word(token));
@@ -56,4 +57,5 @@ pub(super) fn push_execution(text: &mut String, run: &Execution) {
         ),
         None => push("command", code(&run.command)),
     }
+    text.extend(run.story.iter().map(|story| story_markdown(story) + "\n"));
 }

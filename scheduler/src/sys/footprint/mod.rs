@@ -16,6 +16,7 @@ mod origins;
 pub(super) mod paths;
 mod sockets;
 pub(super) mod system_calls;
+pub(super) mod traced;
 
 use std::ffi::{CStr, OsStr, c_long};
 use std::io;

@@ -4,9 +4,11 @@ use crate::cancel::Phase;
 use crate::execution::{Execution, wait_for_drain, with};
 use crate::faults::FaultKind::{self, Cancel, Io};
 use crate::sys::with_stale_frames;
+use crate::trace::Detail;
 
 #[unsafe(no_mangle)]
 extern "C" fn __interlock_tokio_spawns(header: usize) {
+    if_detailed(|execution, me| execution.detail_spawn(me, header));
     if_injecting(Io, |execution, me| execution.note_task_spawner(me, header));
     if_injecting(Cancel, |execution, me| execution.add_task(me, header));
 }
@@ -25,12 +27,14 @@ extern "C" fn __interlock_tokio_aborts(header: usize) {
 
 #[unsafe(no_mangle)]
 extern "C" fn __interlock_tokio_skips_task(header: usize) -> bool {
+    if_detailed(|execution, me| execution.detail_blocking_task(me, Detail::Poll(header)));
     if_injecting(Io, |execution, me| execution.note_polled_task(me, header));
     if_injecting(Cancel, |execution, me| execution.skips_task(me, header))
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn __interlock_tokio_polled_task(header: usize, is_pending: bool) -> bool {
+    if_detailed(|execution, me| execution.detail_blocking_task(me, Detail::EndBlockingTask));
     if_injecting(Cancel, |execution, me| {
         execution.end_task_poll(me, header, is_pending)
     })
@@ -103,4 +107,10 @@ fn if_injecting<T: Default>(kind: FaultKind, action: impl FnOnce(&mut Execution,
     } else {
         T::default()
     }
+}
+
+/// Calls `action` if the execution writes a trace with details, whose frames are never stale.
+#[inline(always)]
+fn if_detailed(action: impl FnOnce(&mut Execution, usize)) {
+    with_stale_frames(|execution, me| execution.is_detailed().then(|| action(execution, me)));
 }

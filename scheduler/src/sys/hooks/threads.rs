@@ -11,6 +11,7 @@ use crate::sys::linux::c::{
     self, cpu_set_t, posix_spawn_file_actions_t, posix_spawnattr_t, pthread_attr_t, pthread_t,
 };
 use crate::sys::{Signal, carrier, running, shims};
+use crate::trace::Detail;
 
 type StartFunction = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
 
@@ -177,7 +178,10 @@ unsafe extern "C" fn pthread_join(handle: pthread_t, result: *mut *mut c_void) -
             None => execution::block(Wait::Thread(thread), None),
         };
     };
-    with(|execution, me| execution.log_thread_join(me, thread));
+    with(|execution, me| {
+        execution.log_thread_join(me, thread);
+        execution.detail(me, Detail::Joined(thread));
+    });
     // SAFETY: the caller passes null or a place for the result.
     if let Some(result) = unsafe { result.as_mut() } {
         *result = value as *mut c_void;

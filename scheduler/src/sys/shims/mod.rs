@@ -33,7 +33,9 @@ pub(super) unsafe fn system_call(number: c_long, arguments: Arguments) -> Result
 }
 
 unsafe fn make_or_imitate(number: c_long, arguments: Arguments) -> Result {
-    let Some(may_fail) = with(|execution, _| execution.injects(FaultKind::Io)) else {
+    let Some((may_fail, is_detailed)) =
+        with(|execution, _| (execution.injects(FaultKind::Io), execution.is_detailed()))
+    else {
         // SAFETY: the caller vouches for the call.
         return unsafe { kernel::call(number, arguments) };
     };
@@ -47,6 +49,10 @@ unsafe fn make_or_imitate(number: c_long, arguments: Arguments) -> Result {
             dispatch(number, arguments)
         }
     };
+    // SAFETY: the caller vouches for the call.
+    if is_detailed && let Some(io) = unsafe { footprint::traced::io_of(number, arguments) } {
+        with(|execution, me| execution.detail_io(me, io));
+    }
     errno.set_last();
     result
 }

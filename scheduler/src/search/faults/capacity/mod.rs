@@ -16,7 +16,7 @@ use crate::faults::{Operation, Point, Strike};
 use crate::search::history::History;
 use crate::search::places::{Place, Places};
 use crate::shared::Actor;
-use crate::trace::{Calls, Entry, EntryKind, Object};
+use crate::trace::{Calls, Entry, EntryKind, N_INNER_CALLS, Object};
 use crate::waits::internal::{Signal, Target};
 use load::Load;
 
@@ -156,7 +156,7 @@ impl Traces<'_, '_, '_> {
 
     fn caller(&mut self, calls: &Calls) -> Caller {
         let mut has_tested_code = false;
-        for offset in calls {
+        for offset in &calls[..N_INNER_CALLS] {
             if *offset == 0 {
                 return Caller::Background;
             }

@@ -1,0 +1,86 @@
+//! The parts of a failure's report around its story, which models and explored tests share.
+
+use interlock_model_runner::internal::{Diagnosis, Failure, FailureKind, ModelRun, Note, NoteKind};
+
+use crate::model::text::table;
+use crate::model::words::{
+    STEP_HEADER, causes, diagnosis_lines, left_out, message, shown_notes, step_rows,
+};
+
+/// The notes on how a failure was found. They do not help to understand it.
+const TOPICS_OF_THE_SEARCH: [&str; 4] = [
+    "not-simplified",
+    "order-undecided",
+    "partial-steps",
+    "regression",
+];
+
+/// Returns the way in which a test failed. A story names those who wait in a deadlock.
+pub(crate) fn headline(failure: &Failure) -> String {
+    let is_told = failure
+        .story
+        .as_ref()
+        .is_some_and(|it| !it.stuck.is_empty());
+    let whole = message(failure);
+    if !is_told || failure.kind != FailureKind::Deadlock || failure.harm.is_some() {
+        return whole;
+    }
+    Vec::from_iter(["deadlock!"].into_iter().chain(whole.lines().skip(1))).join("\n")
+}
+
+/// Returns the causes of a run's result, and the notes that help with its failure.
+pub(crate) fn helpful_remarks(run: &ModelRun) -> Vec<String> {
+    let has_race = run
+        .failure
+        .iter()
+        .flat_map(|it| &it.story)
+        .any(|it| it.race.is_some());
+    let helps = |note: &&Note| match &note.kind {
+        NoteKind::Topic(topic) if matches!(topic.as_str(), "changed-order" | "virtual-clock") => {
+            !has_race
+        }
+        NoteKind::Topic(topic) => !TOPICS_OF_THE_SEARCH.contains(&topic.as_str()),
+        NoteKind::FirstExecution => !has_race,
+        _ => true,
+    };
+    let mut remarks = causes(run);
+    remarks.extend(shown_notes(run).filter(helps).map(Note::to_string));
+    remarks
+}
+
+/// Returns the test's output under its heading.
+pub(crate) fn output_lines(diagnosis: &Diagnosis) -> Vec<String> {
+    diagnosis_lines(&Diagnosis {
+        explanation: Vec::new(),
+        ..diagnosis.clone()
+    })
+}
+
+/// Returns the table of steps and the whole account of a hang, from which a story is a choice.
+pub(crate) fn table_lines(failure: &Failure) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !failure.steps.is_empty() {
+        let mut rows = vec![STEP_HEADER.map(str::to_owned)];
+        rows.extend(step_rows(failure));
+        lines = table(&rows, &[0]);
+        let actors = failure.story.iter().flat_map(|story| &story.actors);
+        let renamed = actors.filter_map(|actor| {
+            let task = actor.task.as_ref().filter(|task| **task != actor.name)?;
+            Some(format!("{task} is `{}`", actor.name))
+        });
+        let legend = Vec::from_iter(renamed).join(", ");
+        lines.extend((!legend.is_empty()).then_some(legend));
+        lines.extend(left_out(failure));
+        lines.extend(
+            failure
+                .steps_file
+                .iter()
+                .map(|file| format!("all steps: {file}")),
+        );
+    }
+    if !lines.is_empty() && !failure.diagnosis.explanation.is_empty() {
+        lines.push(String::new());
+    }
+    lines.extend(failure.diagnosis.explanation.iter().cloned());
+    lines
+}

@@ -1,0 +1,61 @@
+//! A story as Markdown, for a job's summary and for audits.
+
+use interlock_model_runner::internal::story::Story;
+
+use super::words::Telling;
+use crate::text::markdown::{cell, code, listing, prose};
+
+/// Renders a story as blocks, each after an empty line.
+pub(crate) fn story_markdown(story: &Story) -> String {
+    let telling = Telling::of(story);
+    let mut text = String::new();
+    for sentence in &telling.sentences {
+        text += &format!("\n{}\n", prose(sentence));
+    }
+
+    let names = String::from_iter(
+        telling
+            .columns
+            .iter()
+            .map(|name| format!(" {} |", in_table(name))),
+    );
+    let rule = " --- |".repeat(telling.columns.len());
+    text += &format!("\n| step | where |{names}\n| --: | --- |{rule}\n");
+    for row in &telling.rows {
+        let mut cells = vec![String::new(); telling.columns.len()];
+        cells[row.column] = in_table(&row.text);
+        cells[row.column].extend(row.mark.map(|mark| format!(" **← {mark}**")));
+        text += &format!(
+            "| {} | {} | {} |\n",
+            row.number,
+            in_table(&row.place),
+            cells.join(" | ")
+        );
+    }
+
+    for row in telling.excerpts.iter().map(|at| &telling.rows[*at]) {
+        let Some((site, _, lines)) = row.source() else {
+            continue;
+        };
+        let place = code(&format!("{}:{}", site.file, site.line));
+        text += &format!(
+            "\n{} ({place})\n\n{}",
+            prose(&row.label),
+            listing(&lines, 0)
+        );
+        let callers =
+            String::from_iter(row.callers().iter().map(|it| format!("- {}\n", prose(it))));
+        if !callers.is_empty() {
+            text += &format!("\n{callers}");
+        }
+    }
+    text
+}
+
+/// Renderers disagree on a backslash before a bar in a code span, so such a cell has no spans.
+fn in_table(text: &str) -> String {
+    match text.contains("\\|") {
+        true => prose(&text.replace('`', "")).replace('|', "&#124;"),
+        false => cell(text),
+    }
+}

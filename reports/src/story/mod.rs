@@ -1,0 +1,7 @@
+//! The story of a failure. `words` says it once; the terminal, Markdown and the page only lay that out.
+
+pub(crate) mod json;
+pub(crate) mod markdown;
+mod sentences;
+pub(crate) mod text;
+pub(crate) mod words;

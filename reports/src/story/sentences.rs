@@ -1,0 +1,188 @@
+//! The sentences with which a story begins: its race, and why each of its waits never ends.
+
+use interlock_model_runner::internal::story::{
+    Action, ActorKind, Awaited, Fate, Peer, Race, Site, Story, Stuck,
+};
+
+use super::words::{
+    actor, awaited, call, code, io_verb, is_own_function, last_segments, last_use_of_waker, number,
+    object,
+};
+
+pub(super) fn sentences(story: &Story) -> Vec<String> {
+    let mut sentences = Vec::from_iter(story.race.map(|it| race(story, it)));
+    sentences.extend(story.stuck.iter().map(|stuck| wait(story, stuck)));
+    sentences.dedup();
+    sentences
+}
+
+fn race(story: &Story, race: Race) -> String {
+    let (early, late) = (&story.steps[race.early], &story.steps[race.late]);
+    let (first, second) = match race.object {
+        Some(_) => (object(story, race.object), "it".to_owned()),
+        None => (object(story, early.object), object(story, late.object)),
+    };
+    let mut text = format!(
+        "{} before {}.",
+        deed(story, race.early, &first, race),
+        deed(story, race.late, &second, race)
+    );
+    text += match race.endless {
+        true => " In the other order, the test gets well past this point.",
+        false => " In the other order, the test passes.",
+    };
+    if race.object.is_none() {
+        text += " The object on which they meet is not known.";
+    }
+    capitalised(&text)
+}
+
+/// Says what an actor did in a racing step, and in which function.
+fn deed(story: &Story, at: usize, object: &str, race: Race) -> String {
+    let step = &story.steps[at];
+    let call = call(step).unwrap_or_else(|| "its last step".to_owned());
+    let words = match &step.action {
+        // In the other order, this call has changed the value.
+        Action::Read { .. } if at == race.late && step.method != "load" => {
+            format!("called {} on {object}", code(&step.method))
+        }
+        Action::Read { value } => format!("read {} from {object}", code(value)),
+        Action::Write { after, .. } => format!("set {object} to {}", code(after)),
+        Action::Lock { .. } => format!("acquired {object}"),
+        Action::Unlock => format!("freed {object}"),
+        Action::DropSender => format!("dropped a sender of {object}"),
+        Action::DropReceiver => format!("dropped a receiver of {object}"),
+        Action::Io { verb } if step.object.is_none() => {
+            format!("{} a socket or pipe", io_verb(*verb).1)
+        }
+        Action::Io { verb } => format!("{} {object}", io_verb(*verb).1),
+        Action::Wait { .. } if race.object.is_some() => format!("began to wait for {object}"),
+        Action::Wait { .. } => format!("began to wait at {call}"),
+        Action::TimeOut if race.object.is_some() => format!("timed out on {object}"),
+        Action::TimeOut => format!("timed out at {call}"),
+        Action::Spawn { actor: child } => format!("spawned {}", actor(story, *child)),
+        Action::Join { actor: child } => format!("joined {}", actor(story, *child)),
+        Action::Start => return format!("{} started", actor(story, step.actor)),
+        Action::End => return format!("{} ended", actor(story, step.actor)),
+        Action::Cancel => "was cancelled".to_owned(),
+        Action::Panic => "panicked".to_owned(),
+        Action::Call
+            if race.object.is_some()
+                && !step.method.is_empty()
+                && !step.method.ends_with("::poll") =>
+        {
+            format!("called {} on {object}", code(&step.method))
+        }
+        Action::Call if race.object.is_some() => format!("used {object} with {call}"),
+        Action::Call => format!("ran {call}"),
+        _ => format!("went on from {call}"),
+    };
+    // An actor may have its name from the function that the other one is in.
+    let other = &story.steps[if at == race.early {
+        race.late
+    } else {
+        race.early
+    }];
+    let own = &story.actors[step.actor];
+    let is_namesake = |site: &Site| last_segments(&site.function, 1) == own.name;
+    let who = match own.kind != ActorKind::Test && other.calls.first().is_some_and(is_namesake) {
+        true => format!("the {} {}", own.kind.id(), code(&own.name)),
+        false => actor(story, step.actor),
+    };
+    format!("{who} {words}{}", within(story, at))
+}
+
+/// Names the function of a step, unless that is the actor's own.
+fn within(story: &Story, at: usize) -> String {
+    let step = &story.steps[at];
+    match &step.calls[..] {
+        [site, _, ..] if !is_own_function(story, step, site) => {
+            format!(" in {}", code(&site.function))
+        }
+        _ => String::new(),
+    }
+}
+
+fn wait(story: &Story, stuck: &Stuck) -> String {
+    let step = &story.steps[stuck.step];
+    let (who, within) = (actor(story, step.actor), within(story, stuck.step));
+    let Action::Wait { until } = step.action else {
+        let number = number(story, stuck.step);
+        return capitalised(&format!(
+            "{who} never ends; it was last seen{within} at step {number}."
+        ));
+    };
+    let awaited = awaited(story, stuck.step, until, &object(story, step.object));
+    let own_call = step.calls.iter().skip(1).find(|site| !site.dependency);
+    let mut text = match own_call.and_then(|site| site.code.as_ref()) {
+        Some(own) if step.calls[0].dependency => {
+            format!("{who} is in {}, and waits{within} {awaited}", code(own))
+        }
+        _ => format!("{who} waits{within} {awaited}"),
+    };
+    text += match (until, stuck.peers.is_empty()) {
+        (Awaited::Message, true) => ", but nobody was seen to send one.",
+        (Awaited::Room, true) => ", but nobody was seen to receive.",
+        (Awaited::Notification, true) => ", which never comes.",
+        (Awaited::Lock, true) => ". Nobody else is known to hold it.",
+        (Awaited::WakeUp, _) => ". Nobody wakes it.",
+        _ => ".",
+    };
+    if let Some(used) = last_use_of_waker(story, stuck.step) {
+        let (within, number) = (self::within(story, used), number(story, used));
+        let deed = match story.steps[used].action {
+            Action::KeepWaker => "It has left its waker",
+            _ => "Its last poll only compared its waker with a stored one",
+        };
+        text += &format!(" {deed}{within} (step {number}).");
+    }
+    for peer in stuck.peers.iter().filter(|_| until != Awaited::End) {
+        text += &format!(" {}.", capitalised(&reason(story, stuck, until, peer)));
+    }
+    let is_gone = |peer: &Peer| matches!(peer.fate, Fate::Ended | Fate::Panicked | Fate::Cancelled);
+    // Only the channel of a trusted library, whose call is one step, is sure to wake its receiver.
+    if until == Awaited::Message && !step.method.is_empty() && stuck.peers.iter().all(is_gone) {
+        text += " The channel stays open, because a sender is still kept.";
+    }
+    capitalised(&text)
+}
+
+/// Says what a peer has to do with a wait, and why it does not end it.
+fn reason(story: &Story, stuck: &Stuck, until: Awaited, peer: &Peer) -> String {
+    let is_self = peer.actor == story.steps[stuck.step].actor;
+    let who = if is_self {
+        "it".to_owned()
+    } else {
+        actor(story, peer.actor)
+    };
+    let at = peer.step.map(|at| format!(" (step {})", number(story, at)));
+    let at = at.unwrap_or_default();
+    let is_queued =
+        (peer.step).is_some_and(|at| matches!(story.steps[at].action, Action::Wait { .. }));
+    let role = match until {
+        _ if peer.fate == Fate::LeftFuture => "has left a future in the queue",
+        Awaited::Lock if is_queued => return format!("{who} is ahead of it in the queue{at}"),
+        Awaited::Lock => "holds that lock",
+        Awaited::Permit => "has a permit",
+        Awaited::Message => "was seen with a sender",
+        Awaited::Room => "was seen with the receiver",
+        _ => "notified it earlier",
+    };
+    let fate = match peer.fate {
+        Fate::LeftFuture => ", and no longer polls it",
+        _ if is_self => return format!("{who} {role} itself{at}"),
+        Fate::Ended => ", and has ended",
+        Fate::Panicked => ", and has panicked",
+        Fate::Cancelled => ", and was cancelled",
+        Fate::Waits => ", and waits too",
+        Fate::NeedsThread => ", and needs the thread that this wait blocks",
+        Fate::Runs => "",
+    };
+    format!("{who} {role}{at}{fate}")
+}
+
+fn capitalised(text: &str) -> String {
+    let mut chars = text.chars();
+    let first = chars.next().map(|char| char.to_ascii_uppercase());
+    first.into_iter().chain(chars).collect()
+}

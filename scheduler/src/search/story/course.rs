@@ -1,0 +1,214 @@
+//! The *course* of an execution: all that its threads and tasks did, in order.
+
+use std::rc::Rc;
+
+use super::frames::{Callee, Code, Frame, Stack, ValueType};
+use crate::search::places::{Effect, ObjectKind};
+use crate::shared::Actor;
+use crate::trace::{Awaited, Io, Object};
+use crate::trace_roles::{TraceRole, Use};
+use crate::waits::internal::{ActorStatus, Mode};
+
+/// An execution. Parties and steps are known by their indices.
+#[derive(Default)]
+pub(super) struct Course {
+    pub(super) parties: Vec<Party>,
+    pub(super) steps: Vec<Step>,
+    pub(super) turns: Vec<Turn>,
+    /// The party that runs the test's function.
+    pub(super) test: usize,
+}
+
+/// A thread, a task, or a task of `spawn_blocking`.
+#[derive(Clone, Default)]
+pub(super) struct Party {
+    /// A hash of its place in the tree of spawns, by which another execution knows it.
+    pub(super) lineage: u64,
+    pub(super) is_task: bool,
+    /// A task has none before its first poll.
+    pub(super) actor: Option<Actor>,
+    pub(super) spawned_at: Stack,
+    /// The header of a task.
+    pub(super) header: Option<Object>,
+}
+
+/// A stretch in which one thread runs.
+pub(super) struct Turn {
+    pub(super) thread: usize,
+    /// The number of decisions up to the one that picked the thread.
+    pub(super) n_decided: u64,
+    pub(super) steps: Vec<usize>,
+}
+
+/// One thing that a party did.
+#[derive(Clone, Default)]
+pub(super) struct Step {
+    pub(super) party: usize,
+    pub(super) action: Action,
+    pub(super) stack: Stack,
+    pub(super) callee: Rc<Callee>,
+    /// The object that the source names here.
+    pub(super) object: Option<Object>,
+    pub(super) touches: Vec<Touch>,
+}
+
+/// A step's use of a location, such as one of a channel's atomics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Touch {
+    pub(super) location: Object,
+    pub(super) changes: bool,
+    /// `true` if the location stands for several, so that it proves no race.
+    pub(super) is_rough: bool,
+}
+
+/// The kind of a step.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Action {
+    /// An operation of which only the callee is known.
+    #[default]
+    Call,
+    Atomic {
+        ty: ValueType,
+        before: u64,
+        after: u64,
+    },
+    Lock(Mode),
+    Unlock,
+    Use(Use),
+    Io(Io),
+    Wait(Awaited),
+    KeepWaker,
+    Start,
+    Resume,
+    TimeOut,
+    Spawn(usize),
+    Join(usize),
+    End,
+    Cancel,
+    Panic,
+    /// The test's process ends with an error or a signal, and nothing has panicked.
+    Fail,
+    /// A call has set `errno` to this value.
+    FailedCall(i32),
+    PassError,
+    Delay {
+        ns: u64,
+    },
+    Fault(usize),
+}
+
+/// The last step of a party that never ends.
+pub(super) struct Stuck {
+    pub(super) step: usize,
+    /// The awaited object, which the wait-for graph may know better than the step.
+    pub(super) object: Option<Object>,
+    pub(super) peers: Vec<Peer>,
+}
+
+/// A party that could have ended a wait, or that is in its way.
+pub(super) struct Peer {
+    pub(super) party: usize,
+    /// Its acquisition, its own wait, or its last use of the object.
+    pub(super) step: Option<usize>,
+    pub(super) status: ActorStatus,
+    /// `true` if it has left a future in the object's queue, and no longer polls it.
+    pub(super) has_left_future: bool,
+    /// `true` if it needs the thread that the wait blocks.
+    pub(super) needs_thread: bool,
+}
+
+impl Step {
+    /// Returns `true` for bookkeeping, which is shown only if the failure is about it.
+    pub(super) fn is_minor(&self) -> bool {
+        match self.action {
+            _ if self.stack.is_empty() => true,
+            Action::Call => {
+                matches!(self.callee.effect, Effect::Counts | Effect::Drives)
+                    || self.callee.role == TraceRole::MakesChannel
+                    || self.callee.method == "JoinHandle::drop"
+            }
+            Action::Use(usage) => matches!(usage, Use::Clone(_) | Use::AwaitCondvar),
+            Action::KeepWaker
+            | Action::Start
+            | Action::Resume
+            | Action::FailedCall(_)
+            | Action::PassError => true,
+            _ => false,
+        }
+    }
+
+    /// Returns the number of inner frames that only pass the call on, as a dependency's own
+    /// `Atomic::load` does. Their callers have the better name for the object.
+    pub(super) fn n_wrappers(&self) -> usize {
+        let passes_on = |frame: &&Frame| {
+            frame.code == Code::Dependency
+                && match self.action {
+                    Action::Atomic { .. } => frame.method().starts_with(&self.callee.method),
+                    Action::Lock(_) => frame.method() == self.callee.method,
+                    _ => false,
+                }
+        };
+        let inner = &self.stack[..self.stack.len().saturating_sub(1)];
+        inner.iter().take_while(passes_on).count()
+    }
+
+    /// Returns a location that both steps use and one changes.
+    pub(super) fn conflict_with(&self, other: &Step) -> Option<Object> {
+        let conflicts = |own: &&Touch| {
+            let mut others = other.touches.iter().filter(|it| !it.is_rough);
+            others.any(|it| it.location == own.location && (it.changes || own.changes))
+        };
+        let mut exact = self.touches.iter().filter(|own| !own.is_rough);
+        exact.find(conflicts).map(|touch| touch.location)
+    }
+
+    pub(super) fn object_kind(&self) -> Option<ObjectKind> {
+        match self.action {
+            Action::Use(usage) | Action::Wait(Awaited::Signal(usage, _))
+                if usage.is_of_channel() =>
+            {
+                Some(ObjectKind::Channel)
+            }
+            Action::Lock(_) | Action::Unlock | Action::Wait(Awaited::Lock(..)) => {
+                self.callee.object_kind.or(Some(ObjectKind::Lock))
+            }
+            _ => self.callee.object_kind,
+        }
+    }
+
+    pub(super) fn touch(&mut self, touch: Touch) {
+        let mut known = self.touches.iter_mut();
+        match known.find(|it| (it.location, it.is_rough) == (touch.location, touch.is_rough)) {
+            Some(known) => known.changes |= touch.changes,
+            None => self.touches.push(touch),
+        }
+    }
+}
+
+impl Course {
+    /// Returns the first turn that follows a decision, which may be the one that picked its thread.
+    pub(super) fn turn_after(&self, decision: u64) -> usize {
+        self.turns.partition_point(|turn| turn.n_decided < decision)
+    }
+
+    /// Returns the task whose handle a step polls.
+    pub(super) fn joined_task(&self, step: &Step) -> Option<usize> {
+        let polled = step
+            .touches
+            .first()
+            .filter(|_| step.callee.object_kind == Some(ObjectKind::Task));
+        let header = polled?.location;
+        self.parties
+            .iter()
+            .rposition(|it| it.header == Some(header))
+    }
+
+    pub(super) fn lineage(&self, step: usize) -> u64 {
+        self.parties[self.steps[step].party].lineage
+    }
+
+    pub(super) fn last_step(&self, party: usize, is_wanted: fn(&Step) -> bool) -> Option<usize> {
+        let mut steps = self.steps.iter();
+        steps.rposition(|step| step.party == party && is_wanted(step))
+    }
+}

@@ -1,0 +1,338 @@
+//! The steps in which an execution fails: its panics, or its waits that never end and those who could
+//! have ended them.
+
+use std::collections::BTreeSet;
+
+use super::course::{Action, Course, Peer, Step, Stuck};
+use super::frames::Code;
+use super::reader::Reading;
+use crate::search::history::History;
+use crate::search::places::Place;
+use crate::search::runs::{Ending, Run};
+use crate::shared::{Actor, Seen};
+use crate::trace::{Awaited, Object};
+use crate::trace_roles::{End, Use};
+use crate::waits::internal::{self as waits, ActorStatus, Signal, Target, Wait};
+
+/// The number of parties whose waits are followed, and of those that are added on suspicion.
+const FOLLOWED_MAX: usize = 8;
+const SUSPECTS_MAX: usize = 3;
+/// The number of waits of one party, and of peers of one wait.
+const ALIKE_MAX: usize = 3;
+
+/// The actors whose waits are told beside the test's.
+#[derive(Clone, Copy)]
+pub(super) enum Involved<'a> {
+    /// Any that may be why a wait has no peer.
+    Suspects,
+    Racing(&'a [Actor]),
+    /// These are in a cycle, to which the test may be a bystander.
+    Cycle(&'a [Actor]),
+}
+
+/// The end of a failing course.
+#[derive(Default)]
+pub(super) struct Finale {
+    /// The steps in which the failure shows.
+    pub(super) steps: BTreeSet<usize>,
+    /// The steps that a reader needs as well, but not their causes.
+    pub(super) context: BTreeSet<usize>,
+    pub(super) stuck: Vec<Stuck>,
+    /// The place of the first panic, unless that is the failure itself.
+    pub(super) earlier_panic: Option<Place>,
+}
+
+struct Follower<'a> {
+    reading: &'a Reading,
+    history: &'a History<'a>,
+    has_local_tasks: bool,
+    finale: Finale,
+}
+
+/// Removes the steps that follow the failure from a course, and returns its end. `panicked_at` is the
+/// place in the failure's message.
+pub(super) fn read(
+    reading: &mut Reading,
+    history: &History<'_>,
+    run: &Run,
+    involved: Involved<'_>,
+    panicked_at: Option<&Place>,
+) -> Finale {
+    let mut follower = Follower {
+        reading,
+        history,
+        has_local_tasks: run.outcome.seen.has(Seen::LOCAL_TASKS),
+        finale: Finale::default(),
+    };
+    let test = Actor::Thread(run.outcome.test_thread);
+    match (run.victim(), involved) {
+        (Some(victim), _) => follower.follow(vec![victim.actor], follower.suspects()),
+        _ if !run.ending.is_hang() => {}
+        (_, Involved::Cycle(actors @ [_, ..])) => follower.follow(actors.to_vec(), Vec::new()),
+        (_, Involved::Racing(actors)) => {
+            let waits =
+                |it: &Actor| *it != test && history.graph.status(*it) == ActorStatus::Waiting;
+            let waiting = actors.iter().copied().filter(waits);
+            follower.follow([test].into_iter().chain(waiting).collect(), Vec::new());
+        }
+        _ => follower.follow(vec![test], follower.suspects()),
+    }
+    let mut finale = follower.finale;
+
+    let course = &mut reading.course;
+    for stuck in &finale.stuck {
+        let step = &mut course.steps[stuck.step];
+        step.object = stuck.object.or(step.object);
+    }
+    if run.victim().is_none() && !run.ending.is_hang() {
+        finale
+            .steps
+            .extend(cut_at_failure(course, run.ending, panicked_at));
+    }
+    if let Some(last) = course
+        .steps
+        .last()
+        .filter(|it| it.action == Action::Fail && matches!(run.ending, Ending::Failed(_)))
+    {
+        finale
+            .context
+            .extend(course.last_step(last.party, |it| it.action == Action::PassError));
+    }
+    let all = || (0..).zip(&course.steps);
+    let first_panic = all().find(|(_, step)| step.action == Action::Panic);
+    finale.steps.extend(first_panic.map(|(at, _)| at));
+    let mut strikes = BTreeSet::new();
+    for (at, step) in all() {
+        if matches!(step.action, Action::Fault(strike) if strikes.insert(strike)) {
+            finale.steps.insert(at);
+        }
+    }
+    finale
+}
+
+/// Makes the failure a course's last step, and returns that.
+fn cut_at_failure(
+    course: &mut Course,
+    ending: Ending,
+    panicked_at: Option<&Place>,
+) -> Option<usize> {
+    let is_killed = matches!(ending, Ending::Killed(_));
+    let panic = course.last_step(course.test, |step| step.action == Action::Panic);
+    // A scope catches the test's panic, and raises it again when its threads have ended.
+    let reported = course.steps.iter().rposition(|step| {
+        let line = step.stack.first().map(|frame| frame.line);
+        (step.party, step.action) == (course.test, Action::Panic)
+            && line == panicked_at.map(|(_, line)| *line)
+    });
+    if let Some(panic) = reported.or(panic).filter(|_| !is_killed) {
+        course.steps.truncate(panic + 1);
+    } else {
+        // A test that has ended has returned an error. Otherwise its process ends in the last turn.
+        let end = course.last_step(course.test, |step| step.action == Action::End);
+        course.steps.truncate(end.map_or(usize::MAX, |end| end + 1));
+        course.steps.push(Step {
+            party: course.steps.last()?.party,
+            action: Action::Fail,
+            ..Step::default()
+        });
+    }
+    let n_steps = course.steps.len();
+    for turn in &mut course.turns {
+        turn.steps.retain(|step| *step < n_steps);
+    }
+    Some(n_steps - 1)
+}
+
+impl Follower<'_> {
+    /// Follows the waits of some actors from peer to peer.
+    fn follow(&mut self, mut chain: Vec<Actor>, mut suspects: Vec<Actor>) {
+        let mut n_followed = 0;
+        while let Some(&actor) = chain.get(n_followed).filter(|_| n_followed < FOLLOWED_MAX) {
+            n_followed += 1;
+            let mut next = Vec::new();
+            self.add_fate(actor);
+            for wait in self.history.graph.waits_of(actor).iter().take(ALIKE_MAX) {
+                let peers = self.add_wait(wait);
+                // One that fails before its first use of a channel is nobody's peer.
+                if peers.is_empty() {
+                    let others = suspects.drain(..);
+                    next.extend(others.filter(|it| !chain.contains(it)).take(SUSPECTS_MAX));
+                }
+                next.extend(peers);
+            }
+            for actor in next {
+                if !chain.contains(&actor) {
+                    chain.push(actor);
+                }
+            }
+        }
+    }
+
+    /// Returns the user's threads and tasks that have failed, and then those that wait.
+    fn suspects(&self) -> Vec<Actor> {
+        let is_own = |site: &usize| {
+            let step = self.step_of(*site).map(|at| &self.reading.course.steps[at]);
+            step.is_some_and(|step| step.stack.iter().any(|it| it.code != Code::Dependency))
+        };
+        let (mut failed, mut waiting) = (Vec::new(), Vec::new());
+        for (actor, life) in &self.history.actors {
+            let failures = [life.panic, life.passed_error, life.cancelled_wait];
+            match self.history.graph.status(*actor) {
+                ActorStatus::Ended(_) if failures.iter().flatten().any(is_own) => {
+                    failed.push(*actor)
+                }
+                ActorStatus::Waiting if life.waits.iter().any(is_own) => waiting.push(*actor),
+                _ => {}
+            }
+        }
+        failed.truncate(SUSPECTS_MAX - 1);
+        [failed, waiting].concat()
+    }
+
+    /// Adds the steps that say how an actor has ended, or what it does instead of waiting.
+    fn add_fate(&mut self, actor: Actor) -> Option<()> {
+        let course = &self.reading.course;
+        let (party, life) = (self.party_of(actor)?, self.history.actors.get(&actor)?);
+        let mut sites = vec![life.timeout.map(|(timeout, _)| timeout)];
+        match self.history.graph.status(actor) {
+            ActorStatus::Ended(_) => {
+                sites.extend([life.panic, life.passed_error, life.cancelled_wait]);
+                sites.push(life.failed_call.filter(|_| life.passed_error.is_some()));
+                let cancel = course.last_step(party, |step| step.action == Action::Cancel);
+                let end = course.last_step(party, |step| step.action == Action::End);
+                self.finale.steps.extend(cancel.or(end));
+            }
+            ActorStatus::Running => {
+                let step =
+                    course.last_step(party, |it| !it.is_minor() && it.action != Action::Unlock)?;
+                self.add_stuck(step, None, Vec::new());
+            }
+            ActorStatus::Waiting => {}
+        }
+        let steps = Vec::from_iter(sites.into_iter().filter_map(|site| self.step_of(site?)));
+        self.finale.context.extend(steps);
+        Some(())
+    }
+
+    /// Adds a wait, and returns the actor to follow for each of its peers.
+    fn add_wait(&mut self, wait: &Wait<Actor, Object, usize>) -> Vec<Actor> {
+        let history = self.history;
+        let Some(step) = self.step_of(wait.site) else {
+            return Vec::new();
+        };
+        let mut ranked = history.graph.ranked_peers(wait);
+        // Of those that gave a signal in one place and have ended alike, the last says all.
+        if let Target::Signal(..) = wait.target {
+            let likeness = |peer: &waits::Peer<Actor, usize>| {
+                (
+                    peer.status,
+                    peer.site.map(|site| history.entries[site].calls[0]),
+                )
+            };
+            let all = ranked.clone();
+            ranked.retain(|peer| {
+                !all.iter()
+                    .any(|it| it.site > peer.site && likeness(it) == likeness(peer))
+            });
+        }
+        let found = ranked.into_iter().take(ALIKE_MAX);
+        let mut found = Vec::from_iter(found.map(|peer| (peer.actor, peer.site, false)));
+        // The graph has no edge to a blocking task, nor to one that had not been polled yet.
+        let course = &self.reading.course;
+        let joined = course
+            .joined_task(&course.steps[step])
+            .filter(|_| found.is_empty());
+        found.extend(joined.and_then(|task| Some((course.parties[task].actor?, None, false))));
+        let unpolled = history.unpolled_waiter(wait.target);
+        found.extend(unpolled.map(|(actor, site)| (actor, Some(site), true)));
+
+        let mut peers = Vec::new();
+        for &(actor, site, has_left_future) in &found {
+            peers.extend(self.party_of(actor).map(|party| Peer {
+                party,
+                step: site.and_then(|site| self.step_of(site)),
+                status: history.graph.status(actor),
+                has_left_future,
+                needs_thread: actor != wait.waiter && self.blocks_thread_of(wait, site),
+            }));
+        }
+        if let Target::Signal(channel, Signal::Message) = wait.target {
+            let clones = history.users(channel, Use::Clone(End::Sender));
+            let steps = Vec::from_iter(clones.filter_map(|(_, site)| self.step_of(site)));
+            self.finale
+                .context
+                .extend(steps.into_iter().take(ALIKE_MAX));
+        }
+        let object = match wait.target {
+            Target::Signal(object, _) => Some(object),
+            _ => None,
+        };
+        // A future keeps its waker some steps before it is suspended.
+        let steps = &course.steps;
+        let suspended =
+            course.last_step(steps[step].party, |it| matches!(it.action, Action::Wait(_)));
+        let suspended =
+            suspended.filter(|it| *it > step && steps[step].action == Action::KeepWaker);
+        self.add_stuck(suspended.unwrap_or(step), object, peers);
+        self.finale
+            .steps
+            .insert(self.awaited_future(step).unwrap_or(step));
+        // The own wait of a task that cannot run says nothing.
+        let followed = |(actor, site, _)| {
+            if self.blocks_thread_of(wait, site) {
+                wait.waiter
+            } else {
+                actor
+            }
+        };
+        found.into_iter().map(followed).collect()
+    }
+
+    /// Returns the wait of the future for which an executor such as `block_on` parks its thread.
+    fn awaited_future(&self, parked: usize) -> Option<usize> {
+        let steps = &self.reading.course.steps;
+        let executor = &steps[parked];
+        let is_wait = |step: &Step| {
+            step.party == executor.party
+                && matches!(step.action, Action::Wait(_) | Action::KeepWaker)
+        };
+        let earlier = steps[..parked].iter().rposition(is_wait)?;
+        let (future, callers) = (&steps[earlier].stack, executor.stack.get(1..)?);
+        let is_within = future.len() > executor.stack.len() && future.ends_with(callers);
+        (executor.action == Action::Wait(Awaited::Unknown) && is_within).then_some(earlier)
+    }
+
+    /// Returns `true` if a wait for a blocking lock is on the only thread of the task that holds it.
+    fn blocks_thread_of(&self, wait: &Wait<Actor, Object, usize>, hold: Option<usize>) -> bool {
+        let entries = self.history.entries;
+        let step = self
+            .step_of(wait.site)
+            .map(|at| &self.reading.course.steps[at]);
+        self.has_local_tasks
+            && step
+                .and_then(Step::object_kind)
+                .is_some_and(|kind| kind.blocks())
+            && hold.is_some_and(|hold| entries[hold].thread == entries[wait.site].thread)
+    }
+
+    fn add_stuck(&mut self, step: usize, object: Option<Object>, peers: Vec<Peer>) {
+        if self.finale.steps.insert(step) {
+            let uses = peers.iter().filter_map(|peer| peer.step);
+            self.finale.context.extend(uses);
+            self.finale.stuck.push(Stuck {
+                step,
+                object,
+                peers,
+            });
+        }
+    }
+
+    fn step_of(&self, site: usize) -> Option<usize> {
+        self.reading.step_of_entry[site]
+    }
+
+    fn party_of(&self, actor: Actor) -> Option<usize> {
+        let mut parties = self.reading.course.parties.iter();
+        parties.rposition(|party| party.actor == Some(actor))
+    }
+}

@@ -1,0 +1,206 @@
+//! The story of a failure: who raced with whom and on what, or who waits for whom, and the steps that
+//! lead there. It has facts only; `reports` has the words.
+
+mod course;
+mod ending;
+mod focus;
+mod frames;
+mod race;
+mod reader;
+mod slice;
+mod writer;
+
+use self::course::{Action, Course};
+use self::ending::{Finale, Involved};
+use self::frames::Frames;
+use self::race::{Pair, Race};
+use self::reader::Reading;
+use self::writer::Writer;
+use super::allowance::{Allowance, Cut};
+use super::departure::{self, Nearest};
+use super::history::History;
+use super::judge::LIVELOCK_FACTOR;
+use super::notes::Note;
+use super::probe::Probes;
+use super::runs::{Ending, Run, Runs};
+use super::symptom::Symptom;
+use super::table::Names;
+use crate::json::{Value, json};
+use crate::shared::{Actor, Choice, Recording};
+
+/// The budget of the search for a race. It gets no more than the report has left.
+const EXECUTIONS: u64 = 600;
+const WORK: u64 = 9_000_000;
+
+/// All that is known of the cause of a failure.
+#[derive(Default)]
+pub(super) struct Cause {
+    pub(super) nearest: Option<Nearest>,
+    /// The reason why the search for a race has not finished.
+    cut: Option<Cut>,
+    /// The failing execution, unless it is too long to trace or did not recur.
+    failure: Option<(Course, Finale)>,
+    race: Option<Race>,
+}
+
+impl Cause {
+    /// Looks for the race that makes an execution fail.
+    pub(super) fn find(runs: &mut Runs<'_>, run: &Run) -> Cause {
+        let mut frames = Frames::default();
+        let mut cause = Cause {
+            failure: read_failure(runs, &mut frames, run, Involved::Suspects),
+            ..Cause::default()
+        };
+        cause.cut = cause.search(runs, &mut frames, run).err();
+        cause
+    }
+
+    /// Reads a failure that needs no race to explain it: a cycle of these actors, or a fault.
+    pub(super) fn without_race(runs: &mut Runs<'_>, run: &Run, blocked: &[Actor]) -> Cause {
+        Cause {
+            failure: read_failure(runs, &mut Frames::default(), run, Involved::Cycle(blocked)),
+            ..Cause::default()
+        }
+    }
+
+    fn search(&mut self, runs: &mut Runs<'_>, frames: &mut Frames, run: &Run) -> Result<(), Cut> {
+        let mut probes = Probes::new(runs, run, Allowance::new(runs, EXECUTIONS, WORK));
+        probes.first_panic =
+            (self.failure.as_ref()).and_then(|(_, finale)| finale.earlier_panic.clone());
+        let mut found = self.find_pair(runs, frames, &mut probes, run)?;
+        // A panic that no order avoids is a part of the test.
+        if self.nearest.is_none() && probes.first_panic.take().is_some() {
+            found = self.find_pair(runs, frames, &mut probes, run)?;
+        }
+        // Two steps without a common object may only seem to decide, because a passing order was missed.
+        if self.nearest.is_some()
+            && found
+                .as_ref()
+                .is_none_or(|(pair, _)| pair.location.is_none())
+        {
+            probes.deepen();
+            found = self.find_pair(runs, frames, &mut probes, run)?;
+        }
+        let (Some((pair, passing)), Some((course, finale))) = (found, &mut self.failure) else {
+            return Ok(());
+        };
+        self.race = race::locate(course, &passing, pair);
+
+        if let Some(race) = self.race.filter(|_| run.ending.is_hang()) {
+            let parties = [race.early, race.late].map(|at| &course.parties[course.steps[at].party]);
+            let actors = Vec::from_iter(parties.iter().filter_map(|party| party.actor));
+            let n_steps = course.steps.len() - usize::from(race.is_late_missing);
+            if let Some((again, with_race)) =
+                read_failure(runs, frames, run, Involved::Racing(&actors))
+                && again.steps.len() == n_steps
+            {
+                course.steps.splice(..n_steps, again.steps);
+                *finale = with_race;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the racing steps, and the passing course that has the late one.
+    fn find_pair(
+        &mut self,
+        runs: &mut Runs<'_>,
+        frames: &mut Frames,
+        probes: &mut Probes,
+        run: &Run,
+    ) -> Result<Option<(Pair, Course)>, Cut> {
+        self.nearest = departure::nearest(runs, probes, run, self.nearest.take())?;
+        let (Some(nearest), Some((failing, _))) = (&self.nearest, &self.failure) else {
+            return Ok(None);
+        };
+        let steps_max = nearest.run.schedule.plan.steps_max;
+        let Some(passing) = read(runs, frames, &nearest.run, steps_max) else {
+            return Ok(None);
+        };
+        let pair = race::find(runs, probes, nearest, failing, &passing.course)?;
+        Ok(pair.zip(Some(passing.course)))
+    }
+
+    /// Returns the reason why no race is named, although there may be one. A delay has its own note.
+    pub(super) fn note(&self) -> Option<Note> {
+        let is_open = self.race.is_none()
+            && (self.nearest.as_ref()).is_some_and(|it| it.kind != Choice::Delay);
+        self.cut
+            .map(Note::NoLastChance)
+            .or(is_open.then_some(Note::NoPair))
+    }
+
+    /// Returns `true` if another order of the threads passes, or the search for one was cut.
+    pub(super) fn may_be_race(&self) -> bool {
+        self.cut.is_some() || self.nearest.is_some()
+    }
+
+    pub(super) fn is_assumed_by_test(&self) -> bool {
+        let found = self.race.as_ref().zip(self.failure.as_ref());
+        found.is_some_and(|(race, (course, _))| race.is_assumed_by_test(course))
+    }
+
+    pub(super) fn story(&self, runs: &Runs<'_>, run: &Run, names: &Names<'_>) -> Option<Value> {
+        let (course, finale) = self.failure.as_ref()?;
+        let mut rows = slice::rows(course, finale, self.race.as_ref());
+        // The missing step is shown where it was still due.
+        if let [.., failure, missing] = &mut rows[..]
+            && self
+                .race
+                .is_some_and(|race| race.is_late_missing && race.early != failure.step)
+            && matches!(
+                course.steps[failure.step].action,
+                Action::Panic | Action::Fail
+            )
+        {
+            std::mem::swap(failure, missing);
+        }
+        let writer = Writer {
+            course,
+            finale,
+            race: self.race.as_ref(),
+            rows: &rows,
+            names,
+            hints: &runs.places.hints,
+            strikes: &run.strikes,
+        };
+        let mut story = writer.story();
+        if let (Some(_), Some(nearest)) = (self.race, &self.nearest) {
+            story["race"]["endless"] = json!(nearest.run.ending != Ending::Passed);
+        }
+        Some(story)
+    }
+}
+
+fn read_failure(
+    runs: &mut Runs<'_>,
+    frames: &mut Frames,
+    run: &Run,
+    involved: Involved<'_>,
+) -> Option<(Course, Finale)> {
+    let steps_max = match run.ending {
+        _ if run.goes_on_beside_cycle() => run.outcome.cycle_step,
+        // Twice as long as any execution that ends.
+        Ending::Steps => 2 * run.outcome.n_steps / LIVELOCK_FACTOR,
+        _ => 0,
+    };
+    let mut reading = read(runs, frames, run, steps_max)?;
+    let symptom = Symptom::of(run.ending, &runs.server.output(), &runs.settings.test);
+    let (_, panicked_at) = *symptom.causes().first()?;
+    let history = History::of(runs.server.shared().trace.entries()?);
+    let mut finale = ending::read(&mut reading, &history, run, involved, panicked_at);
+    finale.earlier_panic = symptom.earlier_panic();
+    Some((reading.course, finale))
+}
+
+/// Repeats an execution with a trace, for at most `steps_max` steps unless that is 0.
+fn read(runs: &mut Runs<'_>, frames: &mut Frames, run: &Run, steps_max: u64) -> Option<Reading> {
+    let mut schedule = run.schedule.clone();
+    schedule.plan.steps_max = steps_max;
+    let again = runs.execute(&schedule, Recording::Details)?;
+    if again.ending != run.ending && !again.outcome.is_cut {
+        return None;
+    }
+    let trace = &runs.server.shared().trace;
+    reader::read(&mut runs.places, frames, trace, run.outcome.test_thread)
+}

@@ -1,0 +1,306 @@
+//! The two steps whose order decides a failure.
+//!
+//! The *early* step is the one that the failure takes at its last chance to pass. The nearest passing
+//! execution runs other threads first. A bisection moves the early step back through their turns, to
+//! the *late* step: just before it no continuation passes, and just after it one does. Compare Choi and
+//! Zeller, "Isolating failure-inducing thread schedules" (2002).
+
+use super::course::{Action, Course, Party, Step, Turn};
+use super::frames::{Code, Frame};
+use crate::search::allowance::Cut;
+use crate::search::departure::Nearest;
+use crate::search::probe::{Beginning, Probes, Tried};
+use crate::search::runs::Runs;
+use crate::shared::Choice;
+use crate::trace::{Awaited, Object};
+
+/// The number of steps that are compared after a change in the order of one thread's tasks.
+const COMPARED_MAX: usize = 1_000;
+/// The number of a party's last steps whose objects it is still using.
+const N_RECENT_STEPS: usize = 3;
+
+/// Two steps of a failure's course, in whose other order the test has passed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Race {
+    pub(super) early: usize,
+    pub(super) late: usize,
+    /// `true` if the failure comes before the late step, which is then the course's last.
+    pub(super) is_late_missing: bool,
+    /// A location that both use.
+    pub(super) location: Option<Object>,
+}
+
+/// A step of the failing course, a step of the passing one, and a location that both use.
+#[derive(Clone, Copy)]
+pub(super) struct Pair {
+    early: usize,
+    late: usize,
+    pub(super) location: Option<Object>,
+}
+
+impl Pair {
+    fn unrelated(early: usize, late: usize) -> Pair {
+        Pair {
+            early,
+            late,
+            location: None,
+        }
+    }
+}
+
+pub(super) fn find(
+    runs: &mut Runs<'_>,
+    probes: &mut Probes,
+    nearest: &Nearest,
+    failing: &Course,
+    passing: &Course,
+) -> Result<Option<Pair>, Cut> {
+    let first_turn = passing.turn_after(nearest.decision);
+    // The turn before is the same in both, at least up to the decision.
+    let before = passing.turns.get(first_turn.saturating_sub(1));
+    let fork = before.map_or(0, |turn| turn.steps[0]);
+    match nearest.kind {
+        Choice::Run => pair_of_turns(runs, probes, nearest, failing, passing),
+        _ => Ok(pair_of_stretches(failing, passing, fork)),
+    }
+}
+
+fn pair_of_turns(
+    runs: &mut Runs<'_>,
+    probes: &mut Probes,
+    nearest: &Nearest,
+    failing: &Course,
+    passing: &Course,
+) -> Result<Option<Pair>, Cut> {
+    let Some(early) = failing.turns.get(failing.turn_after(nearest.decision)) else {
+        return Ok(None);
+    };
+    let others = passing.turns[passing.turn_after(nearest.decision)..].iter();
+    // A thread that finds its lock taken has not made its step yet.
+    let is_put_off = |turn: &Turn| waits_for_lock(passing, turn) && !waits_for_lock(failing, early);
+    let others =
+        Vec::from_iter(others.take_while(|turn| turn.thread != early.thread || is_put_off(turn)));
+    let conflicts = Vec::from_iter(others.iter().map(|turn| {
+        let conflicts = conflicts(failing, &early.steps, passing, &turn.steps);
+        conflicts.first().copied()
+    }));
+    let mut passes_after = |turn: usize, tried: Tried| {
+        let beginning = Beginning {
+            of: &nearest.run,
+            n_decisions: others[turn + 1].n_decided - 1,
+            then: Some(early.thread),
+        };
+        Ok(probes.pass(runs, beginning, tried)?.is_some())
+    };
+
+    let Some(mut late) = others.len().checked_sub(1) else {
+        return Ok(None);
+    };
+    loop {
+        let mut likely = |turn| passes_after(turn, Tried::Likeliest);
+        let suspects = Vec::from_iter((0..late).filter(|turn| conflicts[*turn].is_some()));
+        late = first_that(&suspects, &mut likely)?.unwrap_or(late);
+        if conflicts[late].is_none() {
+            late = first_that(&Vec::from_iter(0..late), &mut likely)?.unwrap_or(late);
+        }
+        if late == 0 || !passes_after(late - 1, Tried::All)? {
+            break;
+        }
+        late -= 1;
+    }
+    let unrelated = || {
+        let early = main_step(failing, &early.steps)?;
+        Some(Pair::unrelated(
+            early,
+            main_step(passing, &others[late].steps)?,
+        ))
+    };
+    Ok(conflicts[late].or_else(unrelated))
+}
+
+fn waits_for_lock(course: &Course, turn: &Turn) -> bool {
+    let last = turn.steps.last().map(|at| course.steps[*at].action);
+    matches!(last, Some(Action::Wait(Awaited::Lock(..))))
+}
+
+/// Returns the first candidate that holds, if all after it do. It is usually an early one.
+fn first_that(
+    candidates: &[usize],
+    holds: &mut impl FnMut(usize) -> Result<bool, Cut>,
+) -> Result<Option<usize>, Cut> {
+    let (mut low, mut high) = (0, candidates.len());
+    while low < high {
+        let middle = (4 * low).min(low.midpoint(high));
+        if holds(candidates[middle])? {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    Ok(candidates.get(high).copied())
+}
+
+/// Compares the two stretches that have changed places after a timer, or among one thread's tasks. They
+/// cannot be interleaved, so an object is named only if they have no other in common.
+fn pair_of_stretches(failing: &Course, passing: &Course, fork: usize) -> Option<Pair> {
+    let rest = |course: &Course| {
+        let is_told = |at: &usize| {
+            let step = &course.steps[*at];
+            !step.is_minor() && !matches!(step.action, Action::Delay { .. })
+        };
+        Vec::from_iter((fork..course.steps.len()).filter(is_told))
+    };
+    let (early, late) = (rest(failing), rest(passing));
+    let n_alike = early.iter().zip(&late).take_while(|(a, b)| {
+        failing.lineage(**a) == passing.lineage(**b)
+            && failing.steps[**a].stack == passing.steps[**b].stack
+    });
+    let n_alike = n_alike.count();
+    let (mut early, late) = (&early[n_alike..], &late[n_alike..]);
+    let overtaken = passing.lineage(*late.first()?);
+    // A task that is made to yield first waits.
+    while failing.lineage(*early.first()?) == overtaken {
+        early = &early[1..];
+    }
+
+    let until = |course: &Course, steps: &[usize], lineage: u64| {
+        let steps = steps.iter().copied().take(COMPARED_MAX);
+        Vec::from_iter(steps.take_while(|step| course.lineage(*step) != lineage))
+    };
+    let late = until(passing, late, failing.lineage(early[0]));
+    let mut early = until(failing, early, overtaken);
+    // A wait that has timed out has its result, whatever follows.
+    let first = &failing.steps[early[0]];
+    if first.action == Action::TimeOut && !first.touches.is_empty() {
+        early.truncate(1);
+    }
+    let conflicts = conflicts(failing, &early, passing, &late);
+    let object = |pair: &Pair| failing.steps[pair.early].object;
+    match conflicts.split_first() {
+        Some((first, rest)) if rest.iter().all(|it| object(it) == object(first)) => Some(*first),
+        _ => Some(Pair::unrelated(early[0], late[0])),
+    }
+}
+
+/// Returns the pairs of steps that do not commute, those of bookkeeping last.
+fn conflicts(failing: &Course, early: &[usize], passing: &Course, late: &[usize]) -> Vec<Pair> {
+    // Two spawns share only the state of their runtime.
+    let is_spawn = |step: &Step| matches!(step.action, Action::Spawn(_));
+    let mut pairs = Vec::new();
+    for &a in early {
+        for &b in late {
+            let (first, second) = (&failing.steps[a], &passing.steps[b]);
+            if failing.lineage(a) != passing.lineage(b)
+                && !is_spawn(first)
+                && !is_spawn(second)
+                && let Some(location) = first.conflict_with(second)
+            {
+                pairs.push(Pair {
+                    early: a,
+                    late: b,
+                    location: Some(location),
+                });
+            }
+        }
+    }
+    pairs.sort_by_key(|it| failing.steps[it.early].is_minor() || passing.steps[it.late].is_minor());
+    pairs
+}
+
+/// Returns the step that stands for a turn.
+fn main_step(course: &Course, steps: &[usize]) -> Option<usize> {
+    let steps = steps.iter().copied();
+    let placed = steps.filter(|step| !course.steps[*step].stack.is_empty());
+    placed.min_by_key(|step| course.steps[*step].is_minor())
+}
+
+/// Finds the late step in the failing course, or else adds it.
+pub(super) fn locate(failing: &mut Course, passing: &Course, pair: Pair) -> Option<Race> {
+    let Pair {
+        early,
+        late,
+        location,
+    } = pair;
+    let wanted = &passing.steps[late];
+    let lineage = passing.lineage(late);
+    // Without a common object, only code of one crate can race, on plain memory. Anything else is the
+    // distant effect of an executor's state.
+    let [first, second] = [&failing.steps[early], wanted]
+        .map(|step| step.stack.get(step.n_wrappers()).map(Frame::package));
+    if lineage == failing.lineage(early) || (location.is_none() && first != second) {
+        return None;
+    }
+    let is_alike = |course: &Course, at: usize| {
+        let step = &course.steps[at];
+        course.lineage(at) == lineage
+            && (&step.stack, &step.callee) == (&wanted.stack, &wanted.callee)
+            && (!wanted.callee.method.is_empty() || step.action == wanted.action)
+    };
+    let n_earlier = (0..late).filter(|at| is_alike(passing, *at)).count();
+    let mut alike = (0..failing.steps.len()).filter(|at| is_alike(failing, *at));
+    let found = alike.nth(n_earlier).filter(|at| {
+        let mut touches = failing.steps[*at].touches.iter();
+        *at > early && location.is_none_or(|it| touches.any(|touch| touch.location == it))
+    });
+
+    if found.is_none() {
+        let action = match wanted.action {
+            Action::Spawn(other) => Action::Spawn(adopt(failing, &passing.parties[other])),
+            Action::Join(other) => Action::Join(adopt(failing, &passing.parties[other])),
+            action => action,
+        };
+        let party = adopt(failing, &passing.parties[wanted.party]);
+        failing.steps.push(Step {
+            party,
+            action,
+            ..wanted.clone()
+        });
+    }
+    Some(Race {
+        early,
+        late: found.unwrap_or(failing.steps.len() - 1),
+        is_late_missing: found.is_none(),
+        location,
+    })
+}
+
+/// Returns the index of a party of another course.
+fn adopt(course: &mut Course, party: &Party) -> usize {
+    let known = (course.parties.iter()).position(|it| it.lineage == party.lineage);
+    known.unwrap_or_else(|| {
+        course.parties.push(Party {
+            actor: None,
+            ..party.clone()
+        });
+        course.parties.len() - 1
+    })
+}
+
+impl Race {
+    /// Returns `true` if only test code could have assumed the order: it makes both steps and the first
+    /// panic, and neither party is interrupted in its use of the object, as in a lost update.
+    pub(super) fn is_assumed_by_test(&self, course: &Course) -> bool {
+        let is_test_code = |step: &Step| {
+            !step.stack.is_empty() && step.stack.iter().all(|frame| frame.code == Code::Test)
+        };
+        let is_midway = |step: &Step| {
+            let earlier = course.steps[..self.early].iter().rev();
+            let own = earlier.filter(|it| it.party == step.party && !it.is_minor());
+            own.take(N_RECENT_STEPS).any(|it| {
+                matches!(it.action, Action::Atomic { .. } | Action::Lock(_))
+                    && it.object == step.object
+            })
+        };
+        let is_spawned_by_test = |step: &Step| {
+            let mut frames = course.parties[step.party].spawned_at.iter();
+            frames.all(|frame| frame.code == Code::Test)
+        };
+        let (early, late) = (&course.steps[self.early], &course.steps[self.late]);
+        let mut later = course.steps[self.early..].iter();
+        let panic = later.find(|step| step.action == Action::Panic);
+        panic.is_some_and(is_test_code)
+            && [early, late].into_iter().all(is_test_code)
+            && [early, late].into_iter().all(is_spawned_by_test)
+            && !is_midway(late)
+    }
+}

@@ -1,0 +1,513 @@
+//! The reading of a trace with details into a [`Course`].
+//!
+//! An operation has several entries: its beginning, and then what the scheduler has learnt of it, such
+//! as the lock that it got. They become one step.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use super::course::{Action, Course, Party, Step, Touch, Turn};
+use super::frames::{Frames, Stack};
+use crate::random::mix;
+use crate::search::places::{Effect, ObjectKind, Places};
+use crate::shared::Actor;
+use crate::trace::{Access, Awaited, Detail, Entry, EntryKind, Io, IoVerb, Object, Trace};
+use crate::trace_roles::{End, TraceRole, Use};
+
+/// The number of locations that are kept of one operation.
+const TOUCHES_MAX: usize = 64;
+
+/// A course, and the step of each entry of its trace.
+pub(super) struct Reading {
+    pub(super) course: Course,
+    pub(super) step_of_entry: Vec<Option<usize>>,
+}
+
+struct Reader<'a, 'p> {
+    course: Course,
+    step_of_entry: Vec<Option<usize>>,
+    places: &'a mut Places<'p>,
+    frames: &'a mut Frames,
+    start_of_code: usize,
+    progress: Vec<Progress>,
+    by_actor: BTreeMap<Actor, usize>,
+    by_header: BTreeMap<usize, usize>,
+    /// The blocking task that each thread runs, and the party for which it has run last.
+    blocking: BTreeMap<usize, usize>,
+    running: BTreeMap<usize, usize>,
+    /// The step in which a party has acquired a lock.
+    guards: BTreeMap<(usize, usize), usize>,
+}
+
+/// The state of a party.
+#[derive(Default)]
+struct Progress {
+    last_step: Option<usize>,
+    /// The step of the running operation, while an entry may still say more about it.
+    open_step: Option<usize>,
+    /// The numbers of the threads and of the tasks that it has spawned.
+    n_children: [u64; 2],
+}
+
+/// Returns `None` if the trace had no room for everything.
+pub(super) fn read(
+    places: &mut Places<'_>,
+    frames: &mut Frames,
+    trace: &Trace,
+    test_thread: usize,
+) -> Option<Reading> {
+    let (entries, accesses) = (trace.entries()?, trace.accesses.all()?);
+    let turns = trace.turns.all()?;
+    let mut reader = Reader {
+        course: Course::default(),
+        step_of_entry: Vec::with_capacity(entries.len()),
+        places,
+        frames,
+        start_of_code: trace.start_of_code,
+        progress: Vec::new(),
+        by_actor: BTreeMap::new(),
+        by_header: BTreeMap::new(),
+        blocking: BTreeMap::new(),
+        running: BTreeMap::new(),
+        guards: BTreeMap::new(),
+    };
+
+    let starts = turns.iter().map(|turn| (turn.n_entries, turn.n_accesses));
+    let ends = starts.chain([(entries.len(), accesses.len())]);
+    let mut start = (0, 0);
+    let whose = [(0, 0)].into_iter();
+    let whose = whose.chain(turns.iter().map(|turn| (turn.thread, turn.n_decided)));
+    for ((thread, n_decided), end) in whose.zip(ends) {
+        let steps = reader.add_turn(thread, entries, start.0..end.0, &accesses[start.1..end.1]);
+        reader.course.turns.push(Turn {
+            thread,
+            n_decided,
+            steps,
+        });
+        start = end;
+    }
+    reader.course.test = reader.party_of(Actor::Thread(test_thread));
+    Some(Reading {
+        course: reader.course,
+        step_of_entry: reader.step_of_entry,
+    })
+}
+
+impl Reader<'_, '_> {
+    /// Returns the thread's steps in a turn. The threads that it starts run there too, up to their first.
+    fn add_turn(
+        &mut self,
+        thread: usize,
+        entries: &[Entry],
+        range: Range<usize>,
+        accesses: &[Access],
+    ) -> Vec<usize> {
+        for entry in &entries[range.clone()] {
+            let step = self.add_entry(entry);
+            self.step_of_entry.push(step);
+        }
+        accesses.iter().for_each(|access| self.add_access(access));
+
+        let continued = accesses.iter().map(|access| access.operation as usize);
+        let own = continued.chain(range).filter(|at| {
+            entries[*at].thread == thread
+                && !matches!(entries[*at].kind, EntryKind::Detail(Detail::Delay { .. }))
+        });
+        let mut steps = Vec::from_iter(own.filter_map(|at| self.step_of_entry[at]));
+        steps.sort_unstable();
+        steps.dedup();
+        // Code without a step can race too, on plain memory.
+        if steps.is_empty() {
+            let party = self.party_of(Actor::Thread(thread));
+            let party = *self.running.get(&thread).unwrap_or(&party);
+            steps.push(self.course.steps.len());
+            self.course.steps.push(self.resumption(party));
+        }
+        steps
+    }
+
+    fn add_access(&mut self, access: &Access) {
+        let Some(step) = self.step_of_entry[access.operation as usize] else {
+            return;
+        };
+        let step = &mut self.course.steps[step];
+        let Access { before, after, .. } = *access;
+        // A `Once` changes its state in precompiled code.
+        let initialises = matches!(step.action, Action::Lock(_))
+            && step.callee.object_kind == Some(ObjectKind::Once);
+        let changes = initialises || (access.writes && before != after);
+        if let (Action::Call, Some(ty)) = (step.action, step.callee.atomic) {
+            step.action = Action::Atomic { ty, before, after };
+        }
+        // A library may read a global before it changes its object.
+        let is_first_change = changes && !step.touches.iter().any(|touch| touch.changes);
+        if step.callee.object_kind == Some(ObjectKind::Channel) && access.object.made.is_some() {
+            step.object.get_or_insert(Object {
+                address: 0,
+                ..access.object
+            });
+        } else if step.object.is_none() || (step.action == Action::Call && is_first_change) {
+            step.object = Some(access.object);
+        }
+        if step.touches.len() < TOUCHES_MAX {
+            step.touch(exact(access.object, changes));
+        }
+    }
+
+    fn add_entry(&mut self, entry: &Entry) -> Option<usize> {
+        if let EntryKind::Detail(Detail::Poll(header)) = entry.kind {
+            self.begin_poll(entry, header)?;
+        }
+        let party = match self.blocking.get(&entry.thread) {
+            Some(party) if entry.task == 0 => *party,
+            _ => self.party_of(Actor::of(entry.thread, entry.task)),
+        };
+        self.running.insert(entry.thread, party);
+        if entry.kind == EntryKind::Step {
+            return None;
+        }
+
+        let step = Step {
+            party,
+            stack: (self.frames).stack(self.places, self.start_of_code, &entry.calls),
+            ..Step::default()
+        };
+        let plain = |action: Action| Step {
+            action,
+            ..step.clone()
+        };
+        Some(match entry.kind {
+            EntryKind::Detail(detail) => self.add_detail(entry, detail, step),
+            EntryKind::Spawn { thread, .. } => {
+                let child = self.add_child(&step, false);
+                self.name(child, Actor::Thread(thread));
+                self.refine(step, Action::Spawn(child), None)
+            }
+            EntryKind::Used { usage, object, .. } => {
+                let at = self.refine(step, Action::Use(usage), Some(object));
+                let changes = matches!(usage, Use::Drop(_) | Use::Transfer(End::Sender));
+                self.course.steps[at].touch(rough(object, changes));
+                at
+            }
+            EntryKind::Wait(awaited) => self.add_wait(step, awaited),
+            EntryKind::Release(_) if self.is_in_condvar(&step) => self.progress[party].last_step?,
+            EntryKind::Acquire(lock, _) if self.is_in_condvar(&step) => self.relock(party, lock)?,
+            EntryKind::Acquire(lock, mode) | EntryKind::Convert(lock, mode) => {
+                let at = self.refine(step, Action::Lock(mode), Some(Object::at(lock)));
+                self.guards.insert((party, lock), at);
+                at
+            }
+            EntryKind::Release(lock) => self.add_unlock(step, lock),
+            EntryKind::FailedCall(errno) => self.add_aside(plain(Action::FailedCall(errno))),
+            EntryKind::PassedError => self.add_aside(plain(Action::PassError)),
+            EntryKind::Elapsed => self.add(plain(Action::TimeOut)),
+            EntryKind::Panic => self.add(plain(Action::Panic)),
+            EntryKind::Cancel => self.add(Step {
+                action: Action::Cancel,
+                ..self.resumption(party)
+            }),
+            EntryKind::End => self.add_end(party),
+            _ => return None,
+        })
+    }
+
+    fn add_detail(&mut self, entry: &Entry, detail: Detail, mut step: Step) -> usize {
+        let party = step.party;
+        match detail {
+            Detail::Operation { callee } => {
+                step.callee = self.frames.callee(self.places, callee);
+                // The failure may come before the call returns.
+                if let TraceRole::Uses(usage @ Use::Drop(_)) = step.callee.role {
+                    step.action = Action::Use(usage);
+                }
+                self.open(step)
+            }
+            Detail::KeepWaker { callee } => {
+                step.callee = self.frames.callee(self.places, callee);
+                step.action = Action::KeepWaker;
+                self.open(step)
+            }
+            Detail::Resume | Detail::TimeOut => self.add_end_of_wait(step, detail),
+            Detail::Suspend { callee } => match self.progress[party].last_step {
+                Some(last) if matches!(self.course.steps[last].action, Action::Wait(_)) => last,
+                _ => {
+                    step.callee = self.frames.callee(self.places, callee);
+                    step.action = Action::Wait(Awaited::Unknown);
+                    self.place_at_spawn(&mut step);
+                    self.add(step)
+                }
+            },
+            Detail::SpawnTask(header) => {
+                let child = self.add_child(&step, true);
+                self.by_header.insert(header.address, child);
+                self.course.parties[child].header = Some(header);
+                self.refine(step, Action::Spawn(child), None)
+            }
+            Detail::Poll(_) => {
+                let mut step = self.resumption(party);
+                step.touch(exact(self.life_of(party), false));
+                self.add(step)
+            }
+            Detail::EndBlockingTask => {
+                self.blocking.remove(&entry.thread);
+                self.add_end(party)
+            }
+            Detail::Joined(thread) => {
+                let joined = self.party_of(Actor::Thread(thread));
+                step.action = Action::Join(joined);
+                step.touch(rough(self.life_of(joined), false));
+                self.add(step)
+            }
+            Detail::Delay { ns } => {
+                step.action = Action::Delay { ns };
+                self.add_aside(step)
+            }
+            Detail::Fault(strike) => {
+                step.action = Action::Fault(strike);
+                self.add_aside(step)
+            }
+            Detail::Io(io) => self.add_io(step, io),
+        }
+    }
+
+    fn add_wait(&mut self, step: Step, awaited: Awaited) -> usize {
+        let open = &mut self.progress[step.party].open_step;
+        if let Some(kept) = open.take_if(|at| self.course.steps[*at].action == Action::KeepWaker) {
+            self.course.steps[kept].stack = step.stack;
+            return kept;
+        }
+        let object = match awaited {
+            Awaited::Lock(lock, _) => Some(Object::at(lock)),
+            Awaited::Signal(_, object) => Some(object),
+            _ => None,
+        };
+        self.refine(step, Action::Wait(awaited), object)
+    }
+
+    /// Makes the end of the wait on a condition variable an acquisition, which it is in precompiled code.
+    fn relock(&mut self, party: usize, lock: usize) -> Option<usize> {
+        let last = self.progress[party].last_step?;
+        let steps = &mut self.course.steps;
+        let own = (0..=last).rev().filter(|at| steps[*at].party == party);
+        let mut in_wait = own.take_while(|at| steps[*at].stack == steps[last].stack);
+        let end = in_wait.find(|at| steps[*at].action != Action::Call);
+        let resumed = end.filter(|at| {
+            matches!(
+                steps[*at].action,
+                Action::Resume | Action::Use(Use::AwaitCondvar)
+            )
+        });
+        let Some((resumed, first)) = resumed.zip(self.guards.get(&(party, lock))) else {
+            return Some(last);
+        };
+        let first = steps[*first].clone();
+        let step = &mut steps[resumed];
+        (step.action, step.object) = (first.action, first.object);
+        first
+            .touches
+            .into_iter()
+            .for_each(|touch| step.touch(touch));
+        self.progress[party].open_step = None;
+        Some(resumed)
+    }
+
+    /// Adds a release. If a dependency's helper has returned the guard, its caller counts as the taker.
+    fn add_unlock(&mut self, step: Step, lock: usize) -> usize {
+        if let Some(taken) = self.guards.remove(&(step.party, lock)) {
+            let stack = &mut self.course.steps[taken].stack;
+            if let [helper, caller, ..] = &stack[..]
+                && helper
+                    .package()
+                    .is_some_and(|it| Some(it) == caller.package())
+                && step
+                    .stack
+                    .first()
+                    .is_some_and(|it| it.is_in_function_of(caller))
+            {
+                *stack = stack[1..].into();
+            }
+        }
+        self.refine(step, Action::Unlock, Some(Object::at(lock)))
+    }
+
+    /// Adds the end of a blocking wait, which depends on whoever has changed the awaited object.
+    fn add_end_of_wait(&mut self, mut step: Step, detail: Detail) -> usize {
+        if let Some(wait) = self.progress[step.party].last_step {
+            let wait = &self.course.steps[wait];
+            step.callee = wait.callee.clone();
+            step.object = wait.object;
+            step.touches = Vec::from_iter(wait.touches.iter().map(|touch| Touch {
+                changes: false,
+                ..*touch
+            }));
+            if detail == Detail::TimeOut && wait.action != Action::Wait(Awaited::Timer) {
+                step.action = Action::TimeOut;
+                return self.add(step);
+            }
+        }
+        step.action = Action::Resume;
+        self.open(step)
+    }
+
+    fn add_io(&mut self, mut step: Step, io: Io) -> usize {
+        self.place_at_spawn(&mut step);
+        let location = Object::at(io.identity as usize);
+        let is_file = io.file_name().is_some();
+        let at = self.refine(step, Action::Io(io), is_file.then_some(location));
+        self.course.steps[at].touch(Touch {
+            location,
+            changes: !matches!(io.verb, IoVerb::Inspect | IoVerb::Open | IoVerb::Read),
+            is_rough: !is_file,
+        });
+        at
+    }
+
+    /// Gives a step without source the call that has spawned its party, as for the work of `tokio::fs`.
+    fn place_at_spawn(&self, step: &mut Step) {
+        if step.stack.is_empty() {
+            step.stack = self.course.parties[step.party].spawned_at.clone();
+        }
+    }
+
+    fn add_end(&mut self, party: usize) -> usize {
+        self.add(Step {
+            party,
+            action: Action::End,
+            stack: self.course.parties[party].spawned_at.clone(),
+            touches: vec![exact(self.life_of(party), true)],
+            ..Step::default()
+        })
+    }
+
+    /// Returns the step with which a party starts, or goes on from its last one.
+    fn resumption(&self, party: usize) -> Step {
+        let (action, stack) = match self.progress[party].last_step {
+            Some(last) => (Action::Resume, &self.course.steps[last].stack),
+            None => (Action::Start, &self.course.parties[party].spawned_at),
+        };
+        Step {
+            party,
+            action,
+            stack: stack.clone(),
+            ..Step::default()
+        }
+    }
+
+    /// Returns the location that says whether a party has ended. No memory has a party's number.
+    fn life_of(&self, party: usize) -> Object {
+        (self.course.parties[party].header).unwrap_or(Object::at(party + 1))
+    }
+
+    /// Returns `true` in the wait on a condition variable, whose guard lives on.
+    fn is_in_condvar(&self, step: &Step) -> bool {
+        self.progress[step.party].last_step.is_some_and(|last| {
+            let last = &self.course.steps[last];
+            last.callee.effect == Effect::Waits && last.stack == step.stack
+        })
+    }
+
+    /// Says what the running operation does, or adds a step if that is known already.
+    fn refine(&mut self, step: Step, action: Action, object: Option<Object>) -> usize {
+        let open = self.progress[step.party].open_step.take();
+        let open = open.filter(|open| {
+            let open = &self.course.steps[*open];
+            open.stack == step.stack && open.callee.atomic.is_none()
+        });
+        let at = open.unwrap_or_else(|| self.add(step));
+        let step = &mut self.course.steps[at];
+        step.action = action;
+        step.object = object.or(step.object);
+        // The user's code holds the guard of a map's shard, so the lock goes by the map.
+        if matches!(
+            action,
+            Action::Lock(_) | Action::Unlock | Action::Wait(Awaited::Lock(..))
+        ) && let Some(caller @ 1..) = step.stack.iter().position(|it| !it.is_in_sharded_map())
+        {
+            step.stack = step.stack[caller..].into();
+        }
+        at
+    }
+
+    fn open(&mut self, step: Step) -> usize {
+        let party = step.party;
+        let at = self.add(step);
+        self.progress[party].open_step = Some(at);
+        at
+    }
+
+    fn add(&mut self, step: Step) -> usize {
+        let progress = &mut self.progress[step.party];
+        progress.last_step = Some(self.course.steps.len());
+        progress.open_step = None;
+        self.add_aside(step)
+    }
+
+    /// Adds a step that leaves the running operation open.
+    fn add_aside(&mut self, step: Step) -> usize {
+        self.course.steps.push(step);
+        self.course.steps.len() - 1
+    }
+
+    /// Returns `None` for a task whose spawn was not traced, such as a runtime's worker.
+    fn begin_poll(&mut self, entry: &Entry, header: usize) -> Option<()> {
+        let party = *self.by_header.get(&header)?;
+        if entry.task == 0 {
+            self.blocking.insert(entry.thread, party);
+            self.course.parties[party].actor = Some(Actor::Thread(entry.thread));
+        } else {
+            self.name(party, Actor::Task(entry.task));
+        }
+        Some(())
+    }
+
+    fn party_of(&mut self, actor: Actor) -> usize {
+        if let Some(party) = self.by_actor.get(&actor) {
+            return *party;
+        }
+        let lineage = self.course.parties.len() as u64;
+        let party = self.add_party(lineage, matches!(actor, Actor::Task(_)), Stack::default());
+        self.name(party, actor);
+        party
+    }
+
+    fn name(&mut self, party: usize, actor: Actor) {
+        self.by_actor.insert(actor, party);
+        self.course.parties[party].actor = Some(actor);
+    }
+
+    /// Counts threads and tasks apart, because a pool starts a thread only if none is idle.
+    fn add_child(&mut self, spawn: &Step, is_task: bool) -> usize {
+        let n_children = &mut self.progress[spawn.party].n_children[usize::from(is_task)];
+        *n_children += 1;
+        let position = 2 * *n_children + u64::from(is_task);
+        let lineage = mix(self.course.parties[spawn.party].lineage, position);
+        self.add_party(lineage, is_task, spawn.stack.clone())
+    }
+
+    fn add_party(&mut self, lineage: u64, is_task: bool, spawned_at: Stack) -> usize {
+        self.course.parties.push(Party {
+            lineage,
+            is_task,
+            actor: None,
+            header: None,
+            spawned_at,
+        });
+        self.progress.push(Progress::default());
+        self.progress.len() - 1
+    }
+}
+
+fn exact(location: Object, changes: bool) -> Touch {
+    Touch {
+        location,
+        changes,
+        is_rough: false,
+    }
+}
+
+fn rough(location: Object, changes: bool) -> Touch {
+    Touch {
+        is_rough: true,
+        ..exact(location, changes)
+    }
+}

@@ -1,0 +1,90 @@
+//! The tests that rely on their current-thread runtime: on its order of tasks, or on its one thread.
+
+use super::allowance::{Allowance, Cut};
+use super::notes::OrderChange;
+use super::runs::{Run, Runs};
+use super::story::Cause;
+use super::token::Schedule;
+use crate::random::mix;
+use crate::shared::{Choice, Plan, Policy, Ranking, Seen, Strategy};
+
+/// The budget of the search in tokio's own order.
+const EXECUTIONS: u64 = 30;
+const WORK: u64 = 3_000_000;
+
+/// Returns the way in which an execution has left the order of a current-thread runtime.
+pub(super) fn change(run: &Run) -> Option<OrderChange> {
+    let seen = run.outcome.seen;
+    let deviations = run.schedule.deviations.iter();
+    let mut kinds = deviations.map(|deviation| deviation.key.kind);
+    if seen.has(Seen::MADE_PARALLEL) && seen.has(Seen::TASKS) && seen.has(Seen::THREADS) {
+        Some(OrderChange::Parallel)
+    } else if kinds.clone().any(|kind| kind == Choice::Yield) {
+        Some(OrderChange::Yield)
+    } else {
+        kinds
+            .any(Choice::orders_tasks)
+            .then_some(OrderChange::Polls)
+    }
+}
+
+/// Returns `true` if a failure goes away while tasks keep their order, and is no hang that a timeout
+/// has ended.
+pub(super) fn settles(runs: &mut Runs<'_>, run: &Run) -> Result<bool, Cut> {
+    use Strategy::{Given, Pct, Pos, Random};
+    let mut allowance = Allowance::new(runs, EXECUTIONS, WORK);
+    let strategies = [Given, Pct, Pos, Pct, Random].into_iter().cycle();
+    for (variant, strategy) in (0..EXECUTIONS).zip(strategies) {
+        let plan = Plan {
+            seed: mix(run.schedule.plan.seed, variant),
+            strategy,
+            is_parallel: false,
+            keeps_order: true,
+            max_delay_ns: runs.settings.max_delay_ns,
+            n_choices: run.outcome.n_choices,
+            ..run.schedule.plan
+        };
+        let again = allowance.run(runs, &Schedule::of(plan))?;
+        if again.ending == run.ending || (has_elapsed(run) && !has_elapsed(&again)) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// Returns `true` if a test has failed only because its runtime was given workers, as one that reads a
+/// thread-local does. Otherwise the failure is the last execution again.
+pub(super) fn needs_one_thread(runs: &mut Runs<'_>, run: &Run) -> bool {
+    if !run.outcome.seen.has(Seen::MADE_PARALLEL) || run.has_cycle() {
+        return false;
+    }
+    let moved = Plan {
+        strategy: Strategy::Ranked(Ranking::Serial),
+        policy: Policy::RoundRobin,
+        n_fixed: 0,
+        steps_max: super::probe::well_past(run),
+        ..run.schedule.plan
+    };
+    let kept = Plan {
+        strategy: Strategy::Given,
+        is_parallel: false,
+        ..moved
+    };
+    let work = runs.work;
+    let mut fails_alike = |plan: Plan| {
+        let again = runs.run(&Schedule::of(plan))?;
+        Some(again.ending == run.ending && !again.outcome.is_cut)
+    };
+    let needs_it = fails_alike(moved) == Some(true)
+        && fails_alike(kept) == Some(false)
+        && !Cause::find(runs, run).may_be_race();
+    if !needs_it {
+        runs.run(&run.schedule);
+    }
+    runs.work = work;
+    needs_it
+}
+
+fn has_elapsed(run: &Run) -> bool {
+    run.outcome.seen.has(Seen::ELAPSED)
+}

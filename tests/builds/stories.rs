@@ -1,0 +1,367 @@
+//! Tests the stories of the failures in `fixtures/stories`, in each rendering.
+
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Command, Stdio};
+use std::sync::LazyLock;
+
+use pulldown_cmark::{Event, Options, Parser, Tag};
+use serde_json::json;
+
+use super::chromium::Chromium;
+use super::harness::{Run, Scratch, command, root};
+use super::model_command::scratch;
+use super::validation::{closed, validate};
+
+/// The tests that fail under every schedule. A search would go on to run them without the scheduler.
+const HOPELESS: [&str; 4] = [
+    "hangs::listens",
+    "hangs::stale_waker",
+    "hangs::closing_time",
+    "races::wrong_sum",
+];
+
+/// A copy of the fixture, which shares its build of tokio with other fixtures.
+static COPY: LazyLock<Scratch> = LazyLock::new(|| {
+    let copy = Scratch(scratch("stories"));
+    let fixture = root().join("fixtures/stories");
+    let sources = std::fs::read_dir(fixture.join("src")).unwrap();
+    let sources = sources.map(|file| format!("src/{}", file.unwrap().file_name().display()));
+    for file in sources.chain(["Cargo.toml", "Cargo.lock"].map(str::to_owned)) {
+        copy.write(&file, std::fs::read(fixture.join(&file)).unwrap());
+    }
+    let _ = std::fs::remove_file(copy.0.join("interlock-regressions.toml"));
+    copy
+});
+
+static SEARCH: LazyLock<Run> = LazyLock::new(|| {
+    let formats = [
+        "--format=html=all.html",
+        "--format=markdown=all.md",
+        "--format=json=all.json",
+    ];
+    let skipped = HOPELESS.map(|name| ["--skip", name]);
+    explore(
+        &[
+            &formats[..],
+            &["--executions=200", "--"],
+            skipped.as_flattened(),
+        ]
+        .concat(),
+    )
+});
+
+/// Runs the command as on a developer's machine.
+fn explore(arguments: &[&str]) -> Run {
+    let output = command()
+        .args(["test", "--explore"])
+        .args(arguments)
+        .current_dir(&COPY.0)
+        .env("CARGO_TARGET_DIR", scratch("target"))
+        .env_remove("CI")
+        .env_remove("RUST_BACKTRACE")
+        .output()
+        .unwrap();
+    Run {
+        code: output.status.code().unwrap(),
+        out: String::from_utf8(output.stdout).unwrap(),
+        err: String::from_utf8(output.stderr).unwrap(),
+    }
+}
+
+fn document(name: &str) -> String {
+    SEARCH.assert_exit(1, "test result: FAILED");
+    COPY.read(name)
+}
+
+/// Checks the report of a test, and returns it with single spaces between its words.
+#[track_caller]
+fn check(name: &str, facts: &[&str]) -> String {
+    let replay = HOPELESS.contains(&name);
+    let replay = replay.then(|| explore(&[&format!("--replay={name}=is1:ok:0:")]));
+    let heading = format!("---- stories/lib::{name} ----");
+    let run = replay
+        .as_ref()
+        .unwrap_or_else(|| &SEARCH)
+        .assert_exit(1, &heading);
+    let (_, rest) = run.out.split_once(&heading).unwrap();
+    let (report, _) = rest.split_once("\nreplay: ").unwrap();
+    let words = Vec::from_iter(report.split_whitespace()).join(" ");
+    for fact in facts {
+        assert!(words.contains(fact), "`{fact}` is not in:\n{report}");
+    }
+    words
+}
+
+#[test]
+fn the_hand_off_of_a_monitor_is_told_with_threads_and_without() {
+    for name in ["monitor::remap_keeps_a_monitor", "monitor::on_one_thread"] {
+        let report = check(
+            name,
+            &[
+                "`monitor #2` read `true` from `Stream::in_monitor` before `monitor #1` set it to \
+                 `false`. In the other order, the test passes.",
+                "in_monitor: false -> true",
+                "remap > start_monitor: spawns monitor #2",
+                "in_monitor is true <- too early",
+                "21 │ if self.in_monitor.swap(true, SeqCst) {",
+                "27 │ self.in_monitor.store(false, SeqCst);",
+            ],
+        );
+        assert!(!report.contains("note:"), "{report}");
+    }
+}
+
+#[test]
+fn one_failure_fits_a_screen_and_is_replayed_by_its_name() {
+    let name = "monitor::remap_keeps_a_monitor";
+    check(name, &[]);
+    let run = explore(&[name]);
+    let lines = Vec::from_iter(run.out.lines().skip_while(|line| !line.ends_with("FAILED")));
+    assert!(lines.len() <= 40, "{}", run.out);
+    assert_eq!(run.out.matches("cargo interlock").count(), 1, "{}", run.out);
+    assert!(
+        run.out.ends_with(&format!("--replay {name}\n")),
+        "{}",
+        run.out
+    );
+
+    explore(&["--replay", "remap_keeps_a_monitor"])
+        .assert_exit(1, "<- too early")
+        .assert_exit(1, "swap Stream::in_monitor");
+    explore(&["--replay", "races::lste"]).assert_exit(2, "`races::late`");
+}
+
+#[test]
+fn the_race_is_on_the_object_whose_order_decides() {
+    check(
+        "races::lost_update",
+        &["read `0` from `Till::balance` before", "set it to `-1`"],
+    );
+    check(
+        "races::late",
+        &[
+            "The test acquired `late::n` before",
+            "done: false -> true",
+            "races.rs:17 panics",
+        ],
+    );
+    check(
+        "races::early_acknowledgement",
+        &["looked at the file `state.db` before `save`"],
+    );
+    check(
+        "races::short_timeout",
+        &["timed out on `Gate::opened` before `open` called `notify_all`"],
+    );
+    check(
+        "races::stolen_job",
+        &["`producer` acquired `stolen_job::jobs` before the test acquired it"],
+    );
+    check(
+        "races::lost_wake_up",
+        &[
+            "`open` called `notify_all` on `Gate::opened` before the test began to wait for it",
+            "`open` notified it earlier",
+        ],
+    );
+}
+
+#[test]
+fn a_step_that_waits_for_its_lock_has_not_changed_places_yet() {
+    check(
+        "races::late_wipe",
+        &["before the test acquired it in `count`."],
+    );
+}
+
+#[test]
+fn an_order_that_only_hides_a_threads_panic_does_not_pass() {
+    check(
+        "races::poisoned_later",
+        &["`logger` read `false` from `IS_READY` before"],
+    );
+}
+
+#[test]
+fn a_lock_keeps_its_name_while_its_holder_unwinds() {
+    check("races::late", &[]);
+    let run = explore(&["--replay", "races::late"]);
+    run.assert_exit(1, "store late::done");
+    let mut after_panic = run
+        .out
+        .lines()
+        .skip_while(|line| !line.contains("src/races.rs:17  panics"));
+    assert!(
+        after_panic.any(|line| line.ends_with(" late::n (#1)")),
+        "{}",
+        run.out
+    );
+    assert!(!run.out.contains("#2"), "{}", run.out);
+}
+
+#[test]
+fn no_race_is_named_if_no_order_passes() {
+    let report = check("races::wrong_sum", &["total: 1 -> 2", "total is 2"]);
+    assert!(
+        !report.contains("other order") && !report.contains("too early"),
+        "{report}"
+    );
+}
+
+#[test]
+fn a_test_that_cannot_end_passes_once_it_is_well_past_its_failure() {
+    check(
+        "endless::stress",
+        &["`Table::in_use`", "the test gets well past this point"],
+    );
+}
+
+#[test]
+fn a_hang_shows_each_wait_and_why_it_never_ends() {
+    check(
+        "hangs::listens",
+        &[
+            "The test waits for `listener` to end.",
+            "waits for a wake-up at std::future::pending::<()>().await <- for ever",
+            "STUCK somewhere after this line",
+        ],
+    );
+    check(
+        "hangs::closing_time",
+        &["`clerk` waits for a message on `inbox`. The test was seen with a sender"],
+    );
+    let report = check("hangs::six_at_a_table", &["The test holds that lock"]);
+    assert_eq!(report.matches("<- for ever").count(), 6, "{report}");
+}
+
+#[test]
+fn a_waker_that_is_only_compared_is_not_said_to_be_left() {
+    let report = check(
+        "hangs::stale_waker",
+        &["Its last poll only compared its waker"],
+    );
+    assert!(!report.contains("left its waker"), "{report}");
+}
+
+#[test]
+fn a_terminal_shows_the_progress_and_an_interrupt_says_what_was_done() {
+    check("races::late", &[]);
+    let search =
+        "exec \"$TOOL\" test --explore --executions 1000000 tasks::thread_local -- --exact";
+    let mut terminal = Command::new("script")
+        .args(["-qefc", search, "terminal.log"])
+        .env("TOOL", command().get_program())
+        .envs(
+            command()
+                .get_envs()
+                .filter_map(|(name, value)| Some((name, value?))),
+        )
+        .env("CARGO_TARGET_DIR", scratch("target"))
+        .env_remove("CI")
+        .current_dir(&COPY.0)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut keyboard = terminal.stdin.take().unwrap();
+    let screen = BufReader::new(terminal.stdout.take().unwrap()).split(b'\r');
+    let mut lines = screen.map(|line| String::from_utf8(line.unwrap()).unwrap());
+
+    let status = "0 of 1 done; exploring tasks::thread_local (execution ";
+    assert!(lines.any(|line| line.contains(status) && !line.ends_with(" 1)")));
+    keyboard.write_all(b"\x03").unwrap();
+    let rest = String::from_iter(lines);
+    assert!(
+        rest.contains("0 of 1 test; tasks::thread_local had reached execution "),
+        "{rest}"
+    );
+    assert!(!terminal.wait().unwrap().success());
+}
+
+#[test]
+fn a_bug_in_a_dependency_is_shown_there() {
+    check(
+        "in_a_dependency",
+        &[
+            "`producer` is in `numbers.send(0u8).wait()`",
+            "╭─[futures-0.1.6/src/sync/mpsc/mod.rs:",
+            "called from `Sender::",
+            "lib.rs:14 main: spawns producer",
+            "lib.rs:20 main: waits for producer to end",
+        ],
+    );
+}
+
+#[test]
+fn only_an_assumption_in_test_code_is_blamed_on_the_test() {
+    SEARCH
+        .assert_exit(
+            1,
+            "tasks::first_come ... FAILED (assumes the order of tasks)",
+        )
+        .assert_exit(1, "keep-task-order = [\"tasks::first_come\"]");
+    assert_eq!(SEARCH.out.matches("keep-task-order").count(), 1);
+}
+
+#[test]
+fn a_test_that_needs_its_thread_is_explored_on_it() {
+    SEARCH.assert_exit(1, "tasks::thread_local ... ok (200 executions)");
+    check(
+        "tasks::thread_local_and_a_race",
+        &["read `0` from `NEXT` before"],
+    );
+}
+
+#[test]
+fn the_json_of_a_story_has_only_declared_fields() {
+    let lines = document("all.json");
+    assert!(lines.contains("\"name\":\"Stream::in_monitor\""));
+    validate(closed("explore-1.json"), &lines).unwrap();
+}
+
+#[test]
+fn the_users_text_stays_text_in_the_terminal_and_in_markdown() {
+    check("races::markup", &["`<img>'|␛[2J␊#` set `markup::flag`"]);
+    assert!(!SEARCH.out.contains('\x1b'));
+
+    let markdown = document("all.md");
+    let (_, rest) = markdown
+        .split_once("## `stories/lib::races::markup`")
+        .unwrap();
+    let (section, _) = rest.split_once("\n## ").unwrap();
+    let mut widths = Vec::new();
+    for event in Parser::new_ext(section, Options::ENABLE_TABLES) {
+        match event {
+            Event::Html(_) | Event::InlineHtml(_) | Event::Start(Tag::Heading { .. }) => {
+                panic!("{event:?} in {section}")
+            }
+            Event::Start(Tag::Table(columns)) => widths.push(columns.len()),
+            _ => {}
+        }
+    }
+    assert_eq!(widths, [4], "{section}");
+}
+
+#[test]
+fn the_page_shows_the_source_of_the_selected_step() {
+    let folder = Scratch::new("story-page");
+    folder.write("page.html", document("all.html"));
+    let mut browser = Chromium::start(&folder.0);
+    browser.open(&folder.0.join("page.html"));
+    browser.assert_shows(".cause", "Stream::in_monitor");
+    browser.assert_shows(".columns th", "dine #5");
+    browser.assert_shows(".sources pre", "</pre><script>");
+    assert_eq!(
+        browser.eval("document.querySelectorAll('img, script').length"),
+        1
+    );
+
+    assert_eq!(browser.texts(".chosen"), [""; 0]);
+    browser.click(".columns .step");
+    browser.assert_shows(".chosen mark", "spawn");
+    browser.press(&["ArrowDown"]);
+    browser.assert_shows(".chosen p", "2. ");
+    for complaint in ["Runtime.exceptionThrown", "Log.entryAdded"] {
+        assert_eq!(json!(browser.events(complaint)), json!([]));
+    }
+}
