@@ -96,7 +96,8 @@ pub(crate) fn run(args: &TestArgs) -> anyhow::Result<Outcome> {
             false => "to repeat it with all its output and steps",
         };
         let accept = report.next.replace(NextCommand::new(purpose, replay));
-        if let Some(accept) = accept.filter(|_| has_several && !accepted.has_failed_canary) {
+        let is_offered = (has_several || request.style.verbose) && !accepted.has_failed_canary;
+        if let Some(accept) = accept.filter(|_| is_offered) {
             report
                 .notes
                 .push(format!("{}: {}", accept.purpose, accept.command));

@@ -14,7 +14,9 @@ use interlock_lints::ProofGoal;
 use interlock_lints::internal::{Finding, join_places, waiting_lines};
 use interlock_model_runner::can_instrument;
 use interlock_model_runner::internal::{CutReason, Failure, ModelRun, StaticFacts, Verdict};
-use interlock_reports::internal::{NextCommand, proof_json, proof_text, provable_text};
+use interlock_reports::internal::{
+    NextCommand, proof_html, proof_json, proof_markdown, proof_text, provable_text,
+};
 use interlock_reports::{Heading, ProofReport};
 use interlock_source::{FileId, Sources, Trials, Workspace};
 
@@ -39,10 +41,17 @@ const N_FIRST_TRIALS: usize = 2;
 #[derive(Clone, Copy)]
 enum Format {
     Human,
+    Markdown,
+    Html,
     Json,
 }
 
-const FORMATS: [(&str, Format); 2] = [("human", Format::Human), ("json", Format::Json)];
+const FORMATS: [(&str, Format); 4] = [
+    ("human", Format::Human),
+    ("markdown", Format::Markdown),
+    ("html", Format::Html),
+    ("json", Format::Json),
+];
 
 /// One finding, and the means to run tests of it.
 struct Attempt<'a> {
@@ -141,6 +150,8 @@ pub(crate) fn run(args: &ProveArgs) -> anyhow::Result<Outcome> {
     for target in &targets {
         target.write(&match target.format {
             Format::Human => proof_text(&report, finding, &workspace),
+            Format::Markdown => proof_markdown(&report, finding, &workspace),
+            Format::Html => proof_html(&report, finding, heading, &workspace),
             Format::Json => proof_json(&report, finding, heading, &workspace),
         })?;
     }

@@ -64,7 +64,7 @@ pub mod internal {
     pub use crate::audit::sarif::pages_sarif;
     pub use crate::audit::summary::pages_github_summary;
     pub use crate::explain::hang::{hang_json, hang_text};
-    pub use crate::explain::proof::{proof_json, proof_text, provable_text};
+    pub use crate::explain::proof::{proof_json, proof_markdown, proof_text, provable_text};
     pub use crate::explain::why::{why_second_pass_text, why_text_with};
     pub use crate::explore::github::explore_github;
     pub use crate::explore::json::explore_json;
@@ -92,7 +92,7 @@ pub mod internal {
     pub use crate::model::result::model_result;
     pub use crate::model::text::{model_steps_text, model_text};
     pub use crate::page::html;
-    pub use crate::page::story::{explore_html, model_html};
+    pub use crate::page::story::{explore_html, model_html, proof_html};
     pub use crate::text::next_command::NextCommand;
     pub use crate::text::plural::counted;
     pub use crate::text::visible::{visible_line, without_commands};

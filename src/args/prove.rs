@@ -53,7 +53,7 @@ pub(crate) struct ProveArgs {
     pub(crate) selection: PackageArgs,
     #[command(flatten)]
     pub(crate) levels: LevelArgs,
-    /// The output: human or json; `FORMAT=PATH` writes a file; may be repeated
+    /// The output: human, markdown, html or json; `FORMAT=PATH` writes a file; may be repeated
     #[arg(
         long,
         visible_alias = "format",

@@ -82,7 +82,7 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
         .assert_exit(1, "now passing: sample/lib::sound");
 
     let saved = scratch.read(REGRESSIONS);
-    let again = explore_once(&scratch, &["--seed=9"]);
+    let again = explore_once(&scratch, &["--seed=9", "--verbose"]);
     again
         .assert_exit(1, "1 failed")
         .assert_exit(1, "tried first");
@@ -164,7 +164,7 @@ fn the_action_fails_until_the_advised_commands_have_run() {
             ("explore", value(&recipe, " explore:")),
             (
                 "explore-args",
-                "--executions 20\n--format=markdown=out.md -- --skip *",
+                "--executions 20 --verbose\n--format=markdown=out.md -- --skip *",
             ),
             ("shard", &shard),
             ("junit", junit),

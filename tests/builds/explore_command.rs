@@ -56,7 +56,8 @@ fn listed(scratch: &Scratch, arguments: &str) -> Vec<String> {
 fn replay(scratch: &Scratch, report: &str) -> Run {
     let line = report
         .lines()
-        .find_map(|line| line.strip_prefix("replay: cargo interlock "))
+        .filter(|line| line.contains(" --replay "))
+        .find_map(|line| Some(line.split_once("cargo interlock ")?.1))
         .unwrap();
     let script = format!("printf '%s\\n' {line}");
     let words = Command::new("sh")
@@ -119,11 +120,8 @@ fn check_text(scratch: &Scratch) {
         "a coin is lost",
         "src/lib.rs:13",
         "| both have paid",
-        "replay: cargo interlock test --explore --package till --lib ",
-        "doctests are left out",
-        "cargo interlock test --explore --jobs=1 --executions 60 --accept\n",
         "test result: FAILED. 3 passed (2 not concurrent); 1 failed; 1 ignored; finished in",
-        "next, to repeat the first failure",
+        "next, to repeat it",
         "\n    cargo interlock test --explore --package till --lib ",
         "\n",
     ] {
@@ -182,6 +180,12 @@ fn check_selections(scratch: &Scratch) {
     }
     for (arguments, code, expected) in [
         ("-q rests -- --include-ignored", 0, "\n.\n"),
+        ("opens", 0, "doctests are left out"),
+        (
+            "-v -j1 hastily",
+            1,
+            "--explore --jobs=1 --executions 60 --accept",
+        ),
         ("payz", 5, "no test matches `payz`"),
         ("--no-run", 0, "Executable "),
         // The example's package is no default member.

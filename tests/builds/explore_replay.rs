@@ -240,13 +240,20 @@ fn gdb_stops_at_the_panic_and_at_the_deadlock_with_local_variables() {
 #[test]
 fn a_search_that_uses_up_its_budget_marks_no_step() {
     let subject = subject(SOURCE);
-    let costly = subject.result("costly").to_string();
+    let search = [
+        "test",
+        "--explore",
+        "costly",
+        "--steps=1000000",
+        "--verbose",
+    ];
+    let costly = subject.run(&search, &[]).out;
+    std::fs::remove_file(subject.scratch.0.join("interlock-regressions.toml")).unwrap();
     assert!(
-        costly.contains("made the test fail used up its budget"),
+        costly.contains("the search for it used up its budget"),
         "{costly}"
     );
-    // The note about the budget is the only mention.
-    assert_eq!(costly.matches("OVERTAKEN").count(), 1, "{costly}");
+    assert!(!costly.contains("OVERTAKEN"), "{costly}");
     assert!(
         subject
             .failure("race")

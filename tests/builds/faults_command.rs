@@ -114,7 +114,7 @@ fn check_formats(scratch: &Scratch) {
         ("junit", "out"),
         (
             "explore-args",
-            "--format=json=out.json --format=markdown=out.md",
+            "--verbose --format=json=out.json --format=markdown=out.md",
         ),
     ];
     let run = bash(scratch, &step("Test", &inputs));

@@ -24,7 +24,7 @@ fn text(path: &str) -> String {
 
 // ---- long executions ----
 
-fn long(format: &str) -> Run {
+fn long(format: &str, options: &[&str]) -> Run {
     let test = [
         "run",
         "--test",
@@ -38,6 +38,7 @@ fn long(format: &str) -> Run {
             &test,
             FAULTS.as_slice(),
             &["--offline", "--message-format", format],
+            options,
         ]
         .concat(),
     )
@@ -46,24 +47,30 @@ fn long(format: &str) -> Run {
 #[test]
 fn a_table_of_many_steps_has_an_end_and_says_what_is_left_out() {
     for format in ["human", "markdown", "junit"] {
-        let run = long(format);
+        let run = long(format, &[]);
         assert_eq!(run.code, 1, "{}{}", run.out, run.err);
         assert!(
             run.out.lines().count() < 120,
             "{format}: {} lines",
             run.out.lines().count()
         );
-        for part in [
-            "STUCK",
-            "src/queue.rs:57",
-            "29938 steps left out",
-            "60 of 30000 steps (20000 in set-up or clean-up)",
-        ] {
+        let extent = match format {
+            "junit" => "60 of 30000 steps",
+            _ => "16 of 30000 steps",
+        };
+        for part in ["queue.rs:57", extent] {
             assert!(run.out.contains(part), "{format}: {part}: {}", run.out);
         }
     }
 
-    let human = long("human").out;
+    let human = long("human", &["--verbose"]).out;
+    for part in [
+        "STUCK",
+        "29938 steps left out",
+        "60 of 30000 steps (20000 in set-up or clean-up)",
+    ] {
+        assert!(human.contains(part), "{part}: {human}");
+    }
     let rows: Vec<&str> = human.lines().map(str::trim_start).collect();
     let row = |number: &str| {
         rows.iter()
@@ -78,7 +85,7 @@ fn a_table_of_many_steps_has_an_end_and_says_what_is_left_out() {
 
 #[test]
 fn all_of_many_steps_are_in_a_file_and_results_keep_those_that_matter() {
-    let run = long("json");
+    let run = long("json", &[]);
     let lines = lines(&run.out);
     let failure = &lines.iter().find(|line| line["reason"] == "model").unwrap()["failure"];
     assert_eq!(

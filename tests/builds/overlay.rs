@@ -330,7 +330,7 @@ fn tokio_is_the_real_one_and_its_tasks_run_in_parallel_unless_refused() {
     check_verdict("sampled", &["the_blocking_parts_of_tokio"]);
     let relies = "tasks_that_rely_on_their_order";
     check_found(relies, "another order", &[]);
-    check_note(relies, "--keep-runtime");
+    check_note(relies, "assume the order");
     let (code, line) = run_one(relies, &["--keep-runtime"]);
     assert_eq!((code, &line["failure"]), (0, &Value::Null), "{line}");
 }

@@ -239,8 +239,7 @@ fn remapped_paths_and_a_configured_runner_change_no_step() {
          target.{}-unknown-linux-gnu.runner = 'false'",
         std::env::consts::ARCH
     );
-    overlay(&package("machine-remapped", RACE, &config), &[])
-        .assert_exit(1, "task 1  src/lib.rs:5");
+    overlay(&package("machine-remapped", RACE, &config), &[]).assert_exit(1, "╭─[src/lib.rs:5:");
 }
 
 /// With the mangling v0, a library's calls of `core` have the user's types in their names. The legacy

@@ -150,7 +150,12 @@ fn the_cause_is_shown_however_long_ago_and_periods_are_folded() {
     let name = "an_early_race_and_a_long_tail";
     assert_eq!(steps(name, "OVERTAKEN").next().unwrap()["object"], "store");
     assert!(line_of(name)["failure"]["steps_total"].as_u64().unwrap() < 30);
-    check_note(name, "total.store(total.load(SeqCst) + 1, SeqCst)");
+    let story = &line_of(name)["failure"]["story"];
+    let late = story["race"]["late"].as_u64().unwrap() as usize;
+    assert!(
+        story["steps"][late].to_string().contains("total.store("),
+        "{story}"
+    );
     assert!(
         steps("a_weak_that_is_counted_first", "does").any(|step| step["object"] == "Arc::drop")
     );

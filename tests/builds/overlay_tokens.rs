@@ -3,8 +3,10 @@
 //! The tokens are never written anew. They count steps of compiled code, so they hold for Rust 1.95
 //! on x86-64 and the fixtures' lock files.
 
+use serde_json::Value;
+
 use super::harness::{Scratch, interlock_with, root};
-use super::model_command::scratch;
+use super::model_command::{lines, scratch};
 use super::overlay::command_with;
 use super::{faults_cancel, faults_capacity};
 
@@ -67,10 +69,19 @@ fn check_replays(table: &str) {
             "--locked",
             "--manifest-path=fixtures/overlaid/Cargo.toml",
             "--package=stock",
+            "--format=json",
             "--test",
             target,
         ]);
-        assert!(code == 1 && out.contains(failure), "{row}\n{out}{err}");
+        let fails_so = |line: &Value| {
+            line["failure"]["message"]
+                .as_str()
+                .is_some_and(|it| it.contains(failure))
+        };
+        assert!(
+            code == 1 && lines(&out).iter().any(fails_so),
+            "{row}\n{out}{err}"
+        );
         assert!(!out.contains("no longer fits"), "{row}\n{out}");
     }
 }

@@ -78,15 +78,22 @@ fn a_proof_shows_in_every_format_until_the_source_changes() {
     };
     let before: Vec<usize> = formats.split(' ').map(n_mentions).collect();
 
-    let documents = ["--message-format=human", "--message-format=json=proof.json"];
+    let documents = [
+        "--message-format=human",
+        "--message-format=json=proof.json",
+        "--message-format=markdown=proof.md",
+        "--message-format=html=proof.html",
+    ];
     prove(
         &scratch,
         &[&documents[..], &["--export-test=test.rs"]].concat(),
     )
     .assert_exit(1, "hangs at the lines that the finding names")
-    .assert_exit(1, " (Depot::")
+    .assert_exit(1, "It holds that lock itself")
     .assert_exit(1, "src/lib.rs:15");
     validate(closed("prove-1.json"), &read(&scratch, "proof.json")).unwrap();
+    assert!(read(&scratch, "proof.md").contains("**← for ever**"));
+    assert!(read(&scratch, "proof.html").contains("<b>for ever</b>"));
     assert_eq!(read(&scratch, "src/lib.rs"), DEPOT);
     assert!(!scratch.0.join("Cargo.lock").exists());
     for (format, before) in formats.split(' ').zip(before) {
@@ -127,7 +134,7 @@ fn an_inversion_is_proven_only_by_a_test_that_reaches_it() {
     scratch.write("test.rs", format!("\u{feff}{}", test.replace('\n', "\r\n")));
     prove(&scratch, &["--with-test=test.rs"])
         .assert_exit(1, "src/lib.rs:8")
-        .assert_exit(1, "src/lib.rs:13");
+        .assert_exit(1, "`audit` waits for `Bank::accounts`");
     assert_eq!(finding(&scratch)["certainty"], "proven");
 }
 

@@ -13,7 +13,9 @@ use super::model_command::scratch;
 use super::validation::{closed, validate};
 
 /// The tests that fail under every schedule. A search would go on to run them without the scheduler.
-const HOPELESS: [&str; 4] = [
+const HOPELESS: [&str; 6] = [
+    "hangs::moved_permit",
+    "hangs::forgotten_permit",
     "hangs::listens",
     "hangs::stale_waker",
     "hangs::closing_time",
@@ -299,17 +301,71 @@ fn only_an_assumption_in_test_code_is_blamed_on_the_test() {
             1,
             "tasks::first_come ... FAILED (assumes the order of tasks)",
         )
+        .assert_exit(1, "tasks::done_too_soon ... FAILED\n")
         .assert_exit(1, "keep-task-order = [\"tasks::first_come\"]");
     assert_eq!(SEARCH.out.matches("keep-task-order").count(), 1);
 }
 
 #[test]
 fn a_test_that_needs_its_thread_is_explored_on_it() {
-    SEARCH.assert_exit(1, "tasks::thread_local ... ok (200 executions)");
+    for name in ["thread_local", "thread_local_of_two_tasks"] {
+        SEARCH.assert_exit(
+            1,
+            &format!("tasks::{name} ... ok (200 executions on one thread"),
+        );
+    }
     check(
         "tasks::thread_local_and_a_race",
         &["read `0` from `NEXT` before"],
     );
+}
+
+#[test]
+fn a_thread_local_hides_no_race_that_comes_before_it() {
+    let name = "tasks::parallel_race_before_a_thread_local";
+    let race = "read `0` from `N_SERVED` before";
+    check(name, &[race, "gets well past this point"]);
+    explore(&["--replay", name]).assert_exit(1, race);
+}
+
+#[test]
+fn the_late_step_of_a_loop_is_the_stale_one() {
+    check(
+        "races::many_rounds",
+        &["read `0` from `n`", "set it to `1`."],
+    );
+}
+
+#[test]
+fn a_step_that_has_not_happened_has_no_values() {
+    check(
+        "races::wide_letters",
+        &[
+            "set `N` to `110`",
+            "(N.fetch_add(1, SeqCst)) <- has not happened",
+        ],
+    );
+}
+
+#[test]
+fn a_sender_is_not_called_by_its_receivers_name() {
+    check(
+        "tasks::late_subscriber",
+        &["called `send` on the channel of `inbox`"],
+    );
+}
+
+#[test]
+fn a_permit_may_be_moved_or_forgotten() {
+    check(
+        "hangs::moved_permit",
+        &["It took an owned permit itself", "`guest` waits"],
+    );
+    let report = check(
+        "hangs::forgotten_permit",
+        &["2 hangs.rs:67 seats.acquire().await.unwrap().forget()"],
+    );
+    assert!(!report.contains("frees"), "{report}");
 }
 
 #[test]

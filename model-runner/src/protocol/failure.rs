@@ -86,6 +86,8 @@ pub struct Diagnosis {
     pub explanation: Vec<String>,
     /// The end of the test's captured output.
     pub output: String,
+    /// `true` if `output` says no more than the failure's message.
+    pub repeats_message: bool,
     /// `true` if `output` has all of it, as in a replay.
     #[serde(skip)]
     pub is_whole_output: bool,

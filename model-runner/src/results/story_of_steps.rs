@@ -119,6 +119,10 @@ fn object(step: &FailureStep) -> Object {
 fn action(step: &FailureStep) -> Option<Action> {
     let text = step.object.clone();
     Some(match step.kind {
+        // An older model names its holders only in words.
+        _ if step.held_by.is_some() && step.holders.is_empty() && step.object_kind.is_none() => {
+            return None;
+        }
         StepKind::Acquire | StepKind::AcquireAfterWait => Action::Lock {
             mode: step.mode,
             brief: false,

@@ -96,9 +96,13 @@ impl Story {
 
 impl Source<'_> {
     fn call_at(&self, site: &Site) -> Option<WrittenCall> {
-        let (_, calls) = self.files.get(site.path.as_deref()?)?;
-        let (line, column) = (site.line, site.column);
-        calls.at(LineCol { line, column }).filter(|_| column > 0)
+        let (text, calls) = self.files.get(site.path.as_deref()?)?;
+        let line = site.line;
+        // Debug information counts a column in bytes.
+        let own = text.lines().nth(line.checked_sub(1)? as usize)?;
+        let before = own.get(..site.column.checked_sub(1)? as usize)?;
+        let column = u32::try_from(before.chars().count()).ok()? + 1;
+        calls.at(LineCol { line, column })
     }
 
     /// Names a closure after the variable that has its handle, or else after the function that spawns it.

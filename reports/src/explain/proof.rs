@@ -1,4 +1,4 @@
-//! Renders the result of an attempt to prove a finding, for a terminal or as JSON
+//! Renders the result of an attempt to prove a finding, for a terminal, as Markdown or as JSON
 //! (`docs/schema/prove-1.json`).
 
 use interlock_lints::internal::Finding;
@@ -11,7 +11,9 @@ use crate::findings::explanation::short;
 use crate::findings::json::span_object;
 use crate::model::text::table;
 use crate::model::words::declared;
+use crate::story::markdown::story_markdown;
 use crate::story::text::story_text;
+use crate::text::markdown::{code, fenced, prose};
 use crate::text::place::{Files, format_location};
 use crate::text::visible::{json_text, visible, visible_line};
 
@@ -46,12 +48,7 @@ pub struct ProofReport {
 #[must_use]
 pub fn proof_text(report: &ProofReport, finding: &Finding, files: &dyn Files) -> String {
     let mut lines = vec![
-        format!(
-            "{}[{}] {}",
-            finding.level,
-            finding.lint.id,
-            format_location(finding.primary.span, files)
-        ),
+        title(finding, files),
         format!("  {}\n", short(&finding.message)),
     ];
 
@@ -86,10 +83,35 @@ pub fn proof_text(report: &ProofReport, finding: &Finding, files: &dyn Files) ->
         rows.extend(shown(&failure.steps).into_iter().map(row));
         lines.extend(table(&rows, &[0]).iter().map(|own| format!("  {own}")));
     }
-    lines.push(format!(
-        "\nproven: {name} hangs at the lines that the finding names"
-    ));
+    lines.push(format!("\n{}", proven(name)));
     visible(&(lines.join("\n") + "\n"))
+}
+
+/// Renders an attempt as Markdown.
+#[must_use]
+pub fn proof_markdown(report: &ProofReport, finding: &Finding, files: &dyn Files) -> String {
+    let mut text = format!("# {}\n\n", code(&title(finding, files)));
+    let (Some((name, _)), Some(story)) = (&report.proof, &report.story) else {
+        return text + &fenced("text", &proof_text(report, finding, files));
+    };
+    text += &format!("{}\n", prose(&short(&finding.message)));
+    if !report.statements.is_empty() {
+        text += &format!("\n{}", fenced("rust", &report.statements.join("\n")));
+    }
+    format!(
+        "{text}{}\n{}\n",
+        story_markdown(story),
+        prose(&proven(name))
+    )
+}
+
+pub(crate) fn title(finding: &Finding, files: &dyn Files) -> String {
+    let place = format_location(finding.primary.span, files);
+    format!("{}[{}] {place}", finding.level, finding.lint.id)
+}
+
+pub(crate) fn proven(test: &str) -> String {
+    format!("proven: {test} hangs at the lines that the finding names")
 }
 
 /// Renders an attempt as one JSON object.

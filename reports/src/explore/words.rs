@@ -82,6 +82,12 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
         TestOutcome::Unsupported { call } if test.is_accepted => format!("not supported: {call}"),
         TestOutcome::Unsupported { call } => call.clone(),
     };
+    let one_thread = NoteKind::Topic("one-thread".to_owned());
+    if result.outcome == TestOutcome::Passed
+        && result.run.notes.iter().any(|it| it.kind == one_thread)
+    {
+        text += " on one thread, which the test needs";
+    }
     if result.has_passed()
         && let Some(search) = &result.faults
     {
@@ -107,7 +113,7 @@ pub(super) fn account(test: &ExploredTest, extent: Extent, replay: Option<&Strin
         if extent == Extent::All || failure.story.is_none() {
             paragraphs.push(table_lines(failure));
         }
-        paragraphs.push(output_lines(&failure.diagnosis));
+        paragraphs.push(output_lines(failure));
         paragraphs.push(labelled("lint", &lint_lines(failure)));
     }
     paragraphs.push(diagnosis_lines(&run.diagnosis));

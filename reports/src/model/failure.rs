@@ -2,7 +2,7 @@
 
 use interlock_model_runner::internal::{Diagnosis, Failure, FailureKind, ModelRun, Note, NoteKind};
 
-use crate::model::text::table;
+use crate::model::text::{is_overlaid, table};
 use crate::model::words::{
     STEP_HEADER, causes, diagnosis_lines, left_out, message, shown_notes, step_rows,
 };
@@ -21,8 +21,9 @@ pub(crate) fn headline(failure: &Failure) -> String {
         .story
         .as_ref()
         .is_some_and(|it| !it.stuck.is_empty());
+    let has_victim = failure.harm.as_ref().is_some_and(|harm| harm != "hang");
     let whole = message(failure);
-    if !is_told || failure.kind != FailureKind::Deadlock || failure.harm.is_some() {
+    if !is_told || failure.kind != FailureKind::Deadlock || has_victim {
         return whole;
     }
     Vec::from_iter(["deadlock!"].into_iter().chain(whole.lines().skip(1))).join("\n")
@@ -49,11 +50,30 @@ pub(crate) fn helpful_remarks(run: &ModelRun) -> Vec<String> {
 }
 
 /// Returns the test's output under its heading.
-pub(crate) fn output_lines(diagnosis: &Diagnosis) -> Vec<String> {
-    diagnosis_lines(&Diagnosis {
+pub(crate) fn output_lines(failure: &Failure) -> Vec<String> {
+    diagnosis_lines(&further_output(failure))
+}
+
+/// Returns the test's output, unless it has only the panics or the error of the failure's message.
+pub(crate) fn further_output(failure: &Failure) -> Diagnosis {
+    let diagnosis = &failure.diagnosis;
+    if !diagnosis.is_whole_output && diagnosis.repeats_message {
+        return Diagnosis::default();
+    }
+    Diagnosis {
         explanation: Vec::new(),
         ..diagnosis.clone()
-    })
+    }
+}
+
+/// Says that a model's story, which has only the last steps and the holders, is not all.
+pub(crate) fn untold_steps(run: &ModelRun) -> Option<String> {
+    let failure = run.failure.as_ref().filter(|_| !is_overlaid(run))?;
+    let (n_told, n_steps) = (
+        failure.story.as_ref()?.steps.len() as u64,
+        failure.n_steps(),
+    );
+    (n_told < n_steps).then(|| format!("{n_told} of {n_steps} steps; the replay shows more"))
 }
 
 /// Returns the table of steps and the whole account of a hang, from which a story is a choice.

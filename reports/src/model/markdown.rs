@@ -3,7 +3,7 @@
 use interlock_model_runner::internal::{Diagnosis, ModelReport, ModelRun};
 
 use crate::Heading;
-use crate::model::failure::headline;
+use crate::model::failure::{further_output, headline, untold_steps};
 use crate::model::result::model_result;
 use crate::model::words::{
     STEP_HEADER, asked, diagnosis_lines, found, left_out, lint_lines, remarks, seconds, step_rows,
@@ -124,7 +124,8 @@ fn push_details(text: &mut String, run: &ModelRun) {
     for line in lint_lines(failure) {
         text.push_str(&format!("- lint: {}\n", cell(&line)));
     }
-    if let Some(left_out) = left_out(failure).filter(|_| failure.story.is_none()) {
+    let left_out = left_out(failure).filter(|_| failure.story.is_none());
+    if let Some(left_out) = left_out.or_else(|| untold_steps(run)) {
         text.push_str(&format!("- shown: {}\n", prose(&left_out)));
     }
     if let Some(file) = &failure.steps_file {
@@ -136,11 +137,7 @@ fn push_details(text: &mut String, run: &ModelRun) {
 
     if let Some(story) = &failure.story {
         text.push_str(&story_markdown(story));
-        let output = Diagnosis {
-            explanation: Vec::new(),
-            ..failure.diagnosis.clone()
-        };
-        return push_diagnosis(text, &output);
+        return push_diagnosis(text, &further_output(failure));
     }
     push_diagnosis(text, &failure.diagnosis);
 

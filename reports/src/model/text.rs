@@ -4,7 +4,7 @@
 use interlock_model_runner::internal::{ModelReport, ModelRun, Verdict};
 use interlock_model_runner::{ModelCommand, ModelKind};
 
-use crate::model::failure::{headline, helpful_remarks, output_lines, table_lines};
+use crate::model::failure::{headline, helpful_remarks, output_lines, table_lines, untold_steps};
 use crate::model::result::model_result;
 use crate::model::suite;
 use crate::model::words::{
@@ -96,7 +96,7 @@ pub fn model_text(report: &ModelReport, style: ModelTextStyle) -> String {
     text
 }
 
-fn is_overlaid(run: &ModelRun) -> bool {
+pub(super) fn is_overlaid(run: &ModelRun) -> bool {
     run.kind == ModelKind::Overlaid
 }
 
@@ -249,9 +249,11 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
     }
 
     push_paragraph(text, failure.story.as_ref().map(story_text).as_slice());
-    push_paragraph(text, &output_lines(&failure.diagnosis));
+    push_paragraph(text, &output_lines(failure));
     if style.with_twins || failure.story.is_none() {
         push_paragraph(text, &table_lines(failure));
+    } else {
+        push_paragraph(text, untold_steps(run).as_slice());
     }
 
     let remarks = if style.with_twins {

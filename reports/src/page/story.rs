@@ -1,5 +1,6 @@
-//! Explored tests and models as a page: the story of each failure, with its columns beside the source.
+//! Tests, models and proofs as a page: the story of each failure, with its columns beside the source.
 
+use interlock_lints::internal::Finding;
 use interlock_model_runner::internal::story::Story;
 use interlock_model_runner::internal::{ModelReport, ModelRun};
 use interlock_source::{LineCol, TextRange};
@@ -7,13 +8,16 @@ use interlock_source::{LineCol, TextRange};
 use super::code::{listing, with_code};
 use super::{Section, document};
 use crate::Heading;
+use crate::explain::proof::{ProofReport, proof_text, proven, title};
 use crate::explore::report::ExploreReport;
 use crate::explore::words as explored;
+use crate::findings::explanation::short;
 use crate::graph::drawing::markup::escaped;
 use crate::model::failure::{headline, helpful_remarks, output_lines, table_lines};
 use crate::model::result::model_result;
 use crate::model::words::{self as modelled, diagnosis_lines, lint_lines};
 use crate::story::words::{Row, Telling};
+use crate::text::place::Files;
 
 /// A test or a model.
 struct Entry<'a> {
@@ -69,6 +73,37 @@ pub fn model_html(report: &ModelReport, heading: Heading<'_>) -> String {
     )
 }
 
+/// Renders an attempt to prove a finding in the same way.
+#[must_use]
+pub fn proof_html(
+    report: &ProofReport,
+    finding: &Finding,
+    heading: Heading<'_>,
+    files: &dyn Files,
+) -> String {
+    let summary = (report.proof.as_ref()).map_or("not proven".to_owned(), |(name, _)| proven(name));
+    let hang = report.story.as_ref().filter(|_| report.proof.is_some());
+    let lines = match hang {
+        Some(_) => [
+            vec![short(&finding.message), String::new()],
+            report.statements.clone(),
+        ]
+        .concat(),
+        None => vec![proof_text(report, finding, files)],
+    };
+    let section = Section {
+        id: "failures",
+        title: "Finding",
+        content: format!(
+            "<article class=\"failure\">\n<h3><code>{}</code></h3>\n{}{}</article>\n",
+            escaped(&title(finding, files)),
+            preformatted(&lines),
+            hang.map(story).unwrap_or_default()
+        ),
+    };
+    document(heading, &summary, &[section])
+}
+
 fn sections(entries: &[Entry<'_>], notes: &[String]) -> Vec<Section> {
     let mut open = Vec::from_iter(entries.iter().filter(|entry| entry.needs_attention));
     open.sort_by_key(|entry| entry.run.failure.is_none());
@@ -104,7 +139,7 @@ fn card(entry: &Entry<'_>) -> String {
     if let Some(failure) = &run.failure {
         markup += &preformatted(&[headline(failure)]);
         markup.extend(failure.story.as_ref().map(story));
-        markup += &fold("The test's output", &output_lines(&failure.diagnosis));
+        markup += &fold("The test's output", &output_lines(failure));
         markup += &fold("More steps", &table_lines(failure));
         remarks.extend(lint_lines(failure));
     }

@@ -5,8 +5,8 @@ use interlock_model_runner::internal::story::{
 };
 
 use super::words::{
-    actor, awaited, call, code, io_verb, is_own_function, last_segments, last_use_of_waker, number,
-    object,
+    actor, as_used, awaited, call, code, io_verb, is_own_function, last_segments,
+    last_use_of_waker, number, object,
 };
 
 pub(super) fn sentences(story: &Story) -> Vec<String> {
@@ -19,7 +19,14 @@ pub(super) fn sentences(story: &Story) -> Vec<String> {
 fn race(story: &Story, race: Race) -> String {
     let (early, late) = (&story.steps[race.early], &story.steps[race.late]);
     let (first, second) = match race.object {
-        Some(_) => (object(story, race.object), "it".to_owned()),
+        Some(_) => {
+            let name = object(story, race.object);
+            let other_end = [early, late]
+                .map(|step| as_used(story, step, &name))
+                .into_iter()
+                .find(|it| *it != name);
+            (other_end.unwrap_or(name), "it".to_owned())
+        }
         None => (object(story, early.object), object(story, late.object)),
     };
     let mut text = format!(
@@ -42,6 +49,12 @@ fn deed(story: &Story, at: usize, object: &str, race: Race) -> String {
     let step = &story.steps[at];
     let call = call(step).unwrap_or_else(|| "its last step".to_owned());
     let words = match &step.action {
+        // The step only marks the point at which the order is decided.
+        Action::Read { .. } | Action::Write { .. } | Action::Lock { .. }
+            if race.object.is_none() =>
+        {
+            format!("reached {call}")
+        }
         // In the other order, this call has changed the value.
         Action::Read { .. } if at == race.late && step.method != "load" => {
             format!("called {} on {object}", code(&step.method))
@@ -159,9 +172,13 @@ fn reason(story: &Story, stuck: &Stuck, until: Awaited, peer: &Peer) -> String {
     let at = at.unwrap_or_default();
     let is_queued =
         (peer.step).is_some_and(|at| matches!(story.steps[at].action, Action::Wait { .. }));
+    let is_owned = (peer.step).is_some_and(|at| story.steps[at].method.ends_with("_owned"));
     let role = match until {
         _ if peer.fate == Fate::LeftFuture => "has left a future in the queue",
         Awaited::Lock if is_queued => return format!("{who} is ahead of it in the queue{at}"),
+        // The guard may have been moved to another task.
+        Awaited::Lock if is_owned => "took an owned guard of that lock",
+        Awaited::Permit if is_owned => "took an owned permit",
         Awaited::Lock => "holds that lock",
         Awaited::Permit => "has a permit",
         Awaited::Message => "was seen with a sender",

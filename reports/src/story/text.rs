@@ -117,7 +117,12 @@ fn excerpt(rows: &[&Row<'_>]) -> Vec<String> {
         n_skipped: first.saturating_sub(1),
     };
     let labels = rows.iter().zip(&sources).map(|(row, (_, quote, _))| {
-        let [start, end] = [quote.start, quote.end].map(|(line, column)| LineCol { line, column });
+        // A call gives up the part of it that has a label of its own, such as an argument.
+        let inner = sources.iter().map(|(_, other, _)| other.start);
+        let end = inner
+            .filter(|it| *it > quote.start)
+            .fold(quote.end, Ord::min);
+        let [start, end] = [quote.start, end].map(|(line, column)| LineCol { line, column });
         listing.label(TextRange { start, end }, row.label.clone())
     });
     let excerpt = Excerpt {

@@ -113,6 +113,7 @@ impl Row<'_> {
     pub(crate) fn callers(&self) -> Vec<String> {
         let calls = &self.step.calls[..self.step.calls.len() - usize::from(self.starts_in_closure)];
         let mut listed = Vec::from_iter(1..calls.len());
+        listed.dedup_by_key(|at| (&calls[*at].file, calls[*at].line));
         listed.sort_by_key(|&at| {
             let (callee, caller) = (&calls[at - 1], &calls[at]);
             let enters_dependency = callee.dependency && !caller.dependency;
@@ -175,6 +176,19 @@ pub(super) fn object(story: &Story, at: Option<usize>) -> String {
         (None, _) => "a shared object",
     };
     noun.to_owned()
+}
+
+/// Returns the words for a step's object, given its name. A channel has the name of one of its ends,
+/// and the step may use the other.
+pub(super) fn as_used(story: &Story, step: &Step, name: &str) -> String {
+    let channel = step.object.map(|at| &story.objects[at]);
+    let channel = channel.filter(|it| it.kind == Some(ObjectKind::Channel));
+    let end = channel.and_then(|it| last_segments(it.name.as_ref()?, 1).split(" #").next());
+    let code = step.calls.first().and_then(|site| site.code.as_ref());
+    match end {
+        Some(end) if !code.is_some_and(|it| it.contains(end)) => format!("the channel of {name}"),
+        _ => name.to_owned(),
+    }
 }
 
 /// Returns an object's own name, if that is enough to tell it from the others.
@@ -301,8 +315,8 @@ pub(super) fn awaited(story: &Story, at: usize, until: Awaited, object: &str) ->
     match (until, call(step)) {
         (Awaited::Lock, _) => format!("for {object}"),
         (Awaited::Permit, _) => format!("for a permit of {object}"),
-        (Awaited::Message, _) => format!("for a message on {object}"),
-        (Awaited::Room, _) => format!("for room in {object}"),
+        (Awaited::Message, _) => format!("for a message on {}", as_used(story, step, object)),
+        (Awaited::Room, _) => format!("for room in {}", as_used(story, step, object)),
         (Awaited::Notification, _) => format!("for a notification on {object}"),
         (Awaited::Timer, _) => "for a timer".to_owned(),
         (Awaited::Io, _) => "for a socket or pipe".to_owned(),

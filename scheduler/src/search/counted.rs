@@ -69,11 +69,11 @@ impl Search<'_> {
             let run = self.retry_with_steady_clock(run, schedule.plan.work_max)?;
             if self.is_regression(&run)
                 && self.fails_today(schedule)?
-                && !self.keeps_one_thread(&run)
+                && let Some(real) = self.real_failure(run.clone())
             {
-                self.runs.is_regression = true;
+                self.runs.is_regression = real.schedule.token() == run.schedule.token();
                 self.runs.n_executions = 1;
-                return Err(Halt::Failed(Box::new(run)));
+                return Err(Halt::Failed(Box::new(real)));
             }
         }
         self.runs.work = 0;

@@ -12,7 +12,9 @@ use super::story::Cause;
 use super::symptom::Symptom;
 use super::table::{self, Names, Table};
 use super::token::Schedule;
-use super::{all_steps, departure, faults, hang, nearby, output, probe, protocol, task_order};
+use super::{
+    all_steps, departure, faults, hang, nearby, one_thread, output, probe, protocol, task_order,
+};
 use crate::faults::FAULTS_MAX;
 use crate::json::json;
 use crate::shared::{Actor, Choice, Plan, Policy, Seen};
@@ -47,6 +49,9 @@ pub(super) fn begin_report(runs: &mut Runs<'_>, run: &Run) {
     let work = budget::work_of(runs.settings);
     runs.report_work_max = runs.work.saturating_add(work);
 
+    if runs.settings.token.is_some() && run.harm().is_none() {
+        one_thread::learn_for_replay(runs, run);
+    }
     if runs.control.is_some() || run.harm().is_some() || run.ending == Ending::Steps {
         return;
     }
@@ -220,6 +225,7 @@ fn limit_steps(runs: &Runs<'_>, failed: &Run, schedule: &mut Schedule) {
 /// Returns `true` if the last execution, `again`, fails as `run` does, without a longer delay.
 fn fails_alike(runs: &mut Runs<'_>, run: &Run, again: &Run, signature: Option<Signature>) -> bool {
     again.ending == run.ending
+        && !one_thread::has_only_moved(runs, again)
         && again.harm() == run.harm()
         && again.has_cycle() == run.has_cycle()
         && again.outcome.seen.has(Seen::CLOCK_SKEW) == run.outcome.seen.has(Seen::CLOCK_SKEW)
@@ -325,8 +331,9 @@ pub(super) fn write(runs: &mut Runs<'_>, run: &Run, output: &str, table: Table) 
         line["harm"] = json!(harm.id());
         line["faults"] = faults::strikes_to_json(&mut runs.places, &run.strikes);
     }
-    if let Some(output) = output::end(output, &runs.settings.test) {
-        line["output"] = json!(output);
+    if let Some(end) = output::end(output, &runs.settings.test) {
+        line["output"] = json!(end);
+        line["repeats_message"] = json!(output::repeats_message(output, &runs.settings.test));
     }
     protocol::write(runs.settings, &line);
 

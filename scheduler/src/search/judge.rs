@@ -4,7 +4,7 @@ use super::budget::N_WHOLE_MIN;
 use super::runs::{Ending, Run};
 use super::token::Schedule;
 use super::verdict::Cut;
-use super::{Halt, Search, failure, task_order};
+use super::{Halt, Search, failure};
 use crate::execution::CHOICES_MAX;
 use crate::settings::N_EXECUTIONS_MIN;
 use crate::shared::{Plan, Seen, Strategy};
@@ -28,21 +28,15 @@ impl Search<'_> {
         let run = self.retry_with_steady_clock(run, schedule.plan.work_max)?;
         self.learn(&run);
         match self.judge(&schedule.plan, run) {
-            Err(Halt::Failed(run)) if self.keeps_one_thread(&run) => Ok(Run {
-                ending: Ending::NeedsCurrentThread,
-                ..*run
-            }),
+            Err(Halt::Failed(run)) => match self.real_failure((*run).clone()) {
+                Some(real) => Err(Halt::Failed(Box::new(real))),
+                None => Ok(Run {
+                    ending: Ending::NeedsCurrentThread,
+                    ..*run
+                }),
+            },
             result => result,
         }
-    }
-
-    /// Returns `true` if a failure only shows that the test's tasks must stay on one thread, as they do
-    /// from now on.
-    pub(super) fn keeps_one_thread(&mut self, failed: &Run) -> bool {
-        let needs_it = task_order::needs_one_thread(&mut self.runs, failed);
-        self.coverage.needs_one_thread |= needs_it;
-        self.is_parallel &= !needs_it;
-        needs_it
     }
 
     /// Returns `true` if an execution needed a longer delay than is allowed.

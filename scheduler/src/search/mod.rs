@@ -16,6 +16,7 @@ mod judge;
 mod nearby;
 mod notes;
 mod numbers;
+mod one_thread;
 mod output;
 mod places;
 mod plans;

@@ -25,15 +25,10 @@ pub(super) fn whole(output: &str, test: &str) -> String {
 /// Returns the last lines of that, unless they would only repeat the failure's message.
 pub(super) fn end(output: &str, test: &str) -> Option<String> {
     let output = whole(output, test);
-    let is_panic = |text: &str| {
-        text.starts_with("thread '")
-            && text.contains(PANIC)
-            && !text.lines().rev().skip(1).any(is_advice)
-    };
-    let has_only_panics =
-        output.split("\n\n").all(is_panic) && output.matches(PANIC).count() <= N_PANICS_TOLD;
-    let is_one_error = output.starts_with("Error: ") && output.lines().count() == 1;
-    if has_only_panics || is_one_error || output.trim().is_empty() {
+    let is_one_panic = output.starts_with("thread '")
+        && output.matches(PANIC).count() == 1
+        && output.lines().next_back().is_some_and(is_advice);
+    if is_one_panic || output.trim().is_empty() {
         return None;
     }
 
@@ -44,6 +39,19 @@ pub(super) fn end(output: &str, test: &str) -> Option<String> {
     }
     lines.reverse();
     Some(lines.join("\n"))
+}
+
+/// Returns `true` if a test has printed only the panics or the error of its failure's message.
+pub(super) fn repeats_message(output: &str, test: &str) -> bool {
+    let output = whole(output, test);
+    let is_panic = |text: &str| {
+        text.starts_with("thread '")
+            && text.contains(PANIC)
+            && !text.lines().rev().skip(1).any(is_advice)
+    };
+    let has_only_panics =
+        output.split("\n\n").all(is_panic) && output.matches(PANIC).count() <= N_PANICS_TOLD;
+    has_only_panics || (output.starts_with("Error: ") && output.lines().count() == 1)
 }
 
 /// Returns `true` for the advice of `std` on backtraces, which only a replay obeys.

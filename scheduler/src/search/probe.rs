@@ -1,6 +1,7 @@
 //! The question from which a failure is explained: can the test still pass after this beginning?
 
 use super::allowance::{Allowance, Cut};
+use super::one_thread::has_only_moved;
 use super::places::Place;
 use super::runs::{Ending, Run, Runs};
 use super::symptom::has_panic_at;
@@ -76,7 +77,11 @@ impl Probes {
         Probes {
             allowance,
             continuations,
-            steps_max: if is_endless { well_past(failed) } else { 0 },
+            steps_max: if is_endless || failed.outcome.is_cut {
+                well_past(failed)
+            } else {
+                0
+            },
             is_endless,
             n_panics_max: failed.outcome.n_panics.saturating_sub(1),
             is_livelock,
@@ -115,8 +120,9 @@ impl Probes {
             schedule.plan.strategy = strategy;
             schedule.plan.variant = mix(seed, 0);
             let mut run = self.allowance.run(runs, &schedule)?;
+            let has_passed = self.has_passed(&run) || has_only_moved(runs, &run);
             let panics = |place| has_panic_at(&runs.server.output(), place);
-            if self.has_passed(&run) && !self.first_panic.as_ref().is_some_and(panics) {
+            if has_passed && !self.first_panic.as_ref().is_some_and(panics) {
                 self.continuations[..=position].rotate_right(1);
                 run.schedule.plan.steps_max = self.steps_max;
                 // To run each livelock to the general limit would use up the budget.

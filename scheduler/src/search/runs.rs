@@ -6,6 +6,7 @@ use super::allowance::SOCKET_WAIT_WORK;
 use super::faults::{self, Account, Verdict};
 use super::files::Changing;
 use super::numbers;
+use super::one_thread::Outline;
 use super::places::Places;
 use super::protocol;
 use super::steps::Rows;
@@ -51,6 +52,8 @@ pub(super) struct Runs<'a> {
     pub(super) report_work_max: u64,
     /// `true` if the default schedule of a failed test does not end.
     pub(super) seems_endless: bool,
+    /// The way in which the test fails merely because its tasks run on other threads.
+    pub(super) moved_failure: Option<Outline>,
 }
 
 /// A finished execution.
@@ -110,6 +113,7 @@ impl<'a> Runs<'a> {
             faults: Account::default(),
             report_work_max: u64::MAX,
             seems_endless: false,
+            moved_failure: None,
         }
     }
 

@@ -1,12 +1,11 @@
-//! The tests that rely on their current-thread runtime: on its order of tasks, or on its one thread.
+//! The tests that rely on the order in which a current-thread runtime polls tasks.
 
 use super::allowance::{Allowance, Cut};
 use super::notes::OrderChange;
 use super::runs::{Run, Runs};
-use super::story::Cause;
 use super::token::Schedule;
 use crate::random::mix;
-use crate::shared::{Choice, Plan, Policy, Ranking, Seen, Strategy};
+use crate::shared::{Choice, Plan, Seen, Strategy};
 
 /// The budget of the search in tokio's own order.
 const EXECUTIONS: u64 = 30;
@@ -50,39 +49,6 @@ pub(super) fn settles(runs: &mut Runs<'_>, run: &Run) -> Result<bool, Cut> {
         }
     }
     Ok(true)
-}
-
-/// Returns `true` if a test has failed only because its runtime was given workers, as one that reads a
-/// thread-local does. Otherwise the failure is the last execution again.
-pub(super) fn needs_one_thread(runs: &mut Runs<'_>, run: &Run) -> bool {
-    if !run.outcome.seen.has(Seen::MADE_PARALLEL) || run.has_cycle() {
-        return false;
-    }
-    let moved = Plan {
-        strategy: Strategy::Ranked(Ranking::Serial),
-        policy: Policy::RoundRobin,
-        n_fixed: 0,
-        steps_max: super::probe::well_past(run),
-        ..run.schedule.plan
-    };
-    let kept = Plan {
-        strategy: Strategy::Given,
-        is_parallel: false,
-        ..moved
-    };
-    let work = runs.work;
-    let mut fails_alike = |plan: Plan| {
-        let again = runs.run(&Schedule::of(plan))?;
-        Some(again.ending == run.ending && !again.outcome.is_cut)
-    };
-    let needs_it = fails_alike(moved) == Some(true)
-        && fails_alike(kept) == Some(false)
-        && !Cause::find(runs, run).may_be_race();
-    if !needs_it {
-        runs.run(&run.schedule);
-    }
-    runs.work = work;
-    needs_it
 }
 
 fn has_elapsed(run: &Run) -> bool {

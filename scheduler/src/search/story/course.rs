@@ -126,6 +126,7 @@ impl Step {
                 matches!(self.callee.effect, Effect::Counts | Effect::Drives)
                     || self.callee.role == TraceRole::MakesChannel
                     || self.callee.method == "JoinHandle::drop"
+                    || self.callee.method.ends_with("Guard::drop")
             }
             Action::Use(usage) => matches!(usage, Use::Clone(_) | Use::AwaitCondvar),
             Action::KeepWaker
@@ -201,6 +202,34 @@ impl Course {
         self.parties
             .iter()
             .rposition(|it| it.header == Some(header))
+    }
+
+    /// Returns `true` if a step gives a permit up without an operation that gives it back.
+    pub(super) fn forgets_permit(&self, at: usize) -> bool {
+        let step = &self.steps[at];
+        let is_taken =
+            |it: &Step| (it.action, it.object) == (Action::Lock(Mode::Permit), step.object);
+        let next = self.steps[at + 1..]
+            .iter()
+            .find(|it| it.party == step.party);
+        step.action == Action::Unlock
+            && step.touches.is_empty()
+            && next.is_some_and(|next| next.stack != step.stack)
+            && self.steps[..at].iter().any(is_taken)
+    }
+
+    /// Returns who did what up to the first panic, without waits and bookkeeping.
+    pub(super) fn order(&self) -> Vec<(u64, &Stack)> {
+        let steps = self
+            .steps
+            .iter()
+            .take_while(|it| it.action != Action::Panic);
+        let deeds = steps.filter(|it| {
+            !it.is_minor()
+                && !matches!(it.action, Action::Wait(_))
+                && self.joined_task(it).is_none()
+        });
+        Vec::from_iter(deeds.map(|it| (self.parties[it.party].lineage, &it.stack)))
     }
 
     pub(super) fn lineage(&self, step: usize) -> u64 {

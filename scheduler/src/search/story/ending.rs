@@ -68,7 +68,9 @@ pub(super) fn read(
     match (run.victim(), involved) {
         (Some(victim), _) => follower.follow(vec![victim.actor], follower.suspects()),
         _ if !run.ending.is_hang() => {}
-        (_, Involved::Cycle(actors @ [_, ..])) => follower.follow(actors.to_vec(), Vec::new()),
+        (_, Involved::Cycle(actors @ [_, ..])) => {
+            follower.follow(actors.to_vec(), follower.suspects())
+        }
         (_, Involved::Racing(actors)) => {
             let waits =
                 |it: &Actor| *it != test && history.graph.status(*it) == ActorStatus::Waiting;
@@ -125,7 +127,7 @@ fn cut_at_failure(
             && line == panicked_at.map(|(_, line)| *line)
     });
     if let Some(panic) = reported.or(panic).filter(|_| !is_killed) {
-        course.steps.truncate(panic + 1);
+        course.steps.truncate(first_raise(course, panic) + 1);
     } else {
         // A test that has ended has returned an error. Otherwise its process ends in the last turn.
         let end = course.last_step(course.test, |step| step.action == Action::End);
@@ -143,6 +145,19 @@ fn cut_at_failure(
     Some(n_steps - 1)
 }
 
+/// Returns the step that has begun a panic, which is seen again after a drop has interrupted it.
+fn first_raise(course: &Course, panic: usize) -> usize {
+    let last = &course.steps[panic];
+    let line = |step: &Step| step.stack.first().map(|frame| frame.line);
+    let own = (0..panic).rev().map(|at| (at, &course.steps[at]));
+    let mut own = own.filter(|(_, step)| step.party == last.party);
+    let before = own.find(|(_, step)| !step.is_minor() && step.action != Action::Unlock);
+    match before {
+        Some((at, step)) if step.action == Action::Panic && line(step) == line(last) => at,
+        _ => panic,
+    }
+}
+
 impl Follower<'_> {
     /// Follows the waits of some actors from peer to peer.
     fn follow(&mut self, mut chain: Vec<Actor>, mut suspects: Vec<Actor>) {
@@ -153,8 +168,10 @@ impl Follower<'_> {
             self.add_fate(actor);
             for wait in self.history.graph.waits_of(actor).iter().take(ALIKE_MAX) {
                 let peers = self.add_wait(wait);
-                // One that fails before its first use of a channel is nobody's peer.
-                if peers.is_empty() {
+                // One that fails before its first use of a channel is nobody's peer. Nor is one
+                // that has been given a sender or a guard, since a move is no step.
+                let is_own = peers.iter().all(|peer| *peer == actor);
+                if peers.is_empty() || (is_own && self.may_be_given_away(wait)) {
                     let others = suspects.drain(..);
                     next.extend(others.filter(|it| !chain.contains(it)).take(SUSPECTS_MAX));
                 }
@@ -166,6 +183,19 @@ impl Follower<'_> {
                 }
             }
         }
+    }
+
+    /// Returns `true` if what could end a wait can be moved to another task.
+    fn may_be_given_away(&self, wait: &Wait<Actor, Object, usize>) -> bool {
+        let peers = self.history.graph.ranked_peers(wait).into_iter();
+        let mut steps = peers.filter_map(|peer| self.step_of(peer.site?));
+        matches!(wait.target, Target::Signal(..))
+            || steps.any(|at| {
+                self.reading.course.steps[at]
+                    .callee
+                    .method
+                    .ends_with("_owned")
+            })
     }
 
     /// Returns the user's threads and tasks that have failed, and then those that wait.

@@ -130,9 +130,10 @@ impl Cause {
             .or(is_open.then_some(Note::NoPair))
     }
 
-    /// Returns `true` if another order of the threads passes, or the search for one was cut.
+    /// Returns `true` if a race on an object is confirmed, or the search for one was cut.
     pub(super) fn may_be_race(&self) -> bool {
-        self.cut.is_some() || self.nearest.is_some()
+        let is_unread = self.failure.is_none() && self.nearest.is_some();
+        self.cut.is_some() || is_unread || self.race.is_some_and(|race| race.location.is_some())
     }
 
     pub(super) fn is_assumed_by_test(&self) -> bool {
@@ -170,6 +171,13 @@ impl Cause {
         }
         Some(story)
     }
+}
+
+/// Returns `true` if a failure has, up to its panic, the same steps in the same order as a pass.
+pub(super) fn is_in_order_of(runs: &mut Runs<'_>, failed: &Run, passed: &Run) -> bool {
+    let mut frames = Frames::default();
+    let [failed, passed] = [failed, passed].map(|run| read(runs, &mut frames, run, 0));
+    (failed.zip(passed)).is_some_and(|(a, b)| b.course.order().starts_with(&a.course.order()))
 }
 
 fn read_failure(

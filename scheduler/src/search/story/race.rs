@@ -96,6 +96,12 @@ fn pair_of_turns(
     let Some(mut late) = others.len().checked_sub(1) else {
         return Ok(None);
     };
+    // In a loop, a pass is possible again after each round, so a bisection could find any of them.
+    if let Some(first) = conflicts[..late].iter().position(Option::is_some)
+        && passes_after(first, Tried::All)?
+    {
+        late = first;
+    }
     loop {
         let mut likely = |turn| passes_after(turn, Tried::Likeliest);
         let suspects = Vec::from_iter((0..late).filter(|turn| conflicts[*turn].is_some()));
@@ -230,6 +236,14 @@ pub(super) fn locate(failing: &mut Course, passing: &Course, pair: Pair) -> Opti
     if lineage == failing.lineage(early) || (location.is_none() && first != second) {
         return None;
     }
+    // What a worker does after its task has ended is no step of that task.
+    let has_ended = |course: &Course, at: usize| {
+        let mut earlier = course.steps[..at].iter();
+        earlier.any(|it| (it.party, it.action) == (course.steps[at].party, Action::End))
+    };
+    if location.is_none() && (has_ended(failing, early) || has_ended(passing, late)) {
+        return None;
+    }
     let is_alike = |course: &Course, at: usize| {
         let step = &course.steps[at];
         course.lineage(at) == lineage
@@ -278,7 +292,8 @@ fn adopt(course: &mut Course, party: &Party) -> usize {
 
 impl Race {
     /// Returns `true` if only test code could have assumed the order: it makes both steps and the first
-    /// panic, and neither party is interrupted in its use of the object, as in a lost update.
+    /// panic, neither party has relied on other code to order them, and neither is interrupted in its use
+    /// of the object, as in a lost update.
     pub(super) fn is_assumed_by_test(&self, course: &Course) -> bool {
         let is_test_code = |step: &Step| {
             !step.stack.is_empty() && step.stack.iter().all(|frame| frame.code == Code::Test)
@@ -298,7 +313,12 @@ impl Race {
         let (early, late) = (&course.steps[self.early], &course.steps[self.late]);
         let mut later = course.steps[self.early..].iter();
         let panic = later.find(|step| step.action == Action::Panic);
+        let is_racing = |party: usize| party == early.party || party == late.party;
+        let mut since_spawn = (course.steps.iter().take(self.late))
+            .skip_while(|step| !matches!(step.action, Action::Spawn(child) if is_racing(child)))
+            .filter(|step| is_racing(step.party) && !step.is_minor());
         panic.is_some_and(is_test_code)
+            && !since_spawn.any(|step| step.stack.iter().any(|it| it.code == Code::Tested))
             && [early, late].into_iter().all(is_test_code)
             && [early, late].into_iter().all(is_spawned_by_test)
             && !is_midway(late)

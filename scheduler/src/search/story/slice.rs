@@ -93,7 +93,7 @@ pub(super) fn rows(course: &Course, finale: &Finale, race: Option<&Race>) -> Vec
     };
     add_causes(course, &all, seeds, n_causes, &mut chosen);
     add_lives(course, &all, &mut chosen);
-    let mut rows = with_unlocks(&all, &chosen);
+    let mut rows = with_unlocks(course, &all, &chosen);
     // A closed call is in two rows if a step that is not shown came in between.
     rows.dedup_by(|next, row| {
         let step = &course.steps[next.step];
@@ -171,7 +171,7 @@ fn group(
         }
         row_of_step[at] = Some(row_idx);
         // If nothing is shared, a party's own work is all there is to show.
-        let is_lone_work = shared.is_empty() && !matches!(step.action, Action::Use(Use::Drop(_)));
+        let is_lone_work = shared.is_empty() && !step.callee.method.ends_with("drop");
         row.is_shared |= is_exact || is_lone_work || locations().any(|it| shared.contains(&it));
         row.sources.append(&mut sources);
         last_of_party.insert(step.party, row_idx);
@@ -340,13 +340,15 @@ fn add_lives(course: &Course, rows: &[Row], chosen: &mut BTreeSet<usize>) {
 }
 
 /// Returns the chosen rows, and the release of each lock that is held across another.
-fn with_unlocks(rows: &[Row], chosen: &BTreeSet<usize>) -> Vec<Row> {
+fn with_unlocks(course: &Course, rows: &[Row], chosen: &BTreeSet<usize>) -> Vec<Row> {
     let mut shown = BTreeMap::from_iter(chosen.iter().map(|at| (*at, rows[*at].clone())));
     for &at in chosen {
         let Some(unlock) = rows[at].unlock.filter(|unlock| *unlock > at) else {
             continue;
         };
-        if chosen.range(at + 1..=unlock).next().is_some() {
+        if chosen.range(at + 1..=unlock).next().is_some()
+            || course.forgets_permit(rows[unlock].step)
+        {
             shown.insert(unlock, rows[unlock].clone());
         } else if let Some(row) = shown.get_mut(&at) {
             row.is_brief = true;

@@ -114,7 +114,14 @@ impl Writer<'_> {
             value["method"] = json!(step.stack[row.n_hidden - 1].function);
             return value;
         }
-        value["action"] = self.action(step, row, cast);
+        value["action"] = match step.action {
+            // Its values are those of the other order.
+            Action::Atomic { .. } if is_missing && step.callee.method != "store" => {
+                json!({"kind": "call"})
+            }
+            _ if self.course.forgets_permit(row.step) => json!({"kind": "call"}),
+            _ => self.action(step, row, cast),
+        };
         value["method"] = json!(step.callee.method);
         if !matches!(step.action, Action::Spawn(_)) {
             value["object"] = json!(
