@@ -116,6 +116,20 @@ fn a_select_against_a_ready_future_leaves_the_wait_to_its_loser() {
             &format!("if let Right((done, _rest)) = {race} {{ other::tell(done).await; }}"),
         ],
         [
+            &format!("if let Right(pair) = {race} {{ let (_, rest) = pair; rest.await; }}"),
+            &format!("if let Right(pair) = {race} {{ let (_, rest) = pair; drop(rest); }}"),
+        ],
+        [
+            &format!("{stored} end.factor_first().1.await;"),
+            &format!("{stored} drop(end);"),
+        ],
+        [
+            &format!("async fn finish(end: End) {{ {rest} }} {stored} finish(end).await;"),
+            &format!(
+                "async fn finish(end: End) {{ {rest} }} {stored} drop(rows); finish(end).await;"
+            ),
+        ],
+        [
             &format!("{stored} {rest}"),
             &format!("{stored} drop(rows); {rest}"),
         ],
@@ -128,6 +142,18 @@ fn a_loop_waits_if_only_the_success_of_its_poll_ends_it() {
         [
             "while POLL.is_none() { other::pause().await; }",
             "while POLL.is_none() && other::has_time() {}",
+        ],
+        [
+            "loop { let got = POLL; let spare = other::spare(); if got.is_some() { break; } }",
+            "loop { let got = POLL; let got = got.or_else(other::spare); if got.is_some() { break; } }",
+        ],
+        [
+            "while POLL.is_none() { other::show(*rows); }",
+            "let mut held = vec![rows]; while POLL.is_none() { held.clear(); }",
+        ],
+        [
+            "loop { let n = if other::turn() { 1 } else { 2 }; if POLL.is_some() { break; } }",
+            "loop { let log = if other::turn() { log } else { other::log() }; if POLL.is_some() { break; } }",
         ],
         ["while let None = POLL {}", "while let Some(_) = POLL {}"],
         [

@@ -138,3 +138,25 @@ fn a_caller_may_load_the_old_object() {
     let called_back = "let rows = old.rows.lock(); self.after_roll(|| self.append())";
     check(&text, &[Level::Warn, Level::Note], &[called_back]);
 }
+
+#[test]
+fn a_callback_before_the_store_loads_the_old_object() {
+    let text = LOG.to_owned()
+        + "impl Log { fn before_roll(&self, first: impl Fn()) { first(); self.set(segment()); } }";
+    check(
+        &text,
+        &[Level::Deny],
+        &["self.before_roll(|| self.append())"],
+    );
+}
+
+#[test]
+fn each_branch_of_a_callee_may_take_the_first_guard() {
+    let text = "use std::sync::Mutex;
+        fn either(a: &Mutex<u8>, b: &Mutex<u8>, is_fast: bool) {
+            if is_fast { let first = a.lock().unwrap(); b.lock().unwrap(); }
+            else { let first = a.lock().unwrap(); b.lock().unwrap(); }
+        }
+        fn main() { let rows = Mutex::new(0); either(&rows, &rows, CODE); }";
+    check(text, &[Level::Deny], &["true", "false"]);
+}

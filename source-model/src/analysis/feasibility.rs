@@ -210,7 +210,7 @@ fn lock_at<'w>(
 }
 
 /// Returns `false` if `path` enters the callee that takes `held`, and goes on from a point without
-/// that guard.
+/// a guard of that lock.
 fn is_under_guard(workspace: &Workspace, held: &Held, path: &Effect) -> bool {
     let steps = held.chain.iter().zip(&path.chain);
     let depth = steps.take_while(|(one, other)| one == other).count();
@@ -219,7 +219,11 @@ fn is_under_guard(workspace: &Workspace, held: &Held, path: &Effect) -> bool {
         || body_at(workspace, &item, span).is_none_or(|body| {
             let points = body.points.iter().filter(|point| point.span == span);
             let mut guards = points.flat_map(|point| &point.held);
-            guards.any(|guard| guard.acquisition.span == held.acquisition.span)
+            // Each branch may have an acquisition of its own.
+            let all = body.points.iter().flat_map(|point| &point.held);
+            let own = all.filter(|guard| guard.acquisition.span == held.acquisition.span);
+            let locks = Vec::from_iter(own.map(|guard| &guard.acquisition.lock));
+            guards.any(|guard| locks.contains(&&guard.acquisition.lock))
         })
 }
 

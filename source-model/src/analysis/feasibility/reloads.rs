@@ -268,12 +268,22 @@ fn precedes<'t>(first: &Part<'t>, second: &Part<'t>) -> bool {
     pair.is_some_and(|(first, second)| first.precedes(*second))
 }
 
-/// Returns `true` if `load` is in a closure that runs, at an unknown time, in the call of `store`.
+/// Returns `true` if `load` is in a closure that the function of `store` may call after it.
 fn is_called_back<'t>(load: &Part<'t>, store: &Part<'t>) -> bool {
     let (load, store) = (load.frames(), store.frames());
     let depth = n_common(&load, &store);
     let pair = load.get(depth).zip(store.get(depth));
     pair.is_some_and(|(load, store)| load.body().id.function != store.body().id.function)
+        && store[depth..].iter().copied().any(may_call_back_after)
+}
+
+/// Returns `true` if a function makes any call after a node.
+fn may_call_back_after(node: Node<'_>) -> bool {
+    use NodeKind::{Call, MethodCall, ValueCall};
+    let function = node.ancestors().last().unwrap_or(node);
+    function
+        .descendants()
+        .any(|later| matches!(later.kind(), Call | MethodCall | ValueCall) && node.precedes(later))
 }
 
 fn n_common(first: &[Node<'_>], second: &[Node<'_>]) -> usize {

@@ -134,6 +134,9 @@ impl Builder<'_> {
                         .or(Some(&own)),
                 );
             }
+            if !data.is_model {
+                self.pass_on_loser(&value, site.range);
+            }
             values.push(value);
         }
 

@@ -117,7 +117,7 @@ impl Builder<'_> {
     }
 
     /// Emits the calls and acquisitions of the future `value`, each with the owner of its result.
-    fn run_polled(
+    pub(super) fn run_polled(
         &mut self,
         value: &Value,
         polled: Vec<(Pending, Option<SlotId>)>,

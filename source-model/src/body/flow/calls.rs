@@ -15,6 +15,7 @@ use crate::body::flow::graph::{Op, Place, RawCall, Runnable};
 use crate::body::flow::value_facts::Given;
 use crate::body::places::element_of;
 use crate::body::typed::{Called, SyntaxPtr};
+use crate::project::behaviours::Behaviour;
 use crate::syntax::ir::{Expr, ExprKind, Name, TypeRef};
 use crate::types::index::Owner;
 use crate::types::methods::MethodMatch;
@@ -81,6 +82,9 @@ impl Builder<'_> {
         extend_to: Option<usize>,
     ) -> Value {
         let receiver = self.operand(receiver_expr, Construct::Receiver, range);
+        if !Behaviour::WrapsFuture.has_name(method) && !Behaviour::PollsOnce.has_name(method) {
+            self.pass_on_loser(&receiver, range);
+        }
         // A reference to a concurrent map is iterated like `iter`, and does not give up the map.
         let is_lent = matches!(receiver.ty, Ty::Ref(_)) && self.index.is_lock(receiver.ty.peeled());
         let iter = self.index.well_known.names.iter;

@@ -332,11 +332,12 @@ impl Builder<'_> {
         continue_to: u32,
         (cond, body): (Option<&Expr>, &Block),
     ) {
+        let polls_until_ready = polls_until_ready(cond, body) && !self.may_release_in(body);
         self.enter_loop(label, break_to, Some(continue_to));
         let frame = self.state_mut().loops.last_mut();
         let frame = frame.expect("a loop was entered");
         frame.may_retry = true;
-        frame.polls_until_ready = polls_until_ready(cond, body);
+        frame.polls_until_ready = polls_until_ready;
     }
 
     /// Returns `true` inside a loop that may repeat an attempt until it succeeds.

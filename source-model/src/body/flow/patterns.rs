@@ -62,7 +62,12 @@ impl Builder<'_> {
                     self.bind(first, value);
                 }
             }
-            Pat::Tuple(parts) => self.bind_tuple(parts, &value),
+            Pat::Tuple(parts) => {
+                self.bind_tuple(parts, &value);
+                if let Some(loser) = &value.loser {
+                    self.bind_pair(pat, loser);
+                }
+            }
             Pat::Slice(parts) => {
                 let item = self.index.iterated(&value.ty);
                 for (at, part) in parts.iter().enumerate() {

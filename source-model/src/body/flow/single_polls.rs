@@ -1,6 +1,7 @@
 //! The ways in which a future that is polled once still waits: a loop repeats the poll, a race hands
 //! the future back, or the future blocks its thread.
 
+use crate::base::span::TextRange;
 use crate::body::flow::build::{Builder, Pending, Value};
 use crate::body::flow::combinators::bounded;
 use crate::project::behaviours::Behaviour;
@@ -61,16 +62,38 @@ impl Builder<'_> {
         let Some(loser) = result.loser.as_ref().filter(|own| variant == own.variant) else {
             return;
         };
-        let holder = match fields {
-            [Pat::Tuple(pair)] => pair.last(),
-            _ => fields.last(),
+        if let [pair] = fields {
+            self.bind_pair(pair, loser);
+        }
+    }
+
+    /// Gives a loser to a pattern for the pair whose second it is.
+    pub(super) fn bind_pair(&mut self, pair: &Pat, loser: &Loser) {
+        let second = match pair {
+            Pat::Tuple(parts) => parts.last(),
+            _ => None,
         };
-        for name in holder.into_iter().flat_map(bindings_of) {
+        for name in bindings_of(second.unwrap_or(pair)) {
             if let Some(local) = self.env.last_mut().and_then(|scope| scope.get_mut(&name)) {
                 local.value.within.clone_from(&loser.work);
-                local.value.loser = Some(loser.clone());
+                local.value.loser = second.is_none().then(|| Box::new(loser.clone()));
             }
         }
+    }
+
+    /// Waits for a loser where it is passed to a function, in which it cannot be followed.
+    pub(super) fn pass_on_loser(&mut self, value: &Value, range: TextRange) {
+        if let Some(loser) = &value.loser {
+            let work = loser.work.iter().map(|work| (work.clone(), None));
+            self.run_polled(value, work.collect(), range, None);
+        }
+    }
+
+    /// Returns `true` if a loop uses a collection or an `Option` of guards, and so may release one.
+    pub(super) fn may_release_in(&self, body: &Block) -> bool {
+        let names = descendants(in_block(body)).filter_map(Expr::ident);
+        let mut locals = names.filter_map(|name| self.peek(&name));
+        locals.any(|local| local.value.owner.is_some() && !self.is_bare_guard(&local.value.ty))
     }
 
     /// Returns `true` if `name` is a single poll that the innermost loop repeats until it succeeds.
@@ -101,7 +124,10 @@ impl Builder<'_> {
 /// succeeds.
 pub(super) fn polls_until_ready(cond: Option<&Expr>, body: &Block) -> bool {
     let code = Vec::from_iter(cond.into_iter().chain(in_block(body)));
-    if descendants(code).filter(|expr| is_poll(expr)).count() != 1 {
+    let [poll] = Vec::from_iter(descendants(code).filter(|expr| is_poll(expr)))[..] else {
+        return false;
+    };
+    if has_changing_operand(poll, body) {
         return false;
     }
     let mut failure = FailedPoll::default();
@@ -110,6 +136,21 @@ pub(super) fn polls_until_ready(cond: Option<&Expr>, body: &Block) -> bool {
         return descendants(in_block(body)).any(is_exit) && failure.repeats_after_block(body);
     };
     failure.value_of(cond) == Some(true) && failure.repeats_after_block(body)
+}
+
+/// Returns `true` if a poll uses a variable that each iteration chooses anew.
+fn has_changing_operand(poll: &Expr, body: &Block) -> bool {
+    let used = Vec::from_iter(descendants(vec![poll]).filter_map(Expr::ident));
+    let is_choice = |init: &Expr| matches!(init.kind, ExprKind::If { .. } | ExprKind::Match { .. });
+    body.stmts.iter().any(|stmt| match &stmt.kind {
+        StmtKind::Let(binding) => {
+            binding.init.as_ref().is_some_and(is_choice)
+                && bindings_of(&binding.pat)
+                    .iter()
+                    .any(|name| used.contains(name))
+        }
+        StmtKind::Expr(_) => false,
+    })
 }
 
 impl FailedPoll {
@@ -129,7 +170,11 @@ impl FailedPoll {
             let Some(init) = &binding.init else { continue };
             match (&binding.pat, &binding.otherwise) {
                 (Pat::Bind { name, .. }, None) if self.is_result(init) => self.result = Some(*name),
-                (_, None) => self.run(init)?,
+                (pat, None) => {
+                    self.run(init)?;
+                    self.result
+                        .take_if(|result| bindings_of(pat).contains(result));
+                }
                 (pat, Some(otherwise)) if self.is_result(init) && is_success(pat) => {
                     self.run_block(otherwise)?
                 }
