@@ -233,7 +233,14 @@ impl Subject {
             for file in &files {
                 self.scratch.write(file, "the user's");
             }
-            self.explore(test).assert_exit(code, text);
+            let run = self.explore(test);
+            run.assert_exit(code, text);
+            // What looks like damage may be the user's own edit.
+            if test == "repairs_what_a_raw_call" && cfg!(target_arch = "x86_64") {
+                let warning = run.err.lines().find(|line| line.contains("repairs/b held"));
+                let (_, copy) = warning.unwrap().split_once(" is now in ").unwrap();
+                assert_eq!(std::fs::read_to_string(copy).unwrap(), "th");
+            }
             for file in &files {
                 assert_eq!(self.scratch.read(file), "the user's", "{test}: {file}");
             }

@@ -188,6 +188,13 @@ impl Journal {
                 journal: self,
                 directory: OnceCell::new(),
             };
+            for (at, entry) in entries.iter().enumerate() {
+                if matches!(entry.kind, EntryKind::Writing | EntryKind::Removing)
+                    && !changes.contains_key(&at)
+                {
+                    self.keep_replaced_content(entry)?;
+                }
+            }
             restored =
                 Rollback::new(self, &log, ending, has_gaps, &backups).run(&entries, &changes)?;
             n_changed = outcome.map_or(0, |outcome| outcome.n_changed());
@@ -270,7 +277,7 @@ impl Journal {
         list.write_all(&entry.encode(|parts| parts.concat()))
     }
 
-    /// Copies a file that is about to be put back, and that somebody else may have written to. So may
+    /// Copies content that is about to be lost, and that somebody else may have written. So may
     /// the test in each execution, through a memory map, and so only the first copies are made.
     pub(super) fn keep_unseen_content(&self, file: &Path, path: &Path) -> io::Result<()> {
         let is_same =
@@ -282,6 +289,24 @@ impl Journal {
         fs::copy(file, &copy)?;
         let path = path.to_owned();
         self.note_kept(&KeptFile::InTheWay { path, copy })
+    }
+
+    /// Copies what a file held before a change that stays because it looks like a repair. The supposed
+    /// damage may have been the user's own edit. Of each file, the first different contents are kept.
+    fn keep_replaced_content(&self, entry: &Entry<'_>) -> io::Result<()> {
+        let copies = Vec::from_iter(
+            self.kept_files()?
+                .into_iter()
+                .filter_map(|kept| match kept {
+                    KeptFile::InTheWay { path, copy } if path == entry.path => Some(copy),
+                    _ => None,
+                }),
+        );
+        let mut known = copies.iter().map(PathBuf::as_path).chain([entry.path]);
+        if !entry.other.is_file() || known.any(|file| files::have_same_content(file, entry.other)) {
+            return Ok(());
+        }
+        self.keep_unseen_content(entry.other, entry.path)
     }
 
     fn new_place_for(&self, path: &Path) -> io::Result<PathBuf> {

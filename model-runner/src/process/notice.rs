@@ -23,9 +23,9 @@ pub enum FileNotice {
         /// The place of its old content.
         copy: PathBuf,
     },
-    /// An unknown file or content had taken the place of a file that was put back.
+    /// An unknown file or content had taken the place of an older file.
     InTheWay {
-        /// The path of the file that was put back.
+        /// The older file's path.
         path: PathBuf,
         /// The new place of the unknown file.
         copy: PathBuf,
@@ -81,7 +81,7 @@ impl fmt::Display for FileNotice {
             ),
             FileNotice::InTheWay { path, copy } => write!(
                 f,
-                "{} is put back; what was there instead, which may not be from the test, is in {}",
+                "{} held something that may not be from the test; it is now in {}",
                 path.display(),
                 copy.display()
             ),
