@@ -185,6 +185,14 @@ fn an_order_that_only_hides_a_threads_panic_does_not_pass() {
 }
 
 #[test]
+fn a_panic_on_purpose_is_no_part_of_the_failure() {
+    check(
+        "races::expected_panic",
+        &["read `false` from `IS_CLEAN` before"],
+    );
+}
+
+#[test]
 fn a_lock_keeps_its_name_while_its_holder_unwinds() {
     check("races::late", &[]);
     let run = explore(&["--replay", "races::late"]);

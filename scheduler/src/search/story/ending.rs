@@ -38,7 +38,7 @@ pub(super) struct Finale {
     /// The steps that a reader needs as well, but not their causes.
     pub(super) context: BTreeSet<usize>,
     pub(super) stuck: Vec<Stuck>,
-    /// The place of the first panic, unless that is the failure itself.
+    /// The place of the first panic, unless that is the failure itself or in test code.
     pub(super) earlier_panic: Option<Place>,
 }
 

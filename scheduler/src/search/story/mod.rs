@@ -12,7 +12,7 @@ mod writer;
 
 use self::course::{Action, Course};
 use self::ending::{Finale, Involved};
-use self::frames::Frames;
+use self::frames::{Code, Frames};
 use self::race::{Pair, Race};
 use self::reader::Reading;
 use self::writer::Writer;
@@ -197,7 +197,16 @@ fn read_failure(
     let (_, panicked_at) = *symptom.causes().first()?;
     let history = History::of(runs.server.shared().trace.entries()?);
     let mut finale = ending::read(&mut reading, &history, run, involved, panicked_at);
-    finale.earlier_panic = symptom.earlier_panic();
+    // A test may panic on purpose, to see what the code makes of it.
+    let first = reading
+        .course
+        .steps
+        .iter()
+        .find(|step| step.action == Action::Panic);
+    let is_own = first
+        .and_then(|step| step.stack.first())
+        .is_some_and(|it| it.code == Code::Test);
+    finale.earlier_panic = symptom.earlier_panic().filter(|_| !is_own);
     Some((reading.course, finale))
 }
 
