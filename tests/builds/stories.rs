@@ -193,6 +193,14 @@ fn a_panic_on_purpose_is_no_part_of_the_failure() {
 }
 
 #[test]
+fn the_end_of_a_task_races_with_a_look_at_its_handle() {
+    check(
+        "tasks::finished_too_soon",
+        &["`old` ended before the test called `is_finished`"],
+    );
+}
+
+#[test]
 fn a_lock_keeps_its_name_while_its_holder_unwinds() {
     check("races::late", &[]);
     let run = explore(&["--replay", "races::late"]);

@@ -224,12 +224,17 @@ impl Course {
             .steps
             .iter()
             .take_while(|it| it.action != Action::Panic);
-        let deeds = steps.filter(|it| {
-            !it.is_minor()
-                && !matches!(it.action, Action::Wait(_))
-                && self.joined_task(it).is_none()
-        });
+        let waits = |step: &Step| {
+            matches!(step.action, Action::Wait(_))
+                || (self.joined_task(step).is_some() && step.callee.method.ends_with("poll"))
+        };
+        let deeds = steps.filter(|step| !step.is_minor() && !waits(step));
         Vec::from_iter(deeds.map(|it| (self.parties[it.party].lineage, &it.stack)))
+    }
+
+    pub(super) fn ends_task(&self, at: usize) -> bool {
+        let step = &self.steps[at];
+        step.action == Action::End && self.parties[step.party].is_task
     }
 
     pub(super) fn lineage(&self, step: usize) -> u64 {

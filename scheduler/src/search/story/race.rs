@@ -236,12 +236,8 @@ pub(super) fn locate(failing: &mut Course, passing: &Course, pair: Pair) -> Opti
     if lineage == failing.lineage(early) || (location.is_none() && first != second) {
         return None;
     }
-    // What a worker does after its task has ended is no step of that task.
-    let has_ended = |course: &Course, at: usize| {
-        let mut earlier = course.steps[..at].iter();
-        earlier.any(|it| (it.party, it.action) == (course.steps[at].party, Action::End))
-    };
-    if location.is_none() && (has_ended(failing, early) || has_ended(passing, late)) {
+    // The end of a task that nobody looks at only decides which worker is free.
+    if location.is_none() && (failing.ends_task(early) || passing.ends_task(late)) {
         return None;
     }
     let is_alike = |course: &Course, at: usize| {

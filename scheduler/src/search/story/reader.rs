@@ -120,6 +120,12 @@ impl Reader<'_, '_> {
         if steps.is_empty() {
             let party = self.party_of(Actor::Thread(thread));
             let party = *self.running.get(&thread).unwrap_or(&party);
+            // A worker marks its task as finished some turns after that has returned.
+            if let Some(last) = self.progress[party].last_step
+                && self.course.ends_task(last)
+            {
+                return vec![last];
+            }
             steps.push(self.course.steps.len());
             self.course.steps.push(self.resumption(party));
         }
