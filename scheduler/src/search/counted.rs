@@ -69,7 +69,7 @@ impl Search<'_> {
             let run = self.retry_with_steady_clock(run, schedule.plan.work_max)?;
             if self.is_regression(&run)
                 && self.fails_today(schedule)?
-                && let Some(real) = self.real_failure(run.clone())
+                && let Some(real) = self.real_failure(run.clone())?
             {
                 self.runs.is_regression = real.schedule.token() == run.schedule.token();
                 self.runs.n_executions = 1;

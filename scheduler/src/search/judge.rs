@@ -28,7 +28,7 @@ impl Search<'_> {
         let run = self.retry_with_steady_clock(run, schedule.plan.work_max)?;
         self.learn(&run);
         match self.judge(&schedule.plan, run) {
-            Err(Halt::Failed(run)) => match self.real_failure((*run).clone()) {
+            Err(Halt::Failed(run)) => match self.real_failure((*run).clone())? {
                 Some(real) => Err(Halt::Failed(Box::new(real))),
                 None => Ok(Run {
                     ending: Ending::NeedsCurrentThread,

@@ -1,8 +1,7 @@
 //! The tests that fail as soon as their tasks leave their one thread, as one that reads a thread-local
 //! does. That failure is the scheduler's doing, but a race that comes before it is real.
 
-use super::Search;
-use super::allowance::Allowance;
+use super::allowance::{Allowance, Cut};
 use super::judge::LIVELOCK_FACTOR;
 use super::places::Place;
 use super::probe::well_past;
@@ -10,6 +9,7 @@ use super::runs::{Ending, Run, Runs};
 use super::story::{self, Cause};
 use super::symptom::Symptom;
 use super::token::Schedule;
+use super::{Halt, Search};
 use crate::random::mix;
 use crate::shared::{Granularity, Plan, Policy, Ranking, Seen, Strategy};
 
@@ -38,14 +38,14 @@ impl Outline {
 impl Search<'_> {
     /// Returns the failure to report, which is then the last execution. There is none if `failed` only
     /// shows that the tasks must stay on one thread, as they do from now on.
-    pub(super) fn real_failure(&mut self, failed: Run) -> Option<Run> {
+    pub(super) fn real_failure(&mut self, failed: Run) -> Result<Option<Run>, Halt> {
         if !may_have_moved(&failed) {
-            return Some(failed);
+            return Ok(Some(failed));
         }
         let runs = &mut self.runs;
         let work = runs.work;
         let real = match learn_moved_failure(runs, &failed) {
-            Some(moved) => other_failure(runs, &failed, &moved),
+            Some(moved) => other_failure(runs, &failed, &moved)?,
             None => Some(failed),
         };
         if let Some(real) = &real {
@@ -55,7 +55,7 @@ impl Search<'_> {
             self.is_parallel = false;
         }
         runs.work = work;
-        real
+        Ok(real)
     }
 }
 
@@ -122,7 +122,7 @@ fn learn_moved_failure(runs: &mut Runs<'_>, failed: &Run) -> Option<Run> {
 }
 
 /// Looks for a cycle of locks or a race in the executions with workers, starting with `failed`.
-fn other_failure(runs: &mut Runs<'_>, failed: &Run, moved: &Run) -> Option<Run> {
+fn other_failure(runs: &mut Runs<'_>, failed: &Run, moved: &Run) -> Result<Option<Run>, Halt> {
     let strategies = [Strategy::Pos, Strategy::Pct, Strategy::Random];
     let samples = (0..).zip(strategies.into_iter().cycle());
     let samples = samples.map(|(variant, strategy)| {
@@ -141,19 +141,23 @@ fn other_failure(runs: &mut Runs<'_>, failed: &Run, moved: &Run) -> Option<Run> 
     let mut allowance = Allowance::new(runs, EXECUTIONS, WORK);
     let mut examined = Vec::new();
     for schedule in first.into_iter().chain(samples) {
-        let run = allowance.run(runs, &schedule).ok()?;
+        let run = match allowance.run(runs, &schedule) {
+            Ok(run) => run,
+            Err(Cut::Budget) => break,
+            Err(Cut::TimeLimit) => return Err(Halt::OutOfTime),
+        };
         if run.has_cycle() {
-            return Some(run);
+            return Ok(Some(run));
         }
         let outline = Outline::of_last_execution(runs, &run);
         if has_failed(&run) && !has_only_moved(runs, &run) && !examined.contains(&outline) {
             if Cause::find(runs, &run).may_be_race() {
-                return Some(run);
+                return Ok(Some(run));
             }
             examined.push(outline);
         }
     }
-    None
+    Ok(None)
 }
 
 fn has_failed(run: &Run) -> bool {
