@@ -20,7 +20,8 @@ use interlock_source::internal::variable_cfg;
 use interlock_source::{Condition, LoadOptions};
 
 pub(crate) use self::audit::{
-    AuditArgs, AuditCommand, AuditDiffArgs, AuditNewArgs, AuditRenameArgs, DecideArgs,
+    AuditArgs, AuditCommand, AuditDiffArgs, AuditNewArgs, AuditRenameArgs, AuditUpgradeArgs,
+    DecideArgs,
 };
 pub(crate) use self::cargo::{BuildArgs, CargoArgs, PackageArgs, TargetArgs};
 pub(crate) use self::explore::{ExploreArgs, LibtestArgs};

@@ -25,6 +25,7 @@ mod rename;
 mod test_threads;
 pub(crate) mod tree_copy;
 mod tree_files;
+mod upgrade;
 mod vendored;
 mod write;
 
@@ -39,6 +40,7 @@ use crate::ending::{advised, print_next, print_result};
 use crate::exit_code::{Outcome, UsageError};
 use crate::output::{print_stderr, progress};
 use decide::{Decided, Decider, RecordUse};
+pub(crate) use manifests::saved_audits;
 use manifests::{Loaded, Selection};
 use write::Outputs;
 
@@ -48,6 +50,7 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
         Some(AuditCommand::Diff(args)) => return diff::run(args),
         Some(AuditCommand::New(args)) => return new::run(args),
         Some(AuditCommand::Rename(args)) => return rename::run(args),
+        Some(AuditCommand::Upgrade(args)) => return upgrade::run(args),
         None => {}
     }
     let outputs = Outputs::of(args)?;
@@ -145,14 +148,12 @@ fn summarise(audit: &Audit, terms: &Terms) {
     }
 
     let coverage = terms.fix.as_ref().map(|fix| FixCoverage::of(fix, audit));
-    coverage
-        .iter()
-        .flat_map(fix_lines)
-        .for_each(|line| print_stderr(&line));
-
     for result in &audit.claims {
         let sites = result.checks.iter().map(|check| check.outcome.sites.len());
-        let places = counted(sites.sum(), "place");
+        let mut facts = Vec::new();
+        if let n_sites @ 1.. = sites.sum() {
+            facts.push(counted(n_sites, "place") + " examined");
+        }
         let caught = result
             .controls
             .iter()
@@ -163,33 +164,31 @@ fn summarise(audit: &Audit, terms: &Terms) {
         } else {
             "old bug"
         };
-        let controls = match (caught.count(), result.controls.len()) {
-            (0, _) => String::new(),
-            (1, 1) => format!(", {old} caught"),
+        match (caught.count(), result.controls.len()) {
+            (0, _) => {}
+            (1, 1) => facts.push(format!("{old} caught")),
             (n_caught, n_controls) => {
-                format!(", {old} caught in {n_caught} of {n_controls} forms")
+                facts.push(format!("{old} caught in {n_caught} of {n_controls} forms"))
             }
+        }
+        if let n_runs @ 1.. = result.executions.len() {
+            facts.push(counted(n_runs, "run"));
+        }
+        let facts = match facts.is_empty() {
+            true => String::new(),
+            false => format!(" ({})", facts.join(", ")),
         };
-        let runs = match result.executions.len() {
-            0 => String::new(),
-            n_runs => format!(", {}", counted(n_runs, "run")),
-        };
-        let why = match (&result.verdict, result.confidence) {
-            (Verdict::Verified, Some(confidence)) => {
-                let assumed = result.assumed.iter().map(|own| own.about.to_string());
-                match assumed.collect::<Vec<_>>().join(" and ") {
-                    assumed if assumed.is_empty() => format!(", confidence {confidence}"),
-                    assumed => format!(", confidence {confidence}, assuming {assumed}"),
-                }
+        let assumed = Vec::from_iter(result.assumed.iter().map(|own| own.about.to_string()));
+        let why = match result.verdict {
+            Verdict::Verified if !assumed.is_empty() => {
+                format!(", assuming {}", assumed.join(" and "))
             }
             _ => interlock_reports::internal::claim_reason(result)
                 .map_or(String::new(), |why| format!(": {why}")),
         };
 
         let (word, id) = (result.verdict.to_string(), &result.claim.id);
-        print_stderr(&format!(
-            "{word:<12} {id} ({places} examined{controls}{runs}){why}"
-        ));
+        print_stderr(&format!("{word:<12} {id}{facts}{why}"));
         if coverage.is_some() && result.confidence.is_some() && only_pins(result) {
             print_stderr(&format!("  note: {ONLY_PINS}"));
         }
@@ -197,6 +196,9 @@ fn summarise(audit: &Audit, terms: &Terms) {
         for note in remarks.chain(claim_override(result)) {
             print_stderr(&format!("  note: {note}"));
         }
+    }
+    for line in coverage.iter().flat_map(|fix| fix_lines(audit, fix)) {
+        print_stderr(&line);
     }
 }
 

@@ -38,7 +38,7 @@ pub(crate) enum LintGroup {
 }
 
 impl LintGroup {
-    fn of(lint: &Lint) -> LintGroup {
+    pub(crate) fn of(lint: &Lint) -> LintGroup {
         match lint.id {
             id if REENTRIES.contains(&id) => LintGroup::Guards,
             "guard-across-await" | "lock-order-inversion" | "temporary-guard-extended" => {

@@ -3,6 +3,7 @@
 
 pub(crate) mod checked;
 mod controls;
+mod old_code;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -12,12 +13,13 @@ use interlock_source::{Coverage, Workspace};
 use crate::analysis::Analysis;
 use crate::internal::{ControlResult, Execution, Manifest, Reading, Remark};
 use crate::listing::Listing;
-use crate::manifest::Terms;
+use crate::manifest::{Account, Terms};
 use crate::outcome::Outcome;
 use crate::record::{Recall, definition, moved_symbols};
 use crate::rename::relocation::{Relocation, relocate};
 use crate::symbol_record::{SymbolDigest, SymbolRecord};
 use crate::verdict::{Confidence, Grounds, Verdict, VerdictKind};
+use crate::watch::{self, Watched};
 use crate::{
     Assume, Check, Claim, Copies, Environment, Method, Preface, Record, Restoration, Runner, Target,
 };
@@ -92,6 +94,8 @@ pub struct Audit {
     pub target: TargetInfo,
     /// The claims, in the order of the manifest.
     pub claims: Vec<ClaimResult>,
+    /// The watched edits of the fix.
+    pub watched: Vec<Watched>,
     /// Counts of the code that was and was not analysed.
     pub coverage: Coverage,
     /// The limitations of the audit, one sentence each.
@@ -131,6 +135,8 @@ pub struct TargetInfo {
 pub struct ClaimResult {
     /// The claim as the manifest states it.
     pub claim: Claim,
+    /// The bug as a report presents it.
+    pub account: Account,
     /// The verdict.
     pub verdict: Verdict,
     /// The confidence in a VERIFIED verdict. See [`Confidence::RULE`].
@@ -220,7 +226,22 @@ pub fn run_with_listings(
         true => Policy::Lenient,
         false => Policy::Strict,
     };
-    decide(manifest, builds, (means, policy), progress)
+    let (mut audit, mut listings) = decide(manifest, builds, (means, policy), progress);
+    for result in &mut audit.claims {
+        if let Some(account) = terms.accounts.get(&result.claim.id) {
+            result.account = account.clone();
+        }
+    }
+
+    if let Some(fix) = &terms.fix {
+        let decided = old_code::decided_functions(&audit.claims);
+        audit.watched = watch::judge(builds[0], &fix.watches, &decided);
+    }
+    if let Some(result) = old_code::refutation(&audit.watched) {
+        audit.claims.push(result);
+        listings.push(Listing::default());
+    }
+    (audit, listings)
 }
 
 pub(crate) fn decide(
@@ -297,6 +318,7 @@ pub(crate) fn decide(
             target: manifest.target.clone(),
         },
         claims,
+        watched: Vec::new(),
         coverage: workspace.coverage().clone(),
         blind_spots: blind_spots(workspace.coverage()),
         tool_version: env!("CARGO_PKG_VERSION"),

@@ -60,6 +60,7 @@ pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
         // A check that only lacks keys is a placeholder. One with a mistake was meant to run.
         Method::Malformed { why, .. } => unresolved(why.clone()),
         Method::Incomplete { why, .. } => not_run(why),
+        Method::Watches => not_run("no manifest states this check"),
     }
 }
 

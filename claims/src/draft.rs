@@ -3,15 +3,17 @@
 pub(crate) mod added_tests;
 mod bugs;
 mod candidates;
+mod effects;
 mod findings;
 pub(crate) mod fix;
 pub(crate) mod history;
 mod lock_order;
 mod names;
 mod nestings;
-mod pieces;
 mod prose;
 mod suspects;
+pub(crate) mod upgrade;
+mod watches;
 
 use std::collections::BTreeSet;
 
@@ -20,6 +22,7 @@ use interlock_lints::internal::Finding;
 use interlock_source::{SourceFile, Workspace};
 
 use crate::analysis::Analysis;
+use crate::manifest::Account;
 use crate::outcome::Status;
 use crate::subject::counted;
 use crate::{Assumed, FixOutline, Method, Undo};
@@ -69,6 +72,9 @@ pub struct DraftClaim {
     /// The controls that keep their old code, each with the indices of the checks that must fail.
     #[doc(hidden)]
     pub undos: Vec<(Undo, Vec<usize>)>,
+    /// The bug as a report presents it.
+    #[doc(hidden)]
+    pub account: Account,
     /// An assumption that the claim is likely to need. Only a person can make it.
     pub assumption: Option<Assumed>,
     /// Advice for the person who completes the claim.
@@ -218,6 +224,7 @@ impl DraftClaim {
             further_checks: Vec::new(),
             control: None,
             undos: Vec::new(),
+            account: Account::default(),
             assumption: None,
             advice: Vec::new(),
         }
@@ -230,7 +237,7 @@ impl DraftClaim {
         if !subject.is_empty() {
             self.title = format!("{subject}: {}", self.title);
         }
-        self.symptom = prose::symptom(&commit.message).or(self.symptom.take());
+        self.symptom = prose::symptom(&commit.message);
         self.origin = Some(commit.id.clone());
     }
 }

@@ -14,14 +14,14 @@ mod functions;
 mod name;
 mod naming;
 pub(crate) mod paths;
-mod pins;
 mod qualifiers;
-mod remainder;
 mod roles;
+mod sections;
 mod selection;
 #[cfg(test)]
 mod tests;
 mod trace;
+mod wording;
 
 pub(crate) use name::{EventName, ON};
 pub(crate) use qualifiers::TASK;

@@ -1,7 +1,7 @@
 //! Tells from the results of an audit which pieces of its fix are guarded.
 
+use crate::FixOutline;
 use crate::internal::{Audit, ClaimResult, ControlResult, ControlVerdict, Verdict};
-use crate::{FixOutline, Unguarded};
 
 /// The extent to which an audit guards its fix.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -11,13 +11,11 @@ pub struct FixCoverage {
     pub is_whole: bool,
     /// The pieces, in the order of the manifest.
     pub pieces: Vec<Piece>,
-    /// The changed code that no check keeps in place, within pieces or elsewhere.
-    pub unguarded: Vec<Unguarded>,
-    /// The warnings that the fix brings, if it has just been compared with its parent.
-    pub new_warnings: Vec<String>,
+    /// The fix as the manifest states it.
+    pub outline: FixOutline,
 }
 
-/// A function whose synchronisation a fix has changed.
+/// A function that a fix has changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Piece {
@@ -37,6 +35,7 @@ impl FixCoverage {
             outline
                 .pieces
                 .iter()
+                .chain(outline.watches.iter().map(|watch| &watch.function))
                 .map(|function| Piece::of(function, outline, audit)),
         );
         let mut controls = audit.claims.iter().flat_map(|result| &result.controls);
@@ -46,22 +45,8 @@ impl FixCoverage {
                 && audit.claims.iter().all(stands)
                 && controls.any(is_noticed),
             pieces,
-            unguarded: outline.unguarded.clone(),
-            new_warnings: outline.new_warnings.clone(),
+            outline: outline.clone(),
         }
-    }
-
-    /// Returns the functions and files that have unguarded code, each once.
-    #[must_use]
-    pub fn gaps(&self) -> Vec<&str> {
-        let pieces = self.pieces.iter().filter(|piece| piece.gap.is_some());
-        let mut places = Vec::from_iter(pieces.map(|piece| piece.function.as_str()));
-        for code in &self.unguarded {
-            if !places.contains(&code.within.as_str()) {
-                places.push(&code.within);
-            }
-        }
-        places
     }
 }
 

@@ -64,6 +64,7 @@ mod symbol_record;
 mod traversal;
 mod undo;
 mod verdict;
+mod watch;
 
 pub use audit::{Activity, ControlMode, Means, NotRunPolicy, Progress, TargetInfo};
 pub use compat::audit::{Audit, ClaimResult, run, run_builds, run_with};
@@ -74,7 +75,7 @@ pub use control::AppliedEdit;
 pub use copies::{ChangedCopy, Copies, TreeChange};
 pub use draft::{Draft, DraftClaim, DraftControl, FixCommit, Head};
 pub use execution::{Environment, Runner, RunnerOptions, shell_word};
-use internal::{Diff, FixOutline, OldCode, Undo, UndoEdit, Unguarded};
+use internal::{Diff, FixOutline, OldCode, Undo, UndoEdit};
 pub use manifest::{
     Assume, Assumed, Bound, Change, Check, CheckKind, Claim, Control, ControlEdit, EventRule,
     ManifestError, Method, ModelCheck, OrderRule, Override, Preface, Problem, Qualifier,
@@ -95,24 +96,28 @@ pub mod internal {
     pub use crate::audit::{Audit, CheckResult, ClaimResult, run_with_listings};
     pub use crate::control::{ControlResult, ControlVerdict};
     pub use crate::draft::added_tests::{make_ids_unique, test_claim};
-    pub use crate::draft::fix::{ChangedFunction, DraftedFix};
+    pub use crate::draft::fix::DraftedFix;
     pub use crate::draft::history::{BlamedLines, Commit, Version};
+    pub use crate::draft::upgrade::Upgrade;
     pub use crate::events::Role;
     pub use crate::execution::{Execution, ExecutionKind, ExecutionResult, Recorder, Recording};
     pub use crate::fix_coverage::{FixCoverage, Piece};
-    pub use crate::listing::{ListedLine, Listing};
+    pub use crate::listing::Listing;
     pub use crate::manifest::{
-        Build, FaultOptions, FixOutline, Manifest, Terms, Unguarded, parse_with_terms,
+        Account, Build, FaultOptions, FixOutline, Manifest, Terms, Unguarded, Watch,
+        parse_with_terms,
     };
     pub use crate::outcome::{Evidence, EvidenceStep, Outcome};
+    pub use crate::place::ListedLine;
     pub use crate::reading::Reading;
     pub use crate::remark::Remark;
     pub use crate::rename::{Rename, SourceNames};
     pub use crate::review::{
-        Review, ReviewItem, ReviewTopic, ReviewVerdict, ReviewedVersion, Siblings,
+        Review, ReviewItem, ReviewTopic, ReviewVerdict, ReviewedVersion, SavedAudit, Siblings,
     };
     pub use crate::undo::{Diff, OldCode, Undo, UndoEdit};
     pub use crate::verdict::{Verdict, VerdictKind};
+    pub use crate::watch::{WatchState, Watched};
 }
 
 /// The former path of the crate `interlock-model-runner`.

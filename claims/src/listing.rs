@@ -8,16 +8,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{FileId, Function, Held, HeldAtError, Workspace};
 
+use crate::analysis::LintGroup;
 use crate::internal::{ClaimResult, ControlResult, ControlVerdict, Evidence};
+use crate::place::ListedLine;
 use crate::points::points;
-use crate::{Method, Place, QualifierKey, Status};
+use crate::{CheckKind, Method, Place, QualifierKey, Status};
 pub(crate) use changes::callees;
 use changes::{Changes, Relevance};
 
 /// The maximum number of lines of one version. Each costs a search of all callers.
-const N_LINES_MAX: usize = 16;
+const N_LINES_MAX: usize = 9;
 /// The number of changed lines that take precedence over all others.
 const N_FIXED_LINES: usize = 3;
+/// The distance from the likeliest line of a large change within which others are listed.
+const N_NEAR_LINES: u32 = 2;
 /// The maximum number of unreachable lines in a row that are marked.
 const N_UNREACHABLE_MAX: usize = 3;
 /// The maximum number of locks whose guards are marked.
@@ -34,25 +38,6 @@ pub struct Listing {
     pub before: Vec<ListedLine>,
     /// The audited lines, the most important first.
     pub after: Vec<ListedLine>,
-    /// The number of changed lines that concern the claim, in both versions, listed or not.
-    pub n_changed: usize,
-}
-
-/// A line of a [`Listing`].
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ListedLine {
-    /// The file's path, relative to the workspace root.
-    pub file: String,
-    /// The 1-based number of the line.
-    pub number: u32,
-    /// The path of the enclosing function. It is empty outside functions.
-    pub item: String,
-    /// The text, with its indentation.
-    pub text: String,
-    /// `true` if the other version lacks the line.
-    pub is_changed: bool,
-    /// The classes of the locks that may be held somewhere in the line.
-    pub held: Vec<String>,
 }
 
 /// The listing of a claim's most telling control so far.
@@ -76,7 +61,7 @@ enum Role {
     Step,
     GuardScope,
     Changed,
-    Context(u32),
+    Context,
 }
 
 /// The lines that are wanted of one version of the code.
@@ -101,9 +86,12 @@ impl BestListing {
         let mut best = self.0.borrow_mut();
         let is_better = best.as_ref().is_none_or(|(known, _)| *known < origin);
         if is_better && result.verdict == ControlVerdict::MadeFail {
+            // Several controls may share the edited workspace.
+            let edited = result.edits.iter().map(|edit| &*edit.place.item);
+            let edited = (origin == Origin::Edit).then(|| edited.collect());
             let listing = Listing {
                 control: Some(idx),
-                ..compared([buggy, audited], methods, origin, result)
+                ..compared([buggy, audited], methods, edited, result.evidence.first())
             };
             *best = Some((origin, listing));
         }
@@ -115,6 +103,15 @@ impl BestListing {
 }
 
 impl Listing {
+    /// Lists the lines of a counterexample in the commit before its fix.
+    pub(crate) fn of_parent(
+        versions: [&Workspace; 2],
+        check: &Method,
+        found: &Evidence,
+    ) -> Vec<ListedLine> {
+        compared(versions, std::slice::from_ref(check), None, Some(found)).before
+    }
+
     /// Lists only the audited code: a counterexample, or else the places that the checks examined
     /// in the functions that they name.
     pub(crate) fn of_audited(workspace: &Workspace, result: &ClaimResult) -> Listing {
@@ -141,19 +138,16 @@ impl Listing {
     }
 }
 
+/// Lists both versions around a counterexample. Given `edited`, only changes of these functions count.
 fn compared(
     [buggy, audited]: [&Workspace; 2],
     methods: &[Method],
-    origin: Origin,
-    result: &ControlResult,
+    edited: Option<BTreeSet<&str>>,
+    found: Option<&Evidence>,
 ) -> Listing {
-    let steps: Vec<&Place> = result.evidence.iter().take(1).flat_map(places).collect();
+    let steps: Vec<&Place> = found.into_iter().flat_map(places).collect();
     let items = items(audited, methods, &steps);
-    let relevance = match origin {
-        // Several controls may share the edited workspace.
-        Origin::Edit => Relevance::Only(result.edits.iter().map(|own| &*own.place.item).collect()),
-        Origin::Copy => Relevance::Around(&items),
-    };
+    let relevance = edited.map_or(Relevance::Around(&items), Relevance::Only);
     let changes = Changes::between([buggy, audited], &relevance, &steps);
 
     // The root cause lists the steps in other functions.
@@ -163,10 +157,18 @@ fn compared(
     before.want(Role::Step, shown());
     after.want(Role::Step, shown().filter_map(|own| changes.kept(&own)));
     for (code, side) in [&mut before, &mut after].into_iter().zip(&changes.sides) {
-        let lines = || side.relevant.iter().cloned();
+        // A long function may have changed in many places that have nothing to do with the bug.
+        let is_small = side.relevant.len() <= N_LINES_MAX || steps.is_empty();
+        let is_near = |(file, number): &&Line| {
+            let first = &side.relevant[0];
+            is_small || *file == first.0 && number.abs_diff(first.1) <= N_NEAR_LINES
+        };
+        let lines = || side.relevant.iter().filter(is_near).cloned();
         code.want(Role::Fixed, lines().take(N_FIXED_LINES));
         code.want(Role::Changed, lines().take(N_LINES_MAX));
-        code.want(Role::GuardScope, side.seams.iter().take(2).cloned());
+        if is_small {
+            code.want(Role::GuardScope, side.seams.iter().take(2).cloned());
+        }
     }
 
     let locks = locks(methods, &mut [&mut before, &mut after]);
@@ -174,7 +176,6 @@ fn compared(
         control: None,
         before: before.lines(&locks, &changes.sides[0].all),
         after: after.lines(&locks, &changes.sides[1].all),
-        n_changed: changes.sides.iter().map(|own| own.relevant.len()).sum(),
         locks,
     }
 }
@@ -200,12 +201,14 @@ fn items(workspace: &Workspace, methods: &[Method], steps: &[&Place]) -> BTreeSe
 
 /// Returns the locks that the checks name, or else those held in the first line that has a guard.
 fn locks(methods: &[Method], versions: &mut [&mut Selection<'_>]) -> Vec<String> {
-    // A test is about no lock, and a marked one would be taken for the cause.
-    if methods.iter().all(Method::is_executed) {
+    // These checks are about no lock, and a marked one would be taken for the cause.
+    let is_lint = |it: &Method| matches!(it.unguarded(), Method::Function(CheckKind::LintAbsent { lint, .. }) if !is_about_guards(lint));
+    if methods.iter().all(|it| it.is_executed() || is_lint(it)) {
         return Vec::new();
     }
     let names = methods.iter().flat_map(|method| match method.unguarded() {
         Method::Function(kind) => Vec::from_iter(kind.lock()),
+        Method::LintAbsentFor { lock, .. } => vec![&**lock],
         Method::AcquiredBefore { first, second, .. } => vec![&**first, &**second],
         Method::Events { rules, .. } => {
             let qualifiers = rules.iter().flat_map(|rule| &rule.qualifiers);
@@ -228,6 +231,10 @@ fn locks(methods: &[Method], versions: &mut [&mut Selection<'_>]) -> Vec<String>
     classes.retain(|class| seen.insert(class.clone()));
     classes.truncate(N_LOCKS_MAX);
     classes
+}
+
+fn is_about_guards(lint: &str) -> bool {
+    interlock_lints::find(lint).is_ok_and(|lint| LintGroup::of(lint) == LintGroup::Guards)
 }
 
 fn class_of(held: &Held) -> String {
@@ -256,16 +263,14 @@ impl<'w> Selection<'w> {
             let ends = self.scope_ends(line, locks);
             self.want(Role::GuardScope, ends);
         }
-        for (_, line) in self.wanted.clone() {
+        for line in central {
             let function = function_at(self.workspace, &line).map(|own| own.span.range);
-            for distance in [1, 2] {
-                let near = [line.1.saturating_sub(distance), line.1 + distance].into_iter();
-                let near = near.filter(|number| {
-                    function.is_none_or(|own| (own.start.line..=own.end.line).contains(number))
-                });
-                let near = near.map(|number| (line.0.clone(), number));
-                self.want(Role::Context(distance), near);
-            }
+            let near = [line.1.saturating_sub(1), line.1 + 1].into_iter();
+            let near = near.filter(|number| {
+                function.is_none_or(|own| (own.start.line..=own.end.line).contains(number))
+            });
+            let near = near.map(|number| (line.0.clone(), number));
+            self.want(Role::Context, near);
         }
 
         let (mut wanted, mut seen) = (std::mem::take(&mut self.wanted), BTreeSet::new());

@@ -16,7 +16,7 @@ pub use event_rule::{Bound, EventRule, Qualifier, QualifierKey};
 pub use method::{
     FaultOptions, Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCheck,
 };
-pub use terms::{FixOutline, Terms, Unguarded, parse_with_terms};
+pub use terms::{Account, FixOutline, Terms, Unguarded, Watch, parse_with_terms};
 
 /// A parsed `audit.toml`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub struct Manifest {
     /// The builds of the target in which each claim must hold. The build from `[target]` comes
     /// first.
     pub builds: Vec<Build>,
-    /// The claims, in the order of the manifest; at least one.
+    /// The claims, in the order of the manifest. Only one that watches edits may have none.
     pub claims: Vec<Claim>,
     /// The text that introduces the report.
     pub preface: Preface,
@@ -217,6 +217,29 @@ pub struct Claim {
     pub bugs: Vec<RestoredBug>,
     /// A person's decision to accept a verdict other than VERIFIED.
     pub overridden: Option<Override>,
+}
+
+impl Claim {
+    /// Creates a claim without checks.
+    pub(crate) fn titled(id: &str, title: &str) -> Claim {
+        Claim {
+            id: id.to_owned(),
+            title: title.to_owned(),
+            symptom: None,
+            root_cause: None,
+            origin: None,
+            notes: None,
+            scope: Vec::new(),
+            checks: Vec::new(),
+            controls: Vec::new(),
+            assumes: Vec::new(),
+            fix: None,
+            limits: None,
+            methods: Vec::new(),
+            bugs: Vec::new(),
+            overridden: None,
+        }
+    }
 }
 
 /// A person's decision to accept a verdict for a limited time. It changes the exit code, and never

@@ -51,3 +51,12 @@ pub(crate) fn did_you_mean(near: &[&str]) -> String {
         _ => format!("; did you mean `{}`?", near.join("` or `")),
     }
 }
+
+/// Returns the last segment of a path. The number of a tuple's field keeps its type.
+pub(crate) fn field_name(path: &str) -> &str {
+    match path.rsplit_once("::") {
+        Some((_, name)) if name.starts_with(char::is_numeric) => last_two_segments(path),
+        Some((_, name)) => name,
+        None => path,
+    }
+}

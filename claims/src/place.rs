@@ -76,6 +76,23 @@ impl Site {
     }
 }
 
+/// A line of source in a report.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ListedLine {
+    /// The file's path, relative to the workspace root.
+    pub file: String,
+    /// The 1-based number of the line.
+    pub number: u32,
+    /// The path of the enclosing function. It is empty outside functions.
+    pub item: String,
+    /// The text, with its indentation.
+    pub text: String,
+    /// `true` if the other version lacks the line.
+    pub is_changed: bool,
+    /// The classes of the locks that may be held somewhere in the line.
+    pub held: Vec<String>,
+}
+
 /// A range of complete lines from a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Excerpt {

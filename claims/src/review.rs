@@ -1,5 +1,6 @@
-//! The review of a change: its findings, its lock orders, and what it did to synchronisation.
+//! The review of a change: the few things about its concurrency that are worth checking.
 
+mod audited;
 mod changes;
 mod outline;
 mod plans;
@@ -16,6 +17,7 @@ use interlock_source::{LineCol, TextRange, Workspace};
 use crate::Place;
 use crate::events::difference::{ChangedPlace, differences};
 use crate::nearest::last_two_segments;
+pub use audited::SavedAudit;
 
 /// One side of a change.
 #[derive(Clone, Copy)]
@@ -36,6 +38,10 @@ pub struct Review {
     pub items: Vec<ReviewItem>,
     /// `true` if a search for siblings has spent its budget.
     pub is_cut: bool,
+    /// The functions that synchronise in a new way, whether or not they have an item.
+    pub changed: BTreeSet<String>,
+    /// The number of findings below `warn` that are new or gone.
+    pub n_notes: usize,
     has_code: bool,
 }
 
@@ -63,16 +69,18 @@ pub enum ReviewTopic {
     NewWarning,
     /// A part of a changed file that could not be parsed.
     Unread,
-    /// A change of a kind that often brings a hang or race.
+    /// A split critical section, a lost wait or wake-up, a cycle, or a place that lacks a usual step.
     Risk,
+    /// An edit of a function that a saved audit is about.
+    AuditedFix,
+    /// A new step that similar places lack, so that they may need the same fix.
+    Sibling,
     /// A warning that is gone, and whose code has changed.
     RemovedWarning,
     /// A lock that is acquired under another for the first time.
     LockOrder,
-    /// Any other change of synchronisation.
-    Change,
-    /// Any other finding that is new or gone.
-    Note,
+    /// A warning that is gone although its code is the same.
+    HiddenWarning,
 }
 
 /// The places that are like a changed one, with and without its step.
@@ -96,11 +104,11 @@ pub enum ReviewVerdict {
     Incomplete,
     /// The change removes a warning.
     FewerWarnings,
-    /// The change has a [risk](ReviewTopic::Risk).
+    /// The change has something to check.
     ReadClosely,
-    /// The review has some other item.
+    /// Synchronisation, a lock order or a finding has changed in another way.
     Changed,
-    /// The review has no item.
+    /// None of the above applies.
     Unchanged,
 }
 
@@ -111,6 +119,7 @@ impl Review {
         before: ReviewedVersion<'_>,
         after: ReviewedVersion<'_>,
         excluded: &BTreeSet<&str>,
+        audits: &[SavedAudit],
     ) -> Review {
         let mut builds = vec![(before.workspace, after.workspace)];
         if before.with_features.or(after.with_features).is_some() {
@@ -138,6 +147,15 @@ impl Review {
                     .into_iter()
                     .chain(function.helpers.iter().copied());
                 edited.extend(paths.map(|path| path.to_string()));
+                if function
+                    .changes
+                    .iter()
+                    .any(|it| !excluded.contains(&*it.at.place().file))
+                {
+                    review
+                        .changed
+                        .insert(last_two_segments(&function.function().path).to_owned());
+                }
             }
 
             let trees = (old.trees(), new.trees());
@@ -147,6 +165,7 @@ impl Review {
             );
             items.extend(changes::items(&versions.0, &versions.1, &functions));
             items.extend(lock_orders(old, new));
+            items.extend(audited::items((old, new), &functions, audits));
 
             let known = BTreeSet::from_iter(review.items.iter().map(|own| &own.place));
             items.retain(|own| {
@@ -157,22 +176,36 @@ impl Review {
             review.has_code |= new.coverage().n_bodies > 0;
         }
 
-        review.items.extend(
-            after
-                .findings
-                .iter()
-                .map(|own| new_finding(after.workspace, own)),
-        );
-        review.items.extend(
-            before
-                .findings
-                .iter()
-                .map(|own| removed_finding(before.workspace, &edited, own)),
-        );
+        review.add_findings(before, after, &edited);
         review
             .items
             .sort_by_key(|own| (own.topic, Reverse(own.risk)));
         review
+    }
+
+    /// Adds the warnings that come and go. `edited` has the old paths of the changed functions.
+    fn add_findings(
+        &mut self,
+        before: ReviewedVersion<'_>,
+        after: ReviewedVersion<'_>,
+        edited: &BTreeSet<String>,
+    ) {
+        let warns = |finding: &&Finding| finding.level >= Level::Warn;
+        let all = before.findings.iter().chain(after.findings);
+        self.n_notes = all.filter(|finding| !warns(finding)).count();
+
+        for finding in before.findings.iter().filter(warns) {
+            // Giving up a guard or a wait is how a deadlock is mended.
+            self.items.retain(|item| {
+                let mut steps = finding.steps.iter();
+                !item.risk.is_loss() || !steps.any(|step| step.place.item == item.place.item)
+            });
+            self.items
+                .push(removed_finding(before.workspace, edited, finding));
+        }
+        for finding in after.findings.iter().filter(warns) {
+            self.items.push(new_finding(after.workspace, finding));
+        }
     }
 
     /// Returns the number of items of a topic.
@@ -189,9 +222,11 @@ impl Review {
             Some(ReviewTopic::Unread) => ReviewVerdict::Incomplete,
             _ if !self.has_code => ReviewVerdict::Incomplete,
             _ if self.count(ReviewTopic::RemovedWarning) > 0 => ReviewVerdict::FewerWarnings,
-            Some(ReviewTopic::Risk) => ReviewVerdict::ReadClosely,
-            Some(_) => ReviewVerdict::Changed,
-            None => ReviewVerdict::Unchanged,
+            Some(ReviewTopic::Risk | ReviewTopic::AuditedFix | ReviewTopic::Sibling) => {
+                ReviewVerdict::ReadClosely
+            }
+            None if self.changed.is_empty() && self.n_notes == 0 => ReviewVerdict::Unchanged,
+            _ => ReviewVerdict::Changed,
         }
     }
 }
@@ -204,22 +239,18 @@ impl ReviewItem {
             is_old: matches!(at, ChangedPlace::Old(_)),
             text,
             siblings: None,
-            risk: changes::Risk::Slight,
+            risk: changes::Risk::Other,
         }
     }
 }
 
 fn new_finding(workspace: &Workspace, finding: &Finding) -> ReviewItem {
-    let topic = match finding.level >= Level::Warn {
-        true => ReviewTopic::NewWarning,
-        false => ReviewTopic::Note,
-    };
     let place = Place::new(workspace, finding.primary.span, &finding.primary.item);
     let text = format!(
         "{} `{}`: {}",
         finding.level, finding.lint.id, finding.message
     );
-    ReviewItem::new(topic, &ChangedPlace::New(place), text)
+    ReviewItem::new(ReviewTopic::NewWarning, &ChangedPlace::New(place), text)
 }
 
 /// Describes a finding that is gone. `edited` has the old paths of the changed functions.
@@ -234,10 +265,9 @@ fn removed_finding(
         .map(|step| &step.place)
         .chain([&finding.primary]);
     let (topic, fate) = match places.any(|place| edited.contains(&place.item)) {
-        true if finding.level >= Level::Warn => (ReviewTopic::RemovedWarning, "is gone"),
-        true => (ReviewTopic::Note, "is gone"),
+        true => (ReviewTopic::RemovedWarning, "is gone"),
         false => (
-            ReviewTopic::Note,
+            ReviewTopic::HiddenWarning,
             "is no longer reported, but its functions are unchanged",
         ),
     };
@@ -319,7 +349,7 @@ fn lock_orders(before: &Workspace, after: &Workspace) -> Vec<ReviewItem> {
         };
         let place = Place::new(after, witness.acquired.begins_at(), &witness.item);
         let text = format!(
-            "`{}` locks `{acquired}` under `{held}`{cycle}",
+            "`{}` now locks `{acquired}` while it holds `{held}`{cycle}",
             last_two_segments(&witness.item)
         );
         Some(ReviewItem::new(topic, &ChangedPlace::New(place), text))

@@ -8,6 +8,7 @@ mod diff;
 mod drafting;
 
 pub use diff::Diff;
+pub(crate) use diff::code_digest;
 
 /// The edits that undo a fix, or one piece of it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -53,7 +53,7 @@ pub use text::visible::visible;
 /// Items that only this project's crates share. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::audit::draft::audit_draft;
+    pub use crate::audit::draft::{audit_draft, audit_watches};
     pub use crate::audit::fix::{ONLY_PINS, fix_lines, fixes_markdown, only_pins};
     pub use crate::audit::html::pages_html;
     pub use crate::audit::in_toto::pages_in_toto;

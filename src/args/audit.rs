@@ -70,6 +70,8 @@ pub(crate) enum AuditCommand {
     New(AuditNewArgs),
     /// Update manifests after a function, type, field or lock was renamed, and show the edit
     Rename(AuditRenameArgs),
+    /// Convert older drafts, so that an edit without a known bug fails only if its old code is back
+    Upgrade(AuditUpgradeArgs),
 }
 
 /// The options that affect how claims are decided.
@@ -139,7 +141,7 @@ pub(crate) struct AuditNewArgs {
     /// Propose claims whose checks fail before this commit or range (`BASE..HEAD`), and not after it
     #[arg(long, value_name = "REV")]
     pub(crate) from_fix: Option<String>,
-    /// The largest number of claims about findings or changes, and of offered tests
+    /// The largest number of claims about findings, and of offered tests
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) limit: u16,
     /// Do not print progress, and do not check the new claims
@@ -158,6 +160,20 @@ pub(crate) struct AuditRenameArgs {
     /// every audit in `audits/`
     #[arg(long, value_name = "MANIFEST")]
     pub(crate) audit: Option<PathBuf>,
+    /// A local checkout of the audited code, if the manifest names a repository
+    #[arg(long, value_name = "DIR")]
+    pub(crate) target: Option<PathBuf>,
+    /// Show the edit without making it
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct AuditUpgradeArgs {
+    /// The audit manifest, its directory, or a directory of audits; by default `audit.toml`, or else
+    /// every audit in `audits/`
+    #[arg(value_name = "MANIFEST")]
+    pub(crate) manifest: Option<PathBuf>,
     /// A local checkout of the audited code, if the manifest names a repository
     #[arg(long, value_name = "DIR")]
     pub(crate) target: Option<PathBuf>,

@@ -366,19 +366,21 @@ impl FixDraft {
     }
 
     fn is_concurrent(&self) -> bool {
-        self.drafted.is_concurrent || self.has_piece() || !self.drafted.draft.claims.is_empty()
+        self.drafted.is_concurrent
+            || self.drafted.changes_synchronisation
+            || !self.drafted.draft.claims.is_empty()
     }
 
     pub(super) fn remark(&mut self, remark: String) {
         self.drafted.draft.remarks.push(remark);
     }
 
-    /// Prints the remarks. If there is no claim, says why and returns the command's outcome.
+    /// Prints the remarks. If there is nothing to claim or watch, says why and returns the command's outcome.
     pub(super) fn tell(&self) -> Option<Outcome> {
         for remark in &self.drafted.draft.remarks {
             print_stderr(&format!("note: {remark}"));
         }
-        if !self.drafted.draft.claims.is_empty() {
+        if !self.drafted.draft.claims.is_empty() || self.drafted.changes_synchronisation {
             return None;
         }
         if self.after.coverage().n_bodies == 0 {
@@ -413,31 +415,16 @@ impl FixDraft {
             0 => "it adds none that is about concurrency and can run",
             _ => "none was shown to reproduce a concurrency bug",
         };
-        let unguarded = self
-            .drafted
-            .draft
-            .fix
-            .iter()
-            .flat_map(|outline| &outline.unguarded);
-        let events = match unguarded
-            .map(|own| format!("in `{}`, {}", own.within, own.why))
-            .next()
-        {
-            Some(first) if self.has_piece() => first,
-            _ => "they are unchanged".to_owned(),
-        };
-        let subject = self
-            .drafted
-            .functions
-            .first()
-            .map_or("the changed code".to_owned(), |own| {
-                format!("`{}`", own.symbol)
-            });
+        let outline = self.drafted.draft.fix.as_ref();
+        let first = outline.and_then(|outline| outline.watches.first());
+        let subject = first.map_or("the changed code".to_owned(), |it| {
+            format!("`{}`", it.function)
+        });
         format!(
             "found no check or test that fails before this change and passes after it, so no audit was written\n\
              tried, for {range} with {build}:\n  \
              - findings that the change removes, and locks whose order it changes\n  \
-             - joins, signals, guards and atomic accesses: {events}\n  \
+             - joins, signals, guards and atomic accesses: no change of them looks like a fix\n  \
              - tests that it adds: {tests}\n\
              you can:\n  \
              - commit a test that fails or hangs without the fix: one that runs {subject} beside the thread or task \

@@ -233,7 +233,7 @@ impl<'a> Trial<'a> {
             && !(found.is_concurrent
                 || found.is_named
                 || test.is_concurrency_bug
-                || self.fix.has_piece())
+                || self.fix.drafted.changes_synchronisation)
         {
             self.fix.remark(format!(
                 "skipped the test `{}`, because it runs one thread and does not hang, and no \
@@ -243,17 +243,7 @@ impl<'a> Trial<'a> {
             return Ok(());
         }
 
-        let mut undos = Vec::from_iter(test.claim.undos.iter().map(|(undo, _)| undo.clone()));
-        for function in self.fix.open_functions() {
-            let is_shown = undos
-                .iter()
-                .any(|undo| undo.pieces.contains(&function.symbol));
-            if is_shown || self.notices(&test, function.undo.clone())? {
-                self.fix.count_as_guarded(&function.symbol);
-                undos.extend((!is_shown).then_some(function.undo));
-            }
-        }
-
+        let undos = test.claim.undos.into_iter().map(|(undo, _)| undo);
         let commit = self.fix.commit_of(found);
         let mut claim = test_claim(test.claim.check, found.is_concurrent.then_some(&commit));
         (claim.origin, claim.control) = (Some(commit.id), test.claim.control);
@@ -271,7 +261,7 @@ impl<'a> Trial<'a> {
         let check = claims[idx].further_checks.len();
         claims[idx]
             .undos
-            .extend(undos.into_iter().map(|undo| (undo, vec![check])));
+            .extend(undos.map(|undo| (undo, vec![check])));
         Ok(())
     }
 

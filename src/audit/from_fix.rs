@@ -75,6 +75,13 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
     Ok(super::conclude(&decided, args))
 }
 
+/// Returns a manifest without the line that lets a later draft replace it.
+pub(super) fn without_stamp(text: &str) -> String {
+    text.split_inclusive('\n')
+        .filter(|line| !line.starts_with(STAMP))
+        .collect()
+}
+
 fn parsed(file: &str, text: &str) -> anyhow::Result<Manifest> {
     Manifest::parse(file, text).context("failed to draft a manifest")
 }
@@ -141,7 +148,7 @@ fn manifest(fix: &FixDraft, out: Option<&Path>) -> anyhow::Result<Loaded> {
         name = name_of(&file);
         let (file, folder) = (file.display(), shell_word(&folder.to_string_lossy()));
         print_stderr(&format!(
-            "wrote {file}: commit it, and `cargo interlock audit {folder}` will fail if the bug returns"
+            "wrote {file}: commit it, and `cargo interlock audit {folder}` will fail if the fix is undone"
         ));
     }
     let (manifest, mut terms) = parse_with_terms(&file.display().to_string(), &text)

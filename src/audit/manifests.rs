@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
-use interlock_claims::internal::{Manifest, Terms, parse_with_terms};
+use interlock_claims::internal::{Manifest, SavedAudit, Terms, Watch, parse_with_terms};
 use interlock_claims::{Method, Record, TargetSource};
 use interlock_reports::internal::NextCommand;
 use interlock_source::internal::RealPath;
@@ -111,20 +111,70 @@ fn manifest_file(given: &Path) -> PathBuf {
 
 fn select_claims(audits: &mut Vec<Loaded>, ids: &[String]) -> Result<(), UsageError> {
     let claims = audits.iter().flat_map(|own| &own.manifest.claims);
-    let known: Vec<&str> = claims.map(|claim| claim.id.as_str()).collect();
+    let mut known: Vec<&str> = claims.map(|claim| claim.id.as_str()).collect();
+    if audits.iter().any(Loaded::has_watches) {
+        known.push(Watch::CLAIM_ID);
+    }
     if let Some(id) = ids.iter().find(|id| !known.contains(&id.as_str())) {
         let advice = suggestion(id, &known);
         return Err(UsageError(format!("no claim is called `{id}`{advice}")));
     }
     audits.retain_mut(|own| {
-        let claims = &mut own.manifest.claims;
-        claims.retain(|claim| ids.is_empty() || ids.contains(&claim.id));
-        !claims.is_empty()
+        let is_wanted = |id: &str| ids.is_empty() || ids.iter().any(|wanted| wanted == id);
+        own.manifest.claims.retain(|claim| is_wanted(&claim.id));
+        if let Some(fix) = own
+            .terms
+            .fix
+            .as_mut()
+            .filter(|_| !is_wanted(Watch::CLAIM_ID))
+        {
+            fix.pieces
+                .extend(fix.watches.drain(..).map(|watch| watch.function));
+        }
+        !own.manifest.claims.is_empty() || own.has_watches()
     });
     Ok(())
 }
 
+/// Reads the audits of the workspace in `root`, from `audit.toml` and `audits/` there and above.
+pub(crate) fn saved_audits(root: &Path) -> Vec<SavedAudit> {
+    let root = root.real_path().unwrap_or_else(|_| root.to_owned());
+    let top = crate::git::repository_root(&root).unwrap_or(&root);
+    let folders = root
+        .ancestors()
+        .take_while(|folder| folder.starts_with(top));
+    let places = folders.flat_map(|folder| [folder.join(MANIFEST), folder.join(AUDITS)]);
+    let selections = places.filter_map(|place| Selection::of(Some(&place)).ok());
+
+    let mut audits = Vec::new();
+    for (file, argument) in selections.flat_map(|selection| selection.files) {
+        let path = super::tree_files::relative(top, &argument);
+        let Ok(loaded) = Loaded::plain(&file, &argument, None) else {
+            crate::output::print_stderr(&format!(
+                "note: the review leaves out {path}, which is no valid audit"
+            ));
+            continue;
+        };
+        let target = loaded.root_or(None).ok().and_then(|it| it.real_path().ok());
+        if target.is_some_and(|it| it == root || it == root.join("Cargo.toml")) {
+            audits.push(SavedAudit {
+                path,
+                manifest: loaded.manifest,
+                terms: loaded.terms,
+            });
+        }
+    }
+    audits
+}
+
 impl Loaded {
+    fn has_watches(&self) -> bool {
+        self.terms
+            .fix
+            .as_ref()
+            .is_some_and(|fix| !fix.watches.is_empty())
+    }
+
     /// Reads a manifest without the options of a command line, apart from the checkout `target`.
     pub(super) fn plain(
         file: &Path,

@@ -1,6 +1,6 @@
-//! Makes claims of the tests of a fix before any has run, and notes what a test has been shown to guard.
+//! Makes claims of the tests of a fix before any has run.
 
-use interlock_claims::internal::{ChangedFunction, Commit, Version, make_ids_unique, test_claim};
+use interlock_claims::internal::{Commit, Version, make_ids_unique, test_claim};
 use interlock_claims::{DraftClaim, DraftControl, Method};
 use interlock_reports::internal::counted;
 
@@ -27,13 +27,13 @@ impl FixDraft {
         tests.into_iter().take(self.limit).map(offer).collect()
     }
 
-    /// Offers the tests, or claims them if there is no other claim. Beside one, they stay offers,
+    /// Offers the tests, or claims them if the draft has nothing else. Otherwise they stay offers,
     /// so that a test of something else cannot fail a good manifest.
     pub(super) fn claim_untried_tests(&mut self) {
         let command = format!("`cargo interlock audit --from-fix {}`", self.change.range());
-        let (has_piece, mut tests) = (self.has_piece(), self.offered_tests());
+        let (is_watched, mut tests) = (self.drafted.changes_synchronisation, self.offered_tests());
         let n_all = tests.len() + self.tests.generating.len();
-        tests.retain(|(test, _)| has_piece || test.is_concurrent || test.is_named);
+        tests.retain(|(test, _)| is_watched || test.is_concurrent || test.is_named);
         if tests.len() < n_all {
             self.remark(format!(
                 "skipped the tests that run one thread or come from a macro; {command} tries them"
@@ -44,7 +44,7 @@ impl FixDraft {
         }
 
         let draft = &mut self.drafted.draft;
-        let (list, state) = match draft.claims.is_empty() {
+        let (list, state) = match draft.claims.is_empty() && !is_watched {
             true => (&mut draft.claims, "claimed"),
             false => (&mut draft.tests, "commented out"),
         };
@@ -60,9 +60,7 @@ impl FixDraft {
     pub(super) fn with_control(&self, mut claim: DraftClaim) -> DraftClaim {
         match self.drafted.whole.clone() {
             Some(mut whole) => {
-                whole
-                    .pieces
-                    .extend(self.only_function().map(|own| own.symbol.clone()));
+                whole.pieces.extend(self.only_function().cloned());
                 claim.undos.push((whole, vec![0]));
             }
             None => claim.control = Some(self.parent_control()),
@@ -87,53 +85,12 @@ impl FixDraft {
         )
     }
 
-    /// Returns `true` if the fix changes the synchronisation of a function.
-    pub(super) fn has_piece(&self) -> bool {
-        self.drafted
-            .draft
-            .fix
-            .iter()
-            .any(|outline| !outline.pieces.is_empty())
-    }
-
-    /// Returns the changed function, if the fix changes nothing else.
-    pub(super) fn only_function(&self) -> Option<&ChangedFunction> {
-        let function = self.drafted.functions.first()?;
-        let mut unguarded = self
-            .drafted
-            .draft
-            .fix
-            .iter()
-            .flat_map(|outline| &outline.unguarded);
-        (self.drafted.n_functions == 1 && unguarded.all(|own| own.within == function.symbol))
-            .then_some(function)
-    }
-
-    /// Returns the functions that nothing guards, and that a test would by failing without their change.
-    pub(super) fn open_functions(&self) -> Vec<ChangedFunction> {
-        let unguarded = || {
-            self.drafted
-                .draft
-                .fix
-                .iter()
-                .flat_map(|outline| &outline.unguarded)
-        };
-        let is_open = |function: &&ChangedFunction| {
-            function.is_one_edit && unguarded().any(|own| own.within == function.symbol)
-        };
-        self.drafted
-            .functions
-            .iter()
-            .filter(is_open)
-            .cloned()
-            .collect()
-    }
-
-    pub(super) fn count_as_guarded(&mut self, symbol: &str) {
-        let outline = self.drafted.draft.fix.get_or_insert_default();
-        outline.unguarded.retain(|own| own.within != symbol);
-        if !outline.pieces.iter().any(|own| own == symbol) {
-            outline.pieces.push(symbol.to_owned());
+    /// Returns the symbol of the changed function, if the fix changes nothing else.
+    pub(super) fn only_function(&self) -> Option<&String> {
+        let outline = self.drafted.draft.fix.as_ref()?;
+        match (&outline.watches[..], &outline.unguarded[..]) {
+            ([only], []) => Some(&only.function),
+            _ => None,
         }
     }
 }

@@ -28,8 +28,6 @@ const KEYWORDS: [&str; 11] = [
     "use",
 ];
 
-const UNREAD: &str = "this change is in code that the audited build leaves out";
-
 /// A changed file in the tree of the fix.
 pub(super) struct FixedFile<'a> {
     pub(super) changed: &'a ChangedFile,
@@ -82,7 +80,7 @@ pub(super) fn in_file(
         };
         let why = match state {
             LineState::Read => changed_item(&old_items, item, objects),
-            _ => Some(UNREAD.to_owned()),
+            _ => Some(unread(item)),
         };
         if let Some(why) = why {
             found.entry(why).or_insert(*line);
@@ -138,6 +136,15 @@ pub(super) fn head<'t>(item: &WrittenItem<'t>) -> (&'t str, &'t str) {
     ("", "")
 }
 
+fn unread(item: &WrittenItem<'_>) -> String {
+    match head(item) {
+        ("fn", name) => {
+            format!("the fix changes `{name}` in code that the audited build leaves out")
+        }
+        _ => "this change is in code that the audited build leaves out".to_owned(),
+    }
+}
+
 /// Describes how an item differs from its old version, if that can change what a program does.
 fn changed_item(
     old_items: &[WrittenItem<'_>],
@@ -154,7 +161,7 @@ fn changed_item(
             .any(|own| own == path || own.ends_with(&format!("::{path}")))
     };
     match keyword {
-        "fn" => return item.tokens.ends_with(&["}"]).then(|| UNREAD.to_owned()),
+        "fn" => return item.tokens.ends_with(&["}"]).then(|| unread(item)),
         "!" => return Some(format!("the fix changes a call of the macro `{name}`")),
         "use" => {
             let old = Vec::from_iter(

@@ -115,7 +115,8 @@ impl Edited {
             .manifest
             .claims
             .iter()
-            .find_map(|claim| claim.origin.clone());
+            .find_map(|claim| claim.origin.clone())
+            .or_else(|| loaded.terms.fix.as_ref()?.commit.clone());
         let revisions = [
             last_commit(&loaded.file).or(Some("HEAD".to_owned())),
             origin.clone(),
@@ -177,7 +178,7 @@ fn last_commit(file: &Path) -> Option<String> {
 }
 
 /// Gives a text the line endings and the byte order mark of `file`.
-fn in_format_of(file: &Path, text: &str) -> String {
+pub(super) fn in_format_of(file: &Path, text: &str) -> String {
     let old = std::fs::read_to_string(file).unwrap_or_default();
     let mark = if old.starts_with('\u{feff}') {
         "\u{feff}"

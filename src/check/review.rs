@@ -88,6 +88,7 @@ impl Earlier {
                 findings: &new,
             },
             &excluded,
+            &crate::audit::saved_audits(workspace.root()),
         )
     }
 }

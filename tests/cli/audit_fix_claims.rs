@@ -55,11 +55,11 @@ fn a_change_that_only_hides_the_guard_is_no_fix() {
     one_command(&scratch, "HEAD", &[]).assert_exit(4, "a bug that the change may only hide");
 
     scratch.package(&fixed(&hidden)).commit();
-    one_command(&scratch, "HEAD~2..HEAD", &[]).assert_exit(0, "In the code that was followed");
+    one_command(&scratch, "HEAD~2..HEAD", &[]).assert_exit(0, "**Open point.**");
 }
 
 #[test]
-fn a_call_that_left_the_lock_is_claimed_whatever_the_message_says() {
+fn a_call_that_left_the_lock_is_watched_whatever_the_message_says() {
     for (name, call) in [
         ("hook", "(self.hook)()"),
         ("sleep", "std::thread::sleep(PAUSE)"),
@@ -73,11 +73,11 @@ fn a_call_that_left_the_lock_is_claimed_whatever_the_message_says() {
             scratch.package(&before.replace("+= 1;", "+= 1; drop(shelf);")),
             "Tidy up",
         );
-        one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "VERIFIED     restock-");
+        one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
         assert!(
             scratch
                 .read("out/audit.toml")
-                .contains("under = \"Depot::shelf\"")
+                .contains("while it holds `shelf`")
         );
         scratch
             .package(&before)
@@ -111,7 +111,8 @@ fn a_fix_is_not_said_to_work_while_the_lock_is_still_reached() {
             "while self.shelf.try_lock().is_err() {}",
         ))
         .commit();
-    one_command(&scratch, "HEAD", &[]).assert_exit(0, "**Why the fix works**: This is not shown.");
+    one_command(&scratch, "HEAD", &[])
+        .assert_exit(0, "**Fix.** The old path is gone, but the bug may remain");
 }
 
 #[test]
@@ -133,7 +134,7 @@ fn an_unresolved_call_reaches_a_dependent_crate_only_through_a_trait() {
             .write("src/bin/till.rs", program)
             .commit();
         scratch.package(&fixed(&library)).commit();
-        one_command(&scratch, "HEAD", &[]).assert_exit(0, &format!("**Status**: **{word}**"));
+        one_command(&scratch, "HEAD", &[]).assert_exit(0, &format!("| **{word}**"));
     }
 }
 

@@ -67,8 +67,6 @@ diff = '''
 '''
 ";
 
-const WHOLLY: &str = "the audit covers the whole fix";
-
 fn till(name: &str) -> Scratch {
     let scratch = Scratch::new(name);
     scratch.package(TILL).write("audit.toml", MANIFEST);
@@ -78,8 +76,7 @@ fn till(name: &str) -> Scratch {
 #[track_caller]
 fn assert_verified(scratch: &Scratch) {
     let run = scratch.run(&["audit"]);
-    run.assert_exit(0, WHOLLY)
-        .assert_exit(0, "**Status**: **VERIFIED**");
+    run.assert_exit(0, "The two claims are verified. Where");
 }
 
 #[test]
@@ -101,8 +98,8 @@ fn a_drafted_audit_needs_no_history_and_follows_its_workspace() {
     copy.write("rust/Cargo.toml", PACKAGE)
         .write("rust/src/lib.rs", later.replace('\n', "\r\n"));
     copy.run(&["audit", "audits/pay"])
-        .assert_exit(0, "**Status**: **VERIFIED**")
-        .assert_exit(0, "**Before**")
+        .assert_exit(0, "| **VERIFIED** |")
+        .assert_exit(0, "Before, in `")
         .assert_exit(0, "if self.count() < 9");
     copy.write("rust/src/lib.rs", buggy)
         .run(&["audit"])
@@ -200,19 +197,12 @@ fn a_namesake_a_move_and_a_lost_feature_change_no_verdict() {
 }
 
 #[test]
-fn every_format_says_where_a_fix_is_not_guarded() {
+fn every_format_says_that_a_stored_rule_only_keeps_an_edit() {
     let scratch = till("upkeep-partly");
     let run = |format: &str| scratch.run(&["audit", "--claim=wakes", "--format", format]);
-    let gap = "the audit covers only part of the fix, with gaps in `Till::pay`";
-    let markdown = run("markdown");
-    markdown
-        .assert_exit(0, "`sample::close` is covered by the claim `wakes`")
-        .assert_exit(0, "MEDIUM (pinned events, failing control)");
-    assert!(markdown.out.lines().next().unwrap().ends_with(gap));
-    assert!(markdown.err.contains(gap));
+    run("markdown").assert_exit(0, "The rest of the change is not verified.");
     for format in ["html", "sarif", "junit", "github-summary"] {
         let text = run(format).out;
-        assert!(text.contains("only part of the fix"), "{text}");
         assert!(text.contains("not that it cures the bug"), "{text}");
     }
     assert_eq!(
@@ -229,6 +219,43 @@ fn every_format_says_where_a_fix_is_not_guarded() {
     assert_eq!(fix["guarded"], "partly");
     assert_eq!(fix["pieces"][0]["guarded"], true);
     assert_eq!(fix["pieces"][1]["reason"], "no rule");
+}
+
+#[test]
+fn an_upgrade_turns_drafted_rules_into_watches_and_keeps_the_rest() {
+    let scratch = till("upkeep-upgrade");
+    scratch
+        .run(&["audit", "upgrade"])
+        .assert_exit(0, "nothing was changed");
+    let drafted = MANIFEST.replace("kind = 'events'", "kind = 'events'\ndoubts = []");
+    let harmless = TILL.replace("all.clear();", "all.clear(); drop(all);");
+    scratch
+        .write("audit.toml", &drafted)
+        .package(&harmless)
+        .run(&["audit"])
+        .assert_exit(3, "REFUTED      wakes");
+
+    scratch
+        .package(TILL)
+        .run(&["audit", "upgrade", "--dry-run"])
+        .assert_exit(0, "+[[watch]]");
+    assert_eq!(scratch.read("audit.toml"), drafted);
+    scratch
+        .run(&["audit", "upgrade"])
+        .assert_exit(0, "the claim `wakes` showed no bug");
+    assert!(
+        scratch
+            .read("audit.toml")
+            .starts_with("# Till::coins was locked twice.")
+    );
+    scratch
+        .package(&harmless)
+        .run(&["audit"])
+        .assert_exit(0, "VERIFIED     once");
+    scratch
+        .package(&TILL.replace("till.paid.notify_all();", ""))
+        .run(&["audit"])
+        .assert_exit(3, "REFUTED      watched-edits");
 }
 
 #[test]

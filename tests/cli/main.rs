@@ -5,12 +5,12 @@
 mod against_cargo;
 mod audit_example;
 mod audit_fix_claims;
-mod audit_fix_pieces;
 mod audit_formats;
 mod audit_from_fix;
 mod audit_new;
 mod audit_records;
 mod audit_upkeep;
+mod audit_watches;
 mod audit_wording;
 mod audits;
 mod baselines;

@@ -98,22 +98,39 @@ fn guards_and_lock_orders_are_compared() {
     let guarded = source("let _a = s.a.lock(); save();");
     review("guard", &guarded, &source("save();")).assert_exit(
         0,
-        "no longer has `save` under `S::a`. 1 other place with `save` has it (`src/lib.rs:3`)",
+        "no longer calls `save` while it holds `a`. 1 other place with `save` has it (`src/lib.rs:3`)",
     );
     review(
         "order",
         &guarded,
         &source("let _a = s.a.lock(); save(); let _b = s.b.lock();"),
     )
-    .assert_exit(0, "`src/lib.rs:4`: `sample::two` locks `S::b` under `S::a`");
-    review(
-        "wait",
-        &guarded,
-        &source("let _a = s.a.lock(); save(); std::thread::park();"),
-    )
     .assert_exit(
         0,
-        "Risks:\n\n- `src/lib.rs:4`: `sample::two` now has `park` under `S::a`",
+        "`src/lib.rs:4`: `sample::two` now locks `S::b` while it holds `S::a`",
+    );
+}
+
+#[test]
+fn a_split_section_is_named_and_its_fix_is_no_risk() {
+    let source = |body: &str| {
+        format!(
+            "{LOCKS}fn get(s: &S) -> u8 {{ *s.a.lock().unwrap() }}\npub fn add(s: &S) {{ {body} }}"
+        )
+    };
+    let whole = source("*s.a.lock().unwrap() += 1;");
+    let split = source("let next = get(s) + 1;\n*s.a.lock().unwrap() = next;");
+    review("split", &whole, &split).assert_exit(
+        0,
+        "now reads `S::a` (line 3) and writes it (line 4) under two separate locks",
+    );
+    assert_eq!(
+        review("merged", &split, &whole)
+            .assert_exit(0, "**CHANGED**")
+            .out
+            .lines()
+            .count(),
+        1
     );
 }
 
@@ -130,23 +147,27 @@ fn a_warning_is_removed_by_a_fix_and_not_by_a_comment() {
         "let _a",
         "// interlock: allow(reentrant-lock): never called\nlet _a",
     );
-    review("allowed", &buggy, &allowed).assert_exit(0, "**CHANGED**: 1 note.");
+    review("allowed", &buggy, &allowed)
+        .assert_exit(0, "**CHANGED**: 1 warning no longer reported.");
 }
 
 #[test]
-fn a_large_change_keeps_its_risk_and_counts_the_rest() {
-    let more = String::from_iter(
-        (0..60)
-            .map(|idx| format!("pub fn f{idx}(to: &std::sync::Condvar) {{ to.notify_one(); }}\n")),
+fn new_events_take_one_line_and_many_lost_ones_are_counted() {
+    let source = |body: &str| {
+        String::from_iter(
+            (0..60).map(|idx| format!("pub fn f{idx}(to: &std::sync::Condvar) {{ {body} }}\n")),
+        )
+    };
+    let (silent, waking) = (source(""), source("to.notify_one();"));
+    assert_eq!(
+        review("added-many", &silent, &waking).out.lines().count(),
+        1
     );
-    let run = review("large", &stream(WAITS), &(more + &stream(HURRIES)));
+
+    let run = review("lost-many", &waking, &silent);
     let n_left_out = 60 - run.out.matches("notify_one").count();
-    run.assert_exit(0, "`Stream::remap` no longer has")
-        .assert_exit(
-            0,
-            &format!("Left out: {n_left_out} synchronisation changes."),
-        );
-    assert!((250..=280).contains(&run.out.split_whitespace().count()));
+    run.assert_exit(0, &format!("And {n_left_out} more."));
+    assert!((250..=285).contains(&run.out.split_whitespace().count()));
 }
 
 #[test]
@@ -157,8 +178,8 @@ fn a_short_review_spells_out_each_risk_of_a_function() {
         &source("task.thread().unpark();\ntask.join().unwrap();"),
         &source(""),
     )
-    .assert_exit(0, "no longer has `join`")
-    .assert_exit(0, "no longer has `unpark`");
+    .assert_exit(0, "no longer joins `task`")
+    .assert_exit(0, "no longer calls `unpark`");
 }
 
 #[test]
@@ -216,7 +237,8 @@ fn a_wait_for_the_engines_monitor_is_named_with_its_siblings() {
     let run = scratch
         .write("src/engine/removal.rs", text.replace(WAIT, ""))
         .run(&REVIEW);
-    let place = format!("removal.rs:{line}` (old): `Engine::recreate` no longer has `Slot::stop`");
+    let place =
+        format!("removal.rs:{line}` (old): `Engine::recreate` no longer calls `Slot::stop`");
     run.assert_exit(0, &place);
     for file in users {
         assert!(run.out.contains(&format!("`src/{file}:")), "{}", run.out);

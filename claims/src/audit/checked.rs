@@ -14,6 +14,7 @@ use crate::internal::{
     Build, CheckResult, ClaimResult, ControlResult, ControlVerdict, Execution, Manifest, Remark,
 };
 use crate::listing::BestListing;
+use crate::manifest::Account;
 use crate::neighbours::{Neighbours, duplicate_claim_doubt};
 use crate::outcome::{Outcome, Status, doubtful_reason};
 use crate::record::{RecordedExecution, definition, function_digests};
@@ -342,6 +343,7 @@ impl<'m> Checked<'m> {
         let paths = rests_on.iter().map(|function| function.path.as_str());
         ClaimResult {
             claim: claim.clone(),
+            account: Account::default(),
             executions,
             control_digests,
             definition: definition(claim, declared, workspaces[0]),

@@ -75,6 +75,7 @@ impl Audit {
     #[must_use]
     pub fn to_internal(&self) -> internal::Audit {
         internal::Audit {
+            watched: Vec::new(),
             target: self.target.clone(),
             claims: self.claims.iter().map(ClaimResult::to_internal).collect(),
             coverage: self.coverage.clone(),
@@ -166,6 +167,7 @@ impl ClaimResult {
     #[must_use]
     pub fn to_internal(&self) -> internal::ClaimResult {
         internal::ClaimResult {
+            account: internal::Account::default(),
             claim: old_wording::read_claim(&self.claim),
             verdict: self.verdict.to_internal(),
             confidence: self.confidence,

@@ -158,20 +158,8 @@ fn bare_claim(draft: &DraftClaim) -> Claim {
         kind: method.kind(),
     };
     Claim {
-        id: draft.id.clone(),
-        title: draft.title.clone(),
-        symptom: None,
-        root_cause: None,
-        origin: None,
-        notes: None,
-        scope: Vec::new(),
         checks: draft.checks().map(check).collect(),
-        controls: Vec::new(),
-        assumes: Vec::new(),
-        fix: None,
-        limits: None,
         methods: draft.checks().cloned().collect(),
-        bugs: Vec::new(),
-        overridden: None,
+        ..Claim::titled(&draft.id, &draft.title)
     }
 }

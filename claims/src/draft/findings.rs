@@ -8,7 +8,7 @@ use interlock_source::Workspace;
 
 use super::candidates::Candidate;
 use super::names::Names;
-use super::{DraftClaim, DraftControl, Head};
+use super::{DraftClaim, DraftControl, Head, effects};
 use crate::analysis::{Analysis, LintGroup};
 use crate::callee::bare_name;
 use crate::checks::lint_absent::{EXHAUSTIVE, REENTRIES};
@@ -53,6 +53,7 @@ pub(super) fn candidate(
     for claim in &mut claims {
         let is_exhaustive = is_reentry || EXHAUSTIVE.contains(&lint);
         claim.assumption = (!is_exhaustive).then(|| Assumed::Call(lint.to_owned()));
+        claim.account = effects::of_finding(finding, holder);
         claim.symptom = Some(finding.message.clone());
         claim.root_cause = Some(root_cause(workspace, finding));
         let help = finding
@@ -159,7 +160,10 @@ pub(super) fn no_reentry(names: &Names<'_, '_>, holder: &str, class: &str) -> Op
     let function = within.pattern.clone();
     let parts = [bare_name(&function), "locks", bare_name(class), "once"];
     let check = CheckKind::LockNotAcquiredWhile { lock, within };
-    Some(DraftClaim::new(&parts, Method::Function(check)))
+    Some(DraftClaim {
+        account: effects::of_possible_reentry(class),
+        ..DraftClaim::new(&parts, Method::Function(check))
+    })
 }
 
 /// Returns the location of the bug. A reentry is reported at the second acquisition, which may be

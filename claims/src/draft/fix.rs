@@ -1,9 +1,8 @@
-//! Drafts one claim for each bug that a change removes, and lists the changed code that none guards.
+//! Drafts one claim for each bug that a change removes, and a watch for each function that it edits.
 //!
-//! 1. `suspects` finds the findings and the nestings of locks that are gone.
-//! 2. `pieces` sets each changed function back alone, to see which of those checks notice it, and
-//!    pins the changes of synchronisation that no claim about a lock explains.
-//! 3. `bugs` joins the checks of one bug into one claim, with the words of its commit.
+//! 1. `suspects` finds the witnesses: the findings and the nestings of locks that are gone.
+//! 2. `bugs` sets their functions back one by one, to see which checks notice it, and makes a claim.
+//! 3. `watches` keeps the old code of every changed function.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -14,9 +13,9 @@ use interlock_source::{BodyId, Function, Workspace, in_pool};
 
 use super::history::{Blame, BlamedLines, History};
 use super::names::Names;
-use super::pieces::Piece;
-use super::{Draft, DraftControl, FixCommit, bugs, findings, pieces, suspects};
+use super::{Draft, DraftControl, FixCommit, bugs, findings, prose, suspects, watches};
 use crate::analysis::{Analysis, LintGroup};
+use crate::callee::bare_name;
 use crate::events::difference::{FunctionChange, differences};
 use crate::events::{Role, Trace};
 use crate::internal::Evidence;
@@ -28,30 +27,16 @@ use crate::{FixOutline, Undo};
 pub struct DraftedFix {
     /// The claims, and the outline of the fix.
     pub draft: Draft,
-    /// The functions that a test could guard, the most telling first.
-    pub functions: Vec<ChangedFunction>,
-    /// The number of all changed functions.
-    pub n_functions: usize,
-    /// Their bodies at the fix.
+    /// `true` if a function synchronises in a new way, and that may be a fix.
+    pub changes_synchronisation: bool,
+    /// The bodies of the changed functions, at the fix.
     pub bodies: Vec<BodyId>,
     /// `true` if a changed function synchronises, even if it does so as before.
     pub is_concurrent: bool,
-    /// The locks and other objects that the claims are about.
+    /// The locks that the claims are about.
     pub objects: BTreeSet<String>,
     /// The control that undoes the whole fix, unless the fix is too large.
     pub whole: Option<Undo>,
-}
-
-/// A changed function that can be set back alone.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct ChangedFunction {
-    /// The function's symbol.
-    pub symbol: String,
-    /// The control that sets it back.
-    pub undo: Undo,
-    /// `true` if its unguarded code is in one place, so that one failing test accounts for all of it.
-    pub is_one_edit: bool,
 }
 
 /// A workspace before and after a change.
@@ -109,7 +94,7 @@ impl DraftedFix {
                 parent: fix.parent,
                 whole: OnceCell::new(),
             };
-            change.drafted(limit)
+            change.drafted(fix, limit)
         })
     }
 }
@@ -139,31 +124,47 @@ impl<'w> Change<'_, 'w> {
             .as_ref()
     }
 
-    fn drafted(&self, limit: usize) -> DraftedFix {
+    /// Returns the control that sets one function back.
+    pub(super) fn undo_of(&self, function: &FunctionChange<'_>) -> Option<Undo> {
+        let symbol = self.names.function(&function.after?.path)?.pattern;
+        Undo::of_piece(self.workspaces(), function, &symbol, self.parent).ok()
+    }
+
+    fn drafted(&self, fix: &FixCommit<'_>, limit: usize) -> DraftedFix {
         let mut draft = Draft::default();
         let mut found = suspects::search(self, limit, &mut draft);
-        let pieces = pieces::examine(self, &mut found, limit);
-
-        let mut outline = FixOutline {
+        for bug in &mut found.bugs {
+            bug.require_join(self);
+        }
+        for function in &self.differences {
+            bugs::challenge(self, function, &mut found.bugs);
+        }
+        draft.fix = Some(FixOutline {
+            commit: Some(fix.id.to_owned()),
+            parent: Some(fix.parent.to_owned()),
+            message: prose::symptom(fix.subject),
+            watches: watches::watches(self.workspaces(), &self.differences),
             new_warnings: self.new_warnings(),
             ..FixOutline::default()
-        };
-        for piece in &pieces {
-            outline.pieces.extend(piece.is_piece.then(|| piece.name()));
-            outline.unguarded.extend(piece.unguarded());
-        }
-        let n_over = pieces.iter().filter(|own| own.is_over_limit()).count();
-        draft.left_out(n_over, "changed function", "over the limit (`--limit`)");
-        draft.fix = Some(outline);
+        });
 
-        let objects = found.bugs.iter().flat_map(bugs::Bug::objects).collect();
-        let claims = bugs::joined(found.bugs).into_iter();
-        draft.claims = claims.map(|bug| bug.into_claim(self)).collect();
+        let objects = found
+            .bugs
+            .iter()
+            .flat_map(|bug| bug.locks.clone())
+            .collect();
+        draft.claims = found
+            .bugs
+            .into_iter()
+            .map(|bug| bug.into_claim(self))
+            .collect();
         let changed = self.differences.iter().filter_map(|change| change.after);
         DraftedFix {
             draft: draft.with_unique_ids(),
-            functions: pieces.into_iter().filter_map(Piece::for_tests).collect(),
-            n_functions: self.differences.len(),
+            changes_synchronisation: self
+                .differences
+                .iter()
+                .any(|it| may_be_fix(it, &found.unfixed)),
             bodies: changed
                 .flat_map(|function| function.bodies.clone())
                 .collect(),
@@ -173,8 +174,8 @@ impl<'w> Change<'_, 'w> {
         }
     }
 
-    /// Describes the warnings that only the fixed code has, unless a comment accepts them.
-    fn new_warnings(&self) -> Vec<String> {
+    /// Returns the warnings that only the fixed code has, unless a comment accepts them.
+    fn new_warnings(&self) -> Vec<Evidence> {
         let warns = |finding: &Finding| finding.level.min(finding.lint.level) >= Level::Warn;
         let mut warnings = Vec::new();
         for group in [LintGroup::Guards, LintGroup::Default] {
@@ -193,7 +194,7 @@ impl<'w> Change<'_, 'w> {
                     .findings_of(group)
                     .any(|(own, reason)| std::ptr::eq(own, finding) && reason.is_some());
                 if !is_accepted {
-                    warnings.push(Evidence::of_finding(self.after.workspace, finding).located());
+                    warnings.push(Evidence::of_finding(self.after.workspace, finding));
                 }
             }
         }
@@ -208,6 +209,20 @@ impl<'w> Change<'_, 'w> {
             events.any(|event| event.strength() >= Role::Read || event.role() == Role::Suspend)
         })
     }
+}
+
+/// Returns `true` if a function's new synchronisation may mend something. New locking does not, in
+/// a function that still deadlocks, or that is new and has no changed caller.
+fn may_be_fix(function: &FunctionChange<'_>, unfixed: &BTreeSet<String>) -> bool {
+    let path = function.function().path;
+    let least = match (function.before, function.after) {
+        _ if unfixed.contains(&*path) => Role::Poll,
+        _ if bare_name(&path) == "drop" => Role::Value,
+        (None, _) => Role::Atomic,
+        (_, None) => return false,
+        _ => Role::Value,
+    };
+    function.changes.iter().any(|edit| edit.role >= least)
 }
 
 /// Returns the function of `workspace` that has the path of `function`.

@@ -10,7 +10,7 @@ use interlock_source::{Function, LockClass, Wait, Workspace};
 use super::candidates::Candidate;
 use super::fix::{Change, counterpart};
 use super::suspects::Suspect;
-use super::{DraftClaim, findings};
+use super::{DraftClaim, effects, findings};
 use crate::Method;
 use crate::analysis::LintGroup;
 use crate::callee::bare_name;
@@ -38,6 +38,7 @@ pub(super) fn uncycled(change: &Change<'_, '_>) -> Vec<Suspect> {
         let mut suspect = in_order(change, &own)?;
         let root_cause = findings::root_cause(change.before.workspace, cycle);
         suspect.candidate.0[0].root_cause = Some(root_cause);
+        suspect.candidate.0[0].account = effects::of_cycle(&cycle.locks);
         suspect.locks.clone_from(&cycle.locks);
         Some(suspect)
     };
@@ -47,14 +48,9 @@ pub(super) fn uncycled(change: &Change<'_, '_>) -> Vec<Suspect> {
     }
 }
 
-/// Proposes `acquired-before` for each removed nesting that had a reverse, or whose
-/// locks now have only the reverse order.
+/// Proposes `acquired-before` for each removed nesting that had a reverse.
 pub(super) fn reordered(change: &Change<'_, '_>) -> Vec<Suspect> {
-    let is_reversed = |own: &&Nesting<'_>| {
-        let (before, after) = (change.before.graph(), change.after.graph());
-        has_edge(before, &own.wanted, &own.held)
-            || (has_edge(after, &own.wanted, &own.held) && !has_edge(after, &own.held, &own.wanted))
-    };
+    let is_reversed = |own: &&Nesting<'_>| has_edge(change.before.graph(), &own.wanted, &own.held);
     let removed = removed(change);
     let reversed = removed.iter().filter(is_reversed);
     reversed.filter_map(|own| in_order(change, own)).collect()
@@ -75,8 +71,10 @@ fn in_order(change: &Change<'_, '_>, nesting: &Nesting<'_>) -> Option<Suspect> {
         "before",
         bare_name(&held),
     ];
+    let mut claim = DraftClaim::new(&parts, check);
+    claim.account = effects::of_cycle(&[held.clone(), wanted.clone()]);
     Some(Suspect {
-        candidate: Candidate(vec![DraftClaim::new(&parts, check)]),
+        candidate: Candidate(vec![claim]),
         function: path.to_string(),
         is_cycle: true,
         at: None,

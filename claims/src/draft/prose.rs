@@ -1,90 +1,53 @@
 //! Writes the text of a claim that comes from a fix: the symptom, the root cause, and why the fix
 //! works.
 
-use interlock_source::Function;
+use interlock_source::{Function, LockFamily, PointKind, Workspace};
 
 use super::DraftClaim;
 use super::candidates::Trial;
 use super::fix::Change;
 use crate::callee::{Callee, bare_name};
 use crate::checks::lint_absent::REENTRIES;
-use crate::events::difference::{ChangeKind, ChangedPlace, EventChange};
+use crate::events::difference::FunctionChange;
 use crate::internal::Evidence;
-use crate::nearest::last_two_segments;
+use crate::nearest::field_name;
 use crate::points::points;
-use crate::subject::counted;
 use crate::{CheckKind, Method};
 
 /// The number of words of a commit's message that the symptom takes, besides the subject.
 const N_WORDS_MAX: usize = 50;
-/// The number of changed events that the text of a claim names.
-const N_PINS_MAX: usize = 3;
 const ACROSS_AWAIT: &str = "guard-across-await";
 
-/// Completes a claim that has told a fix from its parent.
-pub(super) fn told(change: &Change<'_, '_>, trial: &Trial) -> DraftClaim {
+/// Completes a claim that has told a fix from its parent. The bug lay in the `mended` functions.
+pub(super) fn told(
+    change: &Change<'_, '_>,
+    trial: &Trial,
+    mended: &[&FunctionChange<'_>],
+) -> DraftClaim {
     let (mut claim, found) = (trial.claim.clone(), &trial.counterexample);
     claim.title = plain_title(claim.check.unguarded()).unwrap_or(claim.title);
     claim.root_cause.get_or_insert_with(|| root_cause(found));
-    let why = why_it_works(change, claim.check.unguarded(), found);
     claim.fix = match &trial.remaining {
         Some(Evidence { primary, .. }) => Some(format!(
-            "This is not shown. The old path is gone, but the bug may remain in {}:{}, or in a \
-             function that this line calls: read that code.",
+            "The old path is gone, but the bug may remain in {}:{}, or in a function that this \
+             line calls: read that code.",
             primary.file, primary.range.start.line
         )),
-        None if trial.is_proof => why,
-        None => why.map(|why| format!("In the code that was followed, {why}")),
+        None => why_it_works(change, claim.check.unguarded(), found).or_else(|| edits(mended)),
     };
     // The manifest's reader has a report of the finding in `root_cause`, and needs no advice on it.
     (claim.notes, claim.assumption) = (None, None);
     claim
 }
 
-/// Describes the pinned changes, each of which comes after the symbol of its function.
-pub(super) fn add_pins(claim: &mut DraftClaim, pins: &[(String, &EventChange)]) {
-    let Some((symbol, first)) = pins.first() else {
-        return;
+/// Says what the most telling edit of each function does.
+fn edits(functions: &[&FunctionChange<'_>]) -> Option<String> {
+    let sentence = |function: &&FunctionChange<'_>| {
+        let name = bare_name(&function.function().path);
+        Some(format!("`{name}` {}.", function.changes.first()?.predicate))
     };
-    claim.root_cause.get_or_insert_with(|| {
-        let cause = format!("`{symbol}` {}", old_state(first));
-        // The steps of a root cause are lines of the old code.
-        match &first.at {
-            ChangedPlace::Old(at) => format!(
-                "{cause}\n{}:{}: the fix removes this",
-                at.file, at.range.start.line
-            ),
-            ChangedPlace::New(_) => cause,
-        }
-    });
-
-    let mut sentences = Vec::new();
-    for (symbol, pin) in pins {
-        let sentence = format!("`{symbol}` {}.", pin.predicate());
-        sentences.extend((!sentences.contains(&sentence)).then_some(sentence));
-    }
-    if let Some(n_more @ 1..) = sentences.len().checked_sub(N_PINS_MAX) {
-        sentences.truncate(N_PINS_MAX);
-        sentences.push(format!(
-            "The checks keep {} in place.",
-            counted(n_more, "more change")
-        ));
-    }
-    sentences.extend(claim.fix.take());
-    claim.fix = Some(sentences.join(" "));
-}
-
-/// Gives a claim the id and title of one change of the function `symbol`.
-pub(super) fn name_after(claim: &mut DraftClaim, symbol: &str, pin: &EventChange) {
-    let object = pin.event.object.as_deref().unwrap_or_default();
-    let negation = if pin.kind == ChangeKind::Removed {
-        "no"
-    } else {
-        ""
-    };
-    let parts = [symbol, negation, &pin.event.operation, object].map(bare_name);
-    claim.id = DraftClaim::new(&parts, claim.check.clone()).id;
-    claim.title = format!("`{symbol}` {}", pin.predicate());
+    let sentences = Vec::from_iter(functions.iter().filter_map(sentence));
+    (!sentences.is_empty()).then(|| sentences.join(" "))
 }
 
 /// Returns the subject of a commit's message and the start of its body, without trailers such as
@@ -129,18 +92,6 @@ fn plain_title(check: &Method) -> Option<String> {
     }
 }
 
-/// Describes the code before a change, as the rest of a sentence about its function.
-fn old_state(pin: &EventChange) -> String {
-    let event = pin.event.quoted();
-    match &pin.kind {
-        ChangeKind::Added => format!("lacked {event} where the fix has it"),
-        ChangeKind::Removed => format!("had {event}"),
-        ChangeKind::Gained(qualifier) => format!("had {event}, but not {qualifier}"),
-        ChangeKind::Lost(qualifier) => format!("had {event} {qualifier}"),
-        ChangeKind::MovedBefore(other) => format!("had {event} only after {}", other.quoted()),
-    }
-}
-
 fn root_cause(found: &Evidence) -> String {
     let steps = found.steps.iter().map(|step| {
         let (file, line) = (&step.place.file, step.place.range.start.line);
@@ -149,33 +100,27 @@ fn root_cause(found: &Evidence) -> String {
     found.message.clone() + &steps.collect::<String>()
 }
 
+/// Says how a bug of locks was mended.
 fn why_it_works(change: &Change<'_, '_>, check: &Method, found: &Evidence) -> Option<String> {
     let function = &check.symbol()?.pattern;
-    let under = |lock: &str, what: String| {
-        how_it_changed(change, function, lock, found)
-            .unwrap_or(format!("`{function}` no longer holds `{lock}` {what}"))
+    let (held, wanted) = match check {
+        Method::Function(CheckKind::LockNotAcquiredWhile { lock, .. }) => (lock, lock),
+        Method::AcquiredBefore { first, second, .. } => (second, first),
+        Method::LintAbsentFor { lint, lock, .. } if REENTRIES.contains(&&**lint) => (lock, lock),
+        Method::LintAbsentFor { lint, lock, .. } if lint == ACROSS_AWAIT => {
+            let (name, lock) = (bare_name(function), field_name(lock));
+            return Some(format!(
+                "`{name}` no longer holds a blocking guard of `{lock}` when it awaits."
+            ));
+        }
+        _ => return None,
     };
-    Some(match check {
-        Method::Function(CheckKind::LockNotAcquiredWhile { lock, .. }) => {
-            let how = under(lock, "where it is acquired again".to_owned());
-            format!("{how}, so it cannot wait for a lock that it holds itself.")
-        }
-        Method::AcquiredBefore { first, second, .. } => {
-            let how = under(second, format!("where `{first}` is acquired"));
-            format!("{how}, so it cannot block a thread that holds `{first}` and needs `{second}`.")
-        }
-        _ => match lint_and_lock(check)? {
-            (ACROSS_AWAIT, lock) => format!(
-                "`{function}` no longer holds a blocking guard of {lock} across an await, so a suspended task cannot block the threads that need the lock."
-            ),
-            (lint, lock) if REENTRIES.contains(&lint) => format!(
-                "`{function}` no longer acquires {lock} under its own guard, so it cannot wait for itself."
-            ),
-            (lint, _) => {
-                format!("`{function}` no longer has the code that the lint `{lint}` reported.")
-            }
-        },
-    })
+    let (name, held, wanted) = (bare_name(function), field_name(held), field_name(wanted));
+    let plain = match held == wanted {
+        true => format!("`{name}` no longer locks `{held}` again while it holds it."),
+        false => format!("`{name}` no longer locks `{wanted}` while it holds `{held}`."),
+    };
+    Some(how_it_changed(change, function, held, found).unwrap_or(plain))
 }
 
 /// Describes what became of the call at which `function` had its counterexample, if that was a call.
@@ -186,21 +131,36 @@ fn how_it_changed(
     found: &Evidence,
 ) -> Option<String> {
     let (before, after) = (change.before.workspace, change.after.workspace);
+    let name = bare_name(function);
     let old: Vec<&Function> = before.find_functions(function);
     if !change.has_changed(&old.first()?.path) {
         let mut items = found.steps.iter().map(|step| &step.place.item);
-        let callee = last_two_segments(items.find(|own| change.has_changed(own))?);
+        let callee = bare_name(items.find(|own| change.has_changed(own))?);
         return Some(format!(
-            "`{callee}` has changed: `{function}` no longer reaches that acquisition under its guard of `{lock}`"
+            "`{callee}` has changed, so `{name}` no longer reaches that lock while it holds `{lock}`."
         ));
     }
 
     let mut calls = points(before, &old).map(|(_, point)| point);
     let call = calls.find(|own| own.span.range == found.primary.range)?;
-    let is_call = matches!(call.kind, interlock_source::PointKind::Call(_));
+    let is_call = match &call.kind {
+        PointKind::Acquire(acquisition) => acquisition.family == LockFamily::Map,
+        kind => matches!(kind, PointKind::Call(_)),
+    };
     let callee = Callee::at(call).filter(|_| is_call)?.short_name();
     let new = after.find_functions(function);
     let mut calls = points(after, &new).filter_map(|(_, point)| Callee::at(point));
-    (!calls.any(|own| own.short_name() == callee))
-        .then(|| format!("`{function}` no longer calls `{callee}` under its guard of `{lock}`"))
+    Some(match calls.any(|own| own.short_name() == callee) {
+        true if is_unguarded(after, &new, &callee) => {
+            format!("`{name}` now calls `{callee}` only when it does not hold `{lock}`.")
+        }
+        true => return None,
+        false => format!("`{name}` no longer calls `{callee}` while it holds `{lock}`."),
+    })
+}
+
+fn is_unguarded(workspace: &Workspace, functions: &[&Function], callee: &str) -> bool {
+    points(workspace, functions)
+        .filter(|(_, point)| Callee::at(point).is_some_and(|it| it.short_name() == callee))
+        .all(|(_, point)| point.held.is_empty())
 }

@@ -9,15 +9,18 @@ use std::collections::BTreeSet;
 
 use interlock_lints::internal::Finding;
 use interlock_lints::{Certainty, Level};
-use interlock_source::Span;
+use interlock_source::{Function, Point, Span, Workspace};
 
-use super::bugs::{Bug, Kind};
+use super::bugs::Bug;
 use super::candidates::{Candidate, Rejection, Trial};
 use super::fix::Change;
-use super::{Draft, findings, nestings};
+use super::{Draft, effects, findings, nestings};
 use crate::analysis::LintGroup;
+use crate::callee::Callee;
 use crate::checks::lint_absent::REENTRIES;
+use crate::events::difference::FunctionChange;
 use crate::internal::Evidence;
+use crate::points::points;
 use crate::{CheckKind, Method};
 
 /// The number of suspects whose checks are tried.
@@ -38,10 +41,19 @@ pub(super) struct Suspect {
 
 /// The result of the search.
 #[derive(Default)]
-pub(super) struct Found<'c> {
-    pub(super) bugs: Vec<Bug<'c>>,
+pub(super) struct Found {
+    pub(super) bugs: Vec<Bug>,
     /// The paths of the functions that have a deadlock after the change.
     pub(super) unfixed: BTreeSet<String>,
+}
+
+/// The way in which a bug was recognised.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    /// A guard was held too long. The check rules the bug out, whatever its shape.
+    Lock,
+    /// Another lint has fallen silent.
+    Finding,
 }
 
 /// The weight of a suspect.
@@ -71,13 +83,15 @@ const SOURCES: [(Kind, Weight, Source); 7] = [
     (Kind::Lock, Weight::Hint, nestings::reordered),
     (Kind::Finding, Weight::Hint, |change| {
         change.removed_findings(LintGroup::Quiet, |own| {
-            change.touches(own) && change.mends(own)
+            effects::effect(own.lint.id, "", "").is_some()
+                && change.touches(own)
+                && change.mends(own)
         })
     }),
 ];
 
 /// Returns at most `limit` bugs, and adds a remark to `draft` for each suspect that is left out.
-pub(super) fn search<'c>(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -> Found<'c> {
+pub(super) fn search(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -> Found {
     let (mut found, mut remarks) = (Found::default(), BTreeSet::new());
     let mut hanging = BTreeSet::new();
     for finding in change.added_deadlocks() {
@@ -97,6 +111,11 @@ pub(super) fn search<'c>(change: &Change<'_, '_>, limit: usize, draft: &mut Draf
     let (mut n_tried, mut n_untried, mut rejected) = (0, 0, Vec::new());
     for (kind, weight, source) in SOURCES {
         let is_explained = !claimed.is_empty() || !found.unfixed.is_empty();
+        // The lints that are off by default are often wrong, so they only explain a fix that nothing
+        // else explains.
+        if is_explained && (kind, weight) == (Kind::Finding, Weight::Hint) {
+            continue;
+        }
         for suspect in source(change) {
             let path = &suspect.function;
             // No check can name a function both before and after its renaming.
@@ -137,7 +156,7 @@ pub(super) fn search<'c>(change: &Change<'_, '_>, limit: usize, draft: &mut Draf
                     let idx = same.unwrap_or(found.bugs.len());
                     found.bugs.extend(
                         same.is_none()
-                            .then(|| Bug::of_suspect(change, kind, &suspect, &trial)),
+                            .then(|| Bug::of_suspect(change, &suspect, &trial)),
                     );
                     found.bugs[idx].add_check(path, trial);
                     claimed.push((suspect, idx));
@@ -219,14 +238,35 @@ impl Change<'_, '_> {
     fn mends(&self, finding: &Finding) -> bool {
         let is_edited = |place: &interlock_lints::Place| {
             self.differences.iter().any(|own| {
-                let is_piece = !own.changes.is_empty()
-                    && own.before.is_some_and(|old| *old.path == *place.item);
+                let is_piece = own.before.is_some_and(|old| *old.path == *place.item)
+                    && (!own.changes.is_empty() || self.moves_guard(own, place.span));
                 is_piece || own.touched.iter().any(|span| overlap(*span, place.span))
             })
         };
         finding.lint.level == Level::Deny
             || !finding.locks.is_empty()
             || findings::places(finding).any(is_edited)
+    }
+
+    /// Returns `true` if the new version makes the call at `old_call` under more or fewer guards.
+    /// No event shows that for a future, whose guards are those at its await.
+    fn moves_guard(&self, function: &FunctionChange<'_>, old_call: Span) -> bool {
+        let (before, after) = self.workspaces();
+        let callee = |point: &Point| Some(Callee::at(point)?.name());
+        let name = points(before, function.before.as_slice())
+            .filter(|(_, point)| overlap(point.span, old_call))
+            .find_map(|(_, point)| callee(point));
+        let n_guards = |workspace: &Workspace, function: Option<&Function>| {
+            let calls = points(workspace, function.as_slice());
+            let calls = calls.filter(|(_, point)| name.is_some() && callee(point) == name);
+            BTreeSet::from_iter(calls.filter_map(|(_, Point { span, .. })| {
+                let start = span.range.start;
+                let held = workspace.held_at(span.file, start.line, Some(start.column));
+                Some(held.ok()?.first()?.own.len())
+            }))
+        };
+        let now = n_guards(after, function.after);
+        !now.is_empty() && now != n_guards(before, function.before)
     }
 
     fn removed_findings(&self, group: LintGroup, keep: impl Fn(&Finding) -> bool) -> Vec<Suspect> {

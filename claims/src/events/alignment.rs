@@ -383,7 +383,7 @@ fn features(events: &[Event<'_, '_>]) -> Vec<BTreeSet<String>> {
             .qualifiers()
             .filter(|own| own.key != QualifierKey::OnlyWhen);
         let mut features = BTreeSet::from_iter(qualifiers.map(ToString::to_string));
-        features.insert(super::remainder::operand_names(*event).join(", "));
+        features.insert(operand_names(*event).join(", "));
         features.extend(
             events[..idx]
                 .last()
@@ -483,4 +483,16 @@ pub(super) fn statement_of(node: Node<'_>) -> Node<'_> {
         .take_while(is_simple)
         .last()
         .unwrap_or(node)
+}
+
+/// Returns the names of the values that an event takes or computes.
+fn operand_names(event: Event<'_, '_>) -> Vec<String> {
+    let operands = match event.node().kind() {
+        NodeKind::Operator | NodeKind::Literal | NodeKind::Path => vec![event.node()],
+        _ => event.operands(),
+    };
+    operands
+        .into_iter()
+        .map(|operand| event.naming().expression(operand))
+        .collect()
 }

@@ -3,15 +3,17 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use interlock_source::{Function, Name, Span, Trees, Workspace};
+use interlock_source::internal::NodeFacts;
+use interlock_source::{Function, Name, Node, NodeKind, Span, Trees, Workspace};
 
 use super::alignment::{Alignment, Edit};
 use super::functions::ChangedFunctions;
-use super::naming::Renames;
-use super::pins::Pins;
-
+use super::naming::{Renames, literal};
+use super::sections::{Carried, splits};
+use super::wording::action_with_effect;
 use super::{Event, EventName, Role, Trace};
-use crate::{Bound, Method, Place, Qualifier, QualifierKey, Symbol};
+use crate::nearest::field_name;
+use crate::{Place, Qualifier};
 
 /// The difference between two versions of a function outside tests.
 pub(crate) struct FunctionChange<'w> {
@@ -21,14 +23,10 @@ pub(crate) struct FunctionChange<'w> {
     pub(crate) after: Option<&'w Function>,
     /// The added and removed functions that it calls. Their events count as its own.
     pub(crate) helpers: BTreeSet<Name>,
-    /// The changes of synchronisation, the most telling first, and then those that go with them.
-    /// It is empty if the function synchronises as before.
+    /// The changes of synchronisation, the most telling first.
     pub(crate) changes: Vec<EventChange>,
-    /// The changed code that the checks of `changes` do not keep in place.
-    pub(crate) remainder: Vec<ChangedPlace>,
-    /// The changes of state that the old version made less often or with other constants, each with
-    /// its name. They are more than a rearrangement.
-    pub(crate) new_state: Vec<(ChangedPlace, EventName)>,
+    /// `true` if the function synchronises, and more than its logging or spelling has changed.
+    pub(crate) edits_concurrent_code: bool,
     /// The old version's events that are gone or run in other circumstances.
     pub(crate) touched: Vec<Span>,
 }
@@ -44,9 +42,10 @@ pub(crate) struct EventChange {
     /// The highest role of the event and its effects.
     pub(crate) role: Role,
     pub(crate) at: ChangedPlace,
-    /// `false` for a change of state or control flow that only accompanies one of synchronisation.
-    pub(crate) is_synchronisation: bool,
-    pins: Option<Pins>,
+    /// The event, as the rest of a sentence about its function.
+    pub(crate) action: String,
+    /// The change, in the same form.
+    pub(crate) predicate: String,
 }
 
 /// The way in which an event has changed.
@@ -58,6 +57,10 @@ pub(crate) enum ChangeKind {
     Lost(Qualifier),
     /// The event now comes before the one of this name.
     MovedBefore(EventName),
+    /// The event now writes under one hold of a lock what was read under another.
+    Split,
+    /// The reverse of `Split`.
+    Merged,
 }
 
 /// A location in one version of the code.
@@ -103,9 +106,6 @@ pub(crate) fn differences<'w>(
             changes.push(change);
         }
     }
-    if changes.iter().any(|change| !change.remainder.is_empty()) {
-        changes.iter_mut().for_each(FunctionChange::loosen);
-    }
     changes
 }
 
@@ -129,21 +129,6 @@ impl<'w> FunctionChange<'w> {
         self.after.or(self.before).expect("a change has a version")
     }
 
-    /// Stops pinning the exits and the state around the events. Such rules are the first to
-    /// break, which is a fair price only for a fix that they make wholly guarded.
-    fn loosen(&mut self) {
-        let has_event = self.changes.iter().any(|change| {
-            change.is_synchronisation && change.role != Role::Exit && change.is_pinned()
-        });
-        for change in &mut self.changes {
-            let is_aside = !change.is_synchronisation || change.role == Role::Exit && has_event;
-            if is_aside && change.pins.take().is_some() {
-                self.remainder.push(change.at.clone());
-            }
-        }
-        self.changes.retain(|change| change.is_synchronisation);
-    }
-
     fn of<'t>(
         trees: (&'t Trees<'t>, &'t Trees<'t>),
         (before, after): (Option<&'w Function>, Option<&'w Function>),
@@ -155,31 +140,14 @@ impl<'w> FunctionChange<'w> {
         let alignment = Alignment::of(&old, &new, helpers);
         let groups = alignment.edits();
 
-        let (mut changes, mut pinned, mut loose) = (Vec::new(), Vec::new(), Vec::new());
-        for choice in alignment.choose(&groups) {
-            match choice.pins {
-                Some(_) => pinned.push(choice.edit),
-                None => loose.push(choice.edit),
-            }
-            let is_told = choice
-                .pins
-                .as_ref()
-                .map_or(choice.is_synchronisation, |pins| {
-                    !pins.rules.is_empty() || pins.order.is_some()
-                });
-            changes.extend(is_told.then(|| EventChange::of(&alignment, choice.edit, choice.pins)));
+        let chosen = alignment.choose(&groups).into_iter();
+        let mut changes = Vec::from_iter(chosen.map(|edit| EventChange::of(&alignment, edit)));
+        changes.sort_by_key(|change| Reverse((change.role, change.kind != ChangeKind::Removed)));
+        if before.is_some() && after.is_some() {
+            changes.splice(..0, splits(&old, &new).iter().map(EventChange::split));
+            changes.splice(..0, splits(&new, &old).iter().map(EventChange::merged));
         }
-        changes.sort_by_key(|change| {
-            Reverse((
-                change.is_synchronisation,
-                change.role,
-                change.kind != ChangeKind::Removed,
-            ))
-        });
 
-        let remainder = alignment.remainder(&pinned, &loose).into_iter();
-        let remainder =
-            BTreeSet::from_iter(remainder.map(|event| ChangedPlace::of(&alignment, event)));
         let edited = alignment
             .pairs
             .iter()
@@ -191,38 +159,20 @@ impl<'w> FunctionChange<'w> {
                     .is_some_and(|callee| helpers.contains(&callee))
             })
         });
-        let is_new_state = |event: &&Event<'_, 't>| {
-            event.role().changes_state()
-                && old.named(event.name()).len() < new.named(event.name()).len()
-        };
-        let rewritten = alignment
-            .pairs
-            .iter()
-            .filter(|(old, new)| new.role().changes_state() && old.constants() != new.constants());
-        let new_state = alignment
-            .added
-            .iter()
-            .filter(is_new_state)
-            .chain(rewritten.map(|(_, new)| new))
-            .map(|event| (ChangedPlace::New(event.place()), event.name().clone()));
+        let is_concurrent = alignment.current.iter().any(|it| it.role() >= Role::Read);
         FunctionChange {
             before,
             after,
-            new_state: new_state.collect(),
             helpers: calls.filter_map(Event::callee).collect(),
             changes,
-            remainder: remainder.into_iter().collect(),
+            edits_concurrent_code: is_concurrent && shape(&old) != shape(&new),
             touched: touched.map(|old| old.node().span()).collect(),
         }
     }
 }
 
 impl EventChange {
-    fn of<'a, 't>(
-        alignment: &Alignment<'a, 't>,
-        edit: Edit<'a, 't>,
-        pins: Option<Pins>,
-    ) -> EventChange {
+    fn of<'a, 't>(alignment: &Alignment<'a, 't>, edit: Edit<'a, 't>) -> EventChange {
         let event = edit.event();
         let effect = event.effects().into_iter().find(|effect| *effect != event);
         EventChange {
@@ -237,69 +187,58 @@ impl EventChange {
             effect: effect.map(|effect| effect.name().clone()),
             role: event.strength(),
             at: ChangedPlace::of(alignment, event),
-            is_synchronisation: alignment.changes_synchronisation(edit),
-            pins,
+            action: action_with_effect(event),
+            predicate: alignment.predicate(edit),
         }
     }
 
-    /// Returns `true` if a check can keep the change in place.
-    pub(crate) fn is_pinned(&self) -> bool {
-        self.pins.is_some()
+    fn split(value: &Carried<'_, '_>) -> EventChange {
+        let [read, write] = [value.read, value.write].map(|event| event.place().range.start.line);
+        EventChange {
+            kind: ChangeKind::Split,
+            event: value.write.name().clone(),
+            effect: None,
+            role: Role::Acquire,
+            at: ChangedPlace::New(value.write.place()),
+            action: action_with_effect(value.write),
+            predicate: format!(
+                "now reads `{}` (line {read}) and writes it (line {write}) under two separate locks",
+                value.lock
+            ),
+        }
     }
 
-    /// Describes the change as the rest of a sentence about its function.
-    pub(crate) fn predicate(&self) -> String {
-        let event = match &self.effect {
-            Some(effect) => format!("{} ({})", self.event.quoted(), effect.quoted()),
-            None => self.event.quoted(),
-        };
-        match &self.kind {
-            ChangeKind::Added => format!("now has {event}"),
-            ChangeKind::Removed => format!("no longer has {event}"),
-            ChangeKind::Gained(qualifier) => format!("now has {event} {qualifier}"),
-            ChangeKind::Lost(qualifier)
-                if matches!(qualifier.key, QualifierKey::When | QualifierKey::OnlyWhen) =>
-            {
-                format!("no longer needs `{}` for {event}", qualifier.value)
-            }
-            ChangeKind::Lost(qualifier) => format!("no longer has {event} {qualifier}"),
-            ChangeKind::MovedBefore(later) => {
-                format!("now has {event} before {}", later.quoted())
-            }
+    fn merged(value: &Carried<'_, '_>) -> EventChange {
+        EventChange {
+            kind: ChangeKind::Merged,
+            at: ChangedPlace::Old(value.write.place()),
+            predicate: format!(
+                "no longer reads and writes `{}` under two separate locks",
+                field_name(value.lock)
+            ),
+            ..EventChange::split(value)
         }
     }
 }
 
-/// Returns the checks that keep `changes` of one function in place. Each holds after the change, and
-/// fails before it.
-pub(crate) fn checks<'a>(
-    within: &Symbol,
-    changes: impl IntoIterator<Item = &'a EventChange>,
-) -> Vec<Method> {
-    let (mut rules, mut orders) = (Vec::new(), Vec::new());
-    for pins in changes
-        .into_iter()
-        .filter_map(|change| change.pins.as_ref())
-    {
-        for rule in &pins.rules {
-            rules.extend((!rules.contains(rule)).then(|| rule.clone()));
-        }
-        orders.extend(pins.order.clone().filter(|order| !orders.contains(order)));
-    }
-    // This is the order of a manifest's lists.
-    rules.sort_by_key(|rule| {
-        (
-            matches!(rule.bound, Bound::Kept(_)),
-            matches!(rule.bound, Bound::AtMost(_)),
-        )
-    });
-    let events = (!rules.is_empty()).then(|| Method::Events {
-        within: within.clone(),
-        rules,
-    });
-    let orders = orders.into_iter().map(|order| Method::Order {
-        within: within.clone(),
-        order,
-    });
-    events.into_iter().chain(orders).collect()
+/// Lists the nodes of a function, without its logging and the names of its variables.
+fn shape(trace: &Trace<'_>) -> Vec<(NodeKind, String)> {
+    let nodes = trace
+        .frames
+        .iter()
+        .take(1)
+        .flat_map(|frame| frame.root.descendants());
+    nodes
+        .filter(|node| !node.is_format_macro() && !node.ancestors().any(Node::is_format_macro))
+        .map(|node| {
+            let name = match node.kind() {
+                NodeKind::Variable | NodeKind::Binding => "",
+                _ => node.operator().unwrap_or(node.name()),
+            };
+            (
+                node.kind(),
+                literal(node).unwrap_or_else(|| name.to_owned()),
+            )
+        })
+        .collect()
 }

@@ -1,12 +1,12 @@
-//! Tests the difference of two versions of a function, and its checks on later versions.
+//! Tests the difference of two versions of a function, and the rules that keep a fix in place.
 
 use interlock_source::{Edition, Sources, Workspace};
 
-use super::difference::{checks, differences};
+use super::difference::{ChangeKind, differences};
 use crate::analysis::Analysis;
 use crate::context::CheckContext;
 use crate::internal::Manifest;
-use crate::{Method, Status, Symbol, check};
+use crate::{Method, Status, check};
 
 const ITEMS: &str = "
 use std::io::Write;
@@ -42,21 +42,39 @@ fn statuses(workspace: &Workspace, methods: &[Method]) -> Vec<Status> {
         .collect()
 }
 
-/// Checks the first change of a fix, and that its checks tell the `harmless` versions from the `buggy`.
-#[track_caller]
-fn check_fix([bug, fix]: [&str; 2], expected: &str, harmless: &[&str], buggy: &[&str]) {
-    let (before, after) = (version(bug), version(fix));
-    let piece = differences(&before, &after).remove(0);
-    assert_eq!(piece.changes[0].predicate().replace('`', ""), expected);
-    assert_eq!(piece.remainder, []);
+/// Parses the rules of `Mill::work`. A `|` parts two checks, and `ORDER` starts one of that kind.
+fn methods(checks: &str) -> Vec<Method> {
+    let table = |keys: &str| {
+        let (kind, keys) = keys
+            .trim()
+            .strip_prefix("ORDER")
+            .map_or(("events", keys), |rest| ("order", rest));
+        format!("{{ kind = '{kind}', within = 'work', {keys} }},")
+    };
+    let tables = String::from_iter(checks.split('|').map(table));
+    let text =
+        format!("[target]\npath = '.'\n[[claim]]\nid = 'c'\ntitle = 't'\ncheck = [{tables}]");
+    Manifest::parse("audit.toml", &text)
+        .unwrap()
+        .claims
+        .remove(0)
+        .methods
+}
 
-    let methods = checks(
-        &Symbol {
-            pattern: "work".to_owned(),
-            matches: 1,
-        },
-        &piece.changes,
-    );
+/// Checks the first change of a fix, and that `checks` tell the `harmless` versions from the `buggy`.
+#[track_caller]
+fn check_fix(
+    [bug, fix]: [&str; 2],
+    expected: &str,
+    checks: &str,
+    harmless: &[&str],
+    buggy: &[&str],
+) {
+    let (before, after) = (version(bug), version(fix));
+    let function = differences(&before, &after).remove(0);
+    assert_eq!(function.changes[0].predicate.replace('`', ""), expected);
+
+    let methods = methods(checks);
     let stated = Vec::from_iter(methods.iter().map(ToString::to_string));
     assert!(
         statuses(&before, &methods)
@@ -85,7 +103,8 @@ fn a_signal_follows_every_change_of_the_state() {
     let push = "self.sacks.lock().unwrap().push(n);";
     check_fix(
         [push, &format!("{push} self.filled.notify_all();")],
-        "now has notify_all on Mill::filled",
+        "now calls notify_all on filled",
+        "ORDER after = 'update on Mill::sacks', require = ['notify_all on Mill::filled']",
         &[
             &format!("if n == 0 {{ return Ok(()); }} {push} self.ring();"),
             "let mut all = self.sacks.lock().unwrap(); all.insert(0, n); if n > 1 { self.ring() } else { self.ring() }",
@@ -113,7 +132,8 @@ fn a_join_is_excused_only_without_a_handle() {
                 "{stop} if let Some(miller) = self.miller.take() {{ miller.join().unwrap(); }}"
             ),
         ],
-        "now has join on Mill::miller",
+        "now joins miller",
+        "ORDER after = 'update on Mill::quit', require = ['join on Mill::miller']",
         &[&format!(
             "{stop} let Some(it) = self.miller.take() else {{ return Ok(()) }}; let _ = it.join();"
         )],
@@ -137,7 +157,9 @@ fn a_stop_signal_stays_before_the_join() {
     );
     check_fix(
         [join, &format!("{stop}{join}")],
-        "now has store on Mill::quit",
+        "now calls store on quit",
+        "require = [{ event = 'store on Mill::quit', with = 'true' }], forbid = [{ event = 'store on Mill::quit', with = 'Relaxed' }] \
+         | ORDER require = ['store on Mill::quit'], before = 'join on Mill::miller'",
         &["self.quit.swap(true, SeqCst); self.miller.take().map(|it| it.join());"],
         &[
             &format!("{join}{stop}"),
@@ -153,7 +175,9 @@ fn a_join_without_a_signal_is_on_every_path() {
     let join = "if let Some(it) = self.miller.take() { it.join(); }";
     check_fix(
         ["", join],
-        "now has join on Mill::miller",
+        "now joins miller",
+        "require = [{ event = 'join on Mill::miller' }], forbid = [{ event = 'join on Mill::miller', after = 'drop on Mill::miller' }] \
+         | ORDER require = ['join on Mill::miller']",
         &["if self.miller.is_none() { return Ok(()); } self.miller.take().unwrap().join();"],
         &[
             &format!("if n > 0 {{ return Ok(()); }} {join}"),
@@ -171,7 +195,8 @@ fn two_sections_become_one() {
             "if self.sacks.lock().unwrap().is_empty() { self.sacks.lock().unwrap().push(n); }",
             &format!("{lock} if all.is_empty() {{ all.push(n); }}"),
         ],
-        "no longer has lock on Mill::sacks",
+        "no longer reads and writes sacks under two separate locks",
+        "forbid = [{ event = 'lock on Mill::sacks', more_than = 1 }]",
         &[&format!("{lock} if all.len() == 0 {{ all.push(n); }}")],
         &[&format!(
             "let has_room = self.sacks.lock().unwrap().is_empty(); {lock} if has_room {{ all.push(n); }}"
@@ -184,7 +209,9 @@ fn a_flush_stays_after_its_write() {
     let (write, flush) = ("self.file.write_all(&[n])?;", "self.file.flush()?;");
     check_fix(
         [write, &format!("{write}{flush}")],
-        "now has flush on Mill::file",
+        "now calls flush on file",
+        "require = [{ event = 'flush on Mill::file', result = 'passed on' }] \
+         | ORDER after = 'write_all on Mill::file', require = ['flush on Mill::file']",
         &[],
         &[
             &format!("{flush}{write}"),
@@ -197,7 +224,8 @@ fn a_flush_stays_after_its_write() {
 fn code_that_does_not_run_has_no_event() {
     check_fix(
         ["", "self.idle.notified().await;"],
-        "now has notified on Mill::idle",
+        "now calls notified on idle",
+        "require = [{ event = 'notified on Mill::idle' }]",
         &["let woken = self.idle.notified(); woken.await;"],
         &[
             "self.gone.notified().await;",
@@ -218,7 +246,8 @@ fn two_events_change_order() {
     );
     check_fix(
         [&format!("{send}{count}"), &format!("{count}{send}")],
-        "now has fetch_add on Mill::open before send on Mill::jobs",
+        "now calls fetch_add on open before it sends on jobs",
+        "ORDER require = ['fetch_add on Mill::open'], before = 'send on Mill::jobs'",
         &[&format!("{count} self.plain(n); {send}")],
         &[send, &format!("if n > 0 {{ {count} }} {send}")],
     );
@@ -235,7 +264,8 @@ fn a_guard_covers_more_or_less() {
             &format!("{lock} drop(all); {stop} self.plain(n);"),
             &format!("{lock} {stop} self.plain(n);"),
         ],
-        "now has store on Mill::quit under Mill::sacks",
+        "now calls store on quit while it holds sacks",
+        "keep = [{ event = 'store on Mill::quit', under = 'Mill::sacks' }, { event = 'Mill::plain', under = 'Mill::sacks' }]",
         &[],
         &[
             &format!("{{ {lock} {stop} }} self.plain(n);"),
@@ -247,7 +277,8 @@ fn a_guard_covers_more_or_less() {
             &format!("{lock} (self.hook)();"),
             &format!("{lock} drop(all); (self.hook)();"),
         ],
-        "no longer has call on Mill::hook under Mill::sacks",
+        "no longer calls hook while it holds sacks",
+        "forbid = [{ event = 'call on Mill::hook', under = 'Mill::sacks' }]",
         &[&format!("{{ {lock} }} (self.hook)();")],
         &[&format!("{lock} if n > 0 {{ drop(all); }} (self.hook)();")],
     );
@@ -264,7 +295,8 @@ fn a_spawned_future_runs_without_the_spawners_guard() {
             &format!("{lock} self.rest().await; {rest}"),
             &format!("{{ {lock} }} self.rest().await; {rest}"),
         ],
-        "no longer has Mill::rest (notified on Mill::idle) under Mill::sacks",
+        "no longer calls Mill::rest while it holds sacks",
+        "forbid = [{ event = 'Mill::rest', under = 'Mill::sacks' }]",
         &[&format!("{lock} tokio::spawn(self.rest()); {rest}")],
         &[],
     );
@@ -278,7 +310,8 @@ fn a_condition_is_the_same_in_any_form() {
             wait,
             &format!("if self.quit.load(SeqCst) {{ return Ok(()); }} {wait}"),
         ],
-        "now has notified on Mill::idle when !Mill::quit.load()",
+        "now calls notified on idle depending on self.quit.load(SeqCst)",
+        "keep = [{ event = 'notified on Mill::idle', only_when = '!Mill::quit.load()' }]",
         &[
             &format!("let goes_on = !self.quit.load(Acquire); if goes_on {{ {wait} }}"),
             &format!("match self.quit.load(SeqCst) {{ true => {{}} false => {{ {wait} }} }}"),
@@ -295,7 +328,8 @@ fn a_condition_is_the_same_in_any_form() {
 fn an_error_is_passed_on() {
     check_fix(
         ["let _ = self.file.flush();", "self.file.flush()?;"],
-        "now has flush on Mill::file with its result passed on",
+        "now calls flush on file and passes the error on",
+        "require = [{ event = 'flush on Mill::file', result = 'passed on' }]",
         &[
             "return self.file.flush();",
             "self.file.flush().map_err(std::io::Error::other)?;",
@@ -317,7 +351,8 @@ fn a_memory_ordering_gets_stronger() {
             "self.quit.store(true, Relaxed);",
             "self.quit.store(true, Release);",
         ],
-        "now has store on Mill::quit with Release",
+        "now calls store on quit with Release",
+        "keep = [{ event = 'store on Mill::quit', with = 'Release' }]",
         &["self.quit.store(true, SeqCst);"],
         &[],
     );
@@ -338,7 +373,7 @@ fn a_refactoring_changes_no_synchronisation() {
             .into_iter()
             .flat_map(|function| function.changes);
         assert_eq!(
-            Vec::from_iter(changes.map(|change| change.predicate())),
+            Vec::from_iter(changes.map(|change| change.predicate)),
             [""; 0],
             "{body}"
         );
@@ -371,24 +406,42 @@ fn another_spelling_changes_no_synchronisation() {
     ] {
         let (before, after) = (version(old), version(new));
         let changes = differences(&before, &after).remove(0).changes;
-        assert!(changes.is_empty(), "{new}: {}", changes[0].predicate());
+        assert!(changes.is_empty(), "{new}: {}", changes[0].predicate);
     }
 }
 
 #[test]
-fn other_changed_code_is_the_remainder() {
-    let (before, after) = (
-        version("self.plain(n + 1);"),
-        version("self.plain(n + 2);\nself.ring();"),
-    );
-    let piece = differences(&before, &after).remove(0);
-    let lines = Vec::from_iter(
-        piece
-            .remainder
-            .iter()
-            .map(|at| at.place().line_text.as_str()),
-    );
-    assert_eq!(lines, ["self.plain(n + 2);"]);
+fn a_section_is_split_only_if_a_value_is_carried_between_its_parts() {
+    let getter = "@ fn top(&self) -> u8 { self.sacks.lock().unwrap()[0] }";
+    let lock = "let mut all = self.sacks.lock().unwrap();";
+    let before = version(&format!("{lock} all[0] += n; {getter}"));
+    for (is_split, body) in [
+        (
+            true,
+            format!("let next = self.top() + n; {lock} all[0] = next;"),
+        ),
+        (true, format!("if self.top() < 9 {{ {lock} all[0] += n; }}")),
+        (
+            false,
+            format!("if self.top() < 9 {{ {lock} if all[0] < 9 {{ all[0] += n; }} }}"),
+        ),
+        (
+            false,
+            format!("self.plain(self.top()); {lock} all[0] += n;"),
+        ),
+        (
+            false,
+            format!("{lock} let next = all[0] + n; all[0] = next;"),
+        ),
+    ] {
+        let after = version(&format!("{body} {getter}"));
+        let changes = differences(&before, &after).remove(0).changes;
+        assert_eq!(
+            changes.iter().any(|it| it.kind == ChangeKind::Split),
+            is_split,
+            "{body}"
+        );
+    }
 }
 
 #[test]
@@ -453,7 +506,8 @@ fn a_manifest_names_events() {
 fn a_namesake_or_a_successor_does_not_stand_for_the_event() {
     check_fix(
         ["", "self.ring();"],
-        "now has Mill::ring (notify_all on Mill::filled)",
+        "now calls Mill::ring, which calls notify_all on filled",
+        "require = [{ event = 'notify_all on Mill::filled' }]",
         &[],
         &[
             "unknown!().ring();",

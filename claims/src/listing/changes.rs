@@ -52,7 +52,9 @@ enum Tier {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct ChangedLine {
     tier: Tier,
-    /// The number of lines to the nearest step of the counterexample.
+    /// `false` for a line that has the offending call, which the fix may only have moved.
+    lacks_call: bool,
+    /// The number of lines to the counterexample's main step in the function, or else in the file.
     distance: usize,
     line: Line,
     side: usize,
@@ -123,8 +125,7 @@ impl Changes {
     ) -> Vec<ChangedLine> {
         let lines = texts.map(|text| Vec::from_iter(text.lines().map(str::trim)));
         let ops = capture_diff_slices(Algorithm::Patience, &lines[0], &lines[1]);
-        let steps = steps.iter().filter(|step| step.file == path);
-        let steps: Vec<usize> = steps.map(|own| own.range.start.line as usize).collect();
+        let steps = Vec::from_iter(steps.iter().filter(|step| step.file == path));
 
         let mut found = Vec::new();
         for (side, workspace) in versions.into_iter().enumerate() {
@@ -138,10 +139,15 @@ impl Changes {
                     self.sides[side].all.insert(line.clone());
                     let function = innermost(functions.iter().copied(), line.1);
                     let at = old.start + offset.min(old.len().saturating_sub(1)) + 1;
-                    let distance = steps.iter().map(|step| step.abs_diff(at)).min();
+                    let is_within =
+                        |step: &&&&Place| function.is_some_and(|it| *it.path == step.item);
+                    let step = steps.iter().find(is_within).or(steps.first());
+                    let distance = step.map(|it| at.abs_diff(it.range.start.line as usize));
+                    let call = step.and_then(|step| call_at(step));
                     let tier = tier(function).filter(|_| is_code(lines[side][idx]));
                     found.extend(tier.map(|tier| ChangedLine {
                         tier,
+                        lacks_call: call.is_none_or(|call| !lines[side][idx].contains(call)),
                         distance: distance.unwrap_or(usize::MAX),
                         line,
                         side,
@@ -184,6 +190,15 @@ pub(crate) fn callees<'a>(
     let starts: Vec<_> = points(workspace, &functions).collect();
     let reached = bodies_within(workspace, &starts);
     reached.iter().map(|own| own.body.item).collect()
+}
+
+/// Returns the receiver and name of the call at a step, such as `self.seen.remove(`.
+fn call_at(step: &Place) -> Option<&str> {
+    let end = step.line_text.find('(')?;
+    step.line_text[..=end]
+        .rsplit(' ')
+        .next()
+        .filter(|call| call.contains('.'))
 }
 
 /// Returns `false` for an empty line, a comment and an import. A lone brace can end a guard's scope.

@@ -85,6 +85,9 @@ pub enum Method {
     /// A test passes under many schedules, and with injected faults.
     #[doc(hidden)]
     FaultTest(TestCheck, FaultOptions),
+    /// No watched function has its old code. The audit adds this check itself, when it fails.
+    #[doc(hidden)]
+    Watches,
 }
 
 /// The search of a test with faults.
@@ -195,6 +198,7 @@ impl Method {
             Method::LintAbsentFor { .. } => "lint-absent",
             Method::Guarded { check, .. } => check.word(),
             Method::Model(_) => "model",
+            Method::Watches => "watch",
             Method::Test(_)
             | Method::OverlaidTest(_)
             | Method::RecordedTest(_)
@@ -261,7 +265,7 @@ impl Method {
             | Method::FaultTest(test, _) => {
                 vec![&test.name]
             }
-            Method::Incomplete { .. } | Method::Malformed { .. } => Vec::new(),
+            Method::Incomplete { .. } | Method::Malformed { .. } | Method::Watches => Vec::new(),
         };
         names.extend(self.symbol().map(|symbol| symbol.pattern.as_str()));
         names
@@ -385,10 +389,11 @@ impl fmt::Display for Method {
                 within.pattern
             ),
             Method::Guarded { check, .. } => check.fmt(f),
+            Method::Watches => f.write_str("no watched function has its old code"),
             Method::Model(model) => write!(f, "the model `{}` finds no failure", model.name),
             Method::Test(test) => write!(f, "the test `{}` passes", test.name),
             Method::OverlaidTest(test) => {
-                write!(f, "the test `{}` passes under the overlay", test.name)
+                write!(f, "the test `{}` passes under many schedules", test.name)
             }
             Method::FaultTest(test, options) if options.is_tolerated => write!(
                 f,

@@ -8,7 +8,7 @@ use toml::de::{DeTable, DeValue};
 use super::event_rule::read_rules;
 use super::read_method::{Defaults, method, restored_bug};
 use super::table::{Document, Located, Table};
-use super::terms::{Terms, read_fix, read_undos};
+use super::terms::{Terms, read_account, read_fix, read_undos};
 use super::{
     Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest,
     ManifestError, Method, Override, Preface, Problem, Restoration, RestoredBug, Symbol, Target,
@@ -59,12 +59,12 @@ pub(super) fn manifest(file: &str, text: &str) -> Result<(Manifest, Terms), Mani
         let target = target(&table, &mut defaults);
         let assumes = table.tables("assume", "`[[assume]]`");
         let assumes: Vec<Assume> = assumes.iter().filter_map(assume).collect();
-        let mut claims = claims(&table, &defaults);
+        terms.fix = read_fix(&table);
+        let mut claims = claims(&table, &defaults, &mut terms);
         for claim in &mut claims {
             claim.assumes.extend(assumes.iter().cloned());
         }
         let preface = preface(&table, &mut terms).unwrap_or_default();
-        terms.fix = read_fix(&table);
         table.reject_unknown_keys();
         (target, preface, assumes, claims)
     };
@@ -184,18 +184,20 @@ fn target_source(table: &Table<'_>) -> Option<TargetSource> {
     }
 }
 
-fn claims(root: &Table<'_>, defaults: &Defaults) -> Vec<Claim> {
+fn claims(root: &Table<'_>, defaults: &Defaults, terms: &mut Terms) -> Vec<Claim> {
     let mut lines: BTreeMap<String, usize> = BTreeMap::new();
     let mut claims = Vec::new();
     for table in root.tables("claim", "`[[claim]]`") {
+        let account = read_account(&table);
         let claim = claim(&table, defaults);
+        terms.accounts.insert(claim.id.clone(), account);
         if let Some(first) = lines.insert(claim.id.clone(), table.line) {
             let message = format!("claim `{}` is already defined on line {first}", claim.id);
             table.document.problem(table.line, message);
         }
         claims.push(claim);
     }
-    if claims.is_empty() {
+    if claims.is_empty() && terms.fix.as_ref().is_none_or(|fix| fix.watches.is_empty()) {
         root.document
             .problem(root.line, "the manifest has no `[[claim]]`");
     }

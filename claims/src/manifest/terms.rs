@@ -1,9 +1,12 @@
-//! The parts of a manifest that [`Manifest`] has no field for: `strict`, `[fix]` and `[[undo]]`.
+//! The parts of a manifest that [`Manifest`] has no field for: `strict`, `[fix]`, `[[watch]]`,
+//! `[[undo]]`, and the account of each bug.
 
 use std::collections::BTreeMap;
 
 use super::table::Table;
 use super::{Manifest, ManifestError};
+use crate::outcome::Evidence;
+use crate::place::ListedLine;
 use crate::{Diff, OldCode, Undo, UndoEdit};
 
 /// The terms on which an audit is decided and presented.
@@ -15,18 +18,69 @@ pub struct Terms {
     pub is_lenient: bool,
     /// The fix that the audit is about.
     pub fix: Option<FixOutline>,
+    /// The account of each claim's bug, by the claim's id.
+    pub accounts: BTreeMap<String, Account>,
+}
+
+/// A bug as a report presents it. No verdict depends on this.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Account {
+    /// The kind of bug as a noun, such as `deadlock`.
+    pub kind: Option<String>,
+    /// The bug in a few words.
+    pub bug: Option<String>,
+    /// The harm that the bug does to a running program.
+    pub effect: Option<String>,
+    /// The lines that had the bug, in the commit before the fix.
+    pub old_lines: Vec<ListedLine>,
+}
+
+/// The edit that a fix has made in one function.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Watch {
+    /// The function's symbol.
+    pub function: String,
+    /// Its file, relative to the workspace.
+    pub file: String,
+    /// The edit, as the rest of a sentence about the function.
+    pub change: String,
+    /// The changed line that a report points to.
+    pub code: String,
+    /// `true` if the old code of this function alone fails the audit.
+    pub fails: bool,
+    /// The digest of the function before the fix, unless it is new.
+    pub old_digest: Option<String>,
+    /// Its digest after the fix, unless the fix removes it.
+    pub new_digest: Option<String>,
+    /// The lines that turn the new code into the old.
+    pub diff: Option<Diff>,
+}
+
+impl Watch {
+    /// The id of the claim that an audit refutes when old code is back.
+    pub const CLAIM_ID: &str = "watched-edits";
 }
 
 /// The code that a fix has changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FixOutline {
-    /// The symbols of the functions whose synchronisation has changed.
+    /// The commit that has the fix.
+    pub commit: Option<String>,
+    /// The commit that has the bug.
+    pub parent: Option<String>,
+    /// The start of the commit's message, unless the fix is a range.
+    pub message: Option<String>,
+    /// The edit of each changed function.
+    pub watches: Vec<Watch>,
+    /// The functions whose synchronisation has changed, in a draft that has no watches.
     pub pieces: Vec<String>,
     /// The changed code that no check keeps in place.
     pub unguarded: Vec<Unguarded>,
     /// The warnings that the fix brings. A manifest does not keep them, since later commits mend them.
-    pub new_warnings: Vec<String>,
+    pub new_warnings: Vec<Evidence>,
 }
 
 /// Changed code that no check keeps in place.
@@ -62,7 +116,13 @@ pub fn parse_with_terms(file: &str, text: &str) -> Result<(Manifest, Terms), Man
 }
 
 pub(super) fn read_fix(root: &Table<'_>) -> Option<FixOutline> {
-    let table = root.optional_table("fix", "`[fix]`")?;
+    let watches = Vec::from_iter(root.tables("watch", "`[[watch]]`").iter().map(read_watch));
+    let Some(table) = root.optional_table("fix", "`[fix]`") else {
+        return (!watches.is_empty()).then(|| FixOutline {
+            watches,
+            ..FixOutline::default()
+        });
+    };
     let unguarded = |entry: &Table<'_>| {
         let code = entry.optional("code").unwrap_or_default();
         let unguarded = Unguarded::new(
@@ -74,6 +134,10 @@ pub(super) fn read_fix(root: &Table<'_>) -> Option<FixOutline> {
         unguarded
     };
     let outline = FixOutline {
+        commit: table.optional("commit"),
+        parent: table.optional("parent"),
+        message: table.optional("message"),
+        watches,
         new_warnings: Vec::new(),
         pieces: table.texts("pieces"),
         unguarded: table
@@ -84,6 +148,59 @@ pub(super) fn read_fix(root: &Table<'_>) -> Option<FixOutline> {
     };
     table.reject_unknown_keys();
     Some(outline)
+}
+
+fn read_watch(table: &Table<'_>) -> Watch {
+    let diff = table.text("diff").and_then(|text| {
+        let report = |why| table.document.problem(text.line, format!("the diff {why}"));
+        Diff::parse(&text.value).map_err(report).ok()
+    });
+    let watch = Watch {
+        function: table.required("function").value,
+        file: table.required("file").value,
+        change: table.required("change").value,
+        code: table.optional("code").unwrap_or_default(),
+        fails: table.flag("fails") != Some(false),
+        old_digest: table.optional("old_digest"),
+        new_digest: table.optional("new_digest"),
+        diff,
+    };
+    if watch.old_digest.is_none() && watch.new_digest.is_none() && !table.has("diff") {
+        let message = "`[[watch]]` needs `diff`, `old_digest` or `new_digest`";
+        table.document.problem(table.line, message);
+    }
+    table.reject_unknown_keys();
+    watch
+}
+
+pub(super) fn read_account(claim: &Table<'_>) -> Account {
+    let mut old_lines = Vec::new();
+    for part in claim.tables("old_code", "`[[claim.old_code]]`") {
+        let file = part.required("file").value;
+        let item = part.optional("function").unwrap_or_default();
+        for line in part.tables("lines", "an entry of `lines`") {
+            let number = line.count("line").and_then(|it| u32::try_from(it).ok());
+            if number.is_none() {
+                line.missing("line");
+            }
+            old_lines.push(ListedLine {
+                file: file.clone(),
+                item: item.clone(),
+                number: number.unwrap_or_default(),
+                text: line.optional("text").unwrap_or_default(),
+                is_changed: line.flag("changed") == Some(true),
+                held: line.texts("held"),
+            });
+            line.reject_unknown_keys();
+        }
+        part.reject_unknown_keys();
+    }
+    Account {
+        kind: claim.optional("bug_kind"),
+        bug: claim.optional("bug"),
+        effect: claim.optional("effect"),
+        old_lines,
+    }
 }
 
 /// Parses the `[[undo]]` tables, and joins those that have one id.

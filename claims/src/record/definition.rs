@@ -125,6 +125,7 @@ fn encode_method(method: &Method) -> String {
             "the test `{}` with faults {} {} {:?} {:?}",
             test.name, options.kinds, options.is_tolerated, options.executions, options.steps
         ),
+        Method::Watches => "watches".to_owned(),
         Method::Incomplete { kind, .. } | Method::Malformed { kind, .. } => {
             format!("a check of kind `{kind}`")
         }

@@ -44,7 +44,9 @@ impl Content {
                 "diff" | "code" | "helper" | "replace" | "insert_before" | "insert_after"
                 | "insert_at_start" | "insert_at_end",
             ) => Content::Code,
-            ("target" | "build" | "override", _)
+            ("target" | "build" | "override" | "old_code" | "lines", _)
+            | ("fix", "commit" | "parent" | "message")
+            | ("watch", "old_digest" | "new_digest")
             | ("control", "symptom" | "bug" | "patch" | "commit" | "files")
             | (
                 _,
@@ -52,6 +54,8 @@ impl Content {
                 | "origin" | "file" | "from_commit" | "result",
             ) => return None,
             ("audit", _)
+            | ("claim", "bug" | "bug_kind" | "effect")
+            | ("watch", "change")
             | (
                 _,
                 "title" | "symptom" | "root_cause" | "fix" | "limits" | "notes" | "reason" | "why",

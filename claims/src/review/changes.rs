@@ -1,42 +1,41 @@
-//! Turns the differences of functions into the items of a review, and ranks them.
+//! Picks from the differences of functions those that are worth checking, and ranks them.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use interlock_source::Function;
-use interlock_source::internal::NodeFacts;
 use similar::{Algorithm, DiffTag, capture_diff_slices};
 
 use super::outline::{Action, Outline, Outlines, is_action, own_node};
 use super::siblings::{self, N_NEIGHBOURS, Step};
 use super::{ReviewItem, ReviewTopic, Siblings, plans};
+use crate::QualifierKey;
 use crate::events::difference::{ChangeKind, ChangedPlace, EventChange, FunctionChange};
 use crate::events::{Event, EventName, Role, TASK};
 use crate::nearest::last_two_segments;
-use crate::{Place, QualifierKey};
 
 /// The reason to read a change, the weakest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Risk {
-    /// A removed function, or a removed use of a lock or atomic.
-    Slight,
-    /// A new or changed use of a lock or atomic.
-    State,
-    /// The same under a guard.
-    Guarded,
-    /// A new or changed signal, spawn or wait.
-    Signal,
-    /// Another order or kind of channel, a signal with a new condition, or an ignored result.
-    Weakened,
+    /// The item is not about an event.
+    Other,
     /// A new step that siblings lack.
     Uneven,
-    /// A new wait under a guard or in a `drop`.
-    Blocking,
+    /// A change of shared state that has left its critical section.
     LostGuard,
-    LostSignal,
-    /// A place without the step that its siblings have.
+    /// A wait, join, wake-up or flush that is gone.
+    LostStep,
+    /// A place without the step or guard that its siblings have.
     Outlier,
+    /// A value that is carried from one hold of a lock to the next.
+    Split,
+}
+
+impl Risk {
+    pub(super) fn is_loss(self) -> bool {
+        matches!(self, Risk::LostGuard | Risk::LostStep | Risk::Outlier)
+    }
 }
 
 /// An action with the outline that it belongs to.
@@ -50,8 +49,11 @@ pub(super) fn items<'t>(
 ) -> Vec<ReviewItem> {
     let mut items = Vec::new();
     for function in functions {
-        let changes = function.changes.iter().filter(|own| own.is_synchronisation);
-        items.extend(changes.flat_map(|change| of_event((before, after), function, change)));
+        let changes = function
+            .changes
+            .iter()
+            .filter(|it| !has_moved(functions, function, it));
+        items.extend(changes.filter_map(|change| of_event((before, after), function, change)));
     }
     // These come second, so that the changes of synchronisation get the budget first.
     for function in functions {
@@ -71,10 +73,9 @@ pub(super) fn items<'t>(
 }
 
 fn item(at: &ChangedPlace, predicate: &str, risk: Risk, siblings: Option<Siblings>) -> ReviewItem {
-    let topic = if risk >= Risk::Weakened {
-        ReviewTopic::Risk
-    } else {
-        ReviewTopic::Change
+    let topic = match risk {
+        Risk::Uneven => ReviewTopic::Sibling,
+        _ => ReviewTopic::Risk,
     };
     let text = format!("`{}` {predicate}", last_two_segments(&at.place().item));
     ReviewItem {
@@ -84,124 +85,119 @@ fn item(at: &ChangedPlace, predicate: &str, risk: Risk, siblings: Option<Sibling
     }
 }
 
-/// Returns the item in the function's own code, and another if the event is in a new helper.
+/// Returns `true` for a removed event if its function gains one of the same kind, or another
+/// function gains the same.
+fn has_moved(
+    functions: &[FunctionChange<'_>],
+    function: &FunctionChange<'_>,
+    change: &EventChange,
+) -> bool {
+    let waits = |role| matches!(role, Role::Wait | Role::Receive | Role::Join);
+    let wakes = |role| matches!(role, Role::Send | Role::Close | Role::Notify | Role::Abort);
+    let is_added = |other: &&EventChange| other.kind == ChangeKind::Added;
+    let is_alike = |other: &EventChange| {
+        other.role == change.role
+            || waits(other.role) && waits(change.role)
+            || wakes(other.role) && wakes(change.role)
+    };
+    let telling = |it: &EventChange| it.effect.clone().unwrap_or_else(|| it.event.clone());
+    let all = functions.iter().flat_map(|other| &other.changes);
+    change.kind == ChangeKind::Removed
+        && (function.changes.iter().filter(is_added).any(is_alike)
+            || all
+                .filter(is_added)
+                .any(|other| telling(other) == telling(change)))
+}
+
+/// Returns the item of a changed event, located in the function's own code.
 fn of_event<'t>(
     (before, after): (&Outlines<'t>, &Outlines<'t>),
     function: &FunctionChange<'_>,
     change: &EventChange,
-) -> Vec<ReviewItem> {
-    let (newest, place) = (function.function(), change.at.place());
+) -> Option<ReviewItem> {
+    if change.kind == ChangeKind::Split {
+        let text = format!(
+            "{}. Another thread can change it in between",
+            change.predicate
+        );
+        return Some(item(&change.at, &text, Risk::Split, None));
+    }
+    let newest = function.function();
     let dropped_type = newest
         .path
         .strip_suffix("drop")
         .filter(|ty| ty.ends_with("::"));
     // The callers of a removed function show what they have lost, but nothing calls a `drop`.
     if function.after.is_none() && !dropped_type.is_some_and(|ty| after.has_function_in(ty)) {
-        let at = ChangedPlace::Old(Place::of_function(before.workspace(), newest));
-        let predicate = format!("is gone, with its {}", change.event.quoted());
-        return vec![item(&at, &predicate, Risk::Slight, None)];
+        return None;
     }
 
-    let (mut risk, mut predicate) = (risk_of(function, change), change.predicate());
+    let old = function.before?;
     let outline = match change.at {
-        ChangedPlace::Old(_) => function.before.and_then(|old| before.get(old)),
-        ChangedPlace::New(_) => after.get(newest),
+        ChangedPlace::Old(_) => before.get(old)?,
+        ChangedPlace::New(_) => after.get(newest)?,
     };
-    let is_changed = |event: &Event<'_, 't>| {
-        event.node().span().range == place.range && event.name() == &change.event
+    let event = outline.trace.events().find(|event| {
+        event.node().span().range == change.at.place().range && event.name() == &change.event
+    })?;
+    // Branches that were merged share one step.
+    let is_kept = || {
+        function
+            .after
+            .and_then(|new| after.get(new))
+            .is_some_and(|new| {
+                event
+                    .effects()
+                    .first()
+                    .is_some_and(|step| !new.trace.named(step.name()).is_empty())
+            })
     };
-    let found = outline
-        .as_ref()
-        .and_then(|own| Some((own, own.trace.events().find(is_changed)?)));
-    let Some((outline, event)) = found else {
-        return vec![item(&change.at, &predicate, risk, None)];
-    };
+    let siblings = siblings_of(after, newest, &outline, event, &change.kind);
+    let risk = among_siblings(&change.kind, siblings.as_ref()).or_else(|| {
+        loss(event, change).filter(|_| change.kind != ChangeKind::Removed || !is_kept())
+    })?;
 
-    let is_added = change.kind == ChangeKind::Added;
-    let guard = event
-        .qualifiers()
-        .find(|own| own.key == QualifierKey::Under && is_added);
-    predicate.extend(guard.map(|guard| format!(" {guard}")));
-    let is_guarded = guard.is_some()
-        || matches!(&change.kind, ChangeKind::Gained(own) if own.key == QualifierKey::Under);
-    if (is_guarded || is_added && dropped_type.is_some()) && waits(event) {
-        risk = Risk::Blocking;
-    } else if is_guarded {
-        risk = risk.max(Risk::Guarded);
-    }
-    let siblings = function
-        .before
-        .and_then(|_| siblings_of(after, newest, outline, event, &change.kind));
-    let risk = raised(risk, &change.kind, siblings.as_ref());
-
-    let Some(call) = event.callers().last() else {
-        return vec![item(&change.at, &predicate, risk, siblings)];
+    let place = event.callers().last().unwrap_or(event).place();
+    let at = match change.at {
+        ChangedPlace::Old(_) => ChangedPlace::Old(place),
+        ChangedPlace::New(_) => ChangedPlace::New(place),
     };
-    let through = format!("{predicate} via {}", call.name().quoted());
-    match change.at {
-        ChangedPlace::Old(_) => vec![item(
-            &ChangedPlace::Old(call.place()),
-            &through,
-            risk,
-            siblings,
-        )],
-        ChangedPlace::New(_) => vec![
-            item(&ChangedPlace::New(call.place()), &through, risk, siblings),
-            item(&change.at, &predicate, risk.min(Risk::Signal), None),
-        ],
-    }
+    Some(item(&at, &change.predicate, risk, siblings))
 }
 
-fn risk_of(function: &FunctionChange<'_>, change: &EventChange) -> Risk {
-    use QualifierKey::{Inside, OnlyWhen, Result, Under, When};
-
-    let is_spawn = change.role == Role::Spawn;
-    let is_signal = change.role > Role::Poll && !is_spawn;
-    let replaces =
-        |other: &EventChange| other.kind == ChangeKind::Added && other.role == change.role;
+/// Returns the risk of a change that takes a step or a guard away.
+fn loss(event: Event<'_, '_>, change: &EventChange) -> Option<Risk> {
+    // A sleep has no object, and waits for nobody.
+    let has = |roles: &[Role]| {
+        event
+            .effects()
+            .iter()
+            .any(|it| roles.contains(&it.role()) && it.name().object.is_some())
+    };
+    let waits = has(&[Role::Wait, Role::Receive, Role::Join, Role::Flush]);
     match &change.kind {
-        ChangeKind::Removed if is_signal && function.changes.iter().any(replaces) => Risk::Weakened,
-        ChangeKind::Removed if is_signal => Risk::LostSignal,
-        ChangeKind::Gained(own)
-            if *own == Inside.of(TASK)
-                && matches!(change.role, Role::Join | Role::Wait | Role::Flush) =>
+        ChangeKind::Removed if waits || has(&[Role::Notify, Role::Abort]) => Some(Risk::LostStep),
+        ChangeKind::Gained(gained) if waits && *gained == QualifierKey::Inside.of(TASK) => {
+            Some(Risk::LostStep)
+        }
+        ChangeKind::Lost(lost)
+            if lost.key == QualifierKey::Under && event.role() == Role::Atomic =>
         {
-            Risk::LostSignal
+            Some(Risk::LostGuard)
         }
-        ChangeKind::Lost(own) if own.key == Under && change.role >= Role::Call => Risk::LostGuard,
-        ChangeKind::Lost(own) if own.key == Result && !is_spawn => Risk::Weakened,
-        ChangeKind::Gained(own) if own.key == Result && is_spawn => Risk::Weakened,
-        ChangeKind::Gained(own) if is_signal && matches!(own.key, When | OnlyWhen) => {
-            Risk::Weakened
-        }
-        ChangeKind::Added | ChangeKind::Gained(_) if change.role == Role::Create => Risk::Weakened,
-        ChangeKind::MovedBefore(_) => Risk::Weakened,
-        _ if change.role.is_signal() => Risk::Signal,
-        ChangeKind::Removed => Risk::Slight,
-        _ => Risk::State,
+        _ => None,
     }
 }
 
-/// Raises the risk of a change after which siblings differ.
-fn raised(risk: Risk, kind: &ChangeKind, siblings: Option<&Siblings>) -> Risk {
-    match (kind, siblings) {
-        (ChangeKind::Removed | ChangeKind::Lost(_), Some(own)) if own.anchor.is_some() => {
-            Risk::Outlier
+/// Returns the risk of a change after which siblings differ.
+fn among_siblings(kind: &ChangeKind, siblings: Option<&Siblings>) -> Option<Risk> {
+    let siblings = siblings?;
+    match kind {
+        ChangeKind::Removed | ChangeKind::Lost(_) => {
+            siblings.anchor.as_ref().map(|_| Risk::Outlier)
         }
-        (_, Some(own)) if !own.lacking.is_empty() => risk.max(Risk::Uneven),
-        _ => risk,
+        _ => (!siblings.lacking.is_empty()).then_some(Risk::Uneven),
     }
-}
-
-/// Returns `true` if an event can wait for another thread or task without giving up its guard.
-fn waits(event: Event<'_, '_>) -> bool {
-    event.effects().into_iter().chain([event]).any(|own| {
-        matches!(
-            own.role(),
-            Role::Wait | Role::Receive | Role::Join | Role::Suspend
-        ) && !own.node().name().starts_with("try_")
-            && !own.node().args().any(|argument| argument.ty().is_guard())
-    })
 }
 
 /// Returns the siblings of a changed event of `outline`, which is one of either version.
@@ -265,7 +261,8 @@ fn of_actions<'t>(
             let siblings =
                 siblings::of_removed(after, function, &anchors, Step::Named(&action.name))
                     .or_else(|| siblings::namesakes(after, action));
-            let risk = raised(Risk::LostSignal, &ChangeKind::Removed, siblings.as_ref());
+            let risk =
+                among_siblings(&ChangeKind::Removed, siblings.as_ref()).unwrap_or(Risk::LostStep);
             let at = ChangedPlace::Old(before.place(action.node));
             items.push(item(
                 &at,
@@ -284,8 +281,9 @@ fn of_actions<'t>(
                 &outline.around(action.node, 1),
                 Step::Named(&action.name),
             );
-            let risk = raised(Risk::Signal, &ChangeKind::Added, siblings.as_ref());
-            items.push(item(&at, &format!("now lists {entry}"), risk, siblings));
+            if let Some(risk) = among_siblings(&ChangeKind::Added, siblings.as_ref()) {
+                items.push(item(&at, &format!("now lists {entry}"), risk, siblings));
+            }
         }
         // A name that the old version lacks has no custom yet, or is only a rename.
         if !before.users(action).is_empty()

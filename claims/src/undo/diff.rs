@@ -7,6 +7,7 @@ use std::fmt;
 
 use similar::{Algorithm, DiffTag, capture_diff_slices, group_diff_ops};
 
+use crate::manifest::sha256;
 use crate::rename::words::{Comparison, replace_words, words};
 use crate::suggestions::tokens;
 
@@ -48,7 +49,7 @@ struct Location {
 
 impl Diff {
     /// Returns the diff that turns `today` into `old`, unless its changes have no clear places.
-    pub(super) fn between(today: &str, old: &str) -> Option<Diff> {
+    pub(crate) fn between(today: &str, old: &str) -> Option<Diff> {
         let lines =
             [today, old].map(|text| Vec::from_iter(lines_of(text).filter(|line| is_code(line))));
         let [from, to] = lines
@@ -115,6 +116,32 @@ impl Diff {
 
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    pub(crate) fn n_lines(&self) -> usize {
+        self.0.iter().map(Vec::len).sum()
+    }
+
+    /// Returns `true` if `text` has the result of every hunk, with its context, and not its input.
+    pub(crate) fn is_applied_in(&self, text: &str) -> bool {
+        let code = key(text);
+        self.0.iter().all(|hunk| {
+            let [input, result] = [Sign::Added, Sign::Removed].map(|left_out| {
+                let lines = hunk.iter().filter(|(sign, _)| *sign != left_out);
+                key(&String::from_iter(lines.flat_map(|(_, line)| [line, "\n"])))
+            });
+            result.len() >= N_KNOWN_CHARS_MIN && code.contains(&result) && !code.contains(&input)
+        })
+    }
+
+    /// Returns the words of the lines that the diff removes, if it adds none.
+    pub(crate) fn words_without_replacement(&self) -> BTreeSet<&str> {
+        let lines = || self.0.iter().flatten();
+        if lines().any(|(sign, _)| *sign == Sign::Added) {
+            return BTreeSet::new();
+        }
+        let removed = lines().filter(|(sign, _)| *sign == Sign::Removed);
+        removed.flat_map(|(_, line)| words(line)).collect()
     }
 
     /// Returns the lines that the diff expects in today's code.
@@ -304,6 +331,11 @@ fn lines_of(text: &str) -> std::str::Lines<'_> {
 
 pub(super) fn is_code(line: &str) -> bool {
     !line.trim().is_empty() && !line.trim_start().starts_with("//")
+}
+
+/// Returns a digest of code that neither comments nor a formatter change.
+pub(crate) fn code_digest(text: &str) -> String {
+    format!("{:.12}", sha256(&key(text)))
 }
 
 /// Returns a line without the characters that a formatter adds and removes. It is never empty.

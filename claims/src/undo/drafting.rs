@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use interlock_source::internal::{test_modules, with_tests_of};
-use interlock_source::{Function, SourceFile, Span, TextRange, Workspace};
+use interlock_source::{Function, SourceFile, Workspace};
 
 use super::applying::cargo_manifests;
 use super::diff::is_code;
@@ -66,12 +66,14 @@ impl Undo {
                 file: Some(path),
                 code: OldCode::Diff(diff),
             }));
+            if n_lines(&edits) > N_LINES_MAX {
+                break;
+            }
         }
         Undo::new(WHOLE_FIX, Some(commit), edits).within_limits()
     }
 
-    /// Returns the edits that set one function back, with the helpers that it has lost. A new
-    /// function gets an empty body.
+    /// Returns the edits that set one function back, with the helpers that it has lost.
     pub(crate) fn of_piece(
         (before, after): (&Workspace, &Workspace),
         change: &FunctionChange<'_>,
@@ -79,27 +81,12 @@ impl Undo {
         commit: &str,
     ) -> Result<Undo, String> {
         let new = change.after.ok_or("the function is gone")?;
-        let code = match change.before {
-            Some(old) => {
-                let [then, now] =
-                    [old, new].map(|function| format!("fn {}", bare_name(&function.path)));
-                let text = before.text(old.span).replacen(&then, &now, 1);
-                let diff =
-                    Diff::between(after.text(new.span), &text).filter(|diff| !diff.is_empty());
-                diff.map_or_else(|| OldCode::Function(without_comments(&text)), OldCode::Diff)
-            }
-            None => {
-                let body = new.body_range.ok_or("the function has no body")?;
-                let range = TextRange {
-                    end: body.start,
-                    ..new.span.range
-                };
-                OldCode::Function(without_comments(&format!(
-                    "{}{{\n}}",
-                    after.text(Span { range, ..new.span })
-                )))
-            }
-        };
+        let old = change.before.ok_or("the function is new")?;
+        let [then, now] = [old, new].map(|function| format!("fn {}", bare_name(&function.path)));
+        let text = before.text(old.span).replacen(&then, &now, 1);
+        let code = Diff::between(after.text(new.span), &text)
+            .filter(|diff| !diff.is_empty())
+            .map_or_else(|| OldCode::Function(without_comments(&text)), OldCode::Diff);
 
         let mut edits = vec![UndoEdit::of(after, new, symbol, code)];
         for helper in before
@@ -152,16 +139,11 @@ impl Undo {
     }
 
     fn within_limits(self) -> Result<Undo, String> {
-        match self
-            .edits
-            .iter()
-            .map(|edit| edit.code.text().lines().count())
-            .sum()
-        {
+        match n_lines(&self.edits) {
             0 => Err("no source outside tests has changed".to_owned()),
             1..=N_LINES_MAX => Ok(self),
-            n_lines => Err(format!(
-                "the old code takes {n_lines} lines, and a manifest keeps at most {N_LINES_MAX}"
+            _ => Err(format!(
+                "a manifest keeps at most {N_LINES_MAX} lines of old code"
             )),
         }
     }
@@ -176,6 +158,13 @@ impl UndoEdit {
             code,
         }
     }
+}
+
+fn n_lines(edits: &[UndoEdit]) -> usize {
+    edits
+        .iter()
+        .map(|edit| edit.code.text().lines().count())
+        .sum()
 }
 
 fn parent(function: &Function) -> Option<&str> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use interlock_claims::internal::{Build, FixOutline, Undo};
+use interlock_claims::internal::{Build, FixOutline, ListedLine, Undo, Watch};
 use interlock_claims::{
     Assumed, Bound, CheckKind, Draft, DraftClaim, DraftControl, EventRule, Method, OrderRule,
 };
@@ -39,8 +39,39 @@ pub fn audit_draft(draft: &Draft, path: &str, build: &Build) -> String {
     parts.push(offered_tests(draft, build));
     parts.push(comment(&draft.remarks.join("\n")));
     parts.extend(old_code(draft));
+    parts.extend(draft.fix.iter().map(|fix| audit_watches(&fix.watches)));
     parts.retain(|part| !part.is_empty());
     parts.join("\n")
+}
+
+/// Renders the `[[watch]]` tables of a manifest.
+#[must_use]
+pub fn audit_watches(watches: &[Watch]) -> String {
+    let table = |watch: &Watch| {
+        let mut text = "[[watch]]\n".to_owned();
+        text += &key("function", &watch.function);
+        text += &key("file", &watch.file);
+        text += &key("change", &watch.change);
+        text += &key("code", &watch.code);
+        text.extend(watch.old_digest.as_ref().map(|it| key("old_digest", it)));
+        text.extend(watch.new_digest.as_ref().map(|it| key("new_digest", it)));
+        if !watch.fails {
+            text += "fails = false\n";
+        }
+        text.extend(
+            watch
+                .diff
+                .as_ref()
+                .map(|diff| source("diff", &diff.to_string())),
+        );
+        text
+    };
+    if watches.is_empty() {
+        return String::new();
+    }
+    let intro = "The changed functions. The audit fails if the old code of one is back, which is marked `+`.\n\
+                 With `fails = false`, that is only a remark.";
+    comment(intro) + &Vec::from_iter(watches.iter().map(table)).join("\n")
 }
 
 /// Renders the claims that run a test, commented out.
@@ -61,6 +92,9 @@ fn claim(claim: &DraftClaim, build: &Build) -> String {
     text += &key("id", &claim.id);
     text += &key("title", &visible_line(&claim.title));
     let prose = [
+        ("bug_kind", &claim.account.kind),
+        ("bug", &claim.account.bug),
+        ("effect", &claim.account.effect),
         ("symptom", &claim.symptom),
         ("root_cause", &claim.root_cause),
         ("fix", &claim.fix),
@@ -70,6 +104,8 @@ fn claim(claim: &DraftClaim, build: &Build) -> String {
     for (name, value) in prose {
         text += &paragraph(name, value.as_deref().unwrap_or_default());
     }
+
+    text += &old_lines(&claim.account.old_lines);
 
     for method in claim.checks() {
         text += &format!("\n[[claim.check]]\n{}", check(method));
@@ -99,6 +135,32 @@ fn claim(claim: &DraftClaim, build: &Build) -> String {
         let intro = "# If the audit asks for this assumption and you agree, give your reason.";
         text += "\n";
         text += &comment(&format!("{intro}\n[[claim.assume]]\n{about}reason = \"\""));
+    }
+    text
+}
+
+fn old_lines(lines: &[ListedLine]) -> String {
+    let mut lines = Vec::from_iter(lines);
+    lines.sort_by_key(|line| (&line.file, line.number));
+    let mut text = String::new();
+    for part in lines.chunk_by(|one, next| (&one.file, &one.item) == (&next.file, &next.item)) {
+        text += "\n[[claim.old_code]]\n";
+        text += &(key("file", &part[0].file) + &key("function", &part[0].item) + "lines = [\n");
+        for line in part {
+            let changed = if line.is_changed {
+                "changed = true\n"
+            } else {
+                ""
+            };
+            let keys = format!(
+                "line = {}\n{}{changed}{}",
+                line.number,
+                key("text", &line.text),
+                list("held", &line.held)
+            );
+            text += &format!("    {{ {} }},\n", Vec::from_iter(keys.lines()).join(", "));
+        }
+        text += "]\n";
     }
     text
 }
@@ -227,14 +289,21 @@ fn control(control: &DraftControl) -> String {
 }
 
 fn outline(fix: &FixOutline) -> String {
-    let mut text = "[fix]\n".to_owned() + &list("pieces", &fix.pieces);
+    let mut text = "[fix]\n".to_owned();
+    for (name, value) in [
+        ("commit", &fix.commit),
+        ("parent", &fix.parent),
+        ("message", &fix.message),
+    ] {
+        text += &paragraph(name, value.as_deref().unwrap_or_default());
+    }
     let entries = String::from_iter(fix.unguarded.iter().map(|code| {
         let keys = key("within", &code.within) + &key("code", &code.code) + &key("why", &code.why);
         format!("    {{ {} }},\n", Vec::from_iter(keys.lines()).join(", "))
     }));
     if !entries.is_empty() {
         text += &comment(
-            "Changed code that nothing guards. Remove an entry if it is no part of the fix.",
+            "Changed code that is not watched. Remove an entry if it is no part of the fix.",
         );
         text += &format!("unguarded = [\n{entries}]\n");
     }

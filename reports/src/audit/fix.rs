@@ -1,18 +1,21 @@
-//! Says how much of a fix an audit guards, in the words that all formats share.
+//! Says what has become of the edits of a fix, in the words that all formats share.
 
 use interlock_claims::Method;
-use interlock_claims::internal::{ClaimResult, FixCoverage, Piece, Unguarded, Verdict};
+use interlock_claims::internal::{
+    Audit, ClaimResult, FixCoverage, Piece, Unguarded, Verdict, WatchState, Watched,
+};
 use serde_json::{Value, json};
 
 use crate::audit::report::AuditPage;
 use crate::text::markdown::{code, prose};
+use crate::text::plural::counted;
 
 /// The limit of a claim for which [`only_pins`] holds.
 pub const ONLY_PINS: &str =
     "the checks show that the fix is still in place, but not that it cures the bug";
 
-/// The number of places that a headline names.
-const N_PLACES_MAX: usize = 3;
+/// The number of changed functions that are remarked on by name.
+const N_REMARKS_MAX: usize = 5;
 
 /// Returns `true` if all checks of a claim only keep events in place.
 #[must_use]
@@ -20,32 +23,61 @@ pub fn only_pins(result: &ClaimResult) -> bool {
     result.claim.methods.iter().all(Method::is_pin)
 }
 
-/// Returns the new warnings, the headline, and a line for each piece and gap, as unescaped text.
+/// Returns the new warnings of a fix and the state of its watched edits, as unescaped text.
 #[must_use]
-pub fn fix_lines(fix: &FixCoverage) -> Vec<String> {
-    let entries = entries(fix).into_iter().map(|entry| format!("  {entry}"));
-    let warnings = fix
-        .new_warnings
-        .iter()
-        .map(|warning| format!("the change introduces a warning at {warning}"));
-    warnings.chain([headline(fix)]).chain(entries).collect()
+pub fn fix_lines(audit: &Audit, fix: &FixCoverage) -> Vec<String> {
+    let mut lines = Vec::from_iter(fix.outline.new_warnings.iter().map(|warning| {
+        let (file, line) = (&warning.primary.file, warning.primary.range.start.line);
+        format!(
+            "the change introduces a warning at {file}:{line}: {}",
+            warning.message
+        )
+    }));
+    let n_unclaimed = fix.pieces.iter().filter(|it| it.claims.is_empty()).count();
+    let is_refuted = audit.claims.iter().any(|it| it.verdict == Verdict::Refuted);
+    if n_unclaimed > 0 && !audit.watched.is_empty() && !is_refuted {
+        let functions = counted(n_unclaimed, "changed function");
+        lines.push(format!(
+            "watching {functions}, for which no bug was established"
+        ));
+    }
+    lines.extend(remarks(audit).iter().map(|text| format!("note: {text}")));
+    lines
 }
 
-/// Renders a Markdown paragraph for each audit whose fix is only partly guarded.
+/// Renders a Markdown paragraph for each audit whose watched functions have changed.
 #[must_use]
 pub fn fixes_markdown(pages: &[AuditPage<'_>]) -> String {
     let paragraph = |page: &AuditPage<'_>| {
-        // A bug that has returned is no gap in the audit.
-        let mut claims = page.report.audit.claims.iter();
-        let is_refuted = claims.any(|result| result.verdict == Verdict::Refuted);
-        let fix = page.fix.filter(|fix| !fix.is_whole && !is_refuted)?;
-        Some(format!(
-            "\nIn {}, {}.\n",
-            code(page.report.name),
-            prose(&headline(fix))
-        ))
+        let remarks = remarks(page.report.audit);
+        (!remarks.is_empty()).then(|| {
+            format!(
+                "\nIn {}, {}.\n",
+                code(page.report.name),
+                prose(&remarks.join("; "))
+            )
+        })
     };
     pages.iter().filter_map(paragraph).collect()
+}
+
+/// Describes the changes of watched functions that do not fail the audit.
+fn remarks(audit: &Audit) -> Vec<String> {
+    let mut remarks = Vec::new();
+    for edit in audit.watched.iter().filter(|edit| !edit.is_failure) {
+        let fate = match edit.state {
+            WatchState::InPlace => continue,
+            WatchState::OldCode => "has its code from before the fix again",
+            WatchState::Edited => "has been edited since the fix",
+            WatchState::Gone => "has been removed or renamed since the fix",
+        };
+        remarks.push(format!("`{}` {fate}", edit.watch.function));
+    }
+    if let Some(n_more @ 2..) = remarks.len().checked_sub(N_REMARKS_MAX) {
+        remarks.truncate(N_REMARKS_MAX);
+        remarks.push(format!("{n_more} more watched functions have changed"));
+    }
+    remarks
 }
 
 /// Returns the names of a claim's grounds. Pinned events do not prove that a bug is absent.
@@ -60,58 +92,13 @@ pub(crate) fn ground_names(result: &ClaimResult) -> Vec<&'static str> {
         .collect()
 }
 
-pub(crate) fn headline(fix: &FixCoverage) -> String {
-    let gaps = fix.gaps();
-    let named = gaps[..gaps.len().min(N_PLACES_MAX)]
-        .join("`, `")
-        .replace(char::is_control, " ");
-    match gaps.len() {
-        0 if fix.is_whole => "the audit covers the whole fix".to_owned(),
-        0 => "the audit covers only part of the fix: a claim is not shown to hold".to_owned(),
-        1..=N_PLACES_MAX => {
-            format!("the audit covers only part of the fix, with gaps in `{named}`")
-        }
-        n_gaps => format!(
-            "the audit covers only part of the fix, with gaps in `{named}` and {} more",
-            n_gaps - N_PLACES_MAX
-        ),
-    }
-}
-
-/// Describes each piece, and each other place with a gap. The gaps come first.
-pub(crate) fn entries(fix: &FixCoverage) -> Vec<String> {
-    let gap = |place: &str| {
-        let piece = fix.pieces.iter().find(|piece| piece.function == place);
-        let listed = Vec::from_iter(fix.unguarded.iter().filter(|code| code.within == place));
-        let why = piece
-            .and_then(|piece| piece.gap.as_ref())
-            .or(listed.first().map(|code| &code.why));
-        let mut text = match piece.is_some_and(|piece| !piece.claims.is_empty()) {
-            true => format!("`{place}` is covered in part"),
-            false => format!("`{place}` is not covered"),
-        };
-        text.extend(why.map(|why| format!(": {why}")));
-        let shown = listed
-            .first()
-            .filter(|first| !first.code.is_empty() && Some(&first.why) == why);
-        text.extend(shown.map(|first| match listed.len() - 1 {
-            0 => format!(" (`{}`)", first.code),
-            n_more => format!(" (`{}` and {n_more} more)", first.code),
-        }));
-        text
+pub(crate) fn fix_json(audit: &Audit, fix: &FixCoverage) -> Value {
+    let watched = |edit: &Watched| {
+        json!({
+            "function": edit.watch.function, "file": edit.watch.file, "change": edit.watch.change,
+            "state": edit.state.word(), "fails_audit": edit.is_failure,
+        })
     };
-    let guarded = fix.pieces.iter().filter(|piece| piece.gap.is_none());
-    let guarded = guarded.map(|piece| {
-        format!(
-            "`{}` is covered by the claim `{}`",
-            piece.function,
-            piece.claims.join("`, `")
-        )
-    });
-    fix.gaps().into_iter().map(gap).chain(guarded).collect()
-}
-
-pub(crate) fn fix_json(fix: &FixCoverage) -> Value {
     let piece = |piece: &Piece| {
         json!({
             "function": piece.function, "guarded": piece.gap.is_none(),
@@ -123,7 +110,8 @@ pub(crate) fn fix_json(fix: &FixCoverage) -> Value {
     json!({
         "guarded": if fix.is_whole { "wholly" } else { "partly" },
         "pieces": fix.pieces.iter().map(piece).collect::<Value>(),
-        "unguarded": fix.unguarded.iter().map(unguarded).collect::<Value>(),
+        "unguarded": fix.outline.unguarded.iter().map(unguarded).collect::<Value>(),
+        "watched": audit.watched.iter().map(watched).collect::<Value>(),
     })
 }
 
@@ -145,7 +133,7 @@ pub(crate) fn fix_notes(page: &AuditPage<'_>) -> Vec<String> {
         .map(|id| format!("{id}: {ONLY_PINS}"));
     page.fix
         .into_iter()
-        .flat_map(fix_lines)
+        .flat_map(|fix| fix_lines(page.report.audit, fix))
         .chain(pins)
         .collect()
 }

@@ -58,7 +58,7 @@ fn statement(page: &AuditPage<'_>) -> Value {
     });
     if let Some(fix) = page.fix {
         let annotations = &mut statement["predicate"]["configuration"][0]["annotations"];
-        annotations["fix"] = fix_json(fix);
+        annotations["fix"] = fix_json(audit, fix);
         annotations["onlyPins"] = json!(pinning_claims(page));
     }
     statement

@@ -200,7 +200,7 @@ fn full(AuditPage { report, fix, .. }: &AuditPage<'_>) -> Value {
         }
     }
     if let Some(fix) = fix {
-        document["fix"] = fix_json(fix);
+        document["fix"] = fix_json(audit, fix);
     }
     document
 }
@@ -215,6 +215,9 @@ fn add_evidence(object: &mut Value, result: &ClaimResult) {
         assumed.map(|own| json!({ "about": own.about.to_string(), "reason": own.reason }));
     let more = json!({
         "origin": claim.origin,
+        "bug_kind": result.account.kind,
+        "bug": result.account.bug,
+        "effect": result.account.effect,
         "symptom": claim.symptom,
         "root_cause": claim.root_cause,
         "fix": claim.fix,

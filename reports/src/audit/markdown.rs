@@ -1,77 +1,58 @@
-//! Renders an audit as Markdown: the verdict, then a short account of each claim. All other evidence
-//! is folded away.
+//! Renders an audit as Markdown: a title that names the bugs, a summary, a table, a section for each
+//! bug, and a conclusion. All other evidence is folded away, or left to the JSON report.
 //!
-//! The first lines give the verdict and its meaning. For a GUARDED claim, they list the calls that
-//! were not followed. Each claim then has these parts, if there is something to say:
-//!
-//! | part | taken from |
+//! | part of a section | taken from |
 //! | --- | --- |
-//! | Symptom | the claim's `symptom`, and the failure of its test at a control's commit |
-//! | Root cause | `root_cause`, whose lines of the form `file.rs:LINE: text` become steps; without such lines, the steps of the counterexample that a control produced |
-//! | In the audited code | the counterexample of a REFUTED claim |
-//! | Before, After | the first `commit` or `patch` control that was noticed, or else the first such `edit` or `undo`; without one, only the audited code is shown |
-//! | Why the fix works | `fix` |
+//! | heading | `bug_kind` and `bug`; or else the story of a drafted test; or else `title` |
+//! | Effect | `effect`, the failure of a test without the fix, and `symptom` |
+//! | Cause | `root_cause`, whose lines of the form `file.rs:LINE: text` become steps; or else a control's counterexample, or the story of a run |
+//! | old lines | `[[claim.old_code]]`; or else the first `commit` or `patch` control that was noticed, or else the first such `edit` or `undo` |
+//! | Fix | `fix`, and today's lines |
 //! | Evidence | the checks and controls |
-//! | Not shown | `limits`, calls not followed, assumptions, disabled code, and whether anything ran |
-//!
-//! In the code, `-` and `+` mark changed lines, and `┃` marks the lines in which the lock may be
-//! held, by the function or by a caller that the claim is about. A second lock gets `║`. The
-//! changed lines nearest to the counterexample are always shown, also if they are in a callee.
-//! Others are counted.
-//!
-//! A claim takes at most 400 words, with its code and its share of the opening and closing lines.
-//! Only the manifest's `about` is not counted. Longer texts are cut, and repeated in full under
-//! *All evidence*. That fold also has each check's places and doubts, each control's change, and
-//! for a model its schedules, bound and replay command. Of long lists of places and functions it
-//! has the first; the JSON report has them all.
-//!
-//! The limits that apply to every claim are stated once, at the end. The last fold has:
-//!
-//! - What was tried, what is not known, and the author's assumptions and exclusions.
-//! - The blind spots: unread files and macro arguments, unresolved receivers and calls, and items
-//!   behind a false `cfg`. A claim about a lock covers every instance of its declaration.
-//! - The provenance: the tool, command, builds, custom library models and a SHA-256 of all input.
-//!   If anything was executed, it adds the compiler, machine, duration and the environment
-//!   variables that can change a result.
+//! | Open points, Not shown | the calls that were not followed, and `limits` |
 
-mod brief;
+mod bug;
+mod changes;
 mod claim;
 mod control;
 mod evidence;
 mod execution;
-mod extent;
 mod footer;
 mod link;
 mod listing;
 mod steps;
 mod summary;
-mod symbol;
+mod witness;
 mod words;
 
-use interlock_claims::internal::{Audit, Listing, Verdict};
-use interlock_claims::{ControlMode, Environment, TargetInfo, TargetSource};
+use interlock_claims::internal::{Audit, Listing};
+use interlock_claims::{ControlMode, Environment, Method, TargetInfo, TargetSource};
 
-use crate::audit::fix::headline;
 use crate::audit::report::AuditPage;
 use crate::text::markdown::{code, prose};
 use crate::text::plural::counted;
-use brief::{Section, brief};
+use bug::Section;
 use link::Links;
-use words::n_words;
 
 /// The version of the document's layout. It is incremented when a field is moved or removed.
-const SCHEMA: u32 = 3;
+const SCHEMA: u32 = 4;
 
-/// The maximum number of words per claim that are not folded away, apart from the author's preface.
-const N_WORDS_MAX: usize = 400;
-
-/// The lines that open a claim's details, open the audit's, and close either. They are the only HTML
-/// in a report.
-pub(crate) const FOLDS: [&str; 3] = [
+/// The line that opens each kind of [`Fold`], and the one that closes any. They are the only HTML in
+/// a report.
+pub(crate) const FOLDS: [&str; 4] = [
     "<details><summary>All evidence</summary>\n",
-    "<details><summary>Method, blind spots and provenance</summary>\n",
+    "<details><summary>Show the rows</summary>\n",
+    "<details><summary>Blind spots and provenance</summary>\n",
     "</details>\n",
 ];
+
+/// The kinds of details that a reader can open.
+#[derive(Clone, Copy)]
+enum Fold {
+    Evidence,
+    Rows,
+    Provenance,
+}
 
 /// Facts about an audit run, such as its date and command line. The caller supplies them, because a
 /// renderer may not read the environment.
@@ -102,6 +83,25 @@ pub(crate) enum PartKind {
     Folded,
 }
 
+impl Part {
+    fn new(kind: PartKind, text: &str) -> Part {
+        Part {
+            kind,
+            text: text.trim_matches('\n').to_owned() + "\n\n",
+        }
+    }
+}
+
+impl Fold {
+    fn around(self, text: &str) -> Part {
+        let (start, [.., end]) = (FOLDS[self as usize], FOLDS);
+        Part::new(
+            PartKind::Folded,
+            &format!("{start}\n{}\n\n{end}", text.trim_matches('\n')),
+        )
+    }
+}
+
 /// Renders the audit as Markdown, with the code of each claim.
 #[must_use]
 pub fn page_markdown(page: &AuditPage<'_>) -> String {
@@ -123,82 +123,52 @@ pub fn page_brief(page: &AuditPage<'_>) -> String {
 /// Renders the sections of a report. Each ends with an empty line.
 pub(crate) fn parts(page: &AuditPage<'_>) -> Vec<Part> {
     let (audit, provenance) = (page.report.audit, page.report.provenance);
-    let links = Links::of(&page.report);
-    let about = audit.preface.about.iter().flat_map(|own| own.split("\n\n"));
-    let about: String = about.map(|own| format!("\n{}\n", one_line(own))).collect();
-    let mut opening = opening(&links, page) + &about;
-    summary::push_table(&mut opening, audit);
-    let limits = footer::standing_limits(audit);
+    let (links, no_code) = (Links::of(&page.report), Listing::default());
+    let sections = Vec::from_iter(
+        audit
+            .claims
+            .iter()
+            .enumerate()
+            .map(|(idx, result)| Section {
+                page,
+                position: idx + 1,
+                result,
+                listing: page.listings.get(idx).unwrap_or(&no_code),
+                links: &links,
+            }),
+    );
 
-    let n_shared = n_words(&opening) - n_words(&about) + n_words(&limits) + n_words(FOLDS[1]);
-    let n_shared = n_shared.div_ceil(audit.claims.len().max(1)) + n_words(FOLDS[0]);
-    let mut parts = vec![(PartKind::Frame, opening)];
-    let no_code = Listing::default();
-    for (idx, result) in audit.claims.iter().enumerate() {
-        let section = Section {
-            position: idx + 1,
-            result,
-            listing: page.listings.get(idx).unwrap_or(&no_code),
-            links: &links,
-        };
-        let brief = brief(section, N_WORDS_MAX.saturating_sub(n_shared));
-        let details = claim::details(&links, result, &brief);
-        parts.push((PartKind::Claim, brief));
-        parts.push((PartKind::Folded, folded(FOLDS[0], &details)));
+    let opening = summary::title(page, &sections) + &summary::summary(page, &sections);
+    let mut parts = vec![Part::new(PartKind::Frame, &opening)];
+    for section in &sections {
+        parts.push(Part::new(PartKind::Claim, &section.render()));
+        if section.result.claim.methods != [Method::Watches] {
+            parts.push(Fold::Evidence.around(&claim::details(&links, section.result)));
+        }
+    }
+    if let Some(fix) = page.fix {
+        let mut tables = [
+            changes::new_warnings(&links, fix),
+            changes::edits(&links, page, fix),
+        ];
+        if sections.is_empty() {
+            tables.reverse();
+        }
+        parts.extend(tables.into_iter().flatten());
     }
 
+    let mut end = footer::authors_limits(audit);
+    if !sections.is_empty() {
+        end += &summary::conclusion(page, &sections);
+    }
+    end += &format!("\n{}\n", dateline(audit, provenance));
+    parts.push(Part::new(PartKind::Frame, &end));
+
     let mut text = String::new();
-    text.extend(page.fix.map(summary::all_pieces));
-    extent::push_extent(&mut text, audit);
-    footer::push_methodology(&mut text, audit);
     footer::push_not_analysed(&mut text, audit);
     push_provenance(&mut text, audit, provenance);
-    footer::push_reproduction(&mut text, audit, provenance);
-    parts.push((PartKind::Frame, limits));
-    parts.push((PartKind::Folded, folded(FOLDS[1], &text)));
-
-    let part = |(kind, text): (_, String)| Part {
-        kind,
-        text: text.trim_matches('\n').to_owned() + "\n\n",
-    };
-    parts.into_iter().map(part).collect()
-}
-
-fn opening(links: &Links, page: &AuditPage<'_>) -> String {
-    let (audit, provenance) = (page.report.audit, page.report.provenance);
-    let mut text = match audit.preface.title.as_deref().map(one_line) {
-        Some(title) => format!("# Audit: {title}"),
-        None => format!("# Audit of {}", code(&audit.target.name)),
-    };
-    // A bug that is back matters more than a gap.
-    let is_refuted = audit
-        .claims
-        .iter()
-        .any(|own| own.verdict == Verdict::Refuted);
-    let partial = page.fix.filter(|fix| !fix.is_whole && !is_refuted);
-    text.extend(partial.map(|fix| format!(": {}", one_line(&headline(fix)))));
-    text += "\n\n";
-    let status = match page.fix.and_then(|fix| fix.new_warnings.first()) {
-        Some(first) => format!(
-            "**NEW WARNINGS**, the first at {}. The claims alone are {}",
-            one_line(first),
-            summary::status(audit)
-        ),
-        None => summary::status(audit),
-    };
-    let header = [
-        ("Status", status),
-        ("Date", provenance.date.unwrap_or("not stated").to_owned()),
-        ("Commit", commit(audit, provenance)),
-    ];
-    push_fields(&mut text, header);
-    summary::push_meanings(&mut text, links, audit);
-    text.extend(page.fix.map(summary::pieces));
-    text
-}
-
-fn folded(start: &str, text: &str) -> String {
-    format!("{start}\n{}\n\n{}", text.trim_matches('\n'), FOLDS[2])
+    parts.push(Fold::Provenance.around(&text));
+    parts
 }
 
 fn push_provenance(text: &mut String, audit: &Audit, provenance: Provenance<'_>) {
@@ -278,16 +248,19 @@ fn push_fields(text: &mut String, fields: impl IntoIterator<Item = (&'static str
     }
 }
 
-fn commit(audit: &Audit, provenance: Provenance<'_>) -> String {
-    let differences = audit
-        .reading
-        .differences
-        .iter()
-        .map(|difference| format!("; **{}**", one_line(difference)));
-    [provenance.commit.map_or("not stated".to_owned(), code)]
-        .into_iter()
-        .chain(differences)
-        .collect()
+/// Says when the audit ran, and on which code.
+fn dateline(audit: &Audit, provenance: Provenance<'_>) -> String {
+    let mut text = format!("Checked by cargo-interlock {}", audit.tool_version);
+    text.extend(provenance.date.map(|date| format!(" on {date}")));
+    text.extend(
+        provenance
+            .commit
+            .map(|id| format!(", at commit {}", code(id))),
+    );
+    for difference in &audit.reading.differences {
+        text += &format!("; **{}**", one_line(difference));
+    }
+    text + "."
 }
 
 fn listed(items: impl Iterator<Item = String>) -> String {
@@ -363,44 +336,6 @@ mod tests {
     }
 
     #[test]
-    fn a_claim_has_at_most_400_words_however_long_its_texts() {
-        let long = "many words ".repeat(300);
-        let mut listing = sample::audit::listing();
-        for lines in [&mut listing.before, &mut listing.after] {
-            let mut more = lines[1].clone();
-            more.text.clone_from(&long);
-            lines.resize(16, more);
-        }
-
-        for mut result in sample::audit::audit().claims {
-            let claim = &mut result.claim;
-            claim.title = long.clone() + "title";
-            claim.root_cause = Some(format!("{long}\n") + &format!("a.rs:1: {long}\n").repeat(30));
-            claim.symptom = Some(long.clone() + "symptom");
-            claim.fix = Some(long.clone() + "fix");
-            claim.limits = Some(long.clone() + "limits");
-            for found in &mut result.checks[0].outcome.evidence {
-                found.message.clone_from(&long);
-            }
-            let audit = Audit {
-                claims: vec![result],
-                ..sample::audit::audit()
-            };
-
-            let text = with_code(&audit, std::slice::from_ref(&listing));
-            let pieces = text.split(FOLDS[2]);
-            let shown: String = pieces
-                .filter_map(|own| own.split("</summary>").next())
-                .collect();
-            assert!(n_words(&shown) <= 400, "{}: {shown}", n_words(&shown));
-            assert!(shown.contains("node.apply_conf_change"), "{shown}");
-            for end in ["title", "symptom", "fix", "limits"] {
-                assert!(text.contains(&(long.clone() + end)), "{end} is lost");
-            }
-        }
-    }
-
-    #[test]
     fn an_audit_reads_like_this() {
         let text = with_code(&sample::audit::audit(), &[sample::audit::listing()]);
         sample::check_document(&text, include_str!("../expected/audit.md"));
@@ -411,14 +346,17 @@ mod tests {
         let text = audit_markdown(&audit.clone().into(), provenance);
         let missing: Vec<_> = expected
             .iter()
-            .filter(|line| !text.lines().any(|other| other == **line))
+            .filter(|line| !text.contains(**line))
             .collect();
         assert!(missing.is_empty(), "{missing:?} is not in:\n{text}");
     }
 
     #[test]
     fn what_is_not_known_of_the_run_is_not_stated() {
-        let expected = ["- **Date**: not stated", "- **Commit**: not stated"];
+        let expected = [&*format!(
+            "\nChecked by cargo-interlock {}.\n",
+            sample::audit::audit().tool_version
+        )];
         check_says(
             &sample::audit::audit(),
             Provenance {
@@ -438,8 +376,7 @@ mod tests {
         };
         let expected = [
             "- **Task**: check 6 claims, without putting the bugs back",
-            "No bug was put back (`--no-controls`), so a claim that needs this cannot be VERIFIED.",
-            "3. **Controls**: not run in this audit.",
+            "No bug was put back (`--no-controls`).",
         ];
         check_says(&audit, PROVENANCE, &expected);
     }
@@ -452,7 +389,7 @@ mod tests {
             ..sample::audit::audit()
         };
         let expected = [
-            "- **Status**: **NOT RUN** (0 claims)",
+            ": nothing is claimed\n",
             "No function of the workspace was read, so this audit says nothing about it.",
         ];
         check_says(&audit, PROVENANCE, &expected);

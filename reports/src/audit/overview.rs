@@ -1,9 +1,7 @@
 //! Renders the table of several audits, and the differences between two records of one.
 
-use std::fmt::Display;
-
 use interlock_claims::internal::VerdictKind;
-use interlock_claims::{AuditDiff, ClaimDiff, Confidence, Record, RecordedClaim, Trend};
+use interlock_claims::{AuditDiff, ClaimDiff, Record, RecordedClaim, Trend};
 use serde_json::{Value, json};
 
 use crate::text::markdown::{cell, code, code_cell, prose};
@@ -13,13 +11,12 @@ use crate::text::visible::json_text;
 /// instead.
 #[must_use]
 pub fn audit_overview(audits: &[(String, Result<Record, String>)]) -> String {
-    let mut text = "| audit | subject | verdicts | confidence | old bugs caught | decided |\n"
-        .to_owned()
-        + "| --- | --- | --- | --- | --- | --- |\n";
+    let mut text = "| audit | subject | verdicts | old bugs caught | decided |\n".to_owned()
+        + "| --- | --- | --- | --- | --- |\n";
     for (name, record) in audits {
         let cells = match record {
             Ok(record) => row(record),
-            Err(why) => ["", "not decided", "", "", why].map(str::to_owned),
+            Err(why) => ["", "not decided", "", why].map(str::to_owned),
         };
         let name = code_cell(name);
         text += &format!("| {name} | {} |\n", cells.map(|own| cell(&own)).join(" | "));
@@ -27,28 +24,26 @@ pub fn audit_overview(audits: &[(String, Result<Record, String>)]) -> String {
     text
 }
 
-fn row(record: &Record) -> [String; 5] {
+fn row(record: &Record) -> [String; 4] {
     let controls = || record.claims.iter().flat_map(|claim| &claim.controls);
     let n_noticed = controls().filter(|own| own.is_noticed()).count();
     [
         record.title.clone().unwrap_or_default(),
-        tally(record, &VerdictKind::ALL, RecordedClaim::verdict_kind),
-        tally(record, &Confidence::ALL, RecordedClaim::confidence_level),
+        tally(record),
         format!("{n_noticed} of {}", controls().count()),
         record.origin(),
     ]
 }
 
-/// Counts the claims that have each of `values`.
-fn tally<T: Copy + Display + PartialEq>(
-    record: &Record,
-    values: &[T],
-    value_of: fn(&RecordedClaim) -> Option<T>,
-) -> String {
+/// Counts the claims of each verdict.
+fn tally(record: &Record) -> String {
+    if record.claims.is_empty() {
+        return "none: edits are only watched".to_owned();
+    }
     let mut counts = Vec::new();
-    for value in values {
-        let found = record.claims.iter().filter_map(value_of);
-        let n_claims = found.filter(|found| found == value).count();
+    for value in VerdictKind::ALL {
+        let found = record.claims.iter().filter_map(RecordedClaim::verdict_kind);
+        let n_claims = found.filter(|found| *found == value).count();
         if n_claims > 0 {
             counts.push(format!("{n_claims} {value}"));
         }

@@ -1,7 +1,7 @@
 //! The input of the audit formats, and the wording that they share.
 
 use interlock_claims::internal::{Audit, ClaimResult, Evidence, FixCoverage, Listing, Verdict};
-use interlock_claims::{Place, Status};
+use interlock_claims::{Method, Place, Status};
 
 use crate::Provenance;
 
@@ -100,6 +100,7 @@ fn failures(result: &ClaimResult) -> Vec<String> {
         let run = runs.find(|run| run.check == number && run.control.is_none());
         let found = check.outcome.evidence.first().map(|found| &found.message);
         match found.or(run.and_then(|run| run.failure.as_ref())) {
+            Some(message) if result.claim.methods == [Method::Watches] => message.clone(),
             Some(message) => format!("check {number} fails: {message}"),
             None => format!("check {number} fails"),
         }
@@ -107,12 +108,11 @@ fn failures(result: &ClaimResult) -> Vec<String> {
     failed.map(failure).collect()
 }
 
-/// Returns the verdict with its confidence or its reason, as unescaped text.
+/// Returns the verdict with its reason, as unescaped text.
 pub(crate) fn claim_outcome(result: &ClaimResult) -> String {
-    match (result.confidence, claim_reason(result)) {
-        (_, Some(why)) => format!("{}: {why}", result.verdict),
-        (Some(confidence), None) => format!("{}, confidence {confidence}", result.verdict),
-        (None, None) => result.verdict.to_string(),
+    match claim_reason(result) {
+        Some(why) => format!("{}: {why}", result.verdict),
+        None => result.verdict.to_string(),
     }
 }
 

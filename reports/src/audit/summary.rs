@@ -47,7 +47,7 @@ mod tests {
         let cut = within(&pages, 4000);
         assert!(cut.len() < 4100 && whole.len() > 4100, "{cut}");
         assert!(
-            cut.contains("## Claim 5") && cut.contains("did not fit"),
+            cut.contains("## 5. ") && cut.contains("did not fit"),
             "{cut}"
         );
     }

@@ -164,6 +164,7 @@ fn claim(
     let checks = vec![check];
 
     ClaimResult {
+        account: Default::default(),
         assumed: Vec::new(),
         unread: Vec::new(),
         remarks: Vec::new(),
@@ -299,7 +300,6 @@ pub(crate) fn listing() -> Listing {
         locks: vec![LOCK.to_owned()],
         before: vec![line(4, &edit().after.text), first.clone()],
         after: vec![line(4, &edit().before.text), first],
-        n_changed: 2,
     }
 }
 
@@ -338,6 +338,7 @@ pub(crate) fn audit() -> Audit {
         features: vec!["shared-lock".to_owned()],
     };
     Audit {
+        watched: Vec::new(),
         reading: interlock_claims::internal::Reading {
             digest: "5e".repeat(32),
             ..Default::default()

@@ -2,6 +2,6 @@
 
 pub(crate) mod json;
 pub(crate) mod markdown;
-mod sentences;
+pub(crate) mod sentences;
 pub(crate) mod text;
 pub(crate) mod words;

@@ -16,6 +16,38 @@ pub(super) fn sentences(story: &Story) -> Vec<String> {
     sentences
 }
 
+/// Returns the kind of a story's bug, and the bug in a few words.
+pub(crate) fn bug_of(story: &Story) -> Option<(&'static str, String)> {
+    let waits = story
+        .stuck
+        .iter()
+        .filter_map(|stuck| story.steps[stuck.step].object);
+    let awaited = waits.min_by_key(|at| story.objects[*at].name.is_none());
+    match (awaited, story.race) {
+        (Some(_), _) => Some((
+            "hang",
+            format!("a wait for {} never ends", object(story, awaited)),
+        )),
+        _ if !story.stuck.is_empty() => Some(("hang", "a thread or task never ends".to_owned())),
+        (
+            None,
+            Some(Race {
+                object: at @ Some(_),
+                ..
+            }),
+        ) => Some((
+            "race",
+            format!("the result depends on who uses {} first", object(story, at)),
+        )),
+        (None, race) => race.map(|_| {
+            (
+                "race",
+                "the result depends on the order of two steps".to_owned(),
+            )
+        }),
+    }
+}
+
 fn race(story: &Story, race: Race) -> String {
     let (early, late) = (&story.steps[race.early], &story.steps[race.late]);
     let (first, second) = match race.object {
@@ -198,7 +230,7 @@ fn reason(story: &Story, stuck: &Stuck, until: Awaited, peer: &Peer) -> String {
     format!("{who} {role}{at}{fate}")
 }
 
-fn capitalised(text: &str) -> String {
+pub(crate) fn capitalised(text: &str) -> String {
     let mut chars = text.chars();
     let first = chars.next().map(|char| char.to_ascii_uppercase());
     first.into_iter().chain(chars).collect()

@@ -20,6 +20,9 @@ const N_FAILURES_MAX: usize = 3;
 /// The maximum number of changed functions shown for one control.
 const N_EDITS_MAX: usize = 6;
 
+/// The length from which a change is left to the JSON report.
+const N_EDIT_LINES_MAX: usize = 40;
+
 pub(crate) fn push_controls(text: &mut String, links: &Links, result: &ClaimResult) {
     if result.controls.is_empty() {
         text.push_str(&format!("\n**Controls**: none. {}\n", why_none(result)));
@@ -167,6 +170,9 @@ fn push_applied(text: &mut String, links: &Links, edit: &AppliedEdit) {
     text.push_str(&format!(
         "Changed for this control only: {n_places} of {place}\n\n"
     ));
+    if edit.before.text.lines().count() + edit.after.text.lines().count() > N_EDIT_LINES_MAX {
+        return;
+    }
     let removed = edit.before.text.lines().map(|line| format!("-{line}\n"));
     let added = edit.after.text.lines().map(|line| format!("+{line}\n"));
     let body = format!(

@@ -6,7 +6,7 @@ use interlock_source::TextRange;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 
 use crate::audit::report::AuditReport;
-use crate::text::markdown::code;
+use crate::text::markdown::{code, code_cell};
 use crate::text::visible::visible_line;
 
 /// The characters of a file name that must be escaped, because they would end a link or change its
@@ -94,6 +94,14 @@ impl Links {
         self.lines(file, (line, line))
     }
 
+    /// Formats a line for a table.
+    pub(crate) fn cell(&self, file: &str, line: u32) -> String {
+        match file.contains('|') {
+            true => code_cell(&format!("{file}:{line}")),
+            false => self.line(file, line),
+        }
+    }
+
     fn lines(&self, file: &str, (first, last): (u32, u32)) -> String {
         let (label, fragment) = match first == last {
             true => (format!("{file}:{first}"), format!("#L{first}")),
@@ -116,7 +124,9 @@ impl Links {
                 false => address.push(char),
             }
         }
-        format!("[{}]({address})", code(&label))
+        // The link has the directory.
+        let name = label.rsplit('/').next().unwrap_or(&label);
+        format!("[{}]({address})", code(name))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Renders the code before and after a fix, with a bar beside the lines in which a lock is held.
 
-use interlock_claims::internal::{ListedLine, Listing};
+use interlock_claims::internal::ListedLine;
 
 use super::words::{clipped, n_words, short_path};
 use crate::text::markdown::{code, fenced};
@@ -11,32 +11,26 @@ const BARS: [char; 2] = ['┃', '║'];
 /// The maximum number of words of one line.
 const N_WORDS_MAX: usize = 20;
 
-/// Explains the bars that the first `n_lines` lines of each version have.
-pub(super) fn legend(listing: &Listing, n_lines: usize) -> String {
-    let is_marked = |lock: &String| shown(listing, n_lines).any(|own| own.held.contains(lock));
-    let marked = listing.locks.iter().zip(BARS);
-    let marked = marked.filter(|(lock, _)| is_marked(lock));
-    marked
-        .map(|(lock, bar)| format!(" {bar} marks where {} is held.", code(short_path(lock))))
-        .collect()
+/// Formats lines under a caption that also explains their bars. Changed lines start with `sign`.
+pub(super) fn captioned(caption: &str, lines: &[ListedLine], sign: char) -> String {
+    if lines.is_empty() {
+        return String::new();
+    }
+    let mut locks = Vec::from_iter(lines.iter().flat_map(|line| line.held.iter().cloned()));
+    locks.sort();
+    locks.dedup();
+    let marks = locks.iter().zip(BARS);
+    let legend =
+        Vec::from_iter(marks.map(|(lock, bar)| format!("{bar} holds {}", code(short_path(lock)))));
+    let legend = match legend.is_empty() {
+        true => String::new(),
+        false => format!(" ({})", legend.join(", ")),
+    };
+    format!("{caption}{legend}:\n\n{}", block(lines, &locks, sign))
 }
 
-/// Counts the changed lines that concern the claim and are not among the first `n_lines`.
-pub(super) fn n_left_out(listing: &Listing, n_lines: usize) -> usize {
-    let changed = shown(listing, n_lines).filter(|own| own.is_changed);
-    let changed = changed.filter(|own| !own.text.is_empty());
-    let code = changed.filter(|own| !own.text.trim_start().starts_with("//"));
-    listing.n_changed.saturating_sub(code.count())
-}
-
-fn shown(listing: &Listing, n_lines: usize) -> impl Iterator<Item = &ListedLine> {
-    let versions = [&listing.before, &listing.after].into_iter();
-    versions.flat_map(move |lines| lines.iter().take(n_lines))
-}
-
-/// Formats the first `n_lines` lines in the order of the source. Changed lines start with `sign`.
-pub(super) fn block(lines: &[ListedLine], locks: &[String], sign: char, n_lines: usize) -> String {
-    let mut lines: Vec<&ListedLine> = lines.iter().take(n_lines).collect();
+fn block(lines: &[ListedLine], locks: &[String], sign: char) -> String {
+    let mut lines = Vec::from_iter(lines);
     lines.sort_by_key(|line| (&line.file, line.number));
     let width = lines.iter().map(|own| own.number.to_string().len()).max();
     let width = width.unwrap_or(0);
@@ -48,7 +42,7 @@ pub(super) fn block(lines: &[ListedLine], locks: &[String], sign: char, n_lines:
         let filled = || part.iter().filter(|own| !own.text.is_empty());
         let margin = filled().map(|own| indentation(&own.text)).min();
         for (idx, line) in part.iter().enumerate() {
-            if idx > 0 && part[idx - 1].number + 1 < line.number {
+            if idx > 0 && line.number - part[idx - 1].number > 1 {
                 text += &format!(" {:>width$}\n", "⋮");
             }
             let sign = if line.is_changed { sign } else { ' ' };

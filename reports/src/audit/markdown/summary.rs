@@ -1,218 +1,289 @@
-//! The opening of a report: the overall verdict and its meaning, the calls that were not followed,
-//! and a table of the claims.
+//! The frame of a report: its title, its summary with a table of the bugs, and its conclusion.
 
-use interlock_claims::ControlMode;
-use interlock_claims::internal::{Audit, FixCoverage, Verdict, VerdictKind};
+use interlock_claims::internal::{Audit, Verdict, VerdictKind};
+use interlock_claims::{ControlMode, Method};
 
-use super::claim::on_assumptions;
-use super::link::Links;
+use super::bug::Section;
 use super::one_line;
-use super::words::{clipped, with_short_paths};
-use crate::audit::fix::entries;
-use crate::audit::report::unfollowed;
+use super::words::{listed_in_words, paragraph, short_commit, short_path, spelt};
+use crate::audit::fix::ONLY_PINS;
+use crate::audit::report::{AuditPage, first_place};
+use crate::story::sentences::capitalised;
 use crate::text::markdown::{cell, code};
 use crate::text::plural::counted;
 
-/// The maximum number of unfollowed calls that the opening lists.
-const N_CALLS_MAX: usize = 3;
-/// The maximum number of words that say why a call was not followed.
-const N_CAUSE_WORDS_MAX: usize = 22;
-
-/// The maximum number of a fix's pieces and gaps that the opening lists.
-const N_PIECES_MAX: usize = 4;
-
-/// Lists the first pieces of a fix, each as guarded or not.
-pub(super) fn pieces(fix: &FixCoverage) -> String {
-    let entries = entries(fix);
-    let mut text = match fix.is_whole {
-        true => "\n**The fix** is fully covered by this audit.\n",
-        false => "\n**The fix** is only partly covered by this audit.\n",
+pub(super) fn title(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
+    let audit = page.report.audit;
+    let outcome = outcome(page, sections);
+    if let Some(title) = &audit.preface.title {
+        let sentence = paragraph(title);
+        return format!("# Audit: {sentence} {}\n", one_line(&capitalised(&outcome)));
     }
-    .to_owned();
-    text.extend(entries.first().map(|_| "\n"));
-    for entry in entries.iter().take(N_PIECES_MAX) {
-        text += &format!("- {}\n", one_line(&clipped(entry, N_CAUSE_WORDS_MAX)));
+    let revision = revision(page)
+        .map(|it| format!(", {it}"))
+        .unwrap_or_default();
+    format!(
+        "# {}\n",
+        one_line(&format!(
+            "Audit of {}{revision}: {outcome}",
+            audit.target.name
+        ))
+    )
+}
+
+/// Returns the fix as an argument of `--from-fix`.
+pub(super) fn revision(page: &AuditPage<'_>) -> Option<String> {
+    let fix = &page.fix?.outline;
+    let commit = short_commit(fix.commit.as_ref()?);
+    Some(match (&fix.message, &fix.parent) {
+        (None, Some(parent)) => format!("{}..{commit}", short_commit(parent)),
+        _ => commit.to_owned(),
+    })
+}
+
+pub(super) fn summary(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
+    let audit = page.report.audit;
+    let about = audit.preface.about.iter().flat_map(|it| it.split("\n\n"));
+    let mut paragraphs = Vec::from_iter(about.map(one_line));
+    let message = page.fix.and_then(|fix| fix.outline.message.as_deref());
+    paragraphs.extend(message.map(|it| format!("The commit says: \"{}\"", paragraph(it))));
+
+    let mut sentences = vec![finding(page, sections)];
+    sentences.extend(basis(audit));
+    if let Some(n_warnings @ 1..) = page.fix.map(|fix| fix.outline.new_warnings.len()) {
+        let warnings = counted(n_warnings, "new warning");
+        sentences.push(format!(
+            "The change also brings [{warnings}](#new-warnings)."
+        ));
     }
-    if let n_more @ 1.. = entries.len().saturating_sub(N_PIECES_MAX) {
-        text += &format!("- and {n_more} more, in the details\n");
+    paragraphs.push(sentences.join(" "));
+    String::from_iter(paragraphs.iter().map(|it| format!("\n{it}\n"))) + &table(page, sections)
+}
+
+pub(super) fn conclusion(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
+    let mut sentences = Vec::new();
+    for kind in VerdictKind::ALL {
+        let such = with_verdict(sections, |verdict| verdict == kind);
+        if !such.is_empty() {
+            sentences.push(advice(page, &such, sections.len()));
+        }
+    }
+    if page
+        .fix
+        .is_some_and(|fix| !fix.outline.new_warnings.is_empty())
+    {
+        sentences.push("Look at the new warnings before the release.".to_owned());
+    }
+    if page.fix.is_some_and(|fix| !fix.is_whole)
+        && sections.iter().all(|it| it.result.verdict.kind().holds())
+    {
+        sentences.push("The rest of the change is not verified.".to_owned());
+    }
+    if sections.iter().any(|section| section.is_pinned()) {
+        sentences.push(format!(
+            "Where a claim only requires an edit, {ONLY_PINS}; `cargo interlock audit upgrade` \
+             makes it a watched edit."
+        ));
+    }
+    sentences.push(
+        "Other bugs are not ruled out, and unsafe code and other crates were not followed."
+            .to_owned(),
+    );
+    format!("## Conclusion\n\n{}\n", sentences.join(" "))
+}
+
+/// Returns the result in a few words, as unescaped text.
+fn outcome(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
+    let refuted = with_verdict(sections, |kind| kind == VerdictKind::Refuted);
+    let mut returned = refuted.clone();
+    returned.retain(|it| it.result.claim.methods != [Method::Watches]);
+    let open = with_verdict(sections, |kind| !kind.holds());
+    let is_of_bugs = is_of_bugs(page, sections);
+    let of_all = |such: &[Section<'_>]| match sections.len() {
+        1 => "the claim is".to_owned(),
+        n_all => format!("{} of {n_all} claims {}", such.len(), is(such)),
+    };
+
+    if sections.is_empty() && page.fix.is_none() {
+        "nothing is claimed".to_owned()
+    } else if returned.is_empty() && !refuted.is_empty() {
+        "the old code is back".to_owned()
+    } else if !refuted.is_empty() && is_of_bugs {
+        format!("{} {} back", bugs(&returned), is(&returned))
+    } else if !refuted.is_empty() {
+        format!("{} refuted", of_all(&refuted))
+    } else if open.len() == sections.len() && is_of_bugs {
+        "the fix could not be verified".to_owned()
+    } else if !open.is_empty() {
+        format!("{} not decided", of_all(&open))
+    } else if is_of_bugs {
+        format!("{} {} fixed", bugs(sections), is(sections))
+    } else if sections.len() == 1 {
+        "the claim holds".to_owned()
+    } else {
+        format!("all {} claims hold", sections.len())
+    }
+}
+
+/// Returns the summary's first sentences.
+fn finding(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
+    if sections.is_empty() {
+        return "No check or test was shown to find a bug in the old code.".to_owned();
+    }
+    if sections.iter().any(|it| !it.result.verdict.kind().holds()) {
+        let counts = VerdictKind::ALL.iter().filter_map(|kind| {
+            let n_claims = with_verdict(sections, |verdict| verdict == *kind).len();
+            (n_claims > 0).then(|| format!("{n_claims} {kind}"))
+        });
+        return format!(
+            "The audit does not pass as it stands: {}.",
+            listed_in_words(counts.collect())
+        );
+    }
+    match (is_of_bugs(page, sections), sections.len()) {
+        (true, 1) => "The bug was found in the old code, and is not found in the new. This audit fails if a check finds it again.".to_owned(),
+        (true, n_bugs) => format!(
+            "{} bugs were found in the old code, and are not found in the new. This audit fails if a check finds one again.",
+            capitalised(&spelt(n_bugs))
+        ),
+        (false, _) => "No check fails. Effects, causes and fixes are in the words of the audit's author; the evidence is the tool's.".to_owned(),
+    }
+}
+
+/// Says what kinds of evidence the whole audit has.
+fn basis(audit: &Audit) -> Vec<String> {
+    let mut sentences = Vec::new();
+    let has_run = audit.claims.iter().any(|it| !it.executions.is_empty());
+    let mut methods = audit.claims.iter().flat_map(|it| &it.claim.methods);
+    if has_run && methods.all(Method::is_executed) {
+        sentences
+            .push("The evidence comes from runs, and holds for the cases that ran.".to_owned());
+    } else if has_run {
+        sentences.push("The source was analysed, and the code was run.".to_owned());
+    } else if !audit.claims.is_empty() {
+        sentences.push("The evidence comes from the source, not from a run.".to_owned());
+    }
+
+    if audit.coverage.n_bodies == 0 {
+        sentences.push(
+            "No function of the workspace was read, so this audit says nothing about it."
+                .to_owned(),
+        );
+    }
+    if audit.control_mode == ControlMode::Skip {
+        sentences.push("No bug was put back (`--no-controls`).".to_owned());
+    }
+    if let Some(origin) = &audit.recalled {
+        sentences.push(format!(
+            "**Only the static checks ran today.** The other results are those recorded on {}.",
+            one_line(origin)
+        ));
+    }
+    sentences
+}
+
+fn table(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
+    if sections.is_empty() {
+        return String::new();
+    }
+    let holds = sections.iter().all(|it| it.result.verdict.kind().holds());
+    let columns = match is_of_bugs(page, sections) {
+        true if holds => "bug | fixed at",
+        true => "bug | where",
+        false => "claim | where",
+    };
+    let mut text = format!("\n| # | {columns} | status |\n| --- | --- | --- | --- |\n");
+    for section in sections {
+        let result = section.result;
+        let named = first_place(result).map(|place| (&place.file, place.range.start.line));
+        let place = section
+            .main_line()
+            .map(|it| (&it.file, it.number))
+            .or(named);
+        let place = place.map(|(file, line)| section.links.cell(file, line));
+        let caveat = match result.assumed.len() {
+            _ if result.is_overridden => ", accepted".to_owned(),
+            _ if result.verdict.is_guarded() => ": holds, with an open point".to_owned(),
+            n_assumed @ 1.. if result.verdict == Verdict::Verified => {
+                format!(", on {}", counted(n_assumed, "assumption"))
+            }
+            _ => String::new(),
+        };
+        text += &format!(
+            "| {} | {} | {} | **{}**{caveat} |\n",
+            section.position,
+            cell(&section.name()),
+            place.unwrap_or_default(),
+            result.verdict
+        );
     }
     text
 }
 
-/// Lists all pieces of a fix, and all of its unguarded lines.
-pub(super) fn all_pieces(fix: &FixCoverage) -> String {
-    let entries = entries(fix)
-        .into_iter()
-        .map(|entry| format!("- {}\n", one_line(&entry)));
-    let lines = fix.unguarded.iter().filter(|line| !line.code.is_empty());
-    let lines = lines.map(|line| {
-        format!(
-            "- {} in {}: {}\n",
-            code(&line.code),
-            code(&line.within),
-            one_line(&line.why)
-        )
+/// Says what follows from the one verdict that all of `such` have.
+fn advice(page: &AuditPage<'_>, such: &[Section<'_>], n_all: usize) -> String {
+    let (noun, nouns) = match is_of_bugs(page, such) {
+        true => ("fix", "fixes"),
+        false => ("claim", "claims"),
+    };
+    let numbers = listed_in_words(such.iter().map(|it| it.position.to_string()).collect());
+    let subject = match such.len() {
+        1 if n_all == 1 => format!("This {noun}"),
+        1 => capitalised(&format!("{noun} {numbers}")),
+        n_such if n_such == n_all => format!("The {} {nouns}", spelt(n_all)),
+        _ => capitalised(&format!("{nouns} {numbers}")),
+    };
+    let state = match such[0].result.verdict.kind() {
+        VerdictKind::Refuted if page.fix.is_some() => "undone: correct the code.".to_owned(),
+        VerdictKind::Refuted => "refuted: correct the code, or withdraw the claim.".to_owned(),
+        VerdictKind::Inconclusive => "neither shown to hold nor refuted.".to_owned(),
+        VerdictKind::Stale => format!(
+            "about code that has changed: run the audit with {}.",
+            code("--record")
+        ),
+        VerdictKind::NotRun => "not decided, because a check was left out.".to_owned(),
+        VerdictKind::Guarded => "not proven until someone has settled the open points.".to_owned(),
+        VerdictKind::Verified => "verified.".to_owned(),
+    };
+    format!("{subject} {} {state}", is(such))
+}
+
+/// Counts bugs by their kind, as in "two deadlocks and a race". A single one gets its function.
+fn bugs(sections: &[Section<'_>]) -> String {
+    let mut kinds: Vec<(&str, usize)> = Vec::new();
+    for kind in sections.iter().map(|it| it.kind().unwrap_or("bug")) {
+        match kinds.iter_mut().find(|(known, _)| *known == kind) {
+            Some((_, n_bugs)) => *n_bugs += 1,
+            None => kinds.push((kind, 1)),
+        }
+    }
+    let counts = kinds.into_iter().map(|(kind, n_bugs)| match n_bugs {
+        1 if kind.starts_with(['a', 'e', 'i', 'o']) => format!("an {kind}"),
+        1 => format!("a {kind}"),
+        _ => format!("{} {kind}s", spelt(n_bugs)),
     });
-    match String::from_iter(entries.chain(lines)) {
-        items if items.is_empty() => items,
-        items => format!("\n### The parts of the fix\n\n{items}"),
-    }
-}
-
-/// Returns the worst verdict, followed by the number of claims per verdict.
-pub(super) fn status(audit: &Audit) -> String {
-    let present = present(audit);
-    let worst = present
-        .first()
-        .map_or(VerdictKind::NotRun, |(kind, _)| *kind);
-    let claims = counted(audit.claims.len(), "claim");
-    let counts: Vec<String> = present
-        .iter()
-        .map(|(own, n)| format!("{n} {own}"))
-        .collect();
-    match counts.len() {
-        0 | 1 => format!("**{worst}** ({claims})"),
-        _ => format!("**{worst}** ({claims}: {})", counts.join(", ")),
-    }
-}
-
-/// Returns the verdicts that occur, worst first, each with its count.
-fn present(audit: &Audit) -> Vec<(VerdictKind, usize)> {
-    let mut counts = Vec::new();
-    for kind in VerdictKind::ALL {
-        let claims = audit.claims.iter();
-        let n_claims = claims.filter(|claim| claim.verdict.kind() == kind).count();
-        if n_claims > 0 {
-            counts.push((kind, n_claims));
-        }
-    }
-    counts
-}
-
-fn meaning(verdict: VerdictKind, audit: &Audit) -> &'static str {
-    let mut verified = audit
-        .claims
-        .iter()
-        .filter(|own| own.verdict == Verdict::Verified);
-    let lacks_control = verified.any(|own| !own.grounds.failing_control);
-    match verdict {
-        VerdictKind::Refuted => {
-            "a check finds the bug in this code. Correct the code, or withdraw the claim."
-        }
-        VerdictKind::Inconclusive => {
-            "the audit could show neither that the bug is gone nor that it is there."
-        }
-        VerdictKind::Stale => {
-            "the code has changed since the verdict was saved. Run the audit again."
-        }
-        VerdictKind::NotRun => "a check was left out of this run.",
-        VerdictKind::Guarded => {
-            "the checks catch the old bug and no longer find it. That is no proof, because the \
-             analysis could not show that this code is safe:"
-        }
-        VerdictKind::Verified if lacks_control => {
-            "the checks pass on this code. Not every claim was tried with its bug put back."
-        }
-        VerdictKind::Verified => "the checks pass on this code, and fail when the bug is put back.",
-    }
-}
-
-/// Appends the meaning of each verdict that occurs, and what limits the whole run.
-pub(super) fn push_meanings(text: &mut String, links: &Links, audit: &Audit) {
-    for (kind, _) in present(audit) {
-        if kind == VerdictKind::Guarded
-            && audit
-                .claims
-                .iter()
-                .any(|own| own.verdict == Verdict::Lowered)
-        {
-            push_lowered(text, links, audit);
-            continue;
-        }
-        text.push_str(&format!("\n{kind} means that {}\n", meaning(kind, audit)));
-        if kind == VerdictKind::Guarded {
-            push_unfollowed(text, links, audit);
-        }
-    }
-
-    if audit.coverage.n_bodies == 0 {
-        text.push_str(
-            "\nNo function of the workspace was read, so this audit says nothing about it.\n",
-        );
-    }
-    if audit.control_mode == ControlMode::Skip {
-        text.push_str(
-            "\nNo bug was put back (`--no-controls`), so a claim that needs this cannot be VERIFIED.\n",
-        );
-    }
-    if let Some(origin) = &audit.recalled {
-        text.push_str(&format!(
-            "\n**Only the static checks ran today.** The other results are those recorded on {}.\n",
-            one_line(origin)
-        ));
-    }
-}
-
-/// Explains GUARDED in an audit that would fail if it were strict.
-fn push_lowered(text: &mut String, links: &Links, audit: &Audit) {
-    text.push_str("\nGUARDED means that no check finds the bug. That is no proof, and with `strict = true` the \
-         remarks in the details would fail the audit:\n");
-    push_unfollowed(text, links, audit);
-    for (position, result) in (1..)
-        .zip(&audit.claims)
-        .filter(|(_, own)| own.verdict == Verdict::Lowered)
+    let mut text = listed_in_words(counts.collect());
+    if let [only] = sections
+        && let Some(function) = only.result.symbols.first()
     {
-        let lapsed = (1..)
-            .zip(&result.controls)
-            .find(|(_, own)| own.verdict.has_lapsed());
-        let why = match lapsed {
-            Some((number, control)) => format!("control {number} {}", control.verdict.predicate()),
-            None => "there is new code that the audit cannot follow".to_owned(),
-        };
-        text.push_str(&format!("- claim {position}: {why}\n"));
+        text += &format!(" in `{}`", short_path(&function.place.item));
     }
+    text
 }
 
-fn push_unfollowed(text: &mut String, links: &Links, audit: &Audit) {
-    // The claims take turns, so that one with many calls does not hide another's.
-    let mut calls = Vec::new();
-    for (position, result) in (1..).zip(&audit.claims) {
-        calls.extend(unfollowed(result).enumerate().map(|own| (own, position)));
-    }
-    calls.sort_by_key(|((idx, _), _): &(_, usize)| *idx);
-
-    text.push('\n');
-    let n_listed = N_CALLS_MAX.max(calls.iter().filter(|own| own.0.0 == 0).count());
-    for ((_, call), position) in calls.iter().take(n_listed) {
-        let place = links.line(&call.primary.file, call.primary.range.start.line);
-        let cause = one_line(&clipped(
-            &with_short_paths(&call.message),
-            N_CAUSE_WORDS_MAX,
-        ));
-        text.push_str(&match audit.claims.len() {
-            1 => format!("- {place}: {cause}\n"),
-            _ => format!("- {place} (claim {position}): {cause}\n"),
-        });
-    }
-    if calls.len() > n_listed {
-        let n_more = calls.len() - n_listed;
-        text.push_str(&format!("- and {n_more} more, in the details\n"));
-    }
+/// Returns `true` if each claim is about a bug that a commit has fixed.
+fn is_of_bugs(page: &AuditPage<'_>, sections: &[Section<'_>]) -> bool {
+    page.fix.is_some() && !sections.iter().any(|section| section.is_pinned())
 }
 
-/// Appends a table of the claims, if there are several.
-pub(super) fn push_table(text: &mut String, audit: &Audit) {
-    if audit.claims.len() < 2 {
-        return;
-    }
-    text.push_str("\n| # | claim | status | confidence |\n| --- | --- | --- | --- |\n");
-    for (position, result) in (1_usize..).zip(&audit.claims) {
-        let (title, verdict) = (cell(&clipped(&result.claim.title, 24)), &result.verdict);
-        let confidence = result.confidence.map_or("none".to_owned(), |confidence| {
-            format!("{confidence}{}", on_assumptions(result))
-        });
-        text.push_str(&format!(
-            "| {position} | {title} | **{verdict}** | {confidence} |\n"
-        ));
-    }
+fn with_verdict<'a>(
+    sections: &[Section<'a>],
+    is_such: impl Fn(VerdictKind) -> bool,
+) -> Vec<Section<'a>> {
+    let all = sections.iter().copied();
+    all.filter(|it| is_such(it.result.verdict.kind())).collect()
+}
+
+fn is(subjects: &[Section<'_>]) -> &'static str {
+    if subjects.len() == 1 { "is" } else { "are" }
 }

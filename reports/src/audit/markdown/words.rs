@@ -1,4 +1,4 @@
-//! Shortens text for the part of a report that is not folded away. The results are unescaped.
+//! Shapes text for the part of a report that is not folded away. Only `paragraph` escapes it.
 
 /// The number of characters after which a word is cut.
 const N_WORD_CHARS_MAX: usize = 160;
@@ -42,12 +42,34 @@ pub(super) fn with_short_paths(text: &str) -> String {
 }
 
 /// Ends a text with a full stop, unless it has another closing mark.
-pub(super) fn sentence(text: &str) -> String {
+fn sentence(text: &str) -> String {
     let text = text.trim_end();
     match text.ends_with(['.', '!', '?', ':', '…']) {
         true => text.to_owned(),
         false => format!("{text}."),
     }
+}
+
+/// Formats the paragraphs of a text as sentences on one line of Markdown.
+pub(super) fn paragraph(text: &str) -> String {
+    super::one_line(&Vec::from_iter(text.trim().split("\n\n").map(sentence)).join(" "))
+}
+
+/// Joins items as in "a, b and c".
+pub(super) fn listed_in_words(mut items: Vec<String>) -> String {
+    let last = items.pop().unwrap_or_default();
+    match items.is_empty() {
+        true => last,
+        false => format!("{} and {last}", items.join(", ")),
+    }
+}
+
+/// Spells a small number.
+pub(super) fn spelt(number: usize) -> String {
+    let mut words = "no one two three four five six seven eight nine".split(' ');
+    words
+        .nth(number)
+        .map_or_else(|| number.to_string(), str::to_owned)
 }
 
 /// Returns the first seven digits of a commit's id. Any other revision stays as it is.

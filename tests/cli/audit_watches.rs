@@ -1,5 +1,4 @@
-//! Tests of the claims that `audit --from-fix` drafts from changed events, and of the code that it
-//! lists as unguarded.
+//! Tests of the edits that `audit --from-fix` only watches, beside the claims that have a witness.
 
 use interlock_claims::Claim;
 use interlock_claims::internal::{FixOutline, parse_with_terms};
@@ -7,6 +6,7 @@ use interlock_claims::internal::{FixOutline, parse_with_terms};
 use super::audit_from_fix::{DEPOT, fixed};
 use super::audit_subject::{PACKAGE, commit_as, one_command};
 use super::harness::{Run, Scratch};
+use super::validation::{closed, validate};
 
 const KILN: &str = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::sync::{Condvar, Mutex, mpsc::Sender};
@@ -53,46 +53,160 @@ fn later(scratch: &Scratch, source: &str) -> Run {
 }
 
 #[test]
-fn the_pins_of_a_commit_are_one_claim_with_a_control_for_each_function() {
-    let both = |lines| kiln(lines).replace("= 0;", "= 0; self.cold.notify_all();");
-    let scratch = history("both", &kiln(&[RAISE]), &both(&[RAISE, WAKE]));
-    let (claims, fix) = drafted(&scratch, "HEAD", &[]);
-    assert_eq!(ids(&claims), ["stoke-notify-all-hot"]);
-    assert!(
-        claims[0]
-            .title
-            .starts_with("Tidy up: `Kiln::stoke` now has")
-    );
-    assert_eq!(claims[0].controls.len(), 2);
-    assert_eq!(fix.pieces, ["Kiln::stoke", "Kiln::vent"]);
-    assert_eq!(fix.unguarded, []);
+fn an_edit_without_a_witness_is_verified_in_no_format() {
+    let scratch = history("formats", &kiln(&[RAISE]), &kiln(&[RAISE, WAKE]));
+    assert_eq!(drafted(&scratch, "HEAD", &[]).0, []);
+    for format in [
+        "markdown",
+        "html",
+        "json",
+        "sarif",
+        "junit",
+        "github-summary",
+        "in-toto",
+    ] {
+        let run = scratch.run(&["audit", "out", "--format", format]);
+        let text = format!("{}{}", run.assert_exit(0, "").out, run.err);
+        for word in ["VERIFIED", "PASSED", "Cause"] {
+            assert!(!text.contains(word), "{text}");
+        }
+    }
+    scratch
+        .run(&["audit", "out"])
+        .assert_exit(
+            0,
+            ": the fix could not be verified\n\nThe commit says: \"Tidy up.\"",
+        )
+        .assert_exit(0, "`src/lib.rs:9` | it now calls `notify_all` on `hot` |");
 
-    let (_, fix) = drafted(&scratch, "HEAD", &["--limit", "1"]);
-    assert_eq!(fix.unguarded[0].within, "Kiln::vent");
-    later(&scratch, &both(&["if n == 0 { return; }", RAISE, WAKE]))
-        .assert_exit(0, "only part of the fix");
-    later(&scratch, &both(&[RAISE])).assert_exit(3, "REFUTED");
+    scratch.package(&kiln(&[RAISE]));
+    for (format, failure) in [
+        ("sarif", "\"error\""),
+        ("junit", "<failure"),
+        ("in-toto", "FAILED"),
+    ] {
+        scratch
+            .run(&["audit", "out", "--format", format])
+            .assert_exit(3, failure);
+    }
+    let json = scratch.run(&["audit", "out", "--format=json", "--claim=watched-edits"]);
+    validate(closed("audit-1.json"), &json.assert_exit(3, "old-code").out).unwrap();
 }
 
 #[test]
-fn a_changed_order_or_signal_is_claimed() {
-    let (count, send) = (
-        "self.fired.fetch_add(1, SeqCst);",
-        "self.out.send(n).unwrap();",
-    );
-    let other = "self.cold.notify_all();";
-    for (id, before, after) in [
-        ("stoke-fetch-add-fired", [send, count], [count, send]),
-        (
-            "stoke-notify-all-hot",
-            [other, "self.hot.notify_one();"],
-            [other, WAKE],
-        ),
+fn a_watched_edit_fails_only_if_its_old_code_is_back() {
+    let body = |first, last| kiln(&[first, "let a = n;", "let n = a;", RAISE, last]);
+    let scratch = history("back", &body("", ""), &body("", WAKE));
+    drafted(&scratch, "HEAD", &[]);
+    let helper = format!("impl Kiln {{ fn wake(&self) {{ {WAKE} }} }}");
+    let early = "if n == 0 { return; }";
+    for harmless in [
+        body(early, WAKE),
+        body("", "self.hot.notify_one();"),
+        body("", "self.wake();") + &helper,
+        body("self.wake();", "") + &helper,
+        body("", WAKE).replace("stoke", "feed"),
     ] {
-        let scratch = history(id, &kiln(&before), &kiln(&after));
-        assert_eq!(ids(&drafted(&scratch, "HEAD", &[]).0), [id]);
-        later(&scratch, &kiln(&before)).assert_exit(3, "REFUTED");
+        later(&scratch, &harmless).assert_exit(0, "note: `Kiln::stoke` has been");
     }
+    for old in [
+        body("", "// No need.").replace('\n', "\r\n"),
+        body(early, ""),
+    ] {
+        later(&scratch, &old)
+            .assert_exit(3, "`Kiln::stoke` has its code from before the fix again");
+    }
+}
+
+#[test]
+fn every_changed_function_has_a_row_and_only_concurrent_code_fails() {
+    let source = |wake, heat: u8, text: &str, n_cones: u8| {
+        kiln(&[RAISE, wake]).replace("= 0;", &format!("= {heat};"))
+            + &format!(
+                "pub fn log(kiln: &Kiln) {{ let _held = kiln.heat.lock(); println!({text:?}); }}\n"
+            )
+            + &format!("pub fn cones() -> u8 {{ {n_cones} }}")
+    };
+    let scratch = history("rows", &source("", 0, "a", 5), &source(WAKE, 1, "b", 6));
+    drafted(&scratch, "HEAD", &[]);
+    let report = scratch.read("out/report.md");
+    for row in [
+        "**`Kiln::stoke`",
+        "**`Kiln::vent`",
+        "`sample::log`",
+        "`sample::cones`",
+    ] {
+        assert_eq!(report.matches(&format!("\n| {row}")).count(), 1, "{report}");
+    }
+    later(&scratch, &source(WAKE, 0, "b", 6)).assert_exit(3, "`Kiln::vent` has its code");
+    later(&scratch, &source(WAKE, 1, "a", 5)).assert_exit(0, "note: `sample::log` has its code");
+}
+
+#[test]
+fn a_new_destructor_must_stay_as_long_as_its_type() {
+    let old = kiln(&[RAISE]);
+    let new = format!("{old}impl Drop for Kiln {{\nfn drop(&mut self) {{\n{WAKE}\n}}\n}}");
+    let scratch = history("drop", &old, &new);
+    drafted(&scratch, "HEAD", &[]);
+    later(&scratch, &old).assert_exit(3, "`Kiln::drop`, which the fix added, is gone again");
+    later(&scratch, &new.replace("Kiln", "Oven")).assert_exit(0, "");
+    later(&scratch, "pub fn other() {}").assert_exit(0, "has been removed or renamed");
+}
+
+#[test]
+fn a_claim_that_holds_outranks_the_text_of_its_function() {
+    let scratch = history("outranks", &kiln(&[TWICE]), &kiln(&[RAISE]));
+    drafted(&scratch, "HEAD", &[]);
+    let harmless = kiln(&[TWICE]).replace("{ *self.heat.lock().unwrap() }", "{ 1 }");
+    later(&scratch, &harmless).assert_exit(0, "note: `Kiln::stoke` has its code from before");
+}
+
+#[test]
+fn the_old_lines_keep_the_numbers_of_their_commit() {
+    let moved = "\n".repeat(20) + &kiln(&[RAISE]);
+    let scratch = history("numbers", &kiln(&[TWICE]), &moved);
+    drafted(&scratch, "HEAD", &[]);
+    later(&scratch, &format!("\n{moved}"))
+        .assert_exit(0, "## 1. Deadlock: `heat` is locked twice")
+        .assert_exit(0, &format!("\n-8┃     {TWICE}"))
+        .assert_exit(0, "Now, at `src/lib.rs:29`");
+}
+
+#[test]
+fn a_warning_that_goes_with_the_end_of_a_guard_is_a_witness() {
+    let dock = |end: &str| {
+        format!(
+            "pub struct Dock {{ boats: std::sync::Mutex<Vec<u32>>, empty: tokio::sync::Notify }}
+            impl Dock {{
+                pub fn leave(&self) {{ self.boats.lock().unwrap().pop(); self.empty.notify_waiters(); }}
+                pub async fn wait(&self) {{ loop {{
+                    {{ let boats = &mut *self.boats.lock().unwrap(); if boats.is_empty() {{ break; }} {end}.await;
+                }} }}
+            }}"
+        )
+    };
+    let scratch = history(
+        "guard",
+        &dock("} self.empty.notified()"),
+        &dock("self.empty.notified() }"),
+    );
+    assert_eq!(
+        ids(&drafted(&scratch, "HEAD", &[]).0),
+        ["wait-no-lost-wakeup"]
+    );
+}
+
+#[test]
+fn the_review_names_an_edit_of_an_audited_fix_but_not_the_fix() {
+    let scratch = history("review", &kiln(&[RAISE]), &kiln(&[RAISE, WAKE]));
+    one_command(&scratch, "HEAD", &["--out", "audits/wake"]).assert_exit(0, "wrote");
+    let review = |since| scratch.run(&["check", "--format=review", "--since", since]);
+    review("HEAD^").assert_exit(0, "**CHANGED**: found nothing to check");
+    scratch.package(&kiln(&[RAISE, "if n > 9 { return; }", WAKE]));
+    review("HEAD").assert_exit(
+        0,
+        "edits `Kiln::stoke`, which is a part of the fix \"Tidy up\" (`audits/wake`)",
+    );
 }
 
 #[test]
@@ -117,7 +231,7 @@ fn a_kept_handle_and_its_join_are_one_claim() {
     let keep = "self.motor = Some(_);";
     let scratch = history("join", &fan("_;", ""), &fan(keep, "motor.join().unwrap();"));
     let (claims, _) = drafted(&scratch, "HEAD", &[]);
-    assert_eq!(ids(&claims), ["off-join-motor"]);
+    assert_eq!(ids(&claims), ["on-no-dropped-task-handle"]);
     assert_eq!(claims[0].methods[0].word(), "lint-absent");
     later(&scratch, &fan(keep, "drop(motor);")).assert_exit(3, "REFUTED");
 }
@@ -131,32 +245,21 @@ fn two_bugs_in_one_function_are_two_claims() {
         &kiln(&[send, RAISE]),
     );
     let (claims, _) = drafted(&scratch, "HEAD", &[]);
-    assert_eq!(ids(&claims), ["stoke-locks-heat-once", "stoke-send-out"]);
-    later(&scratch, &kiln(&["self.report();", send, RAISE]))
-        .assert_exit(3, "REFUTED      stoke-send-out");
-}
-
-#[test]
-fn a_claim_about_a_lock_does_not_explain_a_new_order_of_other_events() {
-    let (count, send) = (
-        "self.fired.fetch_add(1, SeqCst);",
-        "let _ = self.out.send(n);",
-    );
-    let scratch = history(
-        "beside",
-        &kiln(&[send, count, TWICE]),
-        &kiln(&[count, send, RAISE]),
-    );
-    let (claims, _) = drafted(&scratch, "HEAD", &[]);
     assert_eq!(
         ids(&claims),
-        ["stoke-locks-heat-once", "stoke-fetch-add-fired"]
+        ["stoke-locks-heat-once", "stoke-no-unawaited-future"]
     );
+    later(&scratch, &kiln(&["self.report();", send, RAISE]))
+        .assert_exit(3, "REFUTED      stoke-no-unawaited-future");
 }
 
 #[test]
 fn each_claim_of_a_range_has_the_words_of_its_own_commit() {
-    let scratch = history("range", &kiln(&[TWICE]), &kiln(&[RAISE]));
+    let scratch = history(
+        "range",
+        &kiln(&[TWICE, "self.report();"]),
+        &kiln(&[RAISE, "self.report();"]),
+    );
     commit_as(scratch.package(&kiln(&[RAISE, WAKE])), "Tell the potter");
     commit_as(
         scratch.package(&(kiln(&[RAISE, WAKE]) + "pub const CONES: u8 = 6;")),
@@ -173,29 +276,23 @@ fn each_claim_of_a_range_has_the_words_of_its_own_commit() {
 
 #[test]
 fn a_commit_that_only_respells_the_fix_gives_it_no_words() {
-    let woken = |code: &str| kiln(&[RAISE, code]);
-    let scratch = history(
-        "respelt",
-        &kiln(&[RAISE]),
-        &woken("let bell = &self.hot; bell.notify_all();"),
-    );
-    commit_as(
-        scratch.package(&woken("let gong = &self.hot;\ngong.notify_all();")),
-        "Format",
-    );
+    let respelt = |name: &str| {
+        kiln(&[&format!(
+            "let mut {name} = self.heat.lock().unwrap(); *{name} += n;"
+        )])
+    };
+    let scratch = history("respelt", &kiln(&[TWICE]), &respelt("heat"));
+    commit_as(scratch.package(&respelt("glow")), "Format");
     let (claims, _) = drafted(&scratch, "HEAD~2..HEAD", &[]);
     assert_eq!(claims[0].symptom.as_deref(), Some("Tidy up"));
 }
 
 #[test]
-fn a_fix_that_brings_a_warning_is_not_headed_verified() {
+fn a_fix_that_brings_a_warning_says_so_in_its_summary() {
     let after =
         kiln(&[RAISE, WAKE]) + &format!("impl Kiln {{ pub fn double(&self) {{ {TWICE} }} }}");
     let run = one_command(&history("warning", &kiln(&[RAISE]), &after), "HEAD", &[]);
-    run.assert_exit(
-        0,
-        "- **Status**: **NEW WARNINGS**, the first at src/lib.rs:",
-    );
+    run.assert_exit(0, "The change also brings [1 new warning]");
 }
 
 #[test]
@@ -226,12 +323,6 @@ fn a_change_that_synchronises_as_before_gets_no_claim_and_builds_nothing() {
 #[test]
 fn changed_code_that_no_check_keeps_in_place_is_listed() {
     let edits = [
-        ("fn gone() {}", "", "removes this function"),
-        (
-            "pub fn cones(n: u8) -> u8 { n + 1 }",
-            "pub fn cones(n: u8) -> u8 { n + 2 }",
-            "if this change were undone",
-        ),
         (
             "const SLOTS: u8 = 0;",
             "const SLOTS: u8 = 1;",

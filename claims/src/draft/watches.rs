@@ -1,0 +1,129 @@
+//! Makes a watch of each function that a change edits, adds or removes.
+
+use std::collections::BTreeSet;
+
+use interlock_source::{Function, Workspace};
+
+use crate::Diff;
+use crate::callee::bare_name;
+use crate::events::difference::{ChangedPlace, EventChange, FunctionChange};
+use crate::manifest::Watch;
+use crate::subject::counted;
+use crate::suggestions::symbol_of;
+use crate::undo::code_digest;
+use crate::watch::{WatchState, Watched};
+
+/// The number of changes of one function that are put into words.
+const N_CHANGES_MAX: usize = 2;
+
+/// The length from which a diff is not kept. The digest still shows that the whole function is back.
+const N_DIFF_LINES_MAX: usize = 60;
+
+/// Returns one watch for each function whose text has changed, the most telling first.
+pub(crate) fn watches(
+    workspaces @ (before, after): (&Workspace, &Workspace),
+    differences: &[FunctionChange<'_>],
+) -> Vec<Watch> {
+    let mut ranked = Vec::from_iter(differences);
+    ranked.sort_by_key(|it| std::cmp::Reverse(it.changes.first().map(|first| first.role)));
+
+    let mut seen = BTreeSet::from_iter(ranked.iter().map(|it| it.function().path));
+    let mut all = Vec::from_iter(ranked.iter().map(|it| of_function(workspaces, it)));
+    for caller in ranked {
+        let name = bare_name(&caller.function().path);
+        for path in caller.helpers.iter().filter(|path| seen.insert(**path)) {
+            let [old, new] = [before, after]
+                .map(|workspace| workspace.functions().iter().find(|it| it.path == *path));
+            let change = match new {
+                Some(_) => format!("is new, and runs as a part of `{name}`"),
+                None => format!("is gone, and ran as a part of `{name}`"),
+            };
+            all.push(plain(workspaces, (old, new), change));
+        }
+    }
+    all
+}
+
+/// Describes the first changes as the rest of a sentence about their function.
+fn described(changes: &[EventChange]) -> String {
+    let mut seen = BTreeSet::new();
+    let mut predicates = Vec::from_iter(changes.iter().map(|it| it.predicate.as_str()));
+    predicates.retain(|predicate| seen.insert(*predicate));
+    let n_more = predicates.len().saturating_sub(N_CHANGES_MAX);
+    predicates.truncate(N_CHANGES_MAX);
+
+    let text = predicates.join("; it ");
+    match n_more {
+        0 => text,
+        _ => format!("{text} (and {})", counted(n_more, "more change")),
+    }
+}
+
+fn of_function(
+    workspaces @ (before, after): (&Workspace, &Workspace),
+    difference: &FunctionChange<'_>,
+) -> Watch {
+    let versions = (difference.before, difference.after);
+    let change = match (versions, difference.changes.first()) {
+        ((None, _), Some(first)) => format!("is new, and {}", first.action),
+        ((None, _), None) => "is new".to_owned(),
+        ((_, None), _) => "is gone".to_owned(),
+        (_, Some(_)) => described(&difference.changes),
+        (_, None) => "is edited".to_owned(),
+    };
+    let mut watch = plain(workspaces, versions, change);
+    let path = difference.function().path;
+    if let Some(ChangedPlace::New(place)) = difference.changes.first().map(|first| &first.at)
+        && place.item == *path
+    {
+        watch.code.clone_from(&place.line_text);
+    }
+
+    let (Some(old), Some(new)) = versions else {
+        // A caller shows that any other function is used again, or no longer.
+        watch.fails = bare_name(&path) == "drop";
+        return watch;
+    };
+    watch.fails = !difference.changes.is_empty() || difference.edits_concurrent_code;
+    if watch.fails {
+        watch.diff = Diff::between(after.text(new.span), before.text(old.span))
+            .filter(|diff| (1..=N_DIFF_LINES_MAX).contains(&diff.n_lines()));
+    }
+    // A namesake, such as another `From` of the same type, may have had the old code all along.
+    if Watched::of(after, &watch).state == WatchState::OldCode {
+        (watch.diff, watch.fails) = (None, false);
+        watch.old_digest.clone_from(&watch.new_digest);
+    }
+    watch
+}
+
+/// Returns a watch that only remarks on changes. One of the two versions must exist.
+fn plain(
+    (before, after): (&Workspace, &Workspace),
+    (old, new): (Option<&Function>, Option<&Function>),
+    change: String,
+) -> Watch {
+    let (workspace, function) = new
+        .map(|new| (after, new))
+        .or(old.map(|old| (before, old)))
+        .expect("a change has a version");
+    let old_text = old.map(|old| before.text(old.span));
+    let new_text = new.map(|new| after.text(new.span));
+
+    let known = BTreeSet::from_iter(old_text.unwrap_or_default().lines().map(str::trim));
+    let mut lines = workspace.text(function.span).lines().map(str::trim);
+    let first = lines.next().unwrap_or_default();
+    let changed = lines.find(|line| {
+        !known.contains(line) && !line.starts_with("//") && line.contains(char::is_alphanumeric)
+    });
+    Watch {
+        function: symbol_of(workspace, function).to_owned(),
+        file: workspace.file(function.span.file).path.clone(),
+        change,
+        code: changed.unwrap_or(first).to_owned(),
+        fails: false,
+        old_digest: old_text.map(code_digest),
+        new_digest: new_text.map(code_digest),
+        diff: None,
+    }
+}

@@ -1,0 +1,144 @@
+//! Renders the parts of a fix for which no bug was established, and the warnings that it brings.
+
+use interlock_claims::internal::{Evidence, FixCoverage, WatchState, Watched};
+
+use super::link::Links;
+use super::summary::revision;
+use super::words::{short_path, with_short_paths};
+use super::{Fold, Part, PartKind};
+use crate::audit::report::AuditPage;
+use crate::text::markdown::{cell, code, code_cell};
+use crate::text::plural::counted;
+
+/// The number of rows of a table that are not folded away.
+const N_ROWS_MAX: usize = 8;
+
+pub(super) fn new_warnings(links: &Links, fix: &FixCoverage) -> Vec<Part> {
+    let row = |Evidence {
+                   primary, message, ..
+               }: &Evidence| {
+        let place = links.cell(&primary.file, primary.range.start.line);
+        format!("| {place} | {} |\n", cell(&with_short_paths(message)))
+    };
+    let rows = Vec::from_iter(fix.outline.new_warnings.iter().map(row));
+    table("## New warnings\n", "warning", &rows, N_ROWS_MAX)
+}
+
+/// Renders one row for each changed function and other item. Without a claim, that is the report.
+pub(super) fn edits(links: &Links, page: &AuditPage<'_>, fix: &FixCoverage) -> Vec<Part> {
+    let audit = page.report.audit;
+    let is_claimed = |edit: &Watched| {
+        let mut pieces = fix.pieces.iter();
+        pieces.any(|it| it.function == edit.watch.function && !it.claims.is_empty())
+    };
+    let mut edits = Vec::from_iter(&audit.watched);
+    edits.retain(|edit| !is_claimed(edit) || edit.state != WatchState::InPlace);
+    edits.sort_by_key(|edit| (edit.state == WatchState::InPlace, !edit.watch.fails));
+
+    let mut rows = Vec::from_iter(edits.iter().map(|edit| row(links, edit)));
+    for other in &fix.outline.unguarded {
+        if audit
+            .watched
+            .iter()
+            .all(|it| it.watch.function != other.within)
+        {
+            let (place, change) = (code_cell(&other.within), cell(&other.why));
+            rows.push(format!("| {place} | {change} (not watched) |\n"));
+        }
+    }
+    if rows.is_empty() {
+        return Vec::new();
+    }
+
+    let mut parts = if audit.claims.is_empty() {
+        table("The fix changes this:\n", "change", &rows, N_ROWS_MAX)
+    } else {
+        let places = counted(rows.len(), "place");
+        let intro = format!(
+            "## Other changes\n\nThe fix also changes {places}, for which no bug was established.\n"
+        );
+        let n_shown = if rows.len() > N_ROWS_MAX {
+            0
+        } else {
+            N_ROWS_MAX
+        };
+        table(&intro, "change", &rows, n_shown)
+    };
+    if !edits.is_empty() {
+        parts.push(Part::new(PartKind::Frame, &promise(&edits)));
+    }
+    if let Some(first) = edits.first().filter(|_| audit.claims.is_empty()) {
+        let revision = revision(page).unwrap_or("REV".to_owned());
+        let advice = format!(
+            "To verify the fix, commit a test that reaches {} and fails without it, and audit both \
+             commits. If the fix has such a test, run {}.",
+            code(short_path(&first.watch.function)),
+            code(&format!(
+                "cargo interlock audit --from-fix {revision} --test NAME"
+            ))
+        );
+        parts.push(Part::new(PartKind::Frame, &advice));
+    }
+    parts
+}
+
+/// Says what watching does, and how many of the functions have changed since.
+fn promise(edits: &[&Watched]) -> String {
+    let mut text = match edits.iter().filter(|edit| edit.watch.fails).count() {
+        0 => "This audit fails if the whole fix is undone.",
+        n_failing if n_failing == edits.len() => "This audit fails if the old code comes back.",
+        _ => "This audit fails if the old code of a function in bold comes back.",
+    }
+    .to_owned();
+    text += " After any other edit, the review of that change points here.";
+    let changed = edits.iter().filter(|it| it.state != WatchState::InPlace);
+    if let n_changed @ 1.. = changed.count() {
+        text += &format!(
+            " Since the fix, **{} changed again**.",
+            counted(n_changed, "function")
+        );
+    }
+    text
+}
+
+fn row(links: &Links, edit: &Watched) -> String {
+    let watch = &edit.watch;
+    let mut place = code_cell(short_path(&watch.function));
+    if watch.fails {
+        place = format!("**{place}**");
+    }
+    if let Some(at) = &edit.place {
+        place += &format!(", {}", links.cell(&at.file, at.range.start.line));
+    }
+    let since = match edit.state {
+        WatchState::InPlace => "",
+        WatchState::OldCode => ". **The old code is back**",
+        WatchState::Edited => ". **Edited again since**",
+        WatchState::Gone => ". **Removed or renamed since**",
+    };
+    format!(
+        "| {place} | {}{since} |\n",
+        cell(&format!("it {}", watch.change))
+    )
+}
+
+/// Renders the first rows after `intro`, and the others in a fold.
+fn table(intro: &str, column: &str, rows: &[String], n_shown: usize) -> Vec<Part> {
+    if rows.is_empty() {
+        return Vec::new();
+    }
+    let with_head = |rows: &[String]| match rows {
+        [] => String::new(),
+        _ => format!("| where | {column} |\n| --- | --- |\n{}", rows.concat()),
+    };
+    let (shown, rest) = rows.split_at(n_shown.min(rows.len()));
+    let mut text = format!("{intro}\n{}", with_head(shown));
+    if !shown.is_empty() && !rest.is_empty() {
+        text += &format!("\nAnd {} more.\n", rest.len());
+    }
+    let mut parts = vec![Part::new(PartKind::Claim, &text)];
+    if !rest.is_empty() {
+        parts.push(Fold::Rows.around(&with_head(rest)));
+    }
+    parts
+}
