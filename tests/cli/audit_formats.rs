@@ -135,9 +135,8 @@ fn html_is_one_file_in_which_text_stays_text() {
 fn the_first_page_says_what_is_not_known() {
     let page = document(&mixed("audit-summary"), "github-summary");
     for sentence in [
-        "**Tests**: 1 ran; 1 passed.",
-        "2 of 2 were caught",
-        "Nothing is shown either way for claim 3.",
+        "`unmonitored_is_impossible` passes. It fails with the bug put back.",
+        "Claim 3 is neither shown to hold nor refuted.",
         "accepted by us until 9999-01-01",
     ] {
         assert!(page.contains(sentence), "{sentence} in {page}");
@@ -193,10 +192,9 @@ fn a_short_report_shows_the_fixed_line_and_the_scope_of_the_guard() {
         .collect();
     assert!(shown.split_whitespace().count() <= 400, "{shown}");
     for line in [
-        "-72┃ let _n_items = self.shelf.read().unwrap().len();",
-        "+72┃ let _n_items = shelf.len();",
-        "  5┃ let mut shelf = self.shelf.write().unwrap();",
-        "more changed lines",
+        "-72┃     let _n_items = self.shelf.read().unwrap().len();",
+        "+72┃     let _n_items = shelf.len();",
+        "  5┃     let mut shelf = self.shelf.write().unwrap();",
     ] {
         assert!(shown.contains(line), "{line} in {shown}");
     }
@@ -214,8 +212,11 @@ fn out_replaces_only_its_own_unedited_reports() {
     assert_eq!(scratch.0.join("notes").read_dir().unwrap().count(), 1);
     assert_eq!(scratch.read("notes/report.md"), "# My findings\n");
 
-    // Earlier releases wrote what the command prints.
-    scratch.write("notes/report.md", scratch.run(&["audit"]).out);
+    // Earlier releases wrote no last line of their own.
+    scratch.write(
+        "notes/report.md",
+        "# Audit\n### How to reproduce\n\nWith cargo-interlock 0.2.0",
+    );
     audit().assert_exit(0, "wrote");
     let report = scratch.read("notes/report.md");
     scratch.write("notes/report.md", report.replace('\n', "\r\n"));

@@ -195,7 +195,7 @@ fn a_fix_that_cannot_be_proven_is_guarded() {
 }
 
 #[test]
-fn only_the_call_whose_guard_has_changed_is_claimed() {
+fn changed_calls_are_watched_and_not_claimed() {
     let after = STREAM
         .replace(
             "self.remove(); self.s",
@@ -205,11 +205,12 @@ fn only_the_call_whose_guard_has_changed_is_claimed() {
         .replace("start(); self.flush", "start(); drop(state); self.flush");
     let (scratch, ..) = history("new-calls", STREAM, &after);
     let run = from_head(&scratch);
-    assert_eq!(ids(&run), ["save-flush"]);
-    run.assert_exit(0, "{ within = \"Stream::remap\"")
-        .assert_exit(0, "{ within = \"Stream::close\"");
+    assert_eq!(ids(&run), [""; 0]);
+    run.assert_exit(0, "no longer calls `Stream::flush` while it holds `state`");
     scratch.write("audit.toml", &run.out);
-    scratch.run(&["audit"]).assert_exit(0, "VERIFIED");
+    scratch
+        .run(&["audit"])
+        .assert_exit(0, "watching 3 changed functions");
 }
 
 #[test]

@@ -8,17 +8,19 @@ fn a_record_holds_until_what_it_rests_on_changes() {
     let scratch = subject("stale", &[ORDER, TEST, EDIT, SWITCH]);
     let recorded = || scratch.run(&["audit", "--recorded"]);
     recorded().assert_exit(2, "--record first");
-    scratch.run(&["audit", "--record"]).assert_exit(0, "HIGH");
+    scratch
+        .run(&["audit", "--record"])
+        .assert_exit(0, "VERIFIED ");
     validate(closed("audit-1.json"), &scratch.read("verdicts.json")).unwrap();
     recorded()
-        .assert_exit(0, "HIGH")
+        .assert_exit(0, "VERIFIED ")
         .assert_exit(0, "Only the static checks ran today");
 
     scratch.package(&format!(
         "// A comment.\r\n{}",
         SOURCE.replace("    ", "\t")
     ));
-    recorded().assert_exit(0, "HIGH");
+    recorded().assert_exit(0, "VERIFIED ");
 
     scratch.package(&SOURCE.replace("self.retire();", "self.retire(); self.n_starts = 0;"));
     recorded()
@@ -66,7 +68,9 @@ fn deciding_again_rewrites_only_a_record_that_differs() {
     }
     scratch.write("tests/remap.rs", format!("{TESTS} #[test] fn more() {{}}"));
     record();
-    scratch.run(&["audit", "--recorded"]).assert_exit(0, "HIGH");
+    scratch
+        .run(&["audit", "--recorded"])
+        .assert_exit(0, "VERIFIED ");
 }
 
 #[test]
@@ -146,11 +150,11 @@ fn a_diff_compares_commits_and_records() {
 
     scratch
         .run(&["audit", "--message-format", "json=old.json"])
-        .assert_exit(0, "HIGH");
+        .assert_exit(0, "VERIFIED ");
     scratch
         .claim(&[ORDER, EDIT])
         .run(&["audit", "--record"])
-        .assert_exit(0, "MEDIUM");
+        .assert_exit(0, "VERIFIED ");
     diff(&["old.json", "old.json"]).assert_exit(0, "| same |");
     let weaker = diff(&["old.json", "verdicts.json", "--message-format", "json"]);
     validate(
@@ -178,7 +182,7 @@ fn without_a_manifest_every_audit_runs_and_the_table_is_kept() {
         );
 
     let run = scratch.run(&["audit", "--record"]);
-    run.assert_exit(0, "| `one` |  | 1 VERIFIED | 1 MEDIUM | 1 of 1 |")
+    run.assert_exit(0, "| `one` |  | 1 VERIFIED | 1 of 1 |")
         .assert_exit(0, "skipped the audit remote");
     let recalled = scratch.run(&["audit", "--recorded"]);
     recalled.assert_exit(0, "| 1 of 1 | recorded on ");

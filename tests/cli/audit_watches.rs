@@ -201,7 +201,12 @@ fn the_review_names_an_edit_of_an_audited_fix_but_not_the_fix() {
     let scratch = history("review", &kiln(&[RAISE]), &kiln(&[RAISE, WAKE]));
     one_command(&scratch, "HEAD", &["--out", "audits/wake"]).assert_exit(0, "wrote");
     let review = |since| scratch.run(&["check", "--format=review", "--since", since]);
-    review("HEAD^").assert_exit(0, "**CHANGED**: found nothing to check");
+    assert!(
+        !review("HEAD^")
+            .assert_exit(0, "")
+            .out
+            .contains("audits/wake")
+    );
     scratch.package(&kiln(&[RAISE, "if n > 9 { return; }", WAKE]));
     review("HEAD").assert_exit(
         0,

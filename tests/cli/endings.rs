@@ -74,7 +74,7 @@ fn the_advice_of_an_audit_can_be_followed() {
     scratch.package(TWICE);
     let refuted = run(&scratch, "audit");
     refuted.assert_exit(3, "audit result: FAILED");
-    run(&scratch, next(&refuted)).assert_exit(3, "**In the audited code**");
+    run(&scratch, next(&refuted)).assert_exit(3, "2. `src/lib.rs:1`: acquired again here");
 }
 
 #[test]

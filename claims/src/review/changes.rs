@@ -140,17 +140,19 @@ fn of_event<'t>(
     let event = outline.trace.events().find(|event| {
         event.node().span().range == change.at.place().range && event.name() == &change.event
     })?;
-    // Branches that were merged share one step.
+    // Branches that were merged share one step, and a callee may have taken it over.
     let is_kept = || {
-        function
-            .after
-            .and_then(|new| after.get(new))
-            .is_some_and(|new| {
-                event
-                    .effects()
-                    .first()
-                    .is_some_and(|step| !new.trace.named(step.name()).is_empty())
-            })
+        let Some(new) = function.after.and_then(|new| after.get(new)) else {
+            return false;
+        };
+        let is_as_frequent = |step: &Event<'_, 't>| {
+            new.trace.named(step.name()).len() >= outline.trace.named(step.name()).len()
+        };
+        new.trace
+            .named(event.name())
+            .iter()
+            .any(|it| it.depth() == 0)
+            || event.effects().first().is_some_and(is_as_frequent)
     };
     let siblings = siblings_of(after, newest, &outline, event, &change.kind);
     let risk = among_siblings(&change.kind, siblings.as_ref()).or_else(|| {

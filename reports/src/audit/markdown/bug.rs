@@ -35,7 +35,7 @@ impl<'a> Section<'a> {
         let heading = format!("## {}. {}\n", self.position, one_line(&self.name()));
         let parts = match self.result.verdict {
             // The account of the fix does not apply to code that has the bug.
-            Verdict::Refuted => vec![self.status(), self.refutation(), self.effect()],
+            Verdict::Refuted => vec![self.status(), self.effect()],
             _ => vec![
                 self.status(),
                 self.effect(),
@@ -118,7 +118,11 @@ impl<'a> Section<'a> {
         let mut controls = result.controls.iter();
         let is_unnoticed = controls.any(|it| matches!(it.verdict, ControlVerdict::DidNotFail(_)));
         let why = match result.verdict {
-            Verdict::Refuted => "the audited code has this now:".to_owned(),
+            Verdict::Refuted => self
+                .refutation()
+                .unwrap_or("a check fails.".to_owned())
+                .trim_end()
+                .to_owned(),
             // The full reason describes a planted bug, which a hurried reader takes for a real one.
             _ if passes && is_unnoticed => {
                 "its checks pass, but it is not shown that they would notice the bug.".to_owned()
@@ -141,18 +145,18 @@ impl<'a> Section<'a> {
             .flat_map(|it| &it.evidence);
         if self.result.claim.methods == [Method::Watches] {
             let rows = String::from_iter(found.map(|it| format!("- {}\n", self.located(it))));
-            return Some(
-                rows + "\nIf that is intended, remove its `[[watch]]` from the manifest.\n",
-            );
+            return Some(format!(
+                "an edit of the fix is undone.\n\n{rows}\nIf that is intended, remove its `[[watch]]` from the manifest."
+            ));
         }
         let Some(found) = found.next() else {
             let run = self.failed_run()?;
             let story = run.story.as_ref().map(story_markdown).unwrap_or_default();
-            return Some(format!("{}\n{story}", capitalised(&witness::failure(run))));
+            return Some(format!("{}\n{story}", witness::failure(run)));
         };
         Some(format!(
             "{}\n\n{}\n{}",
-            capitalised(&paragraph(&with_short_paths(&found.message))),
+            paragraph(&with_short_paths(&found.message)),
             steps::list(self.links, &steps::of_evidence(found), N_STEPS_MAX),
             listing::captioned("Now", &self.listing.after, '+')
         ))
@@ -188,10 +192,7 @@ impl<'a> Section<'a> {
     }
 
     fn cause(self) -> Option<String> {
-        let claim = &self.result.claim;
-        // An edit is no cause, although older drafts describe one as that.
-        let is_edit = self.page.fix.is_some() && claim.methods.first().is_some_and(Method::is_pin);
-        if !is_edit && let Some(text) = self.stated_cause() {
+        if let Some(text) = self.stated_cause() {
             return Some(
                 text + &self
                     .old_code()
@@ -214,6 +215,17 @@ impl<'a> Section<'a> {
 
     /// Renders the manifest's cause. If it has no steps, those of a control are added.
     fn stated_cause(self) -> Option<String> {
+        // An edit is no cause, although older drafts describe one as that.
+        if self.page.fix.is_some()
+            && self
+                .result
+                .claim
+                .methods
+                .first()
+                .is_some_and(Method::is_pin)
+        {
+            return None;
+        }
         let written = self.result.claim.root_cause.as_deref().unwrap_or_default();
         let (mut prose, mut found) = steps::split(written);
         let mut links = self
@@ -262,25 +274,16 @@ impl<'a> Section<'a> {
     }
 
     fn fix(self) -> Option<String> {
-        let told = self
-            .result
-            .claim
-            .fix
-            .as_deref()
-            .map(paragraph)
-            .or_else(|| self.edit());
-        let mut text = format!("**Fix.** {}", told.as_deref().unwrap_or_default());
-        text = text.trim_end().to_owned() + "\n";
-        let Some(line) = self.main_line() else {
-            return told.map(|_| text);
-        };
-        if self.result.claim.root_cause.is_none() && self.stated_cause().is_none()
-            || self.is_pinned()
-        {
-            text.extend(self.old_code().map(|it| format!("\n{it}")));
+        let told = self.result.claim.fix.as_deref().map(paragraph);
+        let mut blocks = Vec::from_iter(told.or_else(|| self.edit()).map(|text| text + "\n"));
+        if let Some(line) = self.main_line() {
+            if self.stated_cause().is_none() {
+                blocks.extend(self.old_code());
+            }
+            let caption = format!("Now, at {}", self.links.line(&line.file, line.number));
+            blocks.push(listing::captioned(&caption, &self.listing.after, '+'));
         }
-        let caption = format!("Now, at {}", self.links.line(&line.file, line.number));
-        Some(text + "\n" + &listing::captioned(&caption, &self.listing.after, '+'))
+        (!blocks.is_empty()).then(|| format!("**Fix.** {}", blocks.join("\n")))
     }
 
     /// Says what the fix has done to the listed function.

@@ -48,21 +48,26 @@ fn written_callee(text: &str) -> Option<&str> {
 }
 
 pub(super) fn of_evidence(found: &Evidence) -> Vec<Step<'_>> {
-    if found.steps.is_empty() {
-        return vec![Step {
-            file: &found.primary.file,
-            line: found.primary.range.start.line,
-            text: "here",
-            callee: None,
-        }];
-    }
     let steps = found.steps.iter().map(|step| Step {
         file: &step.place.file,
         line: step.place.range.start.line,
         text: &step.message,
         callee: step.callee.as_deref(),
     });
-    steps.collect()
+    let mut steps = Vec::from_iter(steps);
+    let (file, line) = (found.primary.file.as_str(), found.primary.range.start.line);
+    if !steps
+        .iter()
+        .any(|step| (step.file, step.line) == (file, line))
+    {
+        steps.push(Step {
+            file,
+            line,
+            text: "it goes wrong here",
+            callee: None,
+        });
+    }
+    steps
 }
 
 /// Formats steps as a numbered list. Of too many, the last one and the first ones are kept.

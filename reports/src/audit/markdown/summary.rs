@@ -1,6 +1,6 @@
 //! The frame of a report: its title, its summary with a table of the bugs, and its conclusion.
 
-use interlock_claims::internal::{Audit, Verdict, VerdictKind};
+use interlock_claims::internal::{Audit, Build, ClaimResult, Verdict, VerdictKind};
 use interlock_claims::{ControlMode, Method};
 
 use super::bug::Section;
@@ -50,6 +50,11 @@ pub(super) fn summary(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String 
 
     let mut sentences = vec![finding(page, sections)];
     sentences.extend(basis(audit));
+    let is_by_author = |it: &ClaimResult| it.account.bug.is_none() && it.claim.root_cause.is_some();
+    if page.fix.is_none() && audit.claims.iter().any(is_by_author) {
+        sentences
+            .push("Effects, causes and fixes are in the words of the audit's author.".to_owned());
+    }
     if let Some(n_warnings @ 1..) = page.fix.map(|fix| fix.outline.new_warnings.len()) {
         let warnings = counted(n_warnings, "new warning");
         sentences.push(format!(
@@ -85,11 +90,25 @@ pub(super) fn conclusion(page: &AuditPage<'_>, sections: &[Section<'_>]) -> Stri
              makes it a watched edit."
         ));
     }
+    sentences.extend(unread(page.report.audit));
     sentences.push(
         "Other bugs are not ruled out, and unsafe code and other crates were not followed."
             .to_owned(),
     );
     format!("## Conclusion\n\n{}\n", sentences.join(" "))
+}
+
+/// Says which code the checks have left out, unless that is none of the default build.
+fn unread(audit: &Audit) -> Option<String> {
+    let builds = &audit.reading.builds;
+    if builds.iter().any(|build| *build != Build::default()) {
+        let described = Vec::from_iter(builds.iter().map(ToString::to_string)).join("; and with ");
+        return Some(one_line(&format!(
+            "The source was read only with {described}."
+        )));
+    }
+    let has_unread = audit.claims.iter().any(|result| !result.unread.is_empty());
+    has_unread.then(|| "Code behind a disabled `cfg` was not read.".to_owned())
 }
 
 /// Returns the result in a few words, as unescaped text.
@@ -135,10 +154,7 @@ fn finding(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
             let n_claims = with_verdict(sections, |verdict| verdict == *kind).len();
             (n_claims > 0).then(|| format!("{n_claims} {kind}"))
         });
-        return format!(
-            "The audit does not pass as it stands: {}.",
-            listed_in_words(counts.collect())
-        );
+        return format!("The result is {}.", listed_in_words(counts.collect()));
     }
     match (is_of_bugs(page, sections), sections.len()) {
         (true, 1) => "The bug was found in the old code, and is not found in the new. This audit fails if a check finds it again.".to_owned(),
@@ -146,7 +162,7 @@ fn finding(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
             "{} bugs were found in the old code, and are not found in the new. This audit fails if a check finds one again.",
             capitalised(&spelt(n_bugs))
         ),
-        (false, _) => "No check fails. Effects, causes and fixes are in the words of the audit's author; the evidence is the tool's.".to_owned(),
+        (false, _) => "No check fails.".to_owned(),
     }
 }
 
