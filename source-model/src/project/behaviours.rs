@@ -231,6 +231,68 @@ behaviours! {
     FailsUnless,
     /// Drops its other futures or elements at the first error.
     StopsAtError,
+    /// Without arguments, waits for the end of a thread or task.
+    WaitsForEnd,
+    /// As a method without arguments, cancels a task or lets go of it.
+    GivesUpTask,
+    /// Wakes a waiting thread or task.
+    Wakes,
+    /// As a method, closes a channel or connection.
+    Disconnects,
+    /// Sends its argument.
+    SendsMessage,
+    /// Receives a message.
+    ReceivesMessage,
+    /// Waits for a signal, a permit or some time.
+    Waits,
+    /// Runs its argument in a new thread or task.
+    StartsTask,
+    /// Without arguments, empties the buffer of a writer.
+    Flushes,
+    /// Writes a file through to its disk.
+    SyncsFile,
+    /// Polls a future, stream or socket.
+    Polls,
+    /// Without arguments, returns the waker of a task.
+    LendsWaker,
+    /// As a method without arguments, acquires a lock.
+    TakesLock,
+    /// Returns a weak pointer or a shared guard.
+    Downgrades,
+    /// Without arguments, returns a strong pointer or an exclusive guard.
+    Upgrades,
+    /// Reads a reference count.
+    CountsOwners,
+    /// Blocks its thread until its last argument, a future, is done.
+    BlocksOnFuture,
+    /// Returns a future that sees each signal from now on, even before its first poll.
+    Listens,
+    /// As a macro, returns `Pending` if its argument is not ready.
+    ReturnsPending,
+    /// Returns an `Option` or `Result` of a reference to the content's target.
+    ViewsContent,
+    /// Returns a copy of its receiver or of the content, with the same type.
+    Clones,
+    /// As a function, takes the value of its first argument away.
+    MovesOut,
+    /// Leaves its place or entry without a value.
+    Empties,
+    /// Removes values from its receiver.
+    Shrinks,
+    /// Does not read the state of the primitive that it is called on.
+    LeavesState,
+    /// Takes the messages of a receiver as a stream or iterator.
+    YieldsItems,
+    /// As a function, returns its first argument or a pointer to the same object.
+    PassesOperand,
+    /// With an argument, leaves out some content of its receiver.
+    SkipsElements,
+    /// Calls its closure for each element.
+    VisitsEach,
+    /// Runs a standard trait's method, whose meaning is the same for any type.
+    RunsTraitMethod,
+    /// Polls its last argument for a limited time.
+    LimitsTime,
 }
 
 /// The names of the functions with each behaviour, in the order of `ROWS`.
@@ -259,7 +321,9 @@ impl Behaviour {
             .iter()
             .any(|listed| match listed.strip_suffix('*') {
                 Some(start) => name.starts_with(start),
-                None => *listed == name,
+                None => listed
+                    .strip_prefix('*')
+                    .map_or(*listed == name, |end| name.ends_with(end)),
             })
     }
 }
