@@ -121,7 +121,8 @@ pub mod internal {
     pub use crate::syntax::call_at::{WrittenCall, WrittenCalls};
     pub use crate::syntax::ir::INITIALISER;
     pub use crate::verify::orders::{
-        Breach, OrderDoubt, OrderPaths, OrderStep, order_breaches, order_paths,
+        Breach, Mark, Marking, Marks, OrderDoubt, OrderEvent, OrderPaths, OrderStep, Sequence,
+        functions_naming, marked_order_paths, order_breaches, order_paths, sequence,
     };
     pub use crate::verify::prover::{Blind, Cause, Explanation, explain};
 }

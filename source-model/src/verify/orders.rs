@@ -5,6 +5,7 @@
 //! that can reach an order's events. `eval`, `invoke` and `deferred` run that code on the states of
 //! the order's automaton (`state`), and summarise each callee once for each state and arguments.
 //! `hidden` finds the code that runs without being named, and `tasks` the code that runs later.
+//! An event is a callee's path, or a set of nodes that the caller has chosen (`marks`).
 
 mod annotate;
 mod breaches;
@@ -15,6 +16,8 @@ mod eval;
 mod events;
 mod hidden;
 mod invoke;
+mod loops;
+mod marks;
 mod paths;
 mod proposals;
 pub(crate) mod released;
@@ -26,6 +29,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use crate::analysis::workspace::{Function, Workspace};
+use crate::base::locks::BodyId;
 use crate::base::span::Span;
 use crate::project::declared_orders::DeclaredOrder;
 use crate::syntax::ir::Name;
@@ -34,7 +38,8 @@ use crate::verify::prover::Subject;
 pub use breaches::order_breaches;
 pub(crate) use code::Program;
 use events::{AFTER, BEFORE};
-use paths::Machine;
+pub use marks::{Mark, Marking, Marks, OrderEvent};
+use paths::{Machine, Query};
 pub use proposals::Habit;
 
 pub(crate) const MAY_FULFIL: &str =
@@ -92,6 +97,17 @@ pub struct OrderDoubt {
     pub is_assumable: bool,
 }
 
+/// The answer to whether some path has one event after another.
+#[derive(Clone, Debug)]
+pub enum Sequence {
+    /// Some path has the events in this order.
+    Occurs,
+    /// No path has them in this order.
+    Never,
+    /// The answer depends on code that is not followed.
+    Unknown(OrderDoubt),
+}
+
 impl fmt::Display for DeclaredOrder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(within) = &self.within {
@@ -134,7 +150,78 @@ pub fn order_paths(
     function: &Function,
     is_assumed: &dyn Fn(&Subject) -> bool,
 ) -> OrderPaths {
-    let mut machine = Machine::new(workspace.program(), order, is_assumed);
+    follow(
+        Machine::new(workspace.program(), order, is_assumed),
+        function,
+    )
+}
+
+/// Like [`order_paths`], for events that are given as marks.
+#[must_use]
+pub fn marked_order_paths(
+    workspace: &Workspace,
+    order: &DeclaredOrder,
+    marks: &Marks,
+    function: &Function,
+    is_assumed: &dyn Fn(&Subject) -> bool,
+) -> OrderPaths {
+    let machine = Machine::asking(
+        workspace.program(),
+        Query::Order,
+        order,
+        Some(marks),
+        is_assumed,
+    );
+    follow(machine, function)
+}
+
+/// Decides whether a path through `function` starts the `Before` event of `marks` when an `After`
+/// event is complete. Events in different rounds of a loop are in no sequence.
+#[must_use]
+pub fn sequence(workspace: &Workspace, marks: &Marks, function: BodyId) -> Sequence {
+    // Such a path breaks an order whose required event never happens.
+    let order = DeclaredOrder {
+        after: Some(String::new()),
+        require: vec![String::new()],
+        before: Some(String::new()),
+        ..DeclaredOrder::default()
+    };
+    let mut machine = Machine::asking(
+        workspace.program(),
+        Query::Sequence,
+        &order,
+        Some(marks),
+        &|_| false,
+    );
+    let mut answer = Sequence::Never;
+    for found in machine.root(function.function) {
+        match found.breach.doubt {
+            None => return Sequence::Occurs,
+            Some(doubt) => answer = Sequence::Unknown(doubt),
+        }
+    }
+    answer
+}
+
+/// Returns the functions whose code has a field, path or other node with this name.
+#[must_use]
+pub fn functions_naming(workspace: &Workspace, name: &str) -> Vec<BodyId> {
+    let name = Name::new(name);
+    let functions = workspace.program().functions.iter();
+    functions
+        .filter(|(_, routine)| {
+            routine
+                .body()
+                .root()
+                .descendants()
+                .any(|node| node.ident() == name)
+        })
+        .map(|(id, _)| BodyId::of(*id))
+        .collect()
+}
+
+fn follow(mut machine: Machine<'_>, function: &Function) -> OrderPaths {
+    let order = machine.order;
     let root = function.bodies.first();
     let mut found = root.map_or_else(Vec::new, |root| machine.root(root.function));
     found.sort_by(|a, b| a.breach.at.cmp(&b.breach.at));

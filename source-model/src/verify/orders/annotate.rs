@@ -43,6 +43,7 @@ pub(super) struct Annotator<'a> {
     pub(super) named: &'a BTreeMap<Name, Vec<u32>>,
     /// The workspace's implementations of library traits.
     pub(super) impls: &'a [&'a ImplData],
+    pub(super) function: u32,
     pub(super) module: ModuleId,
     pub(super) self_type: Option<TypeId>,
     pub(super) routine: Routine,
@@ -75,6 +76,7 @@ pub(super) fn routine(
         index,
         named,
         impls,
+        function: id,
         module: data.module,
         self_type: index.fn_scope(data, None).self_ty.and_then(|ty| ty.head()),
         routine: Routine {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::events::{AFTER, BEFORE, Events, required, segments};
-use super::paths::{Found, Machine};
+use super::paths::{Found, Machine, Query};
 use super::{Breach, DeclaredOrder};
 use crate::analysis::workspace::Workspace;
 use crate::base::symbols::SymbolPattern;
@@ -35,7 +35,7 @@ impl Workspace {
                 require,
                 ..DeclaredOrder::default()
             };
-            let events = Events::of(program, &alone);
+            let events = Events::of(program, Query::Order, &alone, None);
             let last = segments(name).last().and_then(|last| Name::find(last));
             program.functions.values().any(|routine| {
                 events.named(&routine.paths) != 0

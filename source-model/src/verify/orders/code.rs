@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use rayon::prelude::*;
 
+use crate::analysis::typed::NodeId;
 use crate::analysis::workspace::Workspace;
 use crate::base::pool::in_pool;
 use crate::base::span::Span;
@@ -76,6 +77,8 @@ pub(super) struct Site {
     pub(super) span: Span,
     pub(super) name: Name,
     pub(super) kind: Kind,
+    /// The node of a call in the function's own code.
+    pub(super) node: Option<NodeId>,
     /// The paths that certainly name the callee. The first is the canonical one.
     pub(super) paths: Vec<Name>,
     /// The workspace functions of which one runs.
@@ -252,6 +255,13 @@ pub(super) enum Meaning {
     },
     /// A macro that may not evaluate its arguments, with `true` if it may also return.
     Macro(usize, bool),
+}
+
+impl Routine {
+    /// Returns the function's own code.
+    pub(super) fn body(&self) -> &TypedBody {
+        &self.units[0].body
+    }
 }
 
 impl Pattern {

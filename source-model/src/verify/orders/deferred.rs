@@ -3,8 +3,10 @@
 use std::rc::Rc;
 
 use super::code::{Kind, Yields};
-use super::paths::{Machine, split};
-use super::state::{Lazy, SiteId, State, Value, absorb, mask_of, yielding};
+use super::events::BEFORE;
+use super::paths::{Machine, Query, split};
+use super::state::{Lazy, SiteId, State, Value, mask_of, yielding};
+use crate::project::behaviours::Behaviour;
 
 impl Machine<'_> {
     /// Applies what a function outside the workspace does with its operands.
@@ -49,6 +51,19 @@ impl Machine<'_> {
             Kind::CallsOnce => return self.call_once(id, last, state),
             Kind::Spawns => return self.spawn(id, values, state),
             Kind::Visits => self.visit(id, values, state),
+            Kind::Foreign
+                if self.program.is_future(site)
+                    && site.words.is_empty()
+                    && Behaviour::JoinsArguments.has_name(&site.name) =>
+            {
+                return self.join(
+                    id,
+                    values,
+                    Behaviour::StopsAtError.has_name(&site.name),
+                    state,
+                );
+            }
+            _ if self.query == Query::Sequence => self.escape(id, values, state),
             _ => {
                 let kept = Value::lazy(id, Lazy::Lost(id), mask);
                 return yielding(self.escape(id, values, state), &kept);
@@ -96,26 +111,22 @@ impl Machine<'_> {
         })
     }
 
-    /// Runs closures any number of times, in any order.
-    fn visit(&mut self, id: SiteId, values: &[Value], state: State) -> Vec<State> {
-        let (mut known, mut open) = (Vec::new(), vec![state]);
-        while let Some(state) = open.pop() {
-            let Some(state) = absorb(&mut known, state.yielding(Value::Unknown)).cloned() else {
-                continue;
-            };
-            for value in values.iter().filter(|value| value.mask() != 0) {
-                let states = self.apply(id, value, &[], state.clone());
-                open.extend(self.escape_results(id, states));
-            }
-        }
-        known
-    }
-
     /// Applies closures and futures that are handed to code that is not followed.
     pub(super) fn escape(&mut self, id: SiteId, values: &[Value], state: State) -> Vec<State> {
         let mask = mask_of(values);
         let why = "a closure or future that can reach an event is handed on here";
-        self.guess(id, mask, why, state)
+        if self.query == Query::Order || mask == 0 {
+            return self.guess(id, mask, why, state);
+        }
+
+        // Like a task, the code keeps the sequence of its own events, and runs after those so far.
+        // Only its place among the later events is unknown.
+        let (earlier, doubt) = (state.open, self.unassumable(id, why));
+        let mut states = self.spawn(id, values, state);
+        for state in states.iter_mut().filter(|state| state.open != earlier) {
+            state.doubt(&doubt);
+        }
+        yielding(states, &Value::Unknown)
     }
 
     /// Calls a value.
@@ -130,8 +141,8 @@ impl Machine<'_> {
             return yielding(self.escape(id, arguments, state), &Value::Unknown);
         };
         match &**lazy {
-            Lazy::Part(function, part, captures) if !self.is_future(value) => {
-                self.enter(id, (*function, *part, captures.clone()), arguments, state)
+            Lazy::Part(instance, part, captures) if !self.is_future(value) => {
+                self.enter(id, (*instance, *part, captures.clone()), arguments, state)
             }
             Lazy::Item(site) => self.call(*site, arguments, state),
             Lazy::Chain(closures) => self.visit(id, closures, state),
@@ -154,8 +165,8 @@ impl Machine<'_> {
             return false;
         };
         match &**lazy {
-            Lazy::Part(function, part, _) => {
-                self.program.functions[function].parts[*part].is_future
+            Lazy::Part(instance, part, _) => {
+                self.program.functions[&instance.function].parts[*part].is_future
             }
             Lazy::Item(_) | Lazy::Chain(_) => false,
             _ => true,
@@ -169,8 +180,8 @@ impl Machine<'_> {
             return vec![state.yielding(Value::Unknown)];
         };
         match &**lazy {
-            Lazy::Part(function, part, captures) if self.is_future(value) => {
-                self.enter(id, (*function, *part, captures.clone()), &[], state)
+            Lazy::Part(instance, part, captures) if self.is_future(value) => {
+                self.enter(id, (*instance, *part, captures.clone()), &[], state)
             }
             Lazy::Pending(site, values) => self.run(*site, values, true, state),
             Lazy::Returned(site, inner) => {
@@ -180,14 +191,19 @@ impl Machine<'_> {
                         | machine
                             .events
                             .named(&machine.program.functions[&target].paths);
-                    machine.around(*site, named, state, |machine, state| {
+                    machine.around(machine.location(*site), named, state, |machine, state| {
                         machine.poll(id, inner, state)
                     })
                 })
             }
+            Lazy::Marked(location, events, inner) => {
+                self.around(*location, *events, state, |machine, state| {
+                    machine.poll(id, inner, state)
+                })
+            }
             Lazy::Raced(inner) => {
                 let done = yielding(self.poll(id, inner, state.clone()), &Value::Tag(true));
-                let mut late = self.detach(id, inner, state);
+                let mut late = self.detach(id, &inner.cut_short(id, BEFORE), state);
                 for state in &mut late {
                     state.note(|| Rc::new(self.step_at(id, "the time limit cancels this future")));
                 }
@@ -232,11 +248,16 @@ impl Machine<'_> {
         let is_new = |exit: &State| exit.open.is_some_and(|open| Some(open.origin) != origin);
         let mut states: Vec<State> = exits.into_iter().filter(is_new).collect();
 
+        // Without a `before`, a task has until its own end for the obligation that it starts.
+        let has_time = self.site(id).kind == Kind::Spawns && self.order.before.is_none();
         let why = "this code has the rule's first event, and the required ones may not have \
              followed yet";
-        if let Some(doubt) = self.doubt(id, why).filter(|_| n_opened != self.n_opened) {
+        if let Some(doubt) = self
+            .doubt(id, why)
+            .filter(|_| n_opened != self.n_opened && !has_time)
+        {
             let mut midway = state.clone();
-            self.reopen(id, &mut midway);
+            self.reopen(self.location(id), &mut midway);
             midway.doubt(&doubt);
             states.push(midway);
         }

@@ -8,8 +8,10 @@ use super::code::{
     Annotation, Choice, Meaning, Pattern, Var, arm_head, call_operands, is_conditional_tail,
     precondition, written_binding,
 };
+use super::events::BEFORE;
+use super::marks::Mark;
 use super::paths::{Machine, bind, split, test};
-use super::state::{Lazy, SiteId, State, Value, absorb, merged, yielding};
+use super::state::{Lazy, SiteId, State, Value, merged, yielding};
 use crate::base::span::Span;
 use crate::body::typed::{Detail, ExprId, ExprRef, NodeKind};
 use crate::syntax::ir::{BinaryOp, Literal};
@@ -29,7 +31,7 @@ fn tagged((holds, fails): Sides) -> Vec<State> {
 }
 
 impl<'a> Machine<'a> {
-    fn annotation(&self, expr: ExprRef<'_>) -> &'a Annotation {
+    pub(super) fn annotation(&self, expr: ExprRef<'_>) -> &'a Annotation {
         let found = self.routine().units[self.frame.unit_idx]
             .annotations
             .get(&expr.id);
@@ -53,7 +55,7 @@ impl<'a> Machine<'a> {
     }
 
     /// Returns the variable that `expr` reads without changing it.
-    fn inspected(&self, expr: ExprRef<'_>) -> Option<Var> {
+    pub(super) fn inspected(&self, expr: ExprRef<'_>) -> Option<Var> {
         match self.annotation(expr).meaning {
             Meaning::Inspected => self.variable(expr),
             _ if expr.kind() == NodeKind::Deref => self.inspected(expr.child(0)?),
@@ -66,6 +68,7 @@ impl<'a> Machine<'a> {
         if states.is_empty() {
             return states;
         }
+        let states = self.excuse(self.marked(expr, Mark::NoObjectInside), states);
         self.depth += 1;
         let states = self.by_meaning(expr, states);
         self.depth -= 1;
@@ -74,17 +77,18 @@ impl<'a> Machine<'a> {
 
     /// Applies what the code around `expr` does with its value.
     fn used(&mut self, expr: ExprRef<'a>, mut states: Vec<State>) -> Vec<State> {
-        let (annotation, function) = (self.annotation(expr), self.frame.function);
-        if let Some(id) = annotation.or_stored.map(|site| (function, site)) {
+        let (annotation, instance) = (self.annotation(expr), self.frame.instance);
+        if let Some(id) = annotation.or_stored.map(|site| (instance, site)) {
             let stored = Value::lazy(id, Lazy::Lost(id), self.events.guessed(self.site(id)));
             let unknown = states
                 .iter_mut()
                 .filter(|state| state.value == Value::Unknown || state.value.is_constant());
             unknown.for_each(|state| state.value = stored.clone());
         }
+        states = self.pass_marks(expr, states);
         if let Some(site) = annotation.escape {
             states = yielding(
-                self.escape_results((function, site), states),
+                self.escape_results((instance, site), states),
                 &Value::Unknown,
             );
         }
@@ -99,7 +103,7 @@ impl<'a> Machine<'a> {
     }
 
     fn by_meaning(&mut self, expr: ExprRef<'a>, states: Vec<State>) -> Vec<State> {
-        let function = self.frame.function;
+        let instance = self.frame.instance;
         match self.annotation(expr).meaning {
             Meaning::Plain | Meaning::Inspected | Meaning::Pattern(_) => self.by_kind(expr, states),
             Meaning::Identity => self.sequence(expr.children(), states),
@@ -123,7 +127,7 @@ impl<'a> Machine<'a> {
                 })
             }
             Meaning::Cfg(site, holds, ref other) => {
-                self.cfg((function, site), holds, other, states)
+                self.cfg((instance, site), holds, other, states)
             }
             Meaning::Initialiser(unit_idx, ref run) => {
                 let (body, outer) = (
@@ -136,7 +140,7 @@ impl<'a> Machine<'a> {
             }
             Meaning::Part(part) => self.closure(part, states),
             Meaning::Item(site) => {
-                let id = (function, site);
+                let id = (instance, site);
                 yielding(
                     states,
                     &Value::lazy(id, Lazy::Item(id), self.events.of_site(self.site(id))),
@@ -144,13 +148,13 @@ impl<'a> Machine<'a> {
             }
             Meaning::Call(site) => {
                 self.operate(call_operands(expr), states, |machine, values, state| {
-                    machine.call((function, site), values, state)
+                    machine.marked_call((instance, site), expr, values, state)
                 })
             }
             Meaning::Construct(site, tag) => {
                 let states = self.sequence(call_operands(expr), states);
                 let states = self.each(states, |machine, state| {
-                    machine.call((function, site), &[], state)
+                    machine.call((instance, site), &[], state)
                 });
                 let states = self.implicit_calls(states);
                 match tag {
@@ -160,13 +164,13 @@ impl<'a> Machine<'a> {
             }
             Meaning::Apply(site) => {
                 self.operate(expr.children(), states, |machine, values, state| {
-                    machine.apply((function, site), &values[0], &values[1..], state)
+                    machine.apply((instance, site), &values[0], &values[1..], state)
                 })
             }
-            Meaning::Drives(site) => self.drive((function, site), expr, states),
+            Meaning::Drives(site) => self.drive((instance, site), expr, states),
             Meaning::Join(site, is_try) => {
                 self.operate(expr.children(), states, |machine, values, state| {
-                    machine.join((function, site), values, is_try, state)
+                    machine.join((instance, site), values, is_try, state)
                 })
             }
             Meaning::Fails {
@@ -244,6 +248,7 @@ impl<'a> Machine<'a> {
             }
             _ if expr.is_jump() => {
                 let leaving = self.optional(expr.child(0), states);
+                let leaving = self.pass_marks(expr, leaving);
                 self.leave(expr, leaving);
                 Vec::new()
             }
@@ -251,7 +256,7 @@ impl<'a> Machine<'a> {
         }
     }
 
-    fn optional(&mut self, expr: Option<ExprRef<'a>>, states: Vec<State>) -> Vec<State> {
+    pub(super) fn optional(&mut self, expr: Option<ExprRef<'a>>, states: Vec<State>) -> Vec<State> {
         match expr {
             Some(expr) => self.eval(expr, states),
             None => yielding(states, &Value::Unknown),
@@ -273,7 +278,7 @@ impl<'a> Machine<'a> {
         states
     }
 
-    fn condition(&mut self, condition: ExprRef<'a>, states: Vec<State>) -> Sides {
+    pub(super) fn condition(&mut self, condition: ExprRef<'a>, states: Vec<State>) -> Sides {
         split(self.inspected(condition), self.eval(condition, states))
     }
 
@@ -311,17 +316,18 @@ impl<'a> Machine<'a> {
 
     /// Yields a closure or async block, with the values that it captures.
     pub(super) fn closure(&self, part_idx: usize, mut states: Vec<State>) -> Vec<State> {
-        let (function, routine) = (self.frame.function, self.routine());
+        let (instance, routine) = (self.frame.instance, self.routine());
         let part = &routine.parts[part_idx];
-        let mask = self.events.of_sites(routine, part.sites.clone());
+        let mask = self.events.of_sites(routine, part.sites.clone())
+            | self.events.marked_in(instance.function, part);
         for state in &mut states {
             let changed = part.captures.iter().filter(|(_, changes)| **changes);
             changed.for_each(|(variable, _)| state.forget_tag(*variable));
             let mut captures = state.facts.clone();
             captures.retain(|variable, _| part.captures.contains_key(variable));
             state.value = Value::lazy(
-                (function, routine.implicit),
-                Lazy::Part(function, part_idx, captures),
+                (instance, routine.implicit),
+                Lazy::Part(instance, part_idx, captures),
                 mask,
             );
         }
@@ -382,7 +388,7 @@ impl<'a> Machine<'a> {
     }
 
     /// Binds each state's value to an irrefutable pattern.
-    fn bound(&self, pattern: Option<ExprRef<'a>>, mut states: Vec<State>) -> Vec<State> {
+    pub(super) fn bound(&self, pattern: Option<ExprRef<'a>>, mut states: Vec<State>) -> Vec<State> {
         if let Some(pattern) = self.pattern(pattern) {
             for state in &mut states {
                 bind(pattern, std::mem::take(&mut state.value), state);
@@ -416,7 +422,7 @@ impl<'a> Machine<'a> {
 
     /// Runs the two sides of a test, and adds the branch to the steps if they differ in their
     /// events.
-    fn branch(
+    pub(super) fn branch(
         &mut self,
         span: Span,
         (mut holds, mut fails): Sides,
@@ -461,39 +467,6 @@ impl<'a> Machine<'a> {
             all.extend(self.optional(arm.children().last(), matched));
         }
         self.without_idle_branch(all, n_effects, |step| arms().any(|arm| arm.span() == step))
-    }
-
-    /// Runs a loop until no iteration starts in a new state.
-    fn repeat(&mut self, expr: ExprRef<'a>, mut next: Vec<State>) -> Vec<State> {
-        let (n_operands, mut known, mut left) = (
-            next.first().map_or(0, |state| state.stack.len()),
-            Vec::new(),
-            Vec::new(),
-        );
-        let head = expr.child(0).unwrap_or(expr);
-        while !next.is_empty() {
-            let arriving = yielding(next, &Value::Unknown).into_iter();
-            let changed =
-                Vec::from_iter(arriving.filter_map(|state| absorb(&mut known, state).cloned()));
-            let sides = match expr.kind() {
-                NodeKind::While => self.condition(head, changed),
-                NodeKind::For => (
-                    self.implicit_calls(self.bound(expr.child(1), changed.clone())),
-                    changed,
-                ),
-                _ => (changed, Vec::new()),
-            };
-            let mut done = Vec::new();
-            next = self.branch(head.span(), sides, |machine, (holds, fails)| {
-                machine.n_effects += usize::from(!fails.is_empty());
-                done = fails;
-                machine.optional(expr.children().last(), holds)
-            });
-            next.extend(self.landed((expr.id, true), n_operands));
-            left.extend(self.landed((expr.id, false), n_operands));
-            left.extend(yielding(done, &Value::Unknown));
-        }
-        left
     }
 
     /// Sends states to the target of a `break` or `continue`, or else out of the function.
@@ -581,10 +554,12 @@ impl<'a> Machine<'a> {
             for mut state in states.iter().cloned() {
                 let mut futures = state.stack.split_off(state.stack.len() - heads.len());
                 let future = futures.remove(winner);
-                for state in self.detach_all(id, &futures, vec![state]) {
+                let losers =
+                    |kept| Vec::from_iter(futures.iter().map(|loser| loser.cut_short(id, kept)));
+                for state in self.detach_all(id, &losers(BEFORE), vec![state]) {
                     // A cancelled future may also have run after the winner's events.
                     let done = self.poll(id, &future, state);
-                    won.extend(self.detach_all(id, &futures, done));
+                    won.extend(self.detach_all(id, &losers(0), done));
                 }
             }
             let won = self.test(arm.child(1), None, won).0;
@@ -603,7 +578,7 @@ impl<'a> Machine<'a> {
         may_return: bool,
         states: Vec<State>,
     ) -> Vec<State> {
-        let (id, n_effects) = ((self.frame.function, at), self.n_effects);
+        let (id, n_effects) = ((self.frame.instance, at), self.n_effects);
         let (mut all, mask) = (Vec::new(), self.events.guessed(self.site(id)));
         let message = "this macro is not expanded";
         for state in self.sequence(call.children(), states.clone()) {
@@ -642,7 +617,7 @@ impl<'a> Machine<'a> {
                 && !earlier.contains(&outcome)
                 && (choice.is_fixed || site != choice.site)
             {
-                let id = (self.frame.function, choice.site);
+                let id = (self.frame.instance, choice.site);
                 state
                     .other_build
                     .get_or_insert_with(|| self.unassumable(id, MAY_BE_IMPOSSIBLE));
@@ -664,7 +639,7 @@ impl<'a> Machine<'a> {
     }
 
     /// Removes the pending jumps to a label, and the operands that they leave unfinished.
-    fn landed(&mut self, label: (ExprId, bool), n_operands: usize) -> Vec<State> {
+    pub(super) fn landed(&mut self, label: (ExprId, bool), n_operands: usize) -> Vec<State> {
         let jumps = self
             .frame
             .jumps

@@ -4,7 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::DeclaredOrder;
-use super::code::{Kind, Program, Routine, Site};
+use super::code::{Kind, Part, Program, Routine, Site};
+use super::marks::Marks;
+use super::paths::Query;
+use crate::analysis::typed::NodeId;
 use crate::syntax::ir::Name;
 
 /// A set of an order's events: `AFTER`, `BEFORE`, and one bit for each required event.
@@ -21,7 +24,10 @@ pub(super) fn required(position: usize) -> Mask {
 /// The events of one order, and the code that may reach them.
 pub(super) struct Events<'a> {
     program: &'a Program,
-    /// The path segments of each event.
+    query: Query,
+    /// The events that each node is for some caller.
+    marked: BTreeMap<NodeId, Mask>,
+    /// The path segments of each event that names a callee.
     names: Vec<(Mask, Vec<&'a str>)>,
     /// The events that each function may reach. Functions that reach none are left out.
     pub(super) reach: BTreeMap<u32, Mask>,
@@ -45,15 +51,27 @@ pub(super) fn segments(path: &str) -> Vec<&str> {
 }
 
 impl<'a> Events<'a> {
-    pub(super) fn of(program: &'a Program, order: &'a DeclaredOrder) -> Events<'a> {
+    pub(super) fn of(
+        program: &'a Program,
+        query: Query,
+        order: &'a DeclaredOrder,
+        marks: Option<&Marks>,
+    ) -> Events<'a> {
         let ends = [(AFTER, &order.after), (BEFORE, &order.before)];
         let ends = ends
             .into_iter()
             .filter_map(|(bit, name)| Some((bit, name.as_ref()?)));
         let all = ends.chain((0..).map(required).zip(&order.require));
+        let of_callees = all.filter(|(bit, _)| {
+            marks.is_none_or(|marks| marks.callee_events.iter().any(|event| event.bit() == *bit))
+        });
         let mut events = Events {
             program,
-            names: all.map(|(bit, name)| (bit, segments(name))).collect(),
+            query,
+            marked: marks.map(Marks::events_by_node).unwrap_or_default(),
+            names: of_callees
+                .map(|(bit, name)| (bit, segments(name)))
+                .collect(),
             reach: BTreeMap::new(),
             direct: BTreeMap::new(),
             stored: [0; 2],
@@ -75,10 +93,18 @@ impl<'a> Events<'a> {
         }
 
         let mut stored = [0; 2];
-        let reaching = events.reach.keys().map(|id| &program.functions[id]);
-        for routine in reaching.filter(|routine| !routine.is_test) {
+        let reaching = events.reach.keys().map(|id| (*id, &program.functions[id]));
+        for (id, routine) in reaching.filter(|(_, routine)| !routine.is_test) {
             for (sites, is_future) in &routine.escapes {
                 stored[usize::from(*is_future)] |= events.of_sites(routine, sites.clone());
+            }
+            for part in routine.parts.iter().rev().skip(1) {
+                if routine
+                    .escapes
+                    .contains(&(part.sites.clone(), part.is_future))
+                {
+                    stored[usize::from(part.is_future)] |= events.marked_in(id, part);
+                }
             }
         }
         events.stored = stored;
@@ -91,7 +117,11 @@ impl<'a> Events<'a> {
 
     fn find_direct(&mut self, seeds: &BTreeSet<u32>) {
         let program = self.program;
-        let mut open = Vec::new();
+        let mut open = Vec::from_iter(
+            self.marked
+                .iter()
+                .map(|(node, mask)| (node.function, *mask)),
+        );
         for id in seeds {
             let sites = program.functions[id].sites.iter();
             open.extend(sites.map(|site| (*id, self.named(&site.paths) | self.worded(site))));
@@ -118,6 +148,9 @@ impl<'a> Events<'a> {
     /// Returns the events that trait implementations are or reach. They are selected by type alone,
     /// so counting their own guesses as well would put most library calls in doubt.
     pub(super) fn of_hidden(&self, ids: &[u32]) -> Mask {
+        if self.query == Query::Sequence {
+            return 0;
+        }
         ids.iter().fold(0, |all, id| {
             let own = self.program.functions.get(id);
             all | own.map_or(0, |routine| self.named(&routine.paths))
@@ -201,6 +234,9 @@ impl<'a> Events<'a> {
 
     /// Returns the events that a site may reach in ways that are not followed.
     pub(super) fn guessed(&self, site: &Site) -> Mask {
+        if self.query == Query::Sequence {
+            return 0;
+        }
         let words = self.worded(site) | self.of_hidden(&site.hidden);
         let guesses = site.guesses.iter().map(|id| self.of_target(*id));
         guesses.fold(words | self.of_stored(site), |all, mask| all | mask)
@@ -209,10 +245,26 @@ impl<'a> Events<'a> {
     /// Returns all events that a site is or may reach.
     pub(super) fn of_site(&self, site: &Site) -> Mask {
         let targets = site.targets.iter().map(|id| self.of_target(*id));
+        let marked = site.node.and_then(|node| self.marked.get(&node));
         targets.fold(
-            self.named(&site.paths) | self.guessed(site) | self.of_hidden(&site.polls),
+            marked.unwrap_or(&0)
+                | self.named(&site.paths)
+                | self.guessed(site)
+                | self.of_hidden(&site.polls),
             |all, mask| all | mask,
         )
+    }
+
+    /// Returns the events that are marked in a closure or async block of `function`.
+    pub(super) fn marked_in(&self, function: u32, part: &Part) -> Mask {
+        if part.unit_idx != 0 {
+            return 0;
+        }
+        let code = self.program.functions[&function].body().at(part.code);
+        let [start, end] = [code.id, code.end()].map(|at| NodeId { function, at });
+        self.marked
+            .range(start..end)
+            .fold(0, |all, (_, mask)| all | mask)
     }
 
     pub(super) fn of_sites(&self, routine: &Routine, sites: Range<usize>) -> Mask {

@@ -5,8 +5,8 @@ use std::rc::Rc;
 
 use super::code::{Kind, Output, Var};
 use super::events::{AFTER, BEFORE, Mask, required};
-use super::paths::{Entry, Found, Frame, Machine, Summary, bind};
-use super::state::{Lazy, Open, SiteId, State, Value, merged};
+use super::paths::{Entry, Found, Frame, Machine, Query, Summary, bind};
+use super::state::{Instance, Lazy, Location, Open, SiteId, State, Value, merged};
 use super::{Breach, MAY_FULFIL, OrderDoubt, OrderStep};
 use crate::verify::prover::Subject;
 
@@ -19,13 +19,17 @@ impl Machine<'_> {
         let Some(routine) = self.program.functions.get(&function) else {
             return Vec::new();
         };
-        self.frame = Frame {
+        let instance = Instance {
             function,
+            marking: self.marks.map(|_| 0),
+        };
+        self.frame = Frame {
+            instance,
             ..Frame::default()
         };
         let n_done = (self.order.after.is_none() && !self.order.require.is_empty()).then_some(0);
         let entry = (
-            function,
+            instance,
             routine.parts.len() - 1,
             BTreeMap::new(),
             Vec::new(),
@@ -36,7 +40,7 @@ impl Machine<'_> {
         };
         self.frame.found = summary.found.clone();
 
-        let (id, mut exits) = ((function, routine.implicit), Vec::new());
+        let (id, mut exits) = ((instance, routine.implicit), Vec::new());
         for state in summary.exits.iter().cloned() {
             let value = state.value.clone();
             exits.extend(self.poll(id, &value, state));
@@ -47,7 +51,7 @@ impl Machine<'_> {
                 .and_then(|open| open.origin)
                 .unwrap_or(routine.span);
             self.breach(state, None, self.step(span, "the function can return"));
-            self.overlap(id, BEFORE, state);
+            self.overlap(self.location(id), BEFORE, state);
         }
         std::mem::take(&mut self.frame.found)
     }
@@ -98,9 +102,13 @@ impl Machine<'_> {
 
     /// Returns the step for a site, which may lie in another function.
     pub(super) fn step_at(&self, id: SiteId, message: impl Into<String>) -> OrderStep {
+        self.step_to(self.location(id), message)
+    }
+
+    pub(super) fn step_to(&self, location: Location, message: impl Into<String>) -> OrderStep {
         OrderStep {
-            span: self.site(id).span,
-            item: self.program.functions[&id.0].path,
+            span: location.span,
+            item: self.program.functions[&location.function].path,
             message: message.into(),
             callee: None,
         }
@@ -154,11 +162,11 @@ impl Machine<'_> {
         })
     }
 
-    /// Applies the events in `mask` that one call or constructor is.
-    fn fire(&mut self, id: SiteId, mask: Mask, state: &mut State) {
+    /// Applies the events in `mask` that one expression is.
+    pub(super) fn fire(&mut self, location: Location, mask: Mask, state: &mut State) {
         let order = self.order;
         let see = |machine: &mut Self, name: &str| {
-            let step = machine.step_at(id, format!("`{name}` happens here"));
+            let step = machine.step_to(location, format!("`{name}` happens here"));
             machine.seen.insert(step.clone());
             machine.n_effects += 1;
             Rc::new(step)
@@ -166,13 +174,13 @@ impl Machine<'_> {
         self.reached |= mask;
         self.n_begun += usize::from(mask & AFTER != 0);
         self.n_ended += usize::from(mask & BEFORE != 0);
-        self.overlap(id, mask, state);
+        self.overlap(location, mask, state);
         if let Some(name) = order.before.as_ref().filter(|_| mask & BEFORE != 0) {
             see(self, name);
             self.breach(
                 state,
                 Some(name),
-                self.step_at(id, format!("`{name}` is reached")),
+                self.step_to(location, format!("`{name}` is reached")),
             );
             state.close();
         }
@@ -186,7 +194,7 @@ impl Machine<'_> {
         }
         if let Some(name) = order.after.as_ref().filter(|_| mask & AFTER != 0) {
             let step = see(self, name);
-            self.reopen(id, state);
+            self.reopen(location, state);
             state.note(|| step);
         }
         if state.n_done() == Some(order.require.len()) {
@@ -198,12 +206,12 @@ impl Machine<'_> {
     fn note_fulfilled(&mut self, state: &State) {
         let via = state.open.and_then(|open| open.via);
         self.fulfilled
-            .extend(via.map(|via| (self.frame.function, via)));
+            .extend(via.map(|via| (self.frame.instance.function, via)));
     }
 
-    pub(super) fn reopen(&mut self, id: SiteId, state: &mut State) {
+    pub(super) fn reopen(&mut self, location: Location, state: &mut State) {
         self.n_opened += 1;
-        state.open_at(self.site(id).span, self.order);
+        state.open_at(location.span, self.order);
     }
 
     /// Applies code that is not followed, and that may reach the events in `mask` in any order.
@@ -225,11 +233,11 @@ impl Machine<'_> {
         };
         self.n_effects += 1;
         self.n_ended += usize::from(mask & BEFORE != 0);
-        self.overlap(id, mask, &state);
+        self.overlap(self.location(id), mask, &state);
         let mut states = Vec::new();
         if mask & AFTER != 0 {
             let mut opened = state.clone();
-            self.reopen(id, &mut opened);
+            self.reopen(self.location(id), &mut opened);
             opened.doubt(&doubt);
             states.push(opened);
         }
@@ -255,7 +263,7 @@ impl Machine<'_> {
         if mask == 0 {
             return states;
         }
-        let id = (self.frame.function, self.routine().implicit);
+        let id = (self.frame.instance, self.routine().implicit);
         let why = "this function runs a `Drop`, operator or conversion that can reach an event";
         self.each(states, |machine, state| machine.guess(id, mask, why, state))
     }
@@ -277,8 +285,8 @@ impl Machine<'_> {
             return None;
         }
         self.summaries.insert(entry.clone(), None);
-        let (function, part, facts, arguments, n_done) = entry.clone();
-        let routine = &self.program.functions[&function];
+        let (instance, part, facts, arguments, n_done) = entry.clone();
+        let routine = &self.program.functions[&instance.function];
         let (part, counts) = (
             &routine.parts[part],
             (self.n_effects, (self.n_opened, self.n_ended)),
@@ -300,7 +308,7 @@ impl Machine<'_> {
         }
         let implicit = self.events.implicit(&routine.sites[routine.implicit]);
         let frame = Frame {
-            function,
+            instance,
             unit_idx: part.unit_idx,
             implicit,
             ..Frame::default()
@@ -315,6 +323,7 @@ impl Machine<'_> {
             state.stack.clear();
             state.facts.clear();
             state.choices.clear();
+            state.excused = 0;
         }
         let exits = merged(self.implicit_calls(exits));
 
@@ -333,15 +342,16 @@ impl Machine<'_> {
     pub(super) fn enter(
         &mut self,
         id: SiteId,
-        (function, part, captures): (u32, usize, BTreeMap<Var, Value>),
+        (instance, part, captures): (Instance, usize, BTreeMap<Var, Value>),
         arguments: &[Value],
         state: State,
     ) -> Vec<State> {
+        let function = instance.function;
         let given = arguments.iter().chain(captures.values());
         let mask = given.fold(self.events.of_target(function), |all, value| {
             all | value.mask()
         });
-        let entry = (function, part, captures, arguments.to_vec(), state.n_done());
+        let entry = (instance, part, captures, arguments.to_vec(), state.n_done());
         let Some(summary) = self.summary(entry) else {
             let why = "this call is recursive or too deeply nested";
             return self.guess(id, mask, why, state.yielding(Value::Unknown));
@@ -350,7 +360,7 @@ impl Machine<'_> {
         self.n_opened += usize::from(summary.ends & AFTER != 0);
         self.n_ended += usize::from(summary.ends & BEFORE != 0);
         self.n_begun += usize::from(summary.begins);
-        self.overlap(id, summary.ends, &state);
+        self.overlap(self.location(id), summary.ends, &state);
         if summary.ends & AFTER == 0 && summary.exits.iter().any(|exit| exit.open.is_none()) {
             self.note_fulfilled(&state);
         }
@@ -481,7 +491,7 @@ impl Machine<'_> {
             self.dispatch(id, state, |machine, target, state| {
                 let routine = &machine.program.functions[&target];
                 machine.around(
-                    id,
+                    machine.location(id),
                     named | machine.events.named(&routine.paths),
                     state,
                     |machine, state| {
@@ -496,7 +506,7 @@ impl Machine<'_> {
                 )
             })
         } else {
-            self.around(id, named, state, |machine, state| {
+            self.around(self.location(id), named, state, |machine, state| {
                 let why = match site.words.is_empty() {
                     true => "this call may run a trait implementation that can reach an event",
                     false => "this is not resolved, and may be or reach an event of the order",
@@ -515,22 +525,24 @@ impl Machine<'_> {
     /// Applies the events that a call is: `before` when it starts, and the others when it ends.
     pub(super) fn around(
         &mut self,
-        id: SiteId,
+        location: Location,
         mask: Mask,
         mut state: State,
         inside: impl FnOnce(&mut Self, State) -> Vec<State>,
     ) -> Vec<State> {
-        self.fire(id, mask & BEFORE, &mut state);
+        self.fire(location, mask & BEFORE, &mut state);
         let mut states = inside(self, state);
         for state in &mut states {
-            self.fire(id, mask & !BEFORE, state);
+            self.fire(location, mask & !BEFORE, state);
         }
         states
     }
 
     fn body(&mut self, id: SiteId, target: u32, values: &[Value], state: State) -> Vec<State> {
-        if !self.events.reach.contains_key(&target) && values.iter().all(|value| value.mask() == 0)
-        {
+        let callee = self.callee(id, target);
+        let has_events = self.events.reach.contains_key(&target)
+            && (self.query == Query::Order || callee.marking.is_some());
+        if !has_events && values.iter().all(|value| value.mask() == 0) {
             return vec![state.yielding(Value::Unknown)];
         }
         let routine = &self.program.functions[&target];
@@ -543,7 +555,7 @@ impl Machine<'_> {
         let fallback = (is_harmless && state.doubt.is_none()).then(|| state.clone());
         let mut states = self.enter(
             id,
-            (target, routine.parts.len() - 1, BTreeMap::new()),
+            (callee, routine.parts.len() - 1, BTreeMap::new()),
             values,
             state,
         );

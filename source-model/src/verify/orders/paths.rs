@@ -5,12 +5,23 @@ use std::rc::Rc;
 
 use super::code::{Pattern, Program, Routine, Site, Var};
 use super::events::{Events, Mask};
-use super::state::{Open, SiteId, State, Value};
+use super::marks::Marks;
+use super::state::{Instance, Location, Open, SiteId, State, Value};
 use super::{Breach, DeclaredOrder, OrderStep};
 use crate::base::span::Span;
 use crate::body::typed::ExprId;
 use crate::syntax::ir::Name;
 use crate::verify::prover::Subject;
+
+/// The question for which paths are followed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Query {
+    /// Does every path keep the order? Any code that may run can have its events.
+    Order,
+    /// Does some path have one event after another? The events are reached through the calls that
+    /// their markings list, so no other call is a doubt.
+    Sequence,
+}
 
 /// A breach, with its relation to the function that is being followed.
 #[derive(Clone, Debug)]
@@ -20,7 +31,13 @@ pub(super) struct Found {
 }
 
 /// A body, the values of its captures and arguments, and the progress of the obligation on entry.
-pub(super) type Entry = (u32, usize, BTreeMap<Var, Value>, Vec<Value>, Option<usize>);
+pub(super) type Entry = (
+    Instance,
+    usize,
+    BTreeMap<Var, Value>,
+    Vec<Value>,
+    Option<usize>,
+);
 
 /// The effect of a body for one entry.
 #[derive(Debug)]
@@ -37,7 +54,7 @@ pub(super) struct Summary {
 /// The paths that have left the expressions of the body that is being followed.
 #[derive(Default)]
 pub(super) struct Frame {
-    pub(super) function: u32,
+    pub(super) instance: Instance,
     pub(super) unit_idx: usize,
     pub(super) returns: Vec<State>,
     /// The pending jumps, each with its target and `true` for a `continue`.
@@ -51,6 +68,8 @@ pub(super) struct Frame {
 pub(super) struct Machine<'a> {
     pub(super) program: &'a Program,
     pub(super) order: &'a DeclaredOrder,
+    pub(super) query: Query,
+    pub(super) marks: Option<&'a Marks>,
     pub(super) events: Events<'a>,
     pub(super) is_assumed: &'a dyn Fn(&Subject) -> bool,
     /// The summaries. `None` marks one that is being computed.
@@ -154,10 +173,22 @@ impl<'a> Machine<'a> {
         order: &'a DeclaredOrder,
         is_assumed: &'a dyn Fn(&Subject) -> bool,
     ) -> Machine<'a> {
+        Machine::asking(program, Query::Order, order, None, is_assumed)
+    }
+
+    pub(super) fn asking(
+        program: &'a Program,
+        query: Query,
+        order: &'a DeclaredOrder,
+        marks: Option<&'a Marks>,
+        is_assumed: &'a dyn Fn(&Subject) -> bool,
+    ) -> Machine<'a> {
         Machine {
             program,
             order,
-            events: Events::of(program, order),
+            query,
+            marks,
+            events: Events::of(program, query, order, marks),
             is_assumed,
             summaries: BTreeMap::new(),
             frame: Frame::default(),
@@ -175,11 +206,18 @@ impl<'a> Machine<'a> {
     }
 
     pub(super) fn routine(&self) -> &'a Routine {
-        &self.program.functions[&self.frame.function]
+        &self.program.functions[&self.frame.instance.function]
     }
 
-    pub(super) fn site(&self, (function, at): SiteId) -> &'a Site {
-        &self.program.functions[&function].sites[at]
+    pub(super) fn site(&self, (instance, at): SiteId) -> &'a Site {
+        &self.program.functions[&instance.function].sites[at]
+    }
+
+    pub(super) fn location(&self, id: SiteId) -> Location {
+        Location {
+            function: id.0.function,
+            span: self.site(id).span,
+        }
     }
 
     pub(super) fn step(&self, span: Span, message: impl Into<String>) -> OrderStep {

@@ -3,6 +3,7 @@
 use super::annotate::Annotator;
 use super::code::{Kind, Meaning, Output, Pattern, Site, Unit, Yields, call_operands};
 use super::hidden::POLLING;
+use crate::analysis::typed::NodeId;
 use crate::base::cfg::CfgExpr;
 use crate::base::ids::{FnId, TypeId};
 use crate::base::names::joined;
@@ -396,6 +397,10 @@ impl Annotator<'_> {
         let mut site = Site {
             span: call.call_span(),
             name,
+            node: (self.unit_idx == 0).then_some(NodeId {
+                function: self.function,
+                at: call.id,
+            }),
             is_command: self.is_nothing(result),
             output: self.output(result),
             ..Site::default()

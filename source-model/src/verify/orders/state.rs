@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::code::{Var, Variant};
-use super::events::Mask;
+use super::events::{Mask, required};
 use super::{DeclaredOrder, OrderDoubt, OrderStep};
 use crate::base::span::Span;
 
@@ -15,7 +15,22 @@ const DEPTH_MAX: u8 = 6;
 const STEPS_MAX: usize = 12;
 
 /// A site, as its function and its index there.
-pub(super) type SiteId = (u32, usize);
+pub(super) type SiteId = (Instance, usize);
+
+/// A function as a call runs it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Instance {
+    pub(super) function: u32,
+    /// The index of the marking that the call has selected.
+    pub(super) marking: Option<usize>,
+}
+
+/// The place of an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Location {
+    pub(super) function: u32,
+    pub(super) span: Span,
+}
 
 /// A value, as far as it matters to an order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,13 +52,15 @@ pub(super) enum Value {
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Lazy {
     /// A closure or async block: its function, its part and its captures.
-    Part(u32, usize, BTreeMap<Var, Value>),
+    Part(Instance, usize, BTreeMap<Var, Value>),
     /// A function or constructor.
     Item(SiteId),
     /// The future of a call that has not run yet, with its operands.
     Pending(SiteId, Vec<Value>),
     /// The future that a call has returned. The call is an event when the future is polled.
     Returned(SiteId, Value),
+    /// A future whose run is the given events.
+    Marked(Location, Mask, Value),
     /// A future that may be cancelled.
     Raced(Value),
     /// An iterator with the closures of its adapters.
@@ -65,12 +82,34 @@ impl Value {
         }
     }
 
+    pub(super) fn code(&self) -> Option<&Lazy> {
+        match self {
+            Value::Lazy(code, ..) => Some(code),
+            _ => None,
+        }
+    }
+
+    /// Returns a future that is only those of its marked events that are in `kept`. A `recv` that
+    /// loses a race has begun, but has received nothing.
+    pub(super) fn cut_short(&self, site: SiteId, kept: Mask) -> Value {
+        match self.code() {
+            Some(Lazy::Marked(at, events, inner)) => {
+                let future = Lazy::Marked(*at, events & kept, inner.cut_short(site, kept));
+                Value::lazy(site, future, events & kept)
+            }
+            Some(Lazy::Raced(inner)) => {
+                Value::lazy(site, Lazy::Raced(inner.cut_short(site, kept)), 0)
+            }
+            _ => self.clone(),
+        }
+    }
+
     /// Returns the value for code that reaches `own` by itself.
     pub(super) fn lazy(site: SiteId, lazy: Lazy, own: Mask) -> Value {
         let inner: Vec<&Value> = match &lazy {
             Lazy::Part(_, _, captures) => captures.values().collect(),
             Lazy::Pending(_, all) | Lazy::Chain(all) => all.iter().collect(),
-            Lazy::Returned(_, one) | Lazy::Raced(one) => vec![one],
+            Lazy::Returned(_, one) | Lazy::Marked(_, _, one) | Lazy::Raced(one) => vec![one],
             Lazy::Item(_) | Lazy::Lost(_) => Vec::new(),
         };
         let mask = inner.iter().fold(own, |all, value| all | value.mask());
@@ -115,6 +154,8 @@ pub(super) struct State {
     pub(super) doubt: Option<Rc<OrderDoubt>>,
     /// The `cfg!` or repeated condition because of which this build may never take the path.
     pub(super) other_build: Option<Rc<OrderDoubt>>,
+    /// The required events that have no object on this path through the current body.
+    pub(super) excused: Mask,
     /// The value of the last expression.
     pub(super) value: Value,
     /// The operands of the calls that are being evaluated.
@@ -147,6 +188,18 @@ impl State {
             ..Open::default()
         };
         self.open = (!order.require.is_empty()).then_some(open);
+    }
+
+    /// Passes the next required events as long as the path is excused from them.
+    pub(super) fn skip_excused(&mut self, order: &DeclaredOrder) {
+        while let Some(open) = &mut self.open
+            && self.excused & required(open.n_done) != 0
+        {
+            open.n_done += 1;
+            if open.n_done == order.require.len() {
+                self.close();
+            }
+        }
     }
 
     /// Adds a task that starts while the known ones run.
@@ -212,6 +265,7 @@ impl State {
     fn agrees_with(&self, other: &State) -> bool {
         let has_events = |(_, value): &(&Var, &Value)| value.mask() != 0;
         self.open == other.open
+            && self.excused == other.excused
             && self.doubt.is_some() == other.doubt.is_some()
             && self.other_build.is_some() == other.other_build.is_some()
             && self.value == other.value

@@ -2,7 +2,7 @@
 
 use super::events::{AFTER, BEFORE, Mask, required};
 use super::paths::Machine;
-use super::state::{SiteId, State, Task, Value, mask_of, yielding};
+use super::state::{Location, SiteId, State, Task, Value, mask_of, yielding};
 
 impl Machine<'_> {
     /// Starts a task, and yields its handle.
@@ -60,7 +60,7 @@ impl Machine<'_> {
     }
 
     /// Records a doubt for each running task whose events may overlap with the events in `ends`.
-    pub(super) fn overlap(&mut self, id: SiteId, ends: Mask, state: &State) {
+    pub(super) fn overlap(&mut self, location: Location, ends: Mask, state: &State) {
         for (spawn, task) in &state.tasks {
             let message = if ends & AFTER != 0 && task.ends & BEFORE != 0 {
                 "the task can go on from here"
@@ -72,9 +72,9 @@ impl Machine<'_> {
             let why = "this task is not joined, and may reach an event later";
             if let Some(doubt) = self.doubt(*spawn, why) {
                 let mut late = state.clone();
-                late.open_at(self.site(id).span, self.order);
+                late.open_at(location.span, self.order);
                 late.doubt(&doubt);
-                self.breach(&late, None, self.step_at(id, message));
+                self.breach(&late, None, self.step_to(location, message));
             }
         }
     }
