@@ -7,7 +7,6 @@ use crate::checks::{
     lock_not_acquired_while, lock_not_reachable, order,
 };
 use crate::context::CheckContext;
-use crate::events::paths::Order;
 use crate::outcome::{Outcome, Status};
 use crate::{CheckKind, Method, OrderRule, Symbol, subject};
 
@@ -85,17 +84,7 @@ fn run_order(context: &CheckContext<'_, '_>, within: &Symbol, rule: &OrderRule) 
         }),
     };
     match (order, subject::functions(workspace, within)) {
-        (Ok(order), Ok(functions)) => {
-            let named = Order::parse(
-                order.after.as_deref(),
-                &order.require,
-                order.before.as_deref(),
-            );
-            match named.names_object() {
-                true => events::check_order(context, &named, &functions),
-                false => order::check(context, &order, &functions),
-            }
-        }
+        (Ok(order), Ok(functions)) => order::check(context, &order, &functions),
         (Err(why), _) | (_, Err(why)) => Outcome::without_sites(Status::Unresolved(why)),
     }
 }

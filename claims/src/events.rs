@@ -4,19 +4,23 @@
 //! the events of a function and its callees. Each has *qualifiers*: the guards that it runs under,
 //! its conditions, and so on. Names contain no variable and no line, so that they outlast edits.
 //!
-//! The check `events` counts the events that fit a rule, and `paths` decides their order. `difference`
-//! compares two traces of a function. Drafts and reviews are both made from its result.
+//! The check `events` counts the events that fit a rule, and `marking` hands them to the search of
+//! paths that decides every order. `difference` compares two traces of a function. Drafts and reviews
+//! are both made from its result.
 
 mod alignment;
 mod conditions;
 pub(crate) mod difference;
+mod excuses;
 mod functions;
+pub(crate) mod marking;
 mod name;
 mod naming;
-pub(crate) mod paths;
+mod parts;
 mod qualifiers;
 mod roles;
 mod sections;
+mod runners;
 mod selection;
 #[cfg(test)]
 mod tests;

@@ -6,6 +6,9 @@ use crate::house_rules::own_files;
 /// The most comparisons in the rules and queries. Lower it when you remove some.
 const MAX_COMPARISONS: usize = 94;
 
+/// The same for the events of audits and reviews.
+const MAX_IN_EVENTS: usize = 3;
+
 /// The code after `.name()` that compares the name with a lower-case word.
 const BEFORE_WORD: [&str; 6] = [
     " == \"",
@@ -46,6 +49,19 @@ fn the_comparisons_of_bare_names_do_not_grow() {
     assert!(
         n_found <= MAX_COMPARISONS,
         "{n_found} comparisons of bare names: ask `call.does(Behaviour::..)` instead"
+    );
+}
+
+#[test]
+fn the_events_of_audits_compare_no_more_bare_names() {
+    let n_found: usize = own_files()
+        .iter()
+        .filter(|file| file.path.starts_with("claims/src/events/"))
+        .map(|file| n_comparisons(&file.text))
+        .sum();
+    assert!(
+        n_found <= MAX_IN_EVENTS,
+        "{n_found} comparisons of bare names: add a row to behaviours.txt instead"
     );
 }
 

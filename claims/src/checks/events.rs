@@ -1,20 +1,21 @@
-//! `events`, and `order` with events that name their objects: a function has the required events,
-//! and lacks the forbidden ones.
+//! `events`: a function has the required events, and lacks the forbidden ones.
 //!
 //! Such a check shows that a fix is in place. It does not show that the fix is enough.
 
 use interlock_lints::Certainty;
-use interlock_source::internal::has_field;
+use interlock_source::internal::{OrderDoubt, has_field};
 use interlock_source::{Function, PointKind, Workspace};
 
 use crate::context::CheckContext;
-use crate::doubts::Doubt;
-use crate::events::paths::{Order, breach};
+use crate::doubts::{Doubt, subject_name};
 use crate::events::{Event, EventName, Trace};
 use crate::nearest::last_two_segments;
 use crate::outcome::{Evidence, Outcome, Search, Status};
 use crate::subject::counted;
 use crate::{Bound, EventRule, Place, Site};
+
+pub(super) const IN_TEST_CODE: &str =
+    "operations such as joins and sends are not tracked in test code";
 
 /// Runs an `events` check. If the symbol matches several functions, each must keep the rules.
 pub(crate) fn check(
@@ -22,106 +23,11 @@ pub(crate) fn check(
     rules: &[EventRule],
     functions: &[&Function],
 ) -> Outcome {
-    in_each(context, functions, |trace, function, search| {
-        let mut broken = Vec::new();
-        let mut gone = None;
-        for rule in rules {
-            let fitting = trace.fitting(rule);
-            search
-                .sites
-                .extend(fitting.iter().map(|event| site(context, *event)));
-            if matches!(rule.bound, Bound::Kept(_)) && trace.meeting(&rule.name()).is_empty() {
-                gone = absence(trace, function, &rule.name(), search).or(gone);
-            }
-
-            let names = rule
-                .qualifiers
-                .iter()
-                .map(|qualifier| qualifier.value.as_str());
-            if fitting.is_empty()
-                && let Some(why) = missing_item(context, names.chain([rule.event.as_str()]))
-            {
-                match rule.bound {
-                    // A fix may remove what it forbids, but so may a rename.
-                    Bound::AtMost(_) => {
-                        search.doubts.push(doubt(trace, function, &rule.event, why))
-                    }
-                    // One renamed item breaks other rules too, so it is the only result.
-                    _ => return Some(why),
-                }
-            } else if !trace.keeps(rule) {
-                broken.push(broken_rule(trace, function, rule));
-            }
-        }
-        search.counterexamples.extend(broken);
-        gone
-    })
-}
-
-/// Runs an `order` check of named events.
-pub(crate) fn check_order(
-    context: &CheckContext<'_, '_>,
-    order: &Order,
-    functions: &[&Function],
-) -> Outcome {
-    in_each(context, functions, |trace, function, search| {
-        let workspace = trace.workspace;
-        let events = order.events().flat_map(|name| trace.named(name));
-        search
-            .sites
-            .extend(events.map(|event| site(context, event)));
-        let absent = order.events().filter(|name| trace.named(name).is_empty());
-        if let Some(why) = missing_item(context, absent.map(EventName::subject)) {
-            return Some(why);
-        }
-
-        let within = last_two_segments(&function.path);
-        let mut bounds = order.after.iter().chain(&order.before);
-        if let Some(absent) = bounds.find(|name| trace.meeting(name).is_empty()) {
-            return absence(trace, function, absent, search)
-                .filter(|_| order.before.as_ref() == Some(absent));
-        }
-
-        let found = breach(trace, order)?;
-        let missing = order.require[found.missing].quoted();
-        let end = order
-            .before
-            .as_ref()
-            .map_or("its end".to_owned(), EventName::quoted);
-        let place = Place::new(workspace, found.at.span(), &found.at.body().item);
-        let mut evidence = Evidence::new(
-            Certainty::Derived,
-            place.clone(),
-            format!("`{within}` can reach {end} without {missing}"),
-        );
-        for start in order
-            .after
-            .iter()
-            .flat_map(|name| trace.named(name))
-            .take(1)
-        {
-            evidence = evidence.because(start.place(), start.name().quoted());
-        }
-        search
-            .counterexamples
-            .push(evidence.because(place, format!("a path gets here without {missing}")));
-        None
-    })
-}
-
-/// Calls `examine` with each function's trace. It returns the reason if the check's subject is gone.
-fn in_each(
-    context: &CheckContext<'_, '_>,
-    functions: &[&Function],
-    examine: impl Fn(&Trace<'_>, &Function, &mut Search) -> Option<String>,
-) -> Outcome {
     let workspace: &Workspace = context.analysis.workspace;
     let (trees, mut search, mut gone) = (workspace.trees(), Search::default(), None);
     for function in functions {
         if function.is_test {
-            return Outcome::without_sites(Status::Vacuous(
-                "operations such as joins and sends are not tracked in test code".to_owned(),
-            ));
+            return Outcome::without_sites(Status::Vacuous(IN_TEST_CODE.to_owned()));
         }
         let trace = Trace::of(&trees, function);
         if trace.is_cut {
@@ -131,7 +37,7 @@ fn in_each(
             );
             search
                 .doubts
-                .push(doubt(&trace, function, "many calls", why));
+                .push(doubt(workspace, function, "many calls", why));
         }
         let what = format!(
             "its synchronising operations, through {}",
@@ -141,9 +47,60 @@ fn in_each(
             .sites
             .push(Site::new(workspace, function.span, &function.path, what));
         context.trail.borrow_mut().followed.insert(function.path);
-        gone = examine(&trace, function, &mut search).or(gone);
+        gone = examine(context, &trace, rules, function, &mut search).or(gone);
     }
     search.absence(context, gone)
+}
+
+/// Checks the rules in one function. Returns the reason if the check's subject is gone.
+fn examine(
+    context: &CheckContext<'_, '_>,
+    trace: &Trace<'_>,
+    rules: &[EventRule],
+    function: &Function,
+    search: &mut Search,
+) -> Option<String> {
+    let mut broken = Vec::new();
+    let mut gone = None;
+    for rule in rules {
+        let fitting = trace.fitting(rule);
+        search
+            .sites
+            .extend(fitting.iter().map(|event| site(context, *event)));
+        if matches!(rule.bound, Bound::Kept(_)) && trace.meeting(&rule.name()).is_empty() {
+            gone = absence(trace.workspace, function, &rule.name(), search).or(gone);
+        }
+
+        let names = rule
+            .qualifiers
+            .iter()
+            .map(|qualifier| qualifier.value.as_str());
+        if fitting.is_empty()
+            && let Some(why) = missing_item(context, names.chain([rule.event.as_str()]))
+        {
+            match rule.bound {
+                // A fix may remove what it forbids, but so may a rename.
+                Bound::AtMost(_) => {
+                    search
+                        .doubts
+                        .push(doubt(trace.workspace, function, &rule.event, why))
+                }
+                // One renamed item breaks other rules too, so it is the only result.
+                _ => return Some(why),
+            }
+        } else if !trace.keeps(rule) {
+            broken.push(broken_rule(trace, function, rule));
+        } else {
+            search.doubts.extend(
+                trace
+                    .doubts_about(rule)
+                    .iter()
+                    .map(|doubt| unknown_sequence(trace.workspace, rule, doubt)),
+            );
+        }
+    }
+    search.counterexamples.extend(broken);
+    gone
 }
 
 fn site(context: &CheckContext<'_, '_>, event: Event<'_, '_>) -> Site {
@@ -161,8 +118,8 @@ fn site(context: &CheckContext<'_, '_>, event: Event<'_, '_>) -> Site {
 
 /// Notes that a rule says nothing, because the function lacks its event. Returns the reason too if
 /// the event was on a field: that is the rule's subject, whereas a call only stands for its place.
-fn absence(
-    trace: &Trace<'_>,
+pub(super) fn absence(
+    workspace: &Workspace,
     function: &Function,
     event: &EventName,
     search: &mut Search,
@@ -174,28 +131,39 @@ fn absence(
     );
     search
         .doubts
-        .push(doubt(trace, function, &event.to_string(), why.clone()));
+        .push(doubt(workspace, function, &event.to_string(), why.clone()));
     event.object.as_ref()?.contains("::").then_some(why)
 }
 
-fn doubt(trace: &Trace<'_>, function: &Function, event: &str, why: String) -> Doubt {
+fn unknown_sequence(workspace: &Workspace, rule: &EventRule, doubt: &OrderDoubt) -> Doubt {
+    let certainty =
+        Certainty::Assumed("code that could not be followed breaks the rule".to_owned());
+    let place = Place::new(workspace, doubt.at.span, &doubt.at.item);
+    let why = format!(
+        "this code decides whether there is {}, and the audit cannot tell when it runs",
+        rule.subject()
+    );
+    Doubt::new(
+        &subject_name(&doubt.subject),
+        Evidence::new(certainty, place, why),
+        None,
+    )
+}
+
+fn doubt(workspace: &Workspace, function: &Function, event: &str, why: String) -> Doubt {
     let certainty = Certainty::Assumed(
         "the operation is written in a form that the analysis does not recognise".to_owned(),
     );
     Doubt::new(
         event,
-        Evidence::new(
-            certainty,
-            Place::of_function(trace.workspace, function),
-            why,
-        ),
+        Evidence::new(certainty, Place::of_function(workspace, function), why),
         None,
     )
 }
 
 /// Describes a `Type::field` or `Type::method` in `names` that the workspace lacks. The code before a
 /// fix may well lack it, so that is no excuse under a control.
-fn missing_item<'a>(
+pub(super) fn missing_item<'a>(
     context: &CheckContext<'_, '_>,
     names: impl Iterator<Item = &'a str>,
 ) -> Option<String> {

@@ -1,14 +1,20 @@
 //! `order`: on every path through a function, the required events come between two other events.
 //!
-//! The report lists the events that the paths pass.
+//! The events are the paths of callees, or else operations on objects, which are marked first. One
+//! search follows the paths for both. The report lists the events that the paths pass.
 
 use interlock_lints::Certainty;
-use interlock_source::internal::{Breach, OrderDoubt, OrderStep, order_paths};
+use interlock_source::internal::{
+    Breach, OrderDoubt, OrderPaths, OrderStep, marked_order_paths, order_paths,
+};
 use interlock_source::{DeclaredOrder, Function, Goal, Subject};
 
+use super::events::{IN_TEST_CODE, absence, missing_item};
 use crate::Assumed;
 use crate::context::CheckContext;
 use crate::doubts::{Doubt, subject_name};
+use crate::events::EventName;
+use crate::events::marking::{marks_of, names_of};
 use crate::outcome::{Evidence, Outcome, Search, Status};
 use crate::place::{Place, Site};
 
@@ -32,9 +38,51 @@ fn of_function(
     function: &Function,
 ) -> Outcome {
     let workspace = context.analysis.workspace;
-    let paths = order_paths(workspace, order, function, &|subject| {
-        context.assumes(subject, None)
-    });
+    let is_assumed = |subject: &Subject| context.assumes(subject, None);
+    let names = names_of(order);
+    if names.iter().all(|(_, name)| name.object.is_none()) {
+        return judge(
+            context,
+            order,
+            function,
+            order_paths(workspace, order, function, &is_assumed),
+        );
+    }
+
+    let Some(marks) = marks_of(&workspace.trees(), order, function) else {
+        return Outcome::without_sites(Status::Vacuous(IN_TEST_CODE.to_owned()));
+    };
+    context.trail.borrow_mut().followed.insert(function.path);
+    let absent = names.iter().filter(|(event, _)| !marks.has(*event));
+    if let Some(why) = missing_item(context, absent.map(|(_, name)| name.subject())) {
+        return Outcome::without_sites(Status::Vacuous(why));
+    }
+
+    let paths = marked_order_paths(workspace, order, &marks, function, &is_assumed);
+    match &paths.unreached {
+        // The operation may be written in a form that is not recognised, which a call cannot be.
+        Some(name) if paths.breaches.is_empty() => {
+            let mut search = Search::default();
+            search.sites.push(Site::new(
+                workspace,
+                function.span,
+                &function.path,
+                "its synchronising operations",
+            ));
+            let gone = absence(workspace, function, &EventName::parse(name), &mut search);
+            search.absence(context, gone.filter(|_| order.before == paths.unreached))
+        }
+        _ => judge(context, order, function, paths),
+    }
+}
+
+fn judge(
+    context: &CheckContext<'_, '_>,
+    order: &DeclaredOrder,
+    function: &Function,
+    paths: OrderPaths,
+) -> Outcome {
+    let workspace = context.analysis.workspace;
     context.trail.borrow_mut().followed.extend(&paths.followed);
 
     let mut search = Search::default();

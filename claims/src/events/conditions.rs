@@ -1,10 +1,11 @@
 //! The tests that decide whether a branch runs, in a form that is the same for `if let`, `match`,
 //! `is_some` and an early return.
 
-use interlock_source::internal::NodeFacts;
+use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts};
 use interlock_source::{Node, NodeKind};
 
 use super::naming::{Naming, UNKNOWN, literal};
+use super::parts::Parts;
 
 /// The outcome of one test.
 #[derive(Clone)]
@@ -103,23 +104,21 @@ pub(super) fn is_jump(node: Node<'_>) -> bool {
     matches!(
         node.kind(),
         NodeKind::Return | NodeKind::Break | NodeKind::Continue
-    ) || node.kind() == NodeKind::Macro && node.name() == "bail"
+    ) || node.kind() == NodeKind::Macro && node.does(Behaviour::Fails)
 }
 
 /// Returns the conditions under which a node runs once its parent does.
 pub(super) fn of_branch<'t>(naming: Naming<'_, 't>, branch: Node<'t>) -> Vec<Condition<'t>> {
     let Some((parent, first)) = branch
         .parent()
-        .and_then(|parent| Some((parent, parent.child(0)?)))
+        .and_then(|parent| Some((parent, parent.operand()?)))
     else {
         return Vec::new();
     };
-    match (parent.kind(), parent.child(1)) {
+    match (parent.kind(), parent.pattern()) {
         (NodeKind::Select, _) => of_select_arm(naming, branch),
         _ if branch == first => Vec::new(),
-        (NodeKind::If | NodeKind::While, second) if second == Some(branch) => {
-            of_test(naming, first)
-        }
+        _ if parent.then_branch() == Some(branch) => of_test(naming, first),
         (NodeKind::If, _) => negated(of_test(naming, first)),
         (NodeKind::Operator, _) if parent.name() == "&&" => of_test(naming, first),
         (NodeKind::Operator, _) if parent.name() == "||" => negated(of_test(naming, first)),
@@ -288,7 +287,7 @@ fn is_zero<'t>(naming: Naming<'_, 't>, count: Node<'t>) -> Vec<Condition<'t>> {
     let name = naming.expression(count);
     vec![match name
         .strip_suffix("len()")
-        .filter(|_| naming.resolved(count).1.name() == "len")
+        .filter(|_| Behaviour::Counts.has_name(naming.resolved(count).1.name()))
     {
         Some(of) => Condition::new(count, format!("{of}is_empty()"), format!("!{of}is_empty()")),
         None => Condition::new(count, format!("{name} == 0"), format!("{name} != 0")),

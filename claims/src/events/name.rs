@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use super::naming::may_be_one_object;
+
 /// The word that a manifest writes between an operation and its object.
 pub(crate) const ON: &str = " on ";
 
@@ -38,6 +40,14 @@ impl EventName {
     /// Returns the object, or else the called function.
     pub(crate) fn subject(&self) -> &str {
         self.object.as_ref().unwrap_or(&self.operation)
+    }
+
+    /// Returns `true` if the event may have the object that `wanted` has, or else is `wanted`.
+    pub(super) fn has_subject_of(&self, wanted: &EventName) -> bool {
+        match (&self.object, &wanted.object) {
+            (Some(own), Some(other)) => may_be_one_object(own, other),
+            _ => self == wanted,
+        }
     }
 
     /// Returns the name for a sentence, with its operation and its object in backticks.

@@ -3,10 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use interlock_source::internal::{NodeFacts, argument, derivation, is_view};
+use interlock_source::internal::{Behaviour, NodeFacts, argument, derivation, is_view};
 use interlock_source::{Acquisition, LockClass, Node, NodeKind};
 
-use super::roles::is_workspace_call;
+use super::EventName;
+use super::parts::Parts;
+use super::roles::{Operation, Role, is_workspace_call};
 use crate::callee::bare_name;
 use crate::nearest::last_two_segments;
 
@@ -28,13 +30,42 @@ pub(super) struct Naming<'a, 't> {
 }
 
 impl<'t> Naming<'_, 't> {
+    /// Returns the name of the event that a node is.
+    pub(super) fn event(self, node: Node<'t>, operation: Operation<'t>) -> EventName {
+        let Operation {
+            name,
+            subject,
+            role,
+        } = operation;
+        if let Some(acquisition) = node.acquisition() {
+            return EventName::on(name, self.lock(acquisition));
+        }
+        if role == Role::Call && node.kind() != NodeKind::ValueCall && is_workspace_call(node) {
+            let function = function_name(node.path().unwrap_or(name));
+            return EventName::without_object(self.renamed(function.to_owned()));
+        }
+        if let Some(subject) = subject {
+            return EventName::on(name, self.object(subject));
+        }
+        match node.segments() {
+            [.., ty, _]
+                if matches!(role, Role::Library | Role::Create | Role::Suspend)
+                    && ty.starts_with(char::is_uppercase) =>
+            {
+                EventName::without_object(format!("{ty}::{name}"))
+            }
+            _ => EventName::without_object(name),
+        }
+    }
+
     /// Returns the field or static that a value is taken from, or else the value's type.
     pub(super) fn object(self, value: Node<'t>) -> String {
         self.declared_object(value)
             .unwrap_or_else(|| type_name(value))
     }
 
-    fn declared_object(self, value: Node<'t>) -> Option<String> {
+    /// Returns the field, static or numbered parameter that a value is taken from.
+    pub(super) fn declared_object(self, value: Node<'t>) -> Option<String> {
         for part in derivation(value) {
             match part.kind() {
                 NodeKind::Field if part.name().parse::<u32>().is_err() => {
@@ -117,14 +148,12 @@ impl<'t> Naming<'_, 't> {
         }
         let inner = match node.kind() {
             NodeKind::Variable => fixed_value(node),
-            NodeKind::Await | NodeKind::Try => node.child(0),
+            NodeKind::Await | NodeKind::Try => node.operand(),
             NodeKind::Block => node.last_child(),
             NodeKind::MethodCall
                 if is_view(node.name())
-                    || matches!(
-                        node.name(),
-                        "as_deref" | "as_deref_mut" | "clone" | "cloned" | "copied"
-                    )
+                    || Behaviour::ViewsContent.has_name(node.name())
+                    || Behaviour::Clones.has_name(node.name())
                     || node.acquisition().is_some()
                         && node.args().next().is_none()
                         && !node.name().contains('_') =>
@@ -200,10 +229,9 @@ fn makes_new_value(call: Node<'_>) -> bool {
             is_workspace_call(call) && !call.ty().is_guard() || call.spawned().is_some()
         }
         _ => {
-            !matches!(
-                call.name(),
-                "clone" | "downgrade" | "take" | "replace" | "Some"
-            ) && !call.segments().iter().any(|segment| **segment == *"Pin")
+            !Behaviour::PassesOperand.has_name(call.name())
+                && call.name() != "Some"
+                && !call.segments().iter().any(|segment| **segment == *"Pin")
         }
     }
 }

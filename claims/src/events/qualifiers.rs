@@ -1,14 +1,16 @@
 //! The circumstances of an event, and the events that fit a rule.
 
-use interlock_source::internal::NodeFacts;
+use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts, OrderDoubt, Sequence};
 use interlock_source::{Held, Node, NodeKind, Span};
 
 use super::conditions::{Condition, EarlyExit, of_branch};
 use super::naming::{function_name, literal};
+use super::parts::Parts;
 use super::roles::{
     PENDING, Role, is_cell, is_dropped, is_workspace_call, operation, passes_error_on, result_of,
 };
-use super::{Event, EventName, Trace};
+use super::runners::runners;
+use super::{Event, Trace};
 use crate::{Bound, EventRule, Qualifier, QualifierKey};
 
 pub(crate) const TASK: &str = "task";
@@ -39,8 +41,32 @@ impl<'t> Circumstance<'t> {
 }
 
 impl<'t> Trace<'t> {
-    /// Returns the events that a rule counts.
+    /// Returns the events that a rule counts. An `after` that is in doubt does not break the rule.
     pub(crate) fn fitting(&self, rule: &EventRule) -> Vec<Event<'_, 't>> {
+        let mut events = self.possibly_fitting(rule);
+        if matches!(rule.bound, Bound::AtMost(_)) {
+            events.retain(|event| event.doubt_about(rule).is_none());
+        }
+        events
+    }
+
+    /// Returns the doubts about a rule's `after`, if they may decide against the rule.
+    pub(crate) fn doubts_about(&self, rule: &EventRule) -> Vec<OrderDoubt> {
+        let events = self.possibly_fitting(rule);
+        let doubts = Vec::from_iter(events.iter().filter_map(|event| event.doubt_about(rule)));
+        let n_named = self.meeting(&rule.name()).len();
+        let extremes = [events.len() - doubts.len(), events.len()];
+        if extremes
+            .iter()
+            .all(|n_events| rule.bound.allows(*n_events, n_named))
+        {
+            Vec::new()
+        } else {
+            doubts
+        }
+    }
+
+    fn possibly_fitting(&self, rule: &EventRule) -> Vec<Event<'_, 't>> {
         let mut events = match rule.bound {
             Bound::AtMost(_) => self.named(&rule.name()),
             _ => self.meeting(&rule.name()),
@@ -49,8 +75,7 @@ impl<'t> Trace<'t> {
             let value = qualifier.value.as_str();
             match qualifier.key {
                 QualifierKey::After => {
-                    let earlier = self.named(&EventName::parse(value));
-                    events.retain(|event| earlier.iter().any(|first| first.precedes(*event)));
+                    events.retain(|event| !matches!(event.follows(value), Sequence::Never))
                 }
                 QualifierKey::Via => events
                     .retain(|event| event.callers().any(|call| call.name().to_string() == value)),
@@ -84,24 +109,34 @@ impl<'t> Trace<'t> {
 }
 
 impl<'a, 't> Event<'a, 't> {
-    /// Returns the event's circumstances, the innermost first.
+    fn doubt_about(self, rule: &EventRule) -> Option<OrderDoubt> {
+        let after = rule
+            .qualifiers
+            .iter()
+            .find(|own| own.key == QualifierKey::After)?;
+        match self.follows(&after.value) {
+            Sequence::Unknown(doubt) => Some(doubt),
+            Sequence::Occurs | Sequence::Never => None,
+        }
+    }
+
+    /// Returns the event's circumstances, the innermost of each kind first.
     pub(super) fn circumstances(self) -> &'a [Circumstance<'t>] {
         self.data().circumstances.get_or_init(|| {
             let own = self.constants().into_iter().chain(self.result());
             let mut all = Vec::from_iter(
                 own.map(|qualifier| Circumstance::new(qualifier, self.node().span())),
             );
+            all.extend(self.guards(self.node()));
             all.extend(self.surroundings());
             all.extend(self.conditions());
 
-            let is_spawned = all
-                .iter()
-                .any(|own| own.qualifier == QualifierKey::Inside.of(TASK));
             let of_caller = self.callers().take(1).flat_map(Event::circumstances);
-            let inherited = of_caller.filter(|outer| match outer.qualifier.key {
-                QualifierKey::With | QualifierKey::Result => false,
-                QualifierKey::Under => !is_spawned,
-                _ => true,
+            let inherited = of_caller.filter(|outer| {
+                !matches!(
+                    outer.qualifier.key,
+                    QualifierKey::With | QualifierKey::Result | QualifierKey::Under
+                )
             });
             all.extend(inherited.cloned());
             all
@@ -157,7 +192,7 @@ impl<'a, 't> Event<'a, 't> {
         if self.role() == Role::Spawn {
             // The result that matters is the handle, which a builder wraps in a `Result`.
             let unwraps = |user: &Node<'_>| {
-                user.kind() == NodeKind::Try || matches!(user.name(), "unwrap" | "expect")
+                user.kind() == NodeKind::Try || user.does(Behaviour::PanicsOnError)
             };
             result = result.parent().filter(unwraps).unwrap_or(result);
             return is_dropped(result).then(|| QualifierKey::Result.of("dropped"));
@@ -166,26 +201,29 @@ impl<'a, 't> Event<'a, 't> {
             .then(|| QualifierKey::Result.of(PASSED_ON))
     }
 
-    /// Returns the guards and constructs around the event in its function, up to a spawn.
+    /// Returns the constructs around the event in its function, up to a spawn.
     fn surroundings(self) -> Vec<Circumstance<'t>> {
-        let mut found = self.guards(self.node());
+        let mut found = Vec::new();
         let mut inner = self.node();
         for outer in self.node().ancestors() {
             let is_argument = matches!(outer.kind(), NodeKind::Call | NodeKind::MethodCall)
                 && outer.receiver() != Some(inner);
             let is_deferred = self.node().body().id != outer.body().id || inner == self.node();
             let construct = match outer.kind() {
-                NodeKind::For if outer.child(0) == Some(inner) => None,
-                _ if outer.is_loop() || is_argument && outer.name().ends_with("for_each") => {
+                NodeKind::For if outer.operand() == Some(inner) => None,
+                _ if outer.is_loop()
+                    || is_argument && Behaviour::VisitsEach.has_name(outer.name()) =>
+                {
                     Some(LOOP)
                 }
-                NodeKind::SelectArm if outer.child(0) == Some(inner) => Some(SELECT),
+                NodeKind::SelectArm if outer.operand() == Some(inner) => Some(SELECT),
                 NodeKind::Select if outer.is_biased() => Some("biased select"),
                 _ if is_spawn(outer) && is_argument && is_deferred || is_spawned_later(outer) => {
                     Some(TASK)
                 }
                 NodeKind::Call
-                    if outer.name().starts_with("timeout") && outer.last_child() == Some(inner) =>
+                    if Behaviour::LimitsTime.has_name(outer.name())
+                        && outer.last_child() == Some(inner) =>
                 {
                     Some("timeout")
                 }
@@ -199,26 +237,82 @@ impl<'a, 't> Event<'a, 't> {
                     .map(|name| Circumstance::new(QualifierKey::Inside.of(name), outer.span())),
             );
             if construct == Some(TASK) {
-                // The spawner only creates a future that it passes directly.
-                if self.node().body().id == outer.body().id {
-                    found.retain(|own| own.qualifier.key != QualifierKey::Under);
-                }
                 break;
-            }
-            if inner.starts().is_some() {
-                found.extend(self.guards(outer));
             }
             inner = outer;
         }
         found
     }
 
+    /// Returns the guards under which a node of the event's function runs, the callers' included.
     fn guards(self, node: Node<'t>) -> Vec<Circumstance<'t>> {
-        // A future has its guards where it is polled.
-        let users = node
+        if node.kind() == NodeKind::Function {
+            let of_caller = self.callers().take(1).flat_map(Event::circumstances);
+            return of_caller
+                .filter(|outer| outer.qualifier.key == QualifierKey::Under)
+                .cloned()
+                .collect();
+        }
+        // The spawner only creates a future that it passes directly.
+        if node
+            .parent()
+            .is_some_and(|user| is_spawn(user) && user.receiver() != Some(node))
+        {
+            return Vec::new();
+        }
+        if node.is_future() && node.point().is_none() {
+            return self.guards_of_runners(node);
+        }
+
+        let scope = node.scope();
+        let outer = match scope.kind() {
+            NodeKind::Function => self.guards(scope),
+            _ => self.guards_of_runners(scope),
+        };
+        [self.guards_in_body(node), outer].concat()
+    }
+
+    /// Returns the guards at the places that run a closure or future.
+    fn guards_of_runners(self, code: Node<'t>) -> Vec<Circumstance<'t>> {
+        let runs = Vec::from_iter(
+            runners(self.trace.trees, code)
+                .into_iter()
+                .map(|runner| self.guards(runner)),
+        );
+        let mut guards: Vec<Circumstance<'t>> = Vec::new();
+        for guard in runs.iter().flatten() {
+            let is_held =
+                |other: &Circumstance<'t>| other.is_certain && other.qualifier == guard.qualifier;
+            let is_certain = runs.iter().all(|run| run.iter().any(is_held));
+            if !guards
+                .iter()
+                .any(|known| known.cause == guard.cause && known.qualifier == guard.qualifier)
+            {
+                guards.push(Circumstance {
+                    is_certain,
+                    ..guard.clone()
+                });
+            }
+        }
+        guards
+    }
+
+    /// Returns the guards that the node's own function, closure or async block holds.
+    fn guards_in_body(self, node: Node<'t>) -> Vec<Circumstance<'t>> {
+        let mut users = node
             .enclosing()
             .take_while(|user| user.kind() != NodeKind::Block);
-        let point = [node].into_iter().chain(users).find_map(Node::point);
+        // An `.await` or `join!` that cannot suspend has no point, but the run of its future has one.
+        let of_future = || {
+            let mut points = node.body().points.iter();
+            let extent = node.extent().range;
+            points.rfind(|point| (extent.start..extent.end).contains(&point.span.range.start))
+        };
+        let own = match node.kind() {
+            NodeKind::Await | NodeKind::Macro => node.point().or_else(of_future),
+            _ => node.point(),
+        };
+        let point = own.or_else(|| users.find_map(Node::point));
         let circumstance = |held: &Held| Circumstance {
             is_certain: held.must,
             ..Circumstance::new(
@@ -294,7 +388,7 @@ pub(super) fn is_spawn(node: Node<'_>) -> bool {
 
 /// Returns `true` for the `let` of a closure or future that a spawn takes.
 fn is_spawned_later(node: Node<'_>) -> bool {
-    let (NodeKind::Let, Some(value), Some(binding)) = (node.kind(), node.child(0), node.child(1))
+    let (NodeKind::Let, Some(value), Some(binding)) = (node.kind(), node.operand(), node.pattern())
     else {
         return false;
     };
@@ -313,7 +407,7 @@ fn is_returned(value: Node<'_>) -> bool {
     value.parent().is_some_and(|user| match user.kind() {
         NodeKind::Return | NodeKind::Function | NodeKind::Closure | NodeKind::Async => true,
         NodeKind::Block | NodeKind::Arm => user.last_child() == Some(value) && is_returned(user),
-        NodeKind::If | NodeKind::Match => user.child(0) != Some(value) && is_returned(user),
+        NodeKind::If | NodeKind::Match => user.operand() != Some(value) && is_returned(user),
         _ => false,
     })
 }

@@ -1,9 +1,14 @@
-//! Decides which nodes are events, and what part each plays in synchronisation.
+//! Decides which nodes are events, and what part each plays in synchronisation. The names of
+//! library functions are in `source-model/models/behaviours.txt`.
 
 use interlock_source::internal::{
-    NodeFacts, derivation, is_store, is_unwrap, is_view, polls_arguments,
+    Behaviour, LibraryCall, NodeFacts, derivation, is_store, is_unwrap, is_view, polls_arguments,
 };
 use interlock_source::{Acquisition, LockFamily, Mode, Node, NodeKind, PointKind, Primitive};
+
+use super::EventName;
+use super::parts::Parts;
+use crate::callee::bare_name;
 
 /// The part that an event plays. Later variants say more about how threads meet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -95,12 +100,31 @@ impl Role {
     }
 }
 
+impl Operation<'_> {
+    /// Returns `true` if an event with this operation can have the name.
+    pub(super) fn may_be(self, name: &EventName) -> bool {
+        match name.object {
+            Some(_) => {
+                name.operation == self.name || name.operation == UPDATE && self.role.changes_state()
+            }
+            None => self.role == Role::Call || self.name == bare_name(&name.operation),
+        }
+    }
+}
+
+/// Returns `true` for an operation that only computes a part of a message, and so is no event.
+pub(super) fn is_logged(node: Node<'_>, role: Role) -> bool {
+    role != Role::Acquire && role < Role::Atomic && node.ancestors().any(NodeFacts::is_format_macro)
+}
+
 /// Returns the operation that a node performs, if it is an event.
 pub(super) fn operation(node: Node<'_>) -> Option<Operation<'_>> {
     let (name, subject, role) = match node.kind() {
         NodeKind::Call | NodeKind::MethodCall => return call(node),
-        NodeKind::ValueCall => ("call", node.child(0), Role::Call),
-        NodeKind::Assign if node.child(0)?.name() == "None" && has_endpoint(node.last_child()?) => {
+        NodeKind::ValueCall => ("call", node.operand(), Role::Call),
+        NodeKind::Assign
+            if node.operand()?.name() == "None" && has_endpoint(node.last_child()?) =>
+        {
             (DROP, node.last_child(), Role::Close)
         }
         NodeKind::Assign | NodeKind::Update => {
@@ -109,9 +133,7 @@ pub(super) fn operation(node: Node<'_>) -> Option<Operation<'_>> {
         NodeKind::Return | NodeKind::Break => ("exit", None, Role::Exit),
         NodeKind::Continue => ("continue", None, Role::Exit),
         NodeKind::Path if is_pending(node) => (PENDING, None, Role::Poll),
-        NodeKind::Macro if matches!(node.name(), "ready" | "try_ready") => {
-            (PENDING, None, Role::Poll)
-        }
+        NodeKind::Macro if node.does(Behaviour::ReturnsPending) => (PENDING, None, Role::Poll),
         NodeKind::Macro | NodeKind::Other if !node.is_format_macro() => {
             (node.name(), None, Role::Value)
         }
@@ -120,10 +142,10 @@ pub(super) fn operation(node: Node<'_>) -> Option<Operation<'_>> {
             ("await", Some(node), wait_for(node))
         }
         NodeKind::Await
-            if node.child(0)?.primitive().is_some()
-                && !matches!(node.child(0)?.kind(), NodeKind::Variable | NodeKind::Field) =>
+            if node.operand()?.primitive().is_some()
+                && !matches!(node.operand()?.kind(), NodeKind::Variable | NodeKind::Field) =>
         {
-            ("await", node.child(0), wait_for(node.child(0)?))
+            ("await", node.operand(), wait_for(node.operand()?))
         }
         NodeKind::Variable | NodeKind::Field
             if node.primitive() == Some(Primitive::Receiver)
@@ -145,8 +167,7 @@ pub(super) fn operation(node: Node<'_>) -> Option<Operation<'_>> {
 
 fn call(node: Node<'_>) -> Option<Operation<'_>> {
     let (mut name, mut subject) = (node.name(), node.receiver());
-    let role = if (node.is_future() || matches!(name, "notified" | "cancelled")) && is_dropped(node)
-    {
+    let role = if (node.is_future() || node.does(Behaviour::Listens)) && is_dropped(node) {
         return Some(Operation {
             name: "unawaited",
             subject: None,
@@ -167,23 +188,19 @@ fn call(node: Node<'_>) -> Option<Operation<'_>> {
     } else if is_workspace_call(node) {
         Role::Call
     } else if is_view(name)
-        || matches!(
-            name,
-            "as_deref" | "as_deref_mut" | "clone" | "into" | "to_owned" | "to_string"
-        )
+        || Behaviour::ViewsContent.has_name(name)
+        || Behaviour::Copies.has_name(name)
     {
         return None;
     } else if name.starts_with(char::is_uppercase) {
         Role::Value
     } else if empties(node) {
-        (name, subject) = (DROP, node.child(0));
+        (name, subject) = (DROP, node.operand());
         Role::Close
-    } else if node.kind() == NodeKind::Call
-        && matches!(name, "drop" | "take" | "replace" | "forget")
-    {
-        subject = node.child(0);
+    } else if node.kind() == NodeKind::Call && Behaviour::MovesOut.has_name(name) {
+        subject = node.operand();
         match subject? {
-            value if name == "drop" && is_guard(value) => Role::Release,
+            value if name == DROP && is_guard(value) => Role::Release,
             value if name == DROP && empties(value) => return None,
             value if name == DROP && value.content().is_some() => Role::Close,
             value => change_of(value).max(Role::Store),
@@ -202,7 +219,7 @@ fn call(node: Node<'_>) -> Option<Operation<'_>> {
 /// the closures that it runs.
 pub(super) fn is_workspace_call(node: Node<'_>) -> bool {
     node.targets().iter().any(|target| target.part == 0)
-        && !matches!(node.name(), "clone" | "drop" | "into")
+        && !Behaviour::RunsTraitMethod.has_name(node.name())
 }
 
 /// Returns the role of a library function by the names that libraries share. The number of
@@ -216,31 +233,32 @@ fn by_name(call: Node<'_>) -> Option<Role> {
         .unwrap_or(name);
     let is_method = call.kind() == NodeKind::MethodCall;
     if call.args().any(is_memory_ordering) {
-        return Some(if name == "load" {
+        return Some(if Behaviour::ReadsFlag.has_name(name) {
             Role::Load
         } else {
             Role::Atomic
         });
     }
-    Some(match (stem.split('_').next()?, call.args().count()) {
-        ("join", 0) => Role::Join,
-        ("abort" | "cancel" | "detach", 0) if is_method => Role::Abort,
-        ("notify" | "wake" | "unpark", _) => Role::Notify,
-        ("close" | "shutdown" | "disconnect", 0 | 1) if is_method => Role::Close,
-        ("send" | "broadcast", 1..) => Role::Send,
-        ("recv" | "receive", _) => Role::Receive,
-        ("wait" | "notified" | "cancelled" | "park" | "sleep" | "yield" | "acquire", _) => {
-            Role::Wait
-        }
-        ("spawn", 1..) => Role::Spawn,
-        ("flush", 0) if !call.receiver().is_some_and(is_terminal) => Role::Flush,
-        ("poll", _) | ("waker", 0) => Role::Poll,
-        ("lock" | "read" | "write", 0) if is_method && !stem.contains('_') => Role::Acquire,
-        ("downgrade", _) | ("upgrade", 0) => Role::Atomic,
-        _ if matches!(name, "sync_all" | "sync_data" | "fsync" | "fdatasync") => Role::Flush,
-        _ if name == "graceful_shutdown" => Role::Close,
-        _ if name == "strong_count" => Role::Load,
-        _ if name == "block_on" || !is_method && polls_arguments(name) => Role::Wait,
+
+    let does = |behaviour: Behaviour| behaviour.has_name(stem);
+    Some(match call.args().count() {
+        0 if does(Behaviour::WaitsForEnd) => Role::Join,
+        0 if does(Behaviour::GivesUpTask) && is_method => Role::Abort,
+        _ if does(Behaviour::Wakes) => Role::Notify,
+        0 | 1 if does(Behaviour::Disconnects) && is_method => Role::Close,
+        1.. if does(Behaviour::SendsMessage) => Role::Send,
+        _ if does(Behaviour::ReceivesMessage) => Role::Receive,
+        _ if does(Behaviour::Waits) => Role::Wait,
+        1.. if does(Behaviour::StartsTask) => Role::Spawn,
+        0 if does(Behaviour::Flushes) && !call.receiver().is_some_and(is_terminal) => Role::Flush,
+        _ if does(Behaviour::SyncsFile) => Role::Flush,
+        _ if does(Behaviour::Polls) => Role::Poll,
+        0 if does(Behaviour::LendsWaker) => Role::Poll,
+        0 if does(Behaviour::TakesLock) && is_method => Role::Acquire,
+        _ if does(Behaviour::Downgrades) => Role::Atomic,
+        0 if does(Behaviour::Upgrades) => Role::Atomic,
+        _ if does(Behaviour::CountsOwners) => Role::Load,
+        _ if does(Behaviour::BlocksOnFuture) || !is_method && polls_arguments(name) => Role::Wait,
         _ => return None,
     })
 }
@@ -262,17 +280,13 @@ fn by_receiver(call: Node<'_>) -> Role {
     let changes = is_mutation(call.name()) || is_dropped(call);
     match receiver.primitive() {
         Some(Primitive::Once) if !changes => other,
-        Some(Primitive::Receiver)
-            if is_polled(call)
-                || call.name().ends_with("next")
-                || call.name().ends_with("iter") =>
-        {
+        Some(Primitive::Receiver) if is_polled(call) || call.does(Behaviour::YieldsItems) => {
             Role::Receive
         }
         Some(Primitive::Threads) if changes => Role::Spawn,
         Some(_) if is_polled(call) => Role::Wait,
         Some(_) if changes => Role::Atomic,
-        Some(_) if matches!(call.name(), "fuse" | "map" | "boxed" | "fmt") => other,
+        Some(_) if call.does(Behaviour::LeavesState) => other,
         Some(_) => Role::Load,
         None if is_polled(call) => other,
         None if changes => change_of(receiver).max(other),
@@ -286,12 +300,12 @@ fn empties(call: Node<'_>) -> bool {
     // A variable keeps them until the end of its block.
     let is_bound = call
         .parent()
-        .and_then(|user| user.child(1))
+        .and_then(|user| user.pattern())
         .is_some_and(|pattern| pattern.kind() == NodeKind::Binding);
-    matches!(call.name(), "take" | "clear" | "remove")
+    call.does(Behaviour::Empties)
         && is_dropped(call)
         && !is_bound
-        && call.child(0).is_some_and(has_endpoint)
+        && call.operand().is_some_and(has_endpoint)
 }
 
 fn has_endpoint(place: Node<'_>) -> bool {
@@ -320,11 +334,7 @@ pub(super) fn stronger(operation: &str) -> Option<&'static str> {
 }
 
 fn is_mutation(method: &str) -> bool {
-    is_store(method)
-        || matches!(
-            method.split('_').next(),
-            Some("pop" | "remove" | "take" | "clear" | "drain" | "retain")
-        )
+    is_store(method) || Behaviour::Shrinks.has_name(method)
 }
 
 /// Returns the role of a change of `place`.
@@ -371,15 +381,16 @@ fn wait_for(future: Node<'_>) -> Role {
     }
 }
 
-fn is_polled(future: Node<'_>) -> bool {
+/// Returns `true` if the expression around a future polls it.
+pub(super) fn is_polled(future: Node<'_>) -> bool {
     future.parent().is_some_and(|user| match user.kind() {
         NodeKind::Await => true,
-        NodeKind::SelectArm => user.child(0) == Some(future),
-        NodeKind::Call | NodeKind::Macro if user.name().starts_with("timeout") => {
+        NodeKind::SelectArm => user.operand() == Some(future),
+        NodeKind::Call | NodeKind::Macro if Behaviour::LimitsTime.has_name(user.name()) => {
             user.last_child() == Some(future)
         }
         NodeKind::Call | NodeKind::Macro => polls_arguments(user.name()),
-        _ => user.name() == "block_on" && user.last_child() == Some(future),
+        _ => Behaviour::BlocksOnFuture.has_name(user.name()) && user.last_child() == Some(future),
     })
 }
 
@@ -414,8 +425,8 @@ fn is_computed_value(node: Node<'_>) -> bool {
 pub(super) fn is_dropped(value: Node<'_>) -> bool {
     value.parent().is_some_and(|user| match user.kind() {
         NodeKind::Statement => true,
-        NodeKind::Call => user.name() == "drop",
-        NodeKind::Let => user.child(1).is_some_and(|pattern| match pattern.kind() {
+        NodeKind::Call => user.does(Behaviour::Drops),
+        NodeKind::Let => user.pattern().is_some_and(|pattern| match pattern.kind() {
             NodeKind::Binding => pattern.uses().next().is_none(),
             kind => kind == NodeKind::Wildcard,
         }),
@@ -429,7 +440,7 @@ pub(super) fn result_of(call: Node<'_>) -> Node<'_> {
     while let Some(user) = result.parent() {
         let converts = user.receiver() == Some(result)
             && is_unwrap(user.name())
-            && !matches!(user.name(), "unwrap" | "expect");
+            && !user.does(Behaviour::PanicsOnError);
         if user.kind() != NodeKind::Await && !converts {
             break;
         }
@@ -451,7 +462,7 @@ pub(super) fn passes_error_on(call: Node<'_>) -> bool {
     result.parent().is_some_and(|user| match user.kind() {
         NodeKind::Try => true,
         NodeKind::Let => user
-            .child(1)
+            .pattern()
             .is_some_and(|binding| binding.uses().any(passes_error_on)),
         NodeKind::Match | NodeKind::Matches => {
             let branching = if user.kind() == NodeKind::Match {
@@ -473,8 +484,8 @@ pub(super) fn passes_error_on(call: Node<'_>) -> bool {
 
 /// Returns `true` for `return Err(..)` and `bail!`.
 pub(super) fn is_error_exit(exit: Node<'_>) -> bool {
-    let mut values = std::iter::successors(exit.child(0), |value| value.child(0))
+    let mut values = std::iter::successors(exit.operand(), |value| value.operand())
         .take_while(|value| value.kind() == NodeKind::Call);
-    exit.name() == "bail"
+    exit.does(Behaviour::Fails)
         || exit.kind() == NodeKind::Return && values.any(|value| value.name() == "Err")
 }

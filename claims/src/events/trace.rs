@@ -3,16 +3,17 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
-use interlock_source::internal::{NodeFacts, derivation, may_go_on};
+use interlock_source::internal::{Sequence, may_go_on};
 use interlock_source::{Function, Name, Node, NodeId, NodeKind, Trees, Workspace};
 
 use super::EventName;
 use super::conditions::{Condition, EarlyExit, constant, is_jump};
-use super::naming::{Naming, Renames, UNKNOWN, function_name, may_be_one_object};
+use super::excuses::containers;
+use super::naming::{Naming, Renames, UNKNOWN};
+use super::parts::Parts;
 use super::qualifiers::Circumstance;
-use super::roles::{Operation, Role, UPDATE, is_dropped, is_workspace_call, operation, stronger};
+use super::roles::{Operation, Role, is_dropped, is_logged, operation, stronger};
 use crate::Place;
-use crate::callee::bare_name;
 
 /// The most calls in a row that a trace follows. A function's events end there by definition.
 pub(super) const DEPTH_MAX: usize = 4;
@@ -23,6 +24,7 @@ const N_FRAMES_MAX: usize = 400;
 /// The events of one function.
 pub(crate) struct Trace<'t> {
     pub(crate) workspace: &'t Workspace,
+    pub(super) trees: &'t Trees<'t>,
     /// The function itself, and then one frame for each call that is followed.
     pub(super) frames: Vec<Frame<'t>>,
     /// The events by frame, each frame's in the order of evaluation.
@@ -51,6 +53,8 @@ pub(super) struct EventData<'t> {
     pub(super) callee: Option<usize>,
     name: OnceCell<EventName>,
     pub(super) circumstances: OnceCell<Vec<Circumstance<'t>>>,
+    /// The answers of [`Event::follows`], by the name of the earlier event.
+    pub(super) sequences: RefCell<BTreeMap<String, Sequence>>,
 }
 
 /// An event of a [`Trace`].
@@ -74,6 +78,7 @@ impl<'t> Trace<'t> {
         let root = function.and_then(|function| trees.of(*function.bodies.first()?));
         let mut trace = Trace {
             workspace: trees.workspace(),
+            trees,
             frames: Vec::from_iter(root.map(|root| Frame::new(root, Vec::new(), None))),
             events: Vec::new(),
             renames,
@@ -84,7 +89,7 @@ impl<'t> Trace<'t> {
             let first = trace.events.len();
             trace.add_events(frame, trace.frames[frame].root);
             for idx in first..trace.events.len() {
-                trace.events[idx].callee = trace.add_callee(trees, idx);
+                trace.events[idx].callee = trace.add_callee(idx);
             }
             frame += 1;
         }
@@ -130,27 +135,24 @@ impl<'t> Trace<'t> {
         if node.starts().is_some() && is_dropped(node) {
             return;
         }
-        let test = node
-            .child(0)
-            .filter(|_| matches!(node.kind(), NodeKind::If | NodeKind::While));
-        let dead_branch = test
-            .and_then(|test| constant(self.naming(frame), test))
-            .map(|holds| if holds { 2 } else { 1 });
-        for (position, child) in node.children().enumerate() {
-            if Some(position) != dead_branch {
+        let condition = node.then_branch().and(node.operand());
+        let dead_branch = match condition.and_then(|test| constant(self.naming(frame), test)) {
+            Some(true) => node.else_branch(),
+            Some(false) => node.then_branch(),
+            None => None,
+        };
+        for child in node.children() {
+            if Some(child) != dead_branch {
                 self.add_events(frame, child);
             }
-            if child.kind() == NodeKind::Statement && child.child(0).is_some_and(is_jump) {
+            if child.kind() == NodeKind::Statement && child.operand().is_some_and(is_jump) {
                 break;
             }
         }
 
-        let is_logged = |role| {
-            role != Role::Acquire
-                && role < Role::Atomic
-                && node.ancestors().any(NodeFacts::is_format_macro)
-        };
-        if let Some(operation) = operation(node).filter(|operation| !is_logged(operation.role)) {
+        if let Some(operation) =
+            operation(node).filter(|operation| !is_logged(node, operation.role))
+        {
             self.events.push(EventData {
                 node,
                 frame,
@@ -158,12 +160,13 @@ impl<'t> Trace<'t> {
                 callee: None,
                 name: OnceCell::new(),
                 circumstances: OnceCell::new(),
+                sequences: RefCell::default(),
             });
         }
     }
 
     /// Adds a frame for the only function that an event can call, and returns its index.
-    fn add_callee(&mut self, trees: &'t Trees<'t>, idx: usize) -> Option<usize> {
+    fn add_callee(&mut self, idx: usize) -> Option<usize> {
         let event = Some(&self.events[idx]).filter(|event| event.operation.role == Role::Call)?;
         let [target] = event.node.targets()[..] else {
             return None;
@@ -185,7 +188,7 @@ impl<'t> Trace<'t> {
             return None;
         }
         self.frames
-            .push(Frame::new(trees.of(target)?, calls, Some(idx)));
+            .push(Frame::new(self.trees.of(target)?, calls, Some(idx)));
         Some(self.frames.len() - 1)
     }
 }
@@ -243,52 +246,15 @@ impl<'a, 't> Event<'a, 't> {
     }
 
     pub(crate) fn name(self) -> &'a EventName {
-        self.data().name.get_or_init(|| self.derive_name())
-    }
-
-    fn derive_name(self) -> EventName {
-        let node = self.node();
-        let naming = self.naming();
-        let Operation {
-            name,
-            subject,
-            role,
-        } = self.data().operation;
-        if let Some(acquisition) = node.acquisition() {
-            return EventName::on(name, naming.lock(acquisition));
-        }
-        if role == Role::Call && node.kind() != NodeKind::ValueCall && is_workspace_call(node) {
-            let function = function_name(node.path().unwrap_or(name));
-            return EventName::without_object(naming.renamed(function.to_owned()));
-        }
-        if let Some(subject) = subject {
-            return EventName::on(name, naming.object(subject));
-        }
-        match node.segments() {
-            [.., ty, _]
-                if matches!(role, Role::Library | Role::Create | Role::Suspend)
-                    && ty.starts_with(char::is_uppercase) =>
-            {
-                EventName::without_object(format!("{ty}::{name}"))
-            }
-            _ => EventName::without_object(name),
-        }
+        self.data()
+            .name
+            .get_or_init(|| self.naming().event(self.node(), self.data().operation))
     }
 
     /// Returns `true` if the event may be the one that `name` means.
     pub(super) fn is_named(self, name: &EventName) -> bool {
         // The operation is compared first, because a whole name costs far more.
-        let operation = self.data().operation.name;
-        let Some(wanted) = &name.object else {
-            return (operation == bare_name(&name.operation) || self.role() == Role::Call)
-                && self.name() == name;
-        };
-        (name.operation == operation || name.operation == UPDATE && self.role().changes_state())
-            && self
-                .name()
-                .object
-                .as_ref()
-                .is_some_and(|object| may_be_one_object(object, wanted))
+        self.data().operation.may_be(name) && self.name().has_subject_of(name)
     }
 
     /// Returns the name of the object, if the event has a known one.
@@ -301,26 +267,11 @@ impl<'a, 't> Event<'a, 't> {
 
     /// Returns the expressions whose whole content the event's object is taken from.
     pub(super) fn containers(self) -> Vec<Node<'t>> {
-        let parts = Vec::from_iter(
-            self.data()
-                .operation
-                .subject
-                .into_iter()
-                .flat_map(derivation),
-        );
-        let selects = |part: &Node<'t>| {
-            part.args().next().is_some()
-                && matches!(
-                    part.name().split('_').next(),
-                    Some("filter" | "take" | "skip" | "find" | "step")
-                )
-                && part.kind() == NodeKind::MethodCall
-        };
-        if parts.iter().any(selects) {
-            Vec::new()
-        } else {
-            parts
-        }
+        self.data()
+            .operation
+            .subject
+            .map(containers)
+            .unwrap_or_default()
     }
 
     /// Returns the calls that lead to the event, innermost first.
@@ -384,7 +335,8 @@ impl<'a, 't> Event<'a, 't> {
             .fold(self.role(), Role::max)
     }
 
-    /// Returns `true` if some path has this event before `later`, without repeating a loop.
+    /// Returns `true` if this event is written before `later`, and not in another branch. A future may
+    /// run elsewhere, so a rule asks [`Self::follows`].
     pub(crate) fn precedes(self, later: Event<'_, 't>) -> bool {
         let chain = |event: Event<'_, 't>| [&event.frame().calls[..], &[event.node()]].concat();
         let mut pairs = chain(self).into_iter().zip(chain(later));

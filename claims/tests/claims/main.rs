@@ -10,4 +10,5 @@ mod guards;
 mod guesses;
 mod manifests;
 mod orders;
+mod orders_of_events;
 mod soundness;
