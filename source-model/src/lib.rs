@@ -101,7 +101,7 @@ pub mod internal {
     pub use crate::base::pool::limit_threads;
     pub use crate::base::real_path::RealPath;
     pub use crate::edit::test_code::{
-        TestFunction, WrittenItem, test_functions, test_modules, with_tests_of,
+        TestFunction, WrittenItem, test_functions, test_modules, with_items_of, with_tests_of,
         without_other_tests, written_items,
     };
     pub use crate::project::behaviours::Behaviour;

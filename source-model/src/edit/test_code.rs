@@ -36,6 +36,8 @@ pub struct WrittenItem<'t> {
     pub tokens: Vec<&'t str>,
     /// The lines of those tokens.
     pub lines: RangeInclusive<u32>,
+    /// The item's place in the text, with its attributes and documentation.
+    pub bytes: Range<usize>,
     /// `true` if the item is only compiled for tests.
     pub is_for_tests: bool,
 }
@@ -98,6 +100,7 @@ pub fn written_items(text: &str) -> Vec<WrittenItem<'_>> {
             attributes: part.attributes.clone(),
             tokens: rest.iter().map(|token| &code[token.bytes()]).collect(),
             lines: line(start)..=line(part.bytes.end),
+            bytes: part.bytes.clone(),
             is_for_tests,
         });
     }
@@ -138,11 +141,65 @@ pub fn with_tests_of(old: &str, new: &str) -> String {
     edited(old, edits)
 }
 
+/// Returns `text` with some items and imports of `other`, another version of its file. `starts` has
+/// the first byte of each item. `is_imported` is asked about the tokens of each path that only
+/// `other` imports.
+#[must_use]
+pub fn with_items_of(
+    text: &str,
+    other: &str,
+    starts: &[usize],
+    is_imported: &dyn Fn(&[&str]) -> bool,
+) -> String {
+    let (own_parts, other_parts, mut edits) = (parts(text), parts(other), Edits::new());
+    let mut open = vec![(text.len(), &own_parts[..], &other_parts[..])];
+    while let Some((empty_at, own, others)) = open.pop() {
+        let paths = Vec::from_iter(own.iter().flat_map(Part::imports));
+        let is_known = |path: &Vec<&str>| match imported_name(path) {
+            None => paths.contains(path),
+            name => {
+                paths.iter().any(|known| imported_name(known) == name)
+                    || own.iter().any(|part| part.declared_name() == name)
+            }
+        };
+
+        let mut at = own.first().map_or(empty_at, |first| first.bytes.start);
+        for part in others
+            .iter()
+            .filter(|part| !in_pool(|| part.is_for_tests()))
+        {
+            if let Some(same) = own.iter().find(|same| same.header == part.header) {
+                at = same.bytes.end;
+                if let Some((start, members)) = &same.inner {
+                    open.push((*start, members, part.members()));
+                }
+            } else if starts.iter().any(|start| part.bytes.contains(start)) {
+                edits.push((at..at, format!("\n{}\n", &other[part.bytes.clone()])));
+            } else {
+                for path in part.imports() {
+                    if !is_known(&path) && is_imported(&path) {
+                        edits.push((at..at, part.import_of(&path)));
+                    }
+                }
+            }
+        }
+    }
+    edited(text, edits)
+}
+
 /// Removes the tests from `new` that `old` lacks or has in another form, except those with a name in
 /// `kept`, together with the new functions and imports that only they use. They may need code that
 /// the old version of the crate lacks. The remaining lines keep their numbers.
+///
+/// Code uses a trait or a glob without naming it, so these imports stay. `may_be_trait` is asked
+/// about capitalised names.
 #[must_use]
-pub fn without_other_tests(new: &str, old: &str, kept: &[&str]) -> String {
+pub fn without_other_tests(
+    new: &str,
+    old: &str,
+    kept: &[&str],
+    may_be_trait: &dyn Fn(&str) -> bool,
+) -> String {
     let words_of = |text| Vec::from_iter(code_tokens(text).map(|token| &text[token.bytes()]));
     let mut known = Vec::new();
     let old_parts = parts(old);
@@ -162,7 +219,11 @@ pub fn without_other_tests(new: &str, old: &str, kept: &[&str]) -> String {
     loop {
         let (now, parts, mut edits) = (counts(&text), parts(&text), Edits::new());
         let is_orphan = |name: &str| {
-            now.get(name) == Some(&1) && in_new.get(name) > Some(&1) && !in_old.contains_key(name)
+            now.get(name) == Some(&1)
+                && in_new.get(name) > Some(&1)
+                && !in_old.contains_key(name)
+                && !matches!(name, "*" | "_" | "self")
+                && !(name.starts_with(char::is_uppercase) && may_be_trait(name))
         };
         remove_orphans(&text, &parts, &is_orphan, &mut edits);
         if edits.is_empty() {
@@ -177,6 +238,64 @@ impl<'t> Part<'t> {
     fn name(&self, keyword: &str) -> Option<&'t str> {
         let at = self.header.iter().position(|word| *word == keyword)?;
         self.header.get(at + 1).copied()
+    }
+
+    fn declared_name(&self) -> Option<&'t str> {
+        let keywords = [
+            "fn", "struct", "enum", "trait", "type", "mod", "static", "const",
+        ];
+        keywords.into_iter().find_map(|keyword| self.name(keyword))
+    }
+
+    /// Returns the tokens of each path of a `use`, without braces.
+    fn imports(&self) -> Vec<Vec<&'t str>> {
+        let (["use", trees @ ..] | ["pub", "use", trees @ ..] | ["pub", _, "use", trees @ ..]) =
+            &self.header[..]
+        else {
+            return Vec::new();
+        };
+        let words = trees
+            .iter()
+            .flat_map(|&tree| code_tokens(tree).map(move |token| &tree[token.bytes()]));
+        let (mut paths, mut path, mut prefixes) = (Vec::new(), Vec::new(), Vec::new());
+        for word in words.chain([","]) {
+            match word {
+                "{" => prefixes.push(path.len()),
+                "," | "}" => {
+                    if path.last().is_some_and(|last| *last != ":") {
+                        paths.push(
+                            path.strip_suffix(&[":", ":", "self"])
+                                .unwrap_or(&path)
+                                .to_vec(),
+                        );
+                    }
+                    if word == "}" {
+                        prefixes.pop();
+                    }
+                    path.truncate(prefixes.last().copied().unwrap_or(0));
+                }
+                _ => path.push(word),
+            }
+        }
+        paths
+    }
+
+    /// Returns this `use` with only one of its paths.
+    fn import_of(&self, path: &[&str]) -> String {
+        let mut line = String::from("\n");
+        line.extend(
+            self.attributes
+                .iter()
+                .map(|attribute| format!("#[{attribute}] ")),
+        );
+        let visibility = self.header.iter().take_while(|word| **word != "use");
+        line.extend(visibility.flat_map(|word| [word, " "]));
+        line += "use ";
+        line.extend(
+            path.iter()
+                .map(|&word| if word == "as" { " as " } else { word }),
+        );
+        line + ";\n"
     }
 
     fn has_attribute(&self, name: &str) -> bool {
@@ -202,6 +321,12 @@ impl<'t> Part<'t> {
     fn members(&self) -> &[Part<'t>] {
         self.inner.as_ref().map_or(&[], |(_, parts)| parts)
     }
+}
+
+fn imported_name<'t>(path: &[&'t str]) -> Option<&'t str> {
+    path.last()
+        .copied()
+        .filter(|name| !matches!(*name, "*" | "_"))
 }
 
 /// Calls `each` for every item, with the names of the inline modules around it.
@@ -278,6 +403,7 @@ fn remove_orphans(
 ) {
     for part in parts {
         match part.header[..] {
+            ["use", "std" | "core" | "alloc", ..] => {}
             ["fn", name, ..] | ["async", "fn", name, ..] | ["use", .., name] if is_orphan(name) => {
                 let is_test = part.has_attribute("test");
                 edits.extend((!is_test).then(|| blanked(text, part.bytes.clone())));
