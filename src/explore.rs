@@ -3,7 +3,7 @@
 mod accepted;
 mod gone;
 mod printer;
-mod regressions;
+pub(crate) mod regressions;
 mod replay;
 mod request;
 mod selection;
@@ -28,6 +28,7 @@ use self::gone::GoneTests;
 use self::printer::Printer;
 use self::regressions::Regressions;
 use self::request::Request;
+pub(crate) use self::request::TIME_LIMIT;
 use self::selection::Selection;
 use crate::args::TestArgs;
 use crate::config::{self, suggestion};

@@ -55,7 +55,7 @@ pub(crate) fn run(context: &CheckContext<'_, '_>, method: &Method) -> Outcome {
         | Method::Test(_)
         | Method::OverlaidTest(_)
         | Method::RecordedTest(_)
-        | Method::FaultTest(..) => not_run("this audit does not run models and tests"),
+        | Method::ExploredTest(..) => not_run("this audit does not run models and tests"),
         // A check that only lacks keys is a placeholder. One with a mistake was meant to run.
         Method::Malformed { why, .. } => unresolved(why.clone()),
         Method::Incomplete { why, .. } => not_run(why),

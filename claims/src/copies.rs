@@ -6,7 +6,8 @@ use std::rc::Rc;
 
 use interlock_source::Workspace;
 
-use crate::TestCheck;
+use crate::execution::{Observed, Runner};
+use crate::{Method, Restoration, RestoredBug, Status, TestCheck};
 
 /// A source of changed copies of the target.
 pub trait Copies {
@@ -91,4 +92,48 @@ pub struct ChangedCopy {
     pub root: PathBuf,
     /// The id of the commit that files were set back to, if any.
     pub commit: Option<String>,
+}
+
+/// Returns the results of `methods` in a copy that has the old code of a commit or an undo.
+pub(crate) fn observe_old_code(
+    (runner, copies): (&mut Runner, &mut dyn Copies),
+    workspace: &Workspace,
+    methods: &[&Method],
+    bug: &RestoredBug,
+) -> Result<Vec<Observed>, String> {
+    let tests = Vec::from_iter(methods.iter().filter_map(|method| method.test()));
+    runner.observe_in_copy(methods, Some(bug), || {
+        let copy = match &bug.by {
+            Restoration::Undo(undo) => {
+                copies.files_with_tests(&undo.undone(workspace)?.files(workspace), &tests)
+            }
+            Restoration::CommitWithTests { revision } => copies.commit_with_tests(revision, &tests),
+            Restoration::Commit { revision, files } => {
+                copies.change(TreeChange::Commit { revision, files })
+            }
+            _ => Err("it names no old code".to_owned()),
+        };
+        Ok(copy?.root)
+    })
+}
+
+/// Confirms that a model or test whose run has `failed` in a changed copy can pass in a copy. One that
+/// needs a file which is not copied would otherwise seem to notice every bug. That takes a build of
+/// the unchanged code, unless a run has passed in a copy already.
+pub(crate) fn confirm_in_copy(
+    (runner, copies): (&mut Runner, &mut dyn Copies),
+    method: &Method,
+    failed: &Observed,
+) -> Result<(), String> {
+    if runner.is_in_copy() || failed.search.iter().any(|facts| facts.has_passing_schedule) {
+        return Ok(());
+    }
+    let unchanged = || Ok(copies.change(TreeChange::Files(&[]))?.root);
+    let observed = runner.observe_in_copy(&[method], None, unchanged)?;
+    if observed.iter().all(|run| run.status == Status::Pass) {
+        return Ok(());
+    }
+    Err(format!(
+        "an unchanged copy fails the check that {method}: it may need a file that is not copied"
+    ))
 }

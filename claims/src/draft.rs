@@ -1,17 +1,25 @@
 //! Drafts of manifests: the claims that today's code, or a commit that fixes a bug, suggests.
 
-pub(crate) mod added_tests;
+mod added_tests;
 mod bugs;
 mod candidates;
 mod effects;
+mod fault_concern;
 mod findings;
 pub(crate) mod fix;
 pub(crate) mod history;
 mod lock_order;
 mod names;
 mod nestings;
+pub(crate) mod other_changes;
 mod prose;
+mod reaching_tests;
 mod suspects;
+pub(crate) mod test_choice;
+mod test_claims;
+mod test_controls;
+mod test_threads;
+pub(crate) mod trials;
 pub(crate) mod upgrade;
 mod watches;
 

@@ -1,8 +1,8 @@
 //! Executed evidence: the runs of models and tests that decide checks of kind `model` and `test`.
 
-mod fault_runs;
+mod explored_runs;
+mod instrumented_build;
 mod model_runs;
-mod overlay_runs;
 mod recording;
 mod result;
 mod runner;
@@ -13,7 +13,9 @@ use std::collections::BTreeMap;
 use interlock_model_runner::internal::story::Story;
 use serde::Deserialize;
 
+use crate::Method;
 use crate::outcome::Status;
+pub use explored_runs::SavedSchedules;
 pub use recording::{Recorder, Recording};
 pub use result::{ExecutionKind, ExecutionResult};
 pub use runner::{Runner, RunnerOptions};
@@ -80,14 +82,79 @@ pub(crate) struct Observed {
     pub(crate) status: Status,
     /// The run, or `None` if nothing could be run.
     pub(crate) execution: Option<Execution>,
+    /// `true` if nothing ran because the code does not compile.
+    pub(crate) is_unbuilt: bool,
+    /// The facts of the search, if the test was explored.
+    pub(crate) search: Option<SearchFacts>,
+}
+
+/// The facts that only the search of a test's schedules gives.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SearchFacts {
+    /// The failing schedule, unless it is too long to pass on.
+    pub(crate) schedule: Option<String>,
+    /// The number of executions up to the failure.
+    pub(crate) n_to_fail: Option<u64>,
+    /// `true` if the failing test passes under another schedule.
+    pub(crate) has_passing_schedule: bool,
+    /// `true` if the test passed, and has only one schedule.
+    pub(crate) is_sequential: bool,
+    /// `true` if the failure is that the test never ends.
+    pub(crate) is_stuck: bool,
+}
+
+/// The reason why a test did not run.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(crate) enum NoRun {
+    /// The code does not compile. Cargo has printed the errors.
+    #[error("{0}")]
+    Unbuilt(String),
+    #[error("{0}")]
+    Other(String),
 }
 
 impl Observed {
-    fn nothing(why: impl Into<String>) -> Observed {
+    fn of(status: Status, execution: Execution) -> Observed {
         Observed {
-            status: Status::Unresolved(why.into()),
-            execution: None,
+            status,
+            execution: Some(execution),
+            is_unbuilt: false,
+            search: None,
         }
+    }
+
+    fn nothing(why: impl Into<String>) -> Observed {
+        Observed::without_run(&NoRun::Other(why.into()))
+    }
+
+    pub(crate) fn without_run(why: &NoRun) -> Observed {
+        Observed {
+            status: Status::Unresolved(why.to_string()),
+            execution: None,
+            is_unbuilt: matches!(why, NoRun::Unbuilt(_)),
+            search: None,
+        }
+    }
+
+    /// Returns `true` if the test never ended.
+    pub(crate) fn hangs(&self) -> bool {
+        self.search.iter().any(|facts| facts.is_stuck)
+            || self
+                .execution
+                .iter()
+                .any(|run| run.result == ExecutionResult::Hung)
+    }
+
+    /// Returns `method` with the demand to search at least as hard as this failing run did.
+    pub(crate) fn demand_on(&self, method: &Method) -> Method {
+        let (Some((test, mut options)), Some(facts)) = (method.search(), &self.search) else {
+            return method.clone();
+        };
+        options.schedule.clone_from(&facts.schedule);
+        options.min_executions = facts
+            .n_to_fail
+            .filter(|n| *n > explored_runs::N_EXECUTIONS_MIN);
+        Method::ExploredTest(test.clone(), options)
     }
 }
 

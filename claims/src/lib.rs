@@ -28,7 +28,7 @@
 //! have the same names.
 //!
 //! In `src/audit`, `change` resolves a fix, `needed_build` picks its features, and `fix_draft`
-//! analyses it and its parent once each. `fix_tests` tries the added tests. `listing`
+//! analyses it and its parent once each. `draft/trials` tries its tests. `listing`
 //! (in `claims`) selects the lines that explain a fix, and `audit_markdown/brief` (in `reports`)
 //! fits each claim into 400 words.
 
@@ -46,6 +46,7 @@ mod draft;
 mod events;
 mod execution;
 mod fix_coverage;
+mod item_head;
 mod listing;
 mod manifest;
 mod nearest;
@@ -95,16 +96,22 @@ pub use verdict::{Confidence, Grounds};
 pub mod internal {
     pub use crate::audit::{Audit, CheckResult, ClaimResult, run_with_listings};
     pub use crate::control::{ControlResult, ControlVerdict};
-    pub use crate::draft::added_tests::{make_ids_unique, test_claim};
     pub use crate::draft::fix::DraftedFix;
     pub use crate::draft::history::{BlamedLines, Commit, Version};
+    pub use crate::draft::other_changes::{
+        FixedFile, unguarded_in_dependencies, unguarded_in_file,
+    };
+    pub use crate::draft::test_choice::{FixTests, FoundTest, TestFile, TestRequest, TestTree};
+    pub use crate::draft::trials::{TrialError, Trials};
     pub use crate::draft::upgrade::Upgrade;
     pub use crate::events::Role;
-    pub use crate::execution::{Execution, ExecutionKind, ExecutionResult, Recorder, Recording};
+    pub use crate::execution::{
+        Execution, ExecutionKind, ExecutionResult, Recorder, Recording, SavedSchedules,
+    };
     pub use crate::fix_coverage::{FixCoverage, Piece};
     pub use crate::listing::Listing;
     pub use crate::manifest::{
-        Account, Build, FaultOptions, FixOutline, Manifest, Terms, Unguarded, Watch,
+        Account, Build, FixOutline, Manifest, SearchOptions, Terms, Unguarded, Watch,
         parse_with_terms,
     };
     pub use crate::outcome::{Evidence, EvidenceStep, Outcome};

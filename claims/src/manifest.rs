@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 
 pub use event_rule::{Bound, EventRule, Qualifier, QualifierKey};
 pub use method::{
-    FaultOptions, Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCheck,
+    Method, ModelCheck, OrderRule, Restoration, RestoredBug, SearchOptions, TestCheck,
 };
 pub use terms::{Account, FixOutline, Terms, Unguarded, Watch, parse_with_terms};
 

@@ -6,9 +6,11 @@
 mod applying;
 mod diff;
 mod drafting;
+mod mixing;
 
 pub use diff::Diff;
 pub(crate) use diff::code_digest;
+pub(crate) use mixing::Kept;
 
 /// The edits that undo a fix, or one piece of it.
 #[derive(Clone, Debug, PartialEq, Eq)]

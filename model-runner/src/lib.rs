@@ -68,6 +68,7 @@ pub mod internal {
     pub use crate::build::recording::{
         RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs,
     };
+    pub use crate::build::shared_folder::SharedFolder;
     pub use crate::build::wrapper::run_as_wrapper;
     pub use crate::collect::discover_tests;
     pub use crate::collect::programs::OrdinaryBuild;

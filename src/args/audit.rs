@@ -16,8 +16,8 @@ pub(crate) struct AuditArgs {
     #[arg(value_name = "MANIFEST")]
     pub(crate) manifest: Option<PathBuf>,
     /// Write an audit of the fix in this commit, or in the range `BASE..HEAD`, and run it;
-    /// builds and runs the tests that it adds, and injects faults into older tests that reach its changes.
-    /// Without the fix, a test counts as hung after ten times its usual time, and at least 15s
+    /// looks for a test that fails only without the fix: among those with saved schedules, those that
+    /// it adds or changes, and a few older ones that reach its changes
     #[arg(long, value_name = "REV", conflicts_with_all = ["manifest", "target", "claims", "no_controls", "recorded"])]
     pub(crate) from_fix: Option<String>,
     /// With --from-fix: the workspace's Cargo.toml; by default the nearest above the current
@@ -37,7 +37,10 @@ pub(crate) struct AuditArgs {
         conflicts_with = "manifest"
     )]
     pub(crate) tests: Vec<String>,
-    /// With --from-fix: the largest number of static claims, and of tests that are tried
+    /// With --from-fix: inject faults into the tests even if the fix concerns no error or cancel
+    #[arg(long, requires = "from_fix", conflicts_with_all = ["manifest", "no_run"])]
+    pub(crate) faults: bool,
+    /// With --from-fix: the largest number of static claims, and of tests of each kind that are tried
     #[arg(long, value_name = "N", default_value_t = 20, requires = "from_fix", conflicts_with = "manifest", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) limit: u16,
     #[command(flatten)]

@@ -228,7 +228,8 @@ pub(crate) struct ModelOutputArgs {
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ModelLimitArgs {
-    /// Time budget for each model and test, such as 90s or 5m [default: 60s]
+    /// Time budget for each model and test, such as 90s or 5m [default: 60s; 10m for a test that an
+    /// audit explores]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     pub(crate) budget: Option<Duration>,
     /// Stop a process that shows no sign of life for this long, as hung

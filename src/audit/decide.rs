@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use anyhow::Context;
 use interlock_claims::internal::{
-    Audit, Build, FixCoverage, Listing, Manifest, Terms, run_with_listings,
+    Audit, Build, FixCoverage, Listing, Manifest, SavedSchedules, Terms, run_with_listings,
 };
 use interlock_claims::{
     Activity, ControlMode, Means, Progress, Record, Restoration, Runner, RunnerOptions,
@@ -25,6 +25,8 @@ use super::tree_files::Extent;
 use crate::args::DecideArgs;
 use crate::config;
 use crate::exit_code::UsageError;
+use crate::explore::TIME_LIMIT;
+use crate::explore::regressions::saved_schedules;
 use crate::model_overlay::instrumentation;
 use crate::output::progress;
 use crate::record::evidence::recorder;
@@ -265,7 +267,7 @@ fn runner_for<'r>(
         *last = Some((
             root.to_owned(),
             flags.clone(),
-            new_runner(root, flags, args)?,
+            new_runner(root, flags, saved_schedules(root), args)?,
         ));
     }
     Ok(last.as_mut().map(|(.., runner)| runner))
@@ -274,6 +276,7 @@ fn runner_for<'r>(
 pub(super) fn new_runner(
     root: &Path,
     flags: CargoFlags,
+    saved: SavedSchedules,
     args: &DecideArgs,
 ) -> anyhow::Result<Runner> {
     let available = || std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
@@ -288,6 +291,7 @@ pub(super) fn new_runner(
     };
     Ok(Runner::new(root, options)
         .with_flags(flags)
+        .with_search(saved, args.limits.budget.unwrap_or(TIME_LIMIT))
         .with_tools(instrumentation()?, recorder))
 }
 

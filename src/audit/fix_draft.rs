@@ -2,13 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use anyhow::Context;
-use interlock_claims::internal::{Build, DraftedFix};
-use interlock_claims::shell_word;
+use interlock_claims::internal::{
+    Build, DraftedFix, FixTests, FixedFile, SavedSchedules, TestFile, TestRequest, TestTree,
+    unguarded_in_dependencies, unguarded_in_file,
+};
+use interlock_claims::{TestCheck, shell_word};
 use interlock_model_runner::can_instrument;
 use interlock_reports::internal::NextCommand;
-use interlock_source::internal::{LineState, RealPath, discover};
+use interlock_source::internal::{LineState, RealPath, TestFunction, discover};
 use interlock_source::{LoadError, LoadOptions, Project, Workspace};
 
 use super::blame::blamed_lines;
@@ -16,14 +20,13 @@ use super::change::{Change, ChangedFile};
 use super::decide::{analysed, load};
 use super::given_build::select_packages;
 use super::needed_build::{Candidate, Lines, needed_build};
-use super::new_tests::{Edited, FixTests, checks, named_tests, new_tests};
-use super::other_changes::{self, FixedFile};
-use super::reaching_tests::{may_meet_fault, reaching_tests};
+use super::test_builds::checks;
 use super::tree_copy::{Origin, Snapshot, TreeCopy};
 use super::tree_files::{Extent, normalised, relative};
 use crate::args::PackageArgs;
 use crate::ending::{print_next, typed_with_value};
 use crate::exit_code::{Outcome, UsageError};
+use crate::explore::regressions::saved_schedules;
 use crate::output::{print_stderr, progress};
 
 /// The options of the command line that a draft depends on.
@@ -37,6 +40,8 @@ pub(super) struct Request<'a> {
     pub(super) limit: usize,
     /// `true` if tests will be built and run.
     pub(super) runs: bool,
+    /// `true` if faults are tried whatever the fix concerns.
+    pub(super) asks_for_faults: bool,
     pub(super) quiet: bool,
 }
 
@@ -50,14 +55,16 @@ pub(super) struct FixDraft {
     pub(super) drafted: DraftedFix,
     /// The analysis of the fix.
     pub(super) after: Workspace,
+    /// The analysis of the parent, unless no Rust code has changed.
+    pub(super) before: Option<Rc<Workspace>>,
     /// The copy of the fix, unless it is checked out.
     pub(super) snapshot: Option<Snapshot>,
     /// The copies for controls, which have the analysis of the parent.
     pub(super) copies: TreeCopy,
     /// The tests that are worth a build.
     pub(super) tests: FixTests,
-    /// The largest number of tests that are tried.
-    pub(super) limit: usize,
+    /// The schedules that once failed, in the working tree or else in the fix.
+    pub(super) saved: SavedSchedules,
 }
 
 /// The tree of a fix, with its changed files sorted by package.
@@ -68,6 +75,14 @@ struct Tree {
     project: Project,
     /// The root of the checkout, or its counterpart in the snapshot.
     top: PathBuf,
+}
+
+/// The files of a fix in which tests are sought.
+struct FixFiles<'a> {
+    tree: &'a Tree,
+    change: &'a Change,
+    build: &'a Build,
+    after: &'a Workspace,
 }
 
 /// Reads the manifests of the whole workspace around a manifest, or around the current directory.
@@ -249,7 +264,7 @@ impl FixDraft {
             Some(snapshot) => TreeCopy::of_snapshot(snapshot, &build),
             None => TreeCopy::of_workspace(&after, &build),
         };
-        let mut drafted = DraftedFix::default();
+        let (mut drafted, mut parent) = (DraftedFix::default(), None);
         if !change.files.is_empty() && after.coverage().n_bodies > 0 {
             let object = format!("{}:./Cargo.toml", change.parent);
             if crate::git::git(&root, &["rev-parse", "--verify", &object]).is_none() {
@@ -265,20 +280,25 @@ impl FixDraft {
                 blamed_lines(&change, version, &name)
             };
             drafted = DraftedFix::of((&before, &after), &change.commit(), request.limit, &blame);
+            parent = Some(before);
         }
 
         let unguarded = &mut drafted.draft.fix.get_or_insert_default().unguarded;
         for (changed, states) in change.files.iter().zip(&needed.states) {
             let file = FixedFile {
-                changed,
+                name_in_checkout: &changed.name,
+                lines: &changed.lines,
                 states,
                 name: relative(&fixed_root, &tree.top.join(&changed.name)),
                 old_text: change.text_at(&change.parent, &changed.name),
                 text: tree.text(changed),
             };
-            unguarded.extend(other_changes::in_file(&after, &file, &drafted.objects));
+            unguarded.extend(unguarded_in_file(&after, &file, &drafted.objects));
         }
-        unguarded.extend(other_changes::in_dependencies(&change));
+        for name in &change.cargo_files {
+            let texts = [&change.parent, id].map(|commit| change.text_at(commit, name));
+            unguarded.extend(unguarded_in_dependencies(name, texts));
+        }
         drafted.draft.remarks.extend(remarks);
 
         let mut fix = FixDraft {
@@ -287,92 +307,64 @@ impl FixDraft {
             build,
             drafted,
             after,
+            before: parent,
             snapshot: None,
             copies,
             tests: FixTests::default(),
-            limit: request.limit,
+            saved: SavedSchedules::new(),
         };
         fix.find_tests(&tree, request)?;
         fix.snapshot = tree.snapshot;
         Ok(fix)
     }
 
-    /// Finds the added tests, the named ones and those worth a fault. If the changed code has nothing
-    /// concurrent and can meet no fault, an added test counts only if it is concurrent.
     fn find_tests(&mut self, tree: &Tree, request: &Request<'_>) -> anyhow::Result<()> {
-        let (change, build) = (&self.change, &self.build);
-        let is_selected =
-            |name: &String| build.packages.is_empty() || build.packages.contains(name);
-        let edited = |file: &ChangedFile| {
-            let is_changed = change.files.iter().any(|other| other.name == file.name);
-            Some(Edited {
-                package: tree
-                    .package_of(file)
-                    .filter(|(name, _)| is_selected(name))?,
-                path: tree.top.join(&file.name),
-                name: file.name.clone(),
-                old_text: if is_changed {
-                    change.text_at(&change.parent, &file.name)
-                } else {
-                    tree.text(file)
-                },
-                text: tree.text(file),
-            })
-        };
-        let changed = Vec::from_iter(change.files.iter().filter_map(edited));
-        let (mut tests, mut remarks) = new_tests(&self.after, build, &changed)?;
-        let bodies = &self.drafted.bodies;
-        tests.tries_faults =
-            request.runs && may_meet_fault(&self.after, bodies) && can_instrument(&self.root);
-        if !self.is_concurrent() && !tests.tries_faults {
-            let lists = [&mut tests.written, &mut tests.generating].into_iter();
-            let n_plain = lists
-                .flat_map(|list| list.extract_if(.., |test| !test.is_concurrent))
-                .count();
-            let why = "because neither they nor the changed code run threads or tasks";
-            remarks.extend((n_plain > 0).then(|| {
-                format!("skipped {n_plain} of the added tests, {why}; `--test NAME` tries one")
-            }));
-        }
-        for name in request.tests {
-            let files = Vec::from_iter(files_naming(change, name).iter().filter_map(edited));
-            let named = named_tests(&self.after, build, &files, name)?;
-            tests
-                .written
-                .retain(|own| named.iter().all(|other| other.check != own.check));
-            tests.written.extend(named);
-        }
-        if tests.tries_faults {
-            let files = Vec::from_iter(files_naming(change, "fn").iter().filter_map(edited));
-            let (mut reaching, unbuilt) = checks(
-                &self.after,
-                build,
-                &reaching_tests(&self.after, bodies, &files),
-            )?;
-            reaching.retain(|test| tests.written.iter().all(|other| other.check != test.check));
-            reaching.sort_by_key(|test| !test.is_concurrent);
-            if !unbuilt.is_empty() {
-                remarks.push(format!(
-                    "skipped {} of the older tests, which `cargo test` does not build here",
-                    unbuilt.len()
-                ));
+        let explores = request.runs && can_instrument(&self.root);
+        if explores {
+            if let Some(snapshot) = &tree.snapshot {
+                self.saved = saved_schedules(&snapshot.root());
             }
-            tests.reaching = reaching;
-            tests.tolerating = crate::config::load(&tree.fixed_root())?.tolerates_faults;
+            self.saved.extend(saved_schedules(&self.root));
+        } else if request.asks_for_faults {
+            return Err(UsageError("--faults needs x86-64 or aarch64 Linux".to_owned()).into());
         }
-        self.tests = tests;
-        self.drafted.draft.remarks.extend(remarks);
+        let wanted = TestRequest {
+            names: request.tests.to_vec(),
+            limit: request.limit,
+            explores,
+            asks_for_faults: request.asks_for_faults,
+            saved: self.saved.clone(),
+            tolerating: crate::config::load(&tree.fixed_root())?.tolerates_faults,
+        };
+        let files = FixFiles {
+            tree,
+            change: &self.change,
+            build: &self.build,
+            after: &self.after,
+        };
+        self.tests =
+            FixTests::find(&self.after, &files, &mut self.drafted, wanted).map_err(UsageError)?;
         Ok(())
     }
 
-    fn is_concurrent(&self) -> bool {
-        self.drafted.is_concurrent
-            || self.drafted.changes_synchronisation
-            || !self.drafted.draft.claims.is_empty()
-    }
-
-    pub(super) fn remark(&mut self, remark: String) {
-        self.drafted.draft.remarks.push(remark);
+    /// Puts the added tests into the draft without running them.
+    pub(super) fn claim_untried_tests(&mut self) {
+        let command = format!("`cargo interlock audit --from-fix {}`", self.change.range());
+        if self
+            .drafted
+            .offer_tests(&self.tests, &self.change.parent, &command)
+            == 0
+        {
+            return;
+        }
+        let state = match self.drafted.draft.tests.is_empty() {
+            true => "claimed",
+            false => "commented out",
+        };
+        print_stderr(&format!(
+            "note: the added tests are {state} in the draft, but were not run; {command} runs \
+             them and keeps those that catch the bug"
+        ));
     }
 
     /// Prints the remarks. If there is nothing to claim or watch, says why and returns the command's outcome.
@@ -411,9 +403,9 @@ impl FixDraft {
                  help: name the commit that has the fix, or the whole pull request as BASE..HEAD"
             );
         }
-        let tests = match self.tests.written.len() {
-            0 => "it adds none that is about concurrency and can run",
-            _ => "none was shown to reproduce a concurrency bug",
+        let tests = match self.tests.is_empty() {
+            true => "it adds or changes none that is about concurrency and can run",
+            false => "none was shown to reproduce a concurrency bug",
         };
         let outline = self.drafted.draft.fix.as_ref();
         let first = outline.and_then(|outline| outline.watches.first());
@@ -425,7 +417,7 @@ impl FixDraft {
              tried, for {range} with {build}:\n  \
              - findings that the change removes, and locks whose order it changes\n  \
              - joins, signals, guards and atomic accesses: no change of them looks like a fix\n  \
-             - tests that it adds: {tests}\n\
+             - tests: {tests}\n\
              you can:\n  \
              - commit a test that fails or hangs without the fix: one that runs {subject} beside the thread or task \
              that it meets, and waits for both\n  \
@@ -439,9 +431,55 @@ impl FixDraft {
     }
 }
 
-/// Returns the Rust files of the fix that contain a word, or the last segment of a path.
-fn files_naming(change: &Change, path: &str) -> Vec<ChangedFile> {
-    let word = path.rsplit("::").next().unwrap_or_default();
+impl FixFiles<'_> {
+    /// Reads the files that belong to a selected package.
+    fn read(&self, files: &[ChangedFile]) -> Vec<TestFile> {
+        let FixFiles {
+            tree,
+            change,
+            build,
+            ..
+        } = self;
+        let is_selected =
+            |name: &String| build.packages.is_empty() || build.packages.contains(name);
+        let read = |file: &ChangedFile| {
+            let is_changed = change.files.iter().any(|other| other.name == file.name);
+            Some(TestFile {
+                package: tree
+                    .package_of(file)
+                    .filter(|(name, _)| is_selected(name))?,
+                path: tree.top.join(&file.name),
+                name: file.name.clone(),
+                old_text: if is_changed {
+                    change.text_at(&change.parent, &file.name)
+                } else {
+                    tree.text(file)
+                },
+                text: tree.text(file),
+            })
+        };
+        files.iter().filter_map(read).collect()
+    }
+}
+
+impl TestTree for FixFiles<'_> {
+    fn changed_files(&self) -> Vec<TestFile> {
+        self.read(&self.change.files)
+    }
+
+    fn files_naming(&self, word: &str) -> Vec<TestFile> {
+        self.read(&files_naming(self.change, word))
+    }
+
+    fn checks(&self, tests: &[(&TestFile, TestFunction)]) -> Vec<Result<TestCheck, String>> {
+        checks(self.after, self.build, tests).unwrap_or_else(|error| {
+            vec![Err(format!("its package could not be loaded: {error:#}")); tests.len()]
+        })
+    }
+}
+
+/// Returns the Rust files of the fix that contain a word.
+fn files_naming(change: &Change, word: &str) -> Vec<ChangedFile> {
     let search = [
         "grep",
         "-lzwF",

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use interlock_claims::internal::{Audit, Listing, Manifest, parse_with_terms};
 use interlock_claims::shell_word;
-use interlock_reports::internal::audit_draft;
+use interlock_reports::internal::{NextCommand, audit_draft};
 
 use super::change::Change;
 use super::decide::{Decided, Start, finish};
@@ -17,6 +17,7 @@ use super::new::path_to;
 use super::provenance::Checkout;
 use super::write::Outputs;
 use crate::args::AuditArgs;
+use crate::ending::{print_next, typed_with_value};
 use crate::exit_code::{Outcome, UsageError};
 use crate::input::read_optional;
 use crate::output::{print_stderr, write_file};
@@ -38,6 +39,7 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
         tests: &args.tests,
         limit: args.limit.into(),
         runs: !args.decide.no_run,
+        asks_for_faults: args.faults,
         quiet: args.decide.quiet,
     };
     let (start, change) = (Start::now(), request.change(revision)?);
@@ -49,9 +51,15 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
     }
 
     let mut trial = Trial::of(FixDraft::of(&request, change)?, &args.decide)?;
-    match args.decide.no_run {
-        true => trial.fix.claim_untried_tests(),
-        false => trial.try_tests()?,
+    if args.decide.no_run {
+        trial.fix.claim_untried_tests();
+    } else if let Err(error) = trial.try_tests() {
+        print_stderr(&format!(
+            "error: the tests of the fix do not compile, so no audit was written: {error}"
+        ));
+        let command = typed_with_value("--from-fix", revision, &["--faults"]) + " --no-run";
+        print_next(&NextCommand::new("to audit only the source", command));
+        return Ok(Outcome::Undecided);
     }
     if let Some(outcome) = trial.fix.tell() {
         return Ok(outcome);
@@ -195,6 +203,9 @@ fn with_provenance(
                 .iter()
                 .map(|name| format!(" --test {}", shell_word(name))),
         );
+        if args.faults {
+            words += " --faults";
+        }
         let named = format!("audit {}", shell_word(&loaded.argument.to_string_lossy()));
         decided.command = decided
             .command

@@ -93,7 +93,7 @@ pub(super) fn keep_tests(
 }
 
 /// Removes the other tests from the packages of `tests`, because they may need the fix to build.
-pub(super) fn keep_only_tests(files: &mut Files, tests: &[&TestCheck]) {
+pub(super) fn keep_only_tests(files: &mut Files, today: &Files, tests: &[&TestCheck]) {
     let is_tested = |package: &&Package<'_>| {
         tests.iter().any(|test| {
             test.target
@@ -102,7 +102,7 @@ pub(super) fn keep_only_tests(files: &mut Files, tests: &[&TestCheck]) {
                 .is_none_or(|name| *name == package.name)
         })
     };
-    let mut trimmed = Files::new();
+    let (mut trimmed, no_traits) = (Files::new(), no_traits(files, today));
     for package in packages(files).iter().filter(is_tested) {
         let places = test_places(files, package);
         let sources = files
@@ -134,7 +134,9 @@ pub(super) fn keep_only_tests(files: &mut Files, tests: &[&TestCheck]) {
             };
             trimmed.insert(
                 path.clone(),
-                Content::of_text(&without_other_tests(text, &shipped, &kept)),
+                Content::of_text(&without_other_tests(text, &shipped, &kept, &|name| {
+                    !no_traits.contains(name)
+                })),
             );
         }
     }
@@ -187,7 +189,7 @@ fn packages(files: &Files) -> Vec<Package<'_>> {
 
 /// Replaces a package's test code, and adds the data files that are new.
 fn keep_code(then: &mut Files, today: &Files, (package, kept): (&Package<'_>, &[&str])) {
-    let places = test_places(today, package);
+    let (places, no_traits) = (test_places(today, package), no_traits(then, today));
     let is_for_tests = |path: &Path| places.iter().any(|own| path.starts_with(own));
     then.retain(|path, _| !is_for_tests(path) || today.contains_key(path));
 
@@ -200,7 +202,11 @@ fn keep_code(then: &mut Files, today: &Files, (package, kept): (&Package<'_>, &[
             old.and_then(Content::text),
             new.text().filter(|_| is_rust(path)),
         );
-        let trimmed = |new| without_other_tests(new, old_text.unwrap_or_default(), kept);
+        let trimmed = |new| {
+            without_other_tests(new, old_text.unwrap_or_default(), kept, &|name| {
+                !no_traits.contains(name)
+            })
+        };
         let is_toolchain = path.file_stem().is_some_and(|own| own == "rust-toolchain");
         let content = match (old_text, new_text) {
             (_, Some(new)) if is_for_tests(path) => Content::of_text(&trimmed(new)),
@@ -213,6 +219,35 @@ fn keep_code(then: &mut Files, today: &Files, (package, kept): (&Package<'_>, &[
         };
         then.insert(path.clone(), content);
     }
+}
+
+/// Returns the types and constants that today's files declare, except the traits that the old
+/// code has too. Their imports may not compile with the old code, and serve no test that does not name them.
+fn no_traits(then: &Files, today: &Files) -> BTreeSet<String> {
+    let declared = |content: Option<&Content>, keywords: &[&str]| {
+        let text = content.and_then(Content::text).unwrap_or_default();
+        let code = text
+            .lines()
+            .filter(|line| !line.trim_start().starts_with("//"));
+        let words = Vec::from_iter(
+            code.flat_map(|line| line.split(|c: char| !c.is_alphanumeric() && c != '_')),
+        );
+        let pairs = words.windows(2);
+        BTreeSet::from_iter(
+            pairs
+                .filter(|pair| keywords.contains(&pair[0]))
+                .map(|pair| pair[1].to_owned()),
+        )
+    };
+    let (mut names, mut traits) = (BTreeSet::new(), BTreeSet::new());
+    for (path, content) in today.iter().filter(|(path, _)| is_rust(path)) {
+        names.extend(declared(
+            Some(content),
+            &["struct", "enum", "trait", "type", "const", "static"],
+        ));
+        traits.extend(declared(then.get(path), &["trait"]));
+    }
+    &names - &traits
 }
 
 /// Returns the files and directories of a package that hold nothing but tests.

@@ -212,7 +212,7 @@ impl Loaded {
             if let Method::Test(test)
             | Method::OverlaidTest(test)
             | Method::RecordedTest(test)
-            | Method::FaultTest(test, _) = method
+            | Method::ExploredTest(test, _) = method
             {
                 test.target.features.extend(args.cargo.feature_names());
                 test.target.no_default_features |= args.cargo.no_default_features;

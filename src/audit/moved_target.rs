@@ -62,7 +62,7 @@ pub(super) fn follow_target(loaded: &mut Loaded, given: Option<&Path>) {
         if let Method::Test(test)
         | Method::OverlaidTest(test)
         | Method::RecordedTest(test)
-        | Method::FaultTest(test, _) = method
+        | Method::ExploredTest(test, _) = method
         {
             test.target.features.retain(|name| !lost.contains(name));
             test.target.package.take_if(|name| is_gone(name));

@@ -85,6 +85,7 @@ fn of_fix(args: &AuditNewArgs, revision: &str, build: Build) -> anyhow::Result<O
         tests: &[],
         limit: args.limit.into(),
         runs: false,
+        asks_for_faults: false,
         quiet: args.quiet,
     };
     let change = request.change(revision)?;

@@ -366,7 +366,7 @@ impl TreeCopy {
             *text = with_warnings_allowed(text);
         }
         self.replace(&mut files, &edited)?;
-        keep_only_tests(&mut files, tests);
+        keep_only_tests(&mut files, &self.original()?, tests);
         Ok(ChangedCopy {
             root: self.write(&files)?,
             commit: None,

@@ -121,6 +121,21 @@ impl Regressions {
     }
 }
 
+/// Returns the schedules that an audit tries first, by the full name of their test.
+pub(crate) fn saved_schedules(root: &Path) -> BTreeMap<String, Vec<String>> {
+    let mut tests = saved(root).unwrap_or_else(|error| {
+        print_stderr(&format!(
+            "warning: earlier failing schedules are not retried: {error:#}"
+        ));
+        TestTable::new()
+    });
+    for tokens in tests.values_mut() {
+        tokens.retain(|token| is_usable(token));
+        keep_newest(tokens);
+    }
+    tests
+}
+
 /// Returns the schedules that are saved in a workspace now.
 pub(super) fn saved(root: &Path) -> anyhow::Result<TestTable<String>> {
     file_in(root).read()

@@ -23,7 +23,7 @@ use crate::output::wants_color;
 
 /// The default of `--time-limit`. It is far above the default budget, so that a busy machine changes no
 /// verdict.
-const TIME_LIMIT: Duration = Duration::from_secs(600);
+pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(600);
 
 const COMMAND: &str = "cargo interlock test --explore";
 

@@ -10,7 +10,7 @@ use super::checked::Checked;
 use super::{Activity, ControlMode, Means};
 use crate::analysis::Analysis;
 use crate::control::{self, Plan, Trial};
-use crate::copies::{Copies, TreeChange};
+use crate::copies::{Copies, TreeChange, confirm_in_copy, observe_old_code};
 use crate::execution::{ExecutionResult, Observed, Runner, expects_hang};
 use crate::internal::{CheckResult, ControlResult, ControlVerdict, Execution, Remark};
 use crate::listing::Origin;
@@ -59,14 +59,16 @@ pub(super) fn run(
     run_whole_undos(analysis, claims, &positions, report_progress);
     run_commits(analysis, claims, &positions, means, report_progress);
 
+    let mut failures = BTreeMap::new();
     for (at, idx, halves) in &positions {
         let claim = &mut claims[*at];
         let by = &claim.claim.bugs[*idx].by;
         let is_analysed = *by == Restoration::Edits || by.commit().is_some() || by.undo().is_some();
         if !is_analysed || !halves.to_run.is_empty() {
             report_progress(*at, Activity::Control(idx + 1));
-            if let Err(verdict) = run_rest(analysis, claim, (*idx, halves), means) {
-                claim.controls[*idx].verdict = verdict;
+            match run_rest(analysis, claim, (*idx, halves), means) {
+                Ok(failed) => _ = failures.insert((*at, *idx), failed),
+                Err(verdict) => claim.controls[*idx].verdict = verdict,
             }
         }
     }
@@ -74,7 +76,11 @@ pub(super) fn run(
     // The unchanged copy comes last, so that it is built once.
     for (at, idx, _) in &positions {
         let claim = &mut claims[*at];
-        if let Err(verdict) = confirm(claim, *idx, means) {
+        let failed = failures.remove(&(*at, *idx)).unwrap_or_default();
+        if let Some(runner) = means.runner.as_deref_mut() {
+            search_as_hard(runner, claim, &failed);
+        }
+        if let Err(verdict) = confirm(claim, (*idx, &failed), means) {
             claim.controls[*idx].verdict = verdict;
         }
         // Every control starts as noticed, so one that no half concerns must not stay that way.
@@ -348,13 +354,14 @@ fn no_copy() -> ControlVerdict {
     ControlVerdict::NotRun("the audited code cannot be copied".to_owned())
 }
 
-/// Runs the halves of a control that need a switch or a whole copy of the target.
+/// Runs the halves of a control that need a switch or a whole copy of the target. Returns the runs
+/// that failed, each with the index of its check.
 fn run_rest(
     analysis: &Analysis<'_>,
     claim: &mut Checked<'_>,
     (idx, halves): (usize, &Halves),
     means: &mut Means<'_>,
-) -> Result<(), ControlVerdict> {
+) -> Result<Vec<(usize, Observed)>, ControlVerdict> {
     let (bug, methods) = (&claim.claim.bugs[idx], &claim.claim.methods);
     let mut copy = None;
     match &bug.by {
@@ -371,7 +378,7 @@ fn run_rest(
         _ => {}
     }
     if halves.to_run.is_empty() || claim.controls[idx].verdict != ControlVerdict::MadeFail {
-        return Ok(());
+        return Ok(Vec::new());
     }
 
     let to_run = halves.to_run.iter().copied();
@@ -380,41 +387,48 @@ fn run_rest(
         return Err(ControlVerdict::AwaitsExecution);
     };
     let methods: Vec<&Method> = to_run.iter().map(|at| &methods[*at]).collect();
-    let tests = Vec::from_iter(methods.iter().filter_map(|own| own.test()));
-    let observed = match (copy, bug.by.commit(), bug.by.undo()) {
-        (Some(root), ..) => runner.observe_in_copy(&methods, Some(bug), || Ok(root)),
-        (None, Some((revision, files)), _) => {
-            let copies = means.copies.as_deref_mut().ok_or_else(no_copy)?;
-            runner.observe_in_copy(&methods, Some(bug), || {
-                let copy = match bug.by.keeps_tests() {
-                    true => copies.commit_with_tests(revision, &tests),
-                    false => copies.change(TreeChange::Commit { revision, files }),
-                };
-                Ok(copy?.root)
-            })
-        }
-        (None, None, Some(undo)) => {
-            let copies = means.copies.as_deref_mut().ok_or_else(no_copy)?;
-            runner.observe_in_copy(&methods, Some(bug), || {
-                let files = undo.undone(analysis.workspace)?.files(analysis.workspace);
-                Ok(copies.files_with_tests(&files, &tests)?.root)
-            })
-        }
-        (None, None, None) => Ok(methods
+    let observed = match (copy, &bug.by) {
+        (Some(root), _) => runner.observe_in_copy(&methods, Some(bug), || Ok(root)),
+        (None, Restoration::Switch { .. }) => Ok(methods
             .iter()
             .map(|own| runner.observed(own, Some(bug)))
             .collect()),
+        (None, _) => {
+            let copies = means.copies.as_deref_mut().ok_or_else(no_copy)?;
+            observe_old_code((runner, copies), analysis.workspace, &methods, bug)
+        }
     };
     let observed = observed.map_err(ControlVerdict::CouldNotApply)?;
-    add_executed(claim, (idx, halves), to_run.into_iter().zip(observed));
-    Ok(())
+    let mut runs = Vec::from_iter(to_run.into_iter().zip(observed));
+    add_executed(claim, (idx, halves), runs.iter().cloned());
+    runs.retain(|(_, run)| run.status == Status::Fail);
+    Ok(runs)
 }
 
-/// Confirms that the models and tests which failed in a changed copy pass in an unchanged one. A
-/// test that needs a file which is not copied would otherwise seem to notice every bug.
+/// Gives the audited code the schedule and the number of executions that made a control fail. A
+/// counted search may otherwise pass before it comes to them.
+fn search_as_hard(runner: &mut Runner, claim: &mut Checked<'_>, failed: &[(usize, Observed)]) {
+    for (check, failure) in failed.iter().filter(|(_, run)| run.search.is_some()) {
+        let method = failure.demand_on(&claim.claim.methods[*check]);
+        runner.prepare(&[&method], ControlMode::Skip);
+        let observed = runner.observed(&method, None);
+        claim.checks[*check].outcome.status = observed.status;
+
+        let mut runs = claim.executions.iter_mut();
+        let earlier = runs.find(|run| run.check == check + 1 && run.control.is_none());
+        if let (Some(earlier), Some(run)) = (earlier, observed.execution) {
+            *earlier = Execution {
+                check: check + 1,
+                ..run
+            };
+        }
+    }
+}
+
+/// Withdraws the failures of a control's models and tests, if one of them fails in any copy.
 fn confirm(
     claim: &mut Checked<'_>,
-    idx: usize,
+    (idx, failed): (usize, &[(usize, Observed)]),
     means: &mut Means<'_>,
 ) -> Result<(), ControlVerdict> {
     let (methods, result) = (&claim.claim.methods, &mut claim.controls[idx]);
@@ -424,18 +438,12 @@ fn confirm(
         return Ok(());
     };
 
-    let failed = result.failed_checks.iter().map(|check| &methods[*check]);
-    for method in Vec::from_iter(failed.filter(|own| own.is_executed())) {
-        let unchanged = || Ok(copies.change(TreeChange::Files(&[]))?.root);
-        let observed = runner.observe_in_copy(&[method], None, unchanged);
-        let observed = observed.map_err(ControlVerdict::CouldNotApply)?;
-        if observed.iter().any(|own| own.status != Status::Pass) {
+    for (check, failure) in failed {
+        if let Err(why) = confirm_in_copy((runner, *copies), &methods[*check], failure) {
             result
                 .failed_checks
                 .retain(|check| !methods[*check].is_executed());
-            return Err(ControlVerdict::CouldNotApply(format!(
-                "an unchanged copy fails the check that {method}: it may need a file that is not copied"
-            )));
+            return Err(ControlVerdict::CouldNotApply(why));
         }
     }
     Ok(())

@@ -50,8 +50,7 @@ impl Draft {
 }
 
 /// Returns the claim that a test passes, with the words of `commit` and without a control.
-#[must_use]
-pub fn test_claim(check: Method, commit: Option<&Commit>) -> DraftClaim {
+pub(super) fn test_claim(check: Method, commit: Option<&Commit>) -> DraftClaim {
     let name = check
         .test()
         .map_or("", |test| bare_name(&test.name))
@@ -64,7 +63,7 @@ pub fn test_claim(check: Method, commit: Option<&Commit>) -> DraftClaim {
 }
 
 /// Numbers the claims that have the id of an earlier one.
-pub fn make_ids_unique(draft: &mut Draft) {
+pub(super) fn make_ids_unique(draft: &mut Draft) {
     *draft = std::mem::take(draft).with_unique_ids();
 }
 

@@ -11,8 +11,10 @@ use interlock_lints::Level;
 use interlock_lints::internal::Finding;
 use interlock_source::{BodyId, Function, Workspace, in_pool};
 
+use super::fault_concern::concerns_faults;
 use super::history::{Blame, BlamedLines, History};
 use super::names::Names;
+use super::trials::changes_locks;
 use super::{Draft, DraftControl, FixCommit, bugs, findings, prose, suspects, watches};
 use crate::analysis::{Analysis, LintGroup};
 use crate::callee::bare_name;
@@ -33,6 +35,10 @@ pub struct DraftedFix {
     pub bodies: Vec<BodyId>,
     /// `true` if a changed function synchronises, even if it does so as before.
     pub is_concurrent: bool,
+    /// `true` if the fix changes locks, or the code that runs under them.
+    pub changes_locks: bool,
+    /// `true` if the fix concerns an error or a cancel.
+    pub concerns_faults: bool,
     /// The locks that the claims are about.
     pub objects: BTreeSet<String>,
     /// The control that undoes the whole fix, unless the fix is too large.
@@ -160,6 +166,7 @@ impl<'w> Change<'_, 'w> {
             .collect();
         let changed = self.differences.iter().filter_map(|change| change.after);
         DraftedFix {
+            changes_locks: !draft.claims.is_empty() || self.differences.iter().any(changes_locks),
             draft: draft.with_unique_ids(),
             changes_synchronisation: self
                 .differences
@@ -169,6 +176,7 @@ impl<'w> Change<'_, 'w> {
                 .flat_map(|function| function.bodies.clone())
                 .collect(),
             is_concurrent: self.is_concurrent(),
+            concerns_faults: concerns_faults(self.workspaces(), &self.differences),
             objects,
             whole: self.whole().cloned(),
         }

@@ -89,10 +89,7 @@ impl Models {
             )),
             None => Status::Pass,
         };
-        Observed {
-            status,
-            execution: Some(execution),
-        }
+        Observed::of(status, execution)
     }
 
     /// Returns the result of the twin that switches `bug` on.
@@ -107,10 +104,7 @@ impl Models {
             Some(Judgement::Missed) => Status::Pass,
             _ => Status::Unresolved(summary(run)),
         };
-        Observed {
-            status,
-            execution: Some(execution(site, run, check)),
-        }
+        Observed::of(status, execution(site, run, check))
     }
 
     fn runs_of(&self, check: &ModelCheck) -> Result<(&ModelRun, &[ModelRun]), String> {

@@ -6,16 +6,16 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use interlock_model_runner::internal::CargoFlags;
+use interlock_model_runner::internal::{CargoFlags, SharedFolder};
 use interlock_model_runner::{
     BuildOptions, Instrumentation, ModelWorkspace, RunOptions, Shard, Suite, TestTarget,
+    can_instrument,
 };
 
-use super::fault_runs::{FaultRequest, FaultTests};
+use super::explored_runs::{ExploredTests, SavedSchedules, SearchRequest};
 use super::model_runs::Models;
-use super::overlay_runs::OverlaidTests;
 use super::test_runs::{Request, Tests};
-use super::{Environment, Observed, Recorder};
+use super::{Environment, NoRun, Observed, Recorder, instrumented_build};
 use crate::record::file_digests;
 use crate::{ControlMode, Method, Restoration, RestoredBug};
 
@@ -59,10 +59,9 @@ pub struct Runner {
     site: Result<Site, String>,
     models: Models,
     tests: Tests,
-    overlaid: OverlaidTests,
-    with_faults: FaultTests,
-    /// The results in copies, by a description of the change and the checks.
-    in_copies: BTreeMap<String, Vec<Observed>>,
+    explored: ExploredTests,
+    /// The results in copies, by a description of the change and the check.
+    in_copies: BTreeMap<String, Observed>,
     /// A file lock that keeps other audits out of the build directories for copies.
     lock: Option<File>,
 }
@@ -72,8 +71,11 @@ pub(super) struct Site {
     pub(super) workspace: ModelWorkspace,
     pub(super) options: RunnerOptions,
     pub(super) run: RunOptions,
-    /// The target directory for tests, or `None` for the workspace's own.
-    pub(super) test_target: Option<PathBuf>,
+    /// The target directory for tests, which the workspace shares with its copies.
+    pub(super) shared: SharedFolder,
+    pub(super) saved: SavedSchedules,
+    /// The outer limit on the time of a counted search.
+    pub(super) search_limit: Duration,
     /// The tools for tests under the overlay.
     pub(super) overlay: Option<Instrumentation>,
     pub(super) recorder: Option<Recorder>,
@@ -122,11 +124,48 @@ impl Runner {
         self
     }
 
-    /// Builds a target, and returns the names of the tests that its binaries list.
+    /// Returns the runner with the schedules that searches try first, and their limit on time.
     #[doc(hidden)]
-    pub fn listed_tests(&mut self, target: &TestTarget) -> Result<BTreeSet<String>, String> {
-        let site = self.site.as_ref().map_err(String::clone)?;
-        self.tests.listed(site, target)
+    #[must_use]
+    pub fn with_search(mut self, saved: SavedSchedules, time_limit: Duration) -> Runner {
+        if let Ok(site) = &mut self.site {
+            site.saved = saved;
+            site.search_limit = time_limit;
+        }
+        self
+    }
+
+    /// Returns `true` if tests can run under the scheduler here.
+    pub(crate) fn can_explore(&self) -> bool {
+        self.site
+            .as_ref()
+            .is_ok_and(|site| site.overlay.is_some() && can_instrument(&site.workspace.root))
+    }
+
+    /// Returns `true` if the workspace is itself a copy.
+    pub(crate) fn is_in_copy(&self) -> bool {
+        self.site
+            .as_ref()
+            .is_ok_and(|site| site.shared.is_for_copy())
+    }
+
+    pub(crate) fn say(&self, text: &str) {
+        if let Ok(site) = &self.site {
+            site.say(text);
+        }
+    }
+
+    /// Builds a target as a draft first runs it, and returns the names of its tests.
+    pub(crate) fn listed_tests(&mut self, target: &TestTarget) -> Result<BTreeSet<String>, NoRun> {
+        let site = self
+            .site
+            .as_ref()
+            .map_err(|why| NoRun::Other(why.clone()))?;
+        if !self.can_explore() {
+            return self.tests.listed(site, target).map_err(NoRun::Unbuilt);
+        }
+        let (_, tests) = instrumented_build::build(site, target)?;
+        Ok(tests.into_iter().map(|test| test.id.path).collect())
     }
 
     fn of(site: Result<Site, String>) -> Runner {
@@ -134,8 +173,7 @@ impl Runner {
             site,
             models: Models::default(),
             tests: Tests::default(),
-            overlaid: OverlaidTests::default(),
-            with_faults: FaultTests::default(),
+            explored: ExploredTests::default(),
             in_copies: BTreeMap::new(),
             lock: None,
         }
@@ -153,8 +191,8 @@ impl Runner {
         }
     }
 
-    /// Creates a runner for a changed copy of the workspace. Copies share one build directory
-    /// inside this workspace's, so that their dependencies are built once.
+    /// Creates a runner for a changed copy of the workspace. It builds inside this workspace's
+    /// target directory, so that dependencies are built once.
     #[must_use]
     pub fn for_copy(&self, root: &Path) -> Runner {
         let site = self.site.as_ref().map_err(String::clone).and_then(|site| {
@@ -164,6 +202,9 @@ impl Runner {
             let mut copy = Site::load(root, options, Some(site.workspace.target.join("copies")))?;
             copy.workspace.flags = site.workspace.flags.clone();
             Ok(Site {
+                shared: site.shared.for_copy(&copy.workspace, copy.options.build),
+                saved: site.saved.clone(),
+                search_limit: site.search_limit,
                 overlay: site.overlay.clone(),
                 recorder: site.recorder,
                 is_drafting: site.is_drafting,
@@ -181,11 +222,15 @@ impl Runner {
         bug: Option<&RestoredBug>,
         make: impl FnOnce() -> Result<PathBuf, String>,
     ) -> Result<Vec<Observed>, String> {
-        let key = format!("{bug:?} {methods:?}");
-        if let Some(known) = self.in_copies.get(&key) {
-            return Ok(known.clone());
+        let keys = Vec::from_iter(methods.iter().map(|method| key_in_copy(method, bug)));
+        let known = keys
+            .iter()
+            .map(|key| self.in_copies.get(key.as_ref()?).cloned());
+        if let Some(known) = known.collect() {
+            return Ok(known);
         }
 
+        self.tests.note_build_of_copy();
         let (mut runner, keeps_tests) = (
             self.for_copy(&make()?),
             bug.is_some_and(|own| own.by.keeps_tests()),
@@ -200,8 +245,11 @@ impl Runner {
         }
         runner.prepare(methods, ControlMode::Skip);
         let observed = Vec::from_iter(methods.iter().map(|own| runner.observed(own, bug)));
-        if keeps_tests || bug.is_none() {
-            self.in_copies.insert(key, observed.clone());
+        for (key, result) in keys.into_iter().zip(&observed) {
+            // The test may build once the others are left out.
+            if let Some(key) = key.filter(|_| !result.is_unbuilt || methods.len() == 1) {
+                self.in_copies.insert(key, result.clone());
+            }
         }
         Ok(observed)
     }
@@ -210,19 +258,18 @@ impl Runner {
     /// twins run with it, if controls run.
     pub(crate) fn prepare(&mut self, methods: &[&Method], control_mode: ControlMode) {
         let Ok(site) = &self.site else { return };
-        let (mut models, mut tests, mut overlaid) = (Vec::new(), Vec::new(), Vec::new());
-        let mut with_faults = Vec::new();
+        let (mut models, mut tests, mut searches) = (Vec::new(), Vec::new(), Vec::new());
         for method in methods {
             match method {
                 Method::Model(model) => models.push(model),
-                Method::OverlaidTest(test) => overlaid.push(test),
-                Method::FaultTest(..) => with_faults.extend(FaultRequest::of(method, None)),
+                Method::OverlaidTest(_) | Method::ExploredTest(..) => {
+                    searches.extend(SearchRequest::of(method))
+                }
                 _ => tests.extend(Request::of(method)),
             }
         }
         self.tests.run(site, tests);
-        self.overlaid.run(site, &overlaid);
-        self.with_faults.run(site, &with_faults);
+        self.explored.run(site, &searches);
         self.models.run(site, &models, control_mode);
     }
 
@@ -233,10 +280,10 @@ impl Runner {
             .filter_map(|(method, bug)| Request::of(method)?.under(Some(bug)).ok());
         if let Ok(site) = &self.site {
             self.tests.run(site, requests.collect());
-            let with_faults = runs
+            let searches = runs
                 .iter()
-                .flat_map(|(method, bug)| FaultRequest::of(method, Some(bug)));
-            self.with_faults.run(site, &Vec::from_iter(with_faults));
+                .filter_map(|(method, bug)| SearchRequest::of(method)?.under(Some(bug)).ok());
+            self.explored.run(site, &Vec::from_iter(searches));
         }
     }
 
@@ -247,20 +294,18 @@ impl Runner {
             Ok(site) => site,
             Err(why) => return Observed::nothing(why),
         };
+        if let Some(request) = SearchRequest::of(method) {
+            return match request.under(bug) {
+                Ok(request) => self.explored.observed(site, &request, bug),
+                Err(why) => Observed::nothing(why),
+            };
+        }
         let symptom = bug.and_then(|bug| bug.symptom.as_deref());
         match (method, bug.map(|bug| (bug, &bug.by))) {
             (Method::Model(model), Some((_, Restoration::Switch { bug, .. }))) => {
                 self.models.twin(site, model, bug)
             }
             (Method::Model(model), _) => self.models.observed(site, model, symptom),
-            (Method::OverlaidTest(_), Some((_, Restoration::Switch { .. }))) => {
-                Observed::nothing("`bug = ..` cannot turn a bug on in a test with `overlay = true`")
-            }
-            (Method::OverlaidTest(test), _) => self.overlaid.observed(site, test, bug),
-            (Method::FaultTest(..), _) => match FaultRequest::of(method, bug) {
-                Ok(request) => self.with_faults.observed(site, &request, symptom),
-                Err(why) => Observed::nothing(why),
-            },
             _ => match Request::of(method).map(|own| own.under(bug)) {
                 Some(Ok(request)) => self.tests.observed(site, &request, bug),
                 Some(Err(why)) => Observed::nothing(why),
@@ -280,10 +325,9 @@ impl Runner {
         let root = &site.workspace.root;
         let packages = methods.iter().filter_map(|method| match method {
             Method::Model(model) => self.models.package(model),
-            Method::OverlaidTest(test) => self.overlaid.package(test),
-            Method::FaultTest(..) => self
-                .with_faults
-                .package(&FaultRequest::of(method, None).ok()?),
+            Method::OverlaidTest(_) | Method::ExploredTest(..) => {
+                self.explored.package(&SearchRequest::of(method)?)
+            }
             _ => self.tests.package(&Request::of(method)?),
         });
         let folders: BTreeSet<String> = packages
@@ -334,10 +378,12 @@ impl Site {
             root: workspace.root.clone(),
         };
         Ok(Site {
+            shared: SharedFolder::of(&workspace),
+            saved: SavedSchedules::new(),
+            search_limit: options.budget,
             workspace,
             options,
             run,
-            test_target: target,
             overlay: None,
             recorder: None,
             patience: None,
@@ -350,6 +396,22 @@ impl Site {
             (self.options.say)(text);
         }
     }
+}
+
+/// Returns the name of a check's result in a copy, if `bug` describes that copy in full. A draft's
+/// trial and its audit get the same name, although the audit's check has the failing schedule.
+fn key_in_copy(method: &Method, bug: Option<&RestoredBug>) -> Option<String> {
+    let change = match bug.map(|bug| &bug.by) {
+        None => String::new(),
+        Some(Restoration::Undo(undo)) => undo.described(),
+        Some(Restoration::CommitWithTests { revision }) => revision.clone(),
+        Some(_) => return None,
+    };
+    let symptom = bug.map(|bug| &bug.symptom);
+    Some(match SearchRequest::of(method) {
+        Some(request) => format!("{change} {symptom:?} {:?}", request.search),
+        None => format!("{change} {symptom:?} {method:?}"),
+    })
 }
 
 /// Returns the version and host of the compiler that cargo uses in `root`.

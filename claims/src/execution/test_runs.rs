@@ -7,7 +7,9 @@ use std::time::{Duration, Instant};
 use interlock_model_runner::{RunOptions, TestBinaries, TestTarget, TestVerdict};
 
 use super::runner::Site;
-use super::{Execution, ExecutionKind, ExecutionResult, Observed, Recording, portable, shell_word};
+use super::{
+    Execution, ExecutionKind, ExecutionResult, NoRun, Observed, Recording, portable, shell_word,
+};
 use crate::nearest::{did_you_mean, nearest};
 use crate::outcome::Status;
 use crate::{Method, Restoration, RestoredBug, TestCheck};
@@ -20,6 +22,8 @@ const N_RUNS_MAX: usize = 5;
 pub(super) struct Tests {
     built: BTreeMap<(TestTarget, BuildKind), Result<Built, String>>,
     runs: BTreeMap<Request, (TestVerdict, Duration)>,
+    /// The builds whose programs a copy may have replaced in the shared directory.
+    displaced: BTreeSet<(TestTarget, BuildKind)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -88,6 +92,9 @@ impl Request {
 impl Tests {
     pub(super) fn run(&mut self, site: &Site, requests: Vec<Request>) {
         for request in &requests {
+            if !self.runs.contains_key(request) && self.displaced.remove(&request.build()) {
+                self.built.remove(&request.build());
+            }
             let built = self.built.entry(request.build());
             built.or_insert_with(|| build(site, &request.test.target, request.kind));
         }
@@ -115,6 +122,15 @@ impl Tests {
                 .collect()
         });
         self.runs.extend(done);
+    }
+
+    /// Makes the next run ask cargo again, which puts this tree's programs back in their place.
+    pub(super) fn note_build_of_copy(&mut self) {
+        let plain = self
+            .built
+            .keys()
+            .filter(|(_, kind)| *kind == BuildKind::Plain);
+        self.displaced.extend(plain.cloned());
     }
 
     /// Builds a target, and returns the names of its tests.
@@ -147,6 +163,10 @@ impl Tests {
         bug: Option<&RestoredBug>,
     ) -> Observed {
         let symptom = bug.and_then(|bug| bug.symptom.as_deref());
+        if let (Some(Err(why)), BuildKind::Plain) = (self.built.get(&request.build()), request.kind)
+        {
+            return Observed::without_run(&NoRun::Unbuilt(why.clone()));
+        }
         let verdict = match (self.find(request), self.runs.get(request)) {
             (Ok(_), Some((verdict, _))) => verdict,
             (Ok(_), None) => return Observed::nothing("the test gave no result"),
@@ -192,10 +212,7 @@ impl Tests {
             command: request.command(site),
             ..Execution::default()
         };
-        Observed {
-            status,
-            execution: Some(execution),
-        }
+        Observed::of(status, execution)
     }
 
     /// Returns the binaries that contain the test, and its package. The name must be unique.
@@ -310,7 +327,13 @@ fn build(site: &Site, target: &TestTarget, kind: BuildKind) -> Result<Built, Str
     };
     let binaries = match &recording {
         Some(own) => TestBinaries::build_with(workspace, target, options, &|| own.cargo_test()),
-        None => TestBinaries::build(workspace, target, site.test_target.as_deref(), options),
+        // A draft always builds a copy too, so both sides share their dependencies.
+        None if site.is_drafting || site.shared.is_for_copy() => {
+            TestBinaries::build_with(workspace, target, options, &|| {
+                site.shared.cargo_test(workspace)
+            })
+        }
+        None => TestBinaries::build(workspace, target, None, options),
     };
     let binaries =
         binaries.map_err(|error| format!("failed to build the tests ({arguments}): {error}"))?;

@@ -82,17 +82,17 @@ pub enum Method {
         /// The problems with the keys.
         why: String,
     },
-    /// A test passes under many schedules, and with injected faults.
+    /// A test passes under many schedules, in a search with options such as faults.
     #[doc(hidden)]
-    FaultTest(TestCheck, FaultOptions),
+    ExploredTest(TestCheck, SearchOptions),
     /// No watched function has its old code. The audit adds this check itself, when it fails.
     #[doc(hidden)]
     Watches,
 }
 
-/// The search of a test with faults.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct FaultOptions {
+/// The options of a test's search.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SearchOptions {
     /// The kinds of fault.
     pub kinds: FaultKinds,
     /// `true` if the test's assertions must hold after a fault too.
@@ -101,6 +101,10 @@ pub struct FaultOptions {
     pub executions: Option<u64>,
     /// The budget of steps, if not the default.
     pub steps: Option<u64>,
+    /// The schedule that has failed with the bug, which is tried first.
+    pub schedule: Option<String>,
+    /// The number of executions that it took to find the bug. A pass needs at least as many.
+    pub min_executions: Option<u64>,
 }
 
 /// The order that a check of kind `order` requires.
@@ -202,7 +206,7 @@ impl Method {
             Method::Test(_)
             | Method::OverlaidTest(_)
             | Method::RecordedTest(_)
-            | Method::FaultTest(..) => "test",
+            | Method::ExploredTest(..) => "test",
             Method::Incomplete { kind, .. } | Method::Malformed { kind, .. } => kind,
         }
     }
@@ -262,7 +266,7 @@ impl Method {
             Method::Test(test)
             | Method::OverlaidTest(test)
             | Method::RecordedTest(test)
-            | Method::FaultTest(test, _) => {
+            | Method::ExploredTest(test, _) => {
                 vec![&test.name]
             }
             Method::Incomplete { .. } | Method::Malformed { .. } | Method::Watches => Vec::new(),
@@ -289,6 +293,15 @@ impl Method {
         )
     }
 
+    /// Returns the test that the check explores, with the options of its search.
+    pub(crate) fn search(&self) -> Option<(&TestCheck, SearchOptions)> {
+        match self {
+            Method::OverlaidTest(test) => Some((test, SearchOptions::default())),
+            Method::ExploredTest(test, options) => Some((test, options.clone())),
+            _ => None,
+        }
+    }
+
     /// Returns the test that the check runs, in whichever build.
     #[must_use]
     pub fn test(&self) -> Option<&TestCheck> {
@@ -296,9 +309,27 @@ impl Method {
             Method::Test(test)
             | Method::OverlaidTest(test)
             | Method::RecordedTest(test)
-            | Method::FaultTest(test, _) => Some(test),
+            | Method::ExploredTest(test, _) => Some(test),
             _ => None,
         }
+    }
+}
+
+impl TestCheck {
+    /// Returns `true` if `name` is the test's path, or may be its full name under `test --explore`.
+    pub(crate) fn is_called(&self, name: &str) -> bool {
+        let (binary, path) = name.split_once("::").unwrap_or_default();
+        let Some((package, target)) = binary.split_once('/') else {
+            return name == self.name;
+        };
+        let target = target.strip_prefix("test/").unwrap_or(target);
+        path == self.name
+            && self
+                .target
+                .package
+                .as_ref()
+                .is_none_or(|own| own == package)
+            && self.target.name.as_ref().is_none_or(|own| own == target)
     }
 }
 
@@ -395,12 +426,15 @@ impl fmt::Display for Method {
             Method::OverlaidTest(test) => {
                 write!(f, "the test `{}` passes under many schedules", test.name)
             }
-            Method::FaultTest(test, options) if options.is_tolerated => write!(
+            Method::ExploredTest(test, options) if options.kinds.is_empty() => {
+                Method::OverlaidTest(test.clone()).fmt(f)
+            }
+            Method::ExploredTest(test, options) if options.is_tolerated => write!(
                 f,
                 "the test `{}` passes despite faults ({})",
                 test.name, options.kinds
             ),
-            Method::FaultTest(test, options) => write!(
+            Method::ExploredTest(test, options) => write!(
                 f,
                 "nothing in the test `{}` hangs or dies unnoticed after a fault ({})",
                 test.name, options.kinds

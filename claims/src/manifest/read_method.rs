@@ -10,7 +10,7 @@ use super::read::symbol;
 use super::table::Table;
 use super::terms::read_undo_control;
 use super::{
-    Build, FaultOptions, Method, ModelCheck, OrderRule, Restoration, RestoredBug, TestCheck,
+    Build, Method, ModelCheck, OrderRule, Restoration, RestoredBug, SearchOptions, TestCheck,
 };
 use crate::Undo;
 
@@ -41,7 +41,7 @@ pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Meth
                 package: table.optional("package"),
             }),
             _ if table.has("faults") => {
-                Method::FaultTest(test(table, &defaults.build), fault_options(table))
+                Method::ExploredTest(test(table, &defaults.build), fault_options(table))
             }
             _ if ["overlay", "recorded"].map(|key| table.flag(key)) == [Some(true); 2] => {
                 return Method::Incomplete {
@@ -50,7 +50,12 @@ pub(super) fn method(table: &Table<'_>, kind: &str, defaults: &Defaults) -> Meth
                 };
             }
             _ if table.flag("overlay") == Some(true) => {
-                Method::OverlaidTest(test(table, &defaults.build))
+                let (test, options) = (test(table, &defaults.build), search_options(table));
+                if options == SearchOptions::default() {
+                    Method::OverlaidTest(test)
+                } else {
+                    Method::ExploredTest(test, options)
+                }
             }
             _ if table.flag("recorded") == Some(true) => {
                 Method::RecordedTest(test(table, &defaults.build))
@@ -119,7 +124,7 @@ fn test(table: &Table<'_>, build: &Build) -> TestCheck {
     }
 }
 
-fn fault_options(table: &Table<'_>) -> FaultOptions {
+fn fault_options(table: &Table<'_>) -> SearchOptions {
     let names = table.texts("faults");
     if names.is_empty() {
         let message = "`faults` needs one or more of io, cancel and capacity";
@@ -132,11 +137,20 @@ fn fault_options(table: &Table<'_>) -> FaultOptions {
             Err(message) => table.document.mistake(table.line, message),
         }
     }
-    FaultOptions {
+    SearchOptions {
         kinds: kinds.into_iter().collect(),
         is_tolerated: table.flag("tolerates_faults") == Some(true),
+        ..search_options(table)
+    }
+}
+
+fn search_options(table: &Table<'_>) -> SearchOptions {
+    SearchOptions {
         executions: table.count("executions").map(|count| count as u64),
         steps: table.count("steps").map(|count| count as u64),
+        schedule: table.optional("schedule"),
+        min_executions: table.count("min_executions").map(|count| count as u64),
+        ..SearchOptions::default()
     }
 }
 

@@ -34,7 +34,7 @@ pub(crate) fn definition(claim: &Claim, builds: &[Build], workspace: &Workspace)
             Method::Test(test)
             | Method::OverlaidTest(test)
             | Method::RecordedTest(test)
-            | Method::FaultTest(test, _) => lines.extend(test.target.arguments()),
+            | Method::ExploredTest(test, _) => lines.extend(test.target.arguments()),
             Method::Order {
                 order: OrderRule::Declared(id),
                 ..
@@ -121,10 +121,20 @@ fn encode_method(method: &Method) -> String {
         Method::RecordedTest(test) => {
             format!("a recorded run of the test `{}` has no finding", test.name)
         }
-        Method::FaultTest(test, options) => format!(
-            "the test `{}` with faults {} {} {:?} {:?}",
-            test.name, options.kinds, options.is_tolerated, options.executions, options.steps
-        ),
+        Method::ExploredTest(test, options) => {
+            let mut text = format!(
+                "the test `{}` with faults {} {} {:?} {:?}",
+                test.name, options.kinds, options.is_tolerated, options.executions, options.steps
+            );
+            text.extend(
+                options
+                    .schedule
+                    .iter()
+                    .map(|token| format!(" from {token}")),
+            );
+            text.extend(options.min_executions.map(|n| format!(" at least {n}")));
+            text
+        }
         Method::Watches => "watches".to_owned(),
         Method::Incomplete { kind, .. } | Method::Malformed { kind, .. } => {
             format!("a check of kind `{kind}`")

@@ -8,6 +8,7 @@ use interlock_source::{Function, SourceFile, Workspace};
 
 use super::applying::cargo_manifests;
 use super::diff::is_code;
+use super::mixing::{FileVersions, Kept, mix};
 use super::{Diff, OldCode, Undo, UndoEdit};
 use crate::callee::bare_name;
 use crate::events::difference::FunctionChange;
@@ -24,8 +25,17 @@ impl Undo {
     ///
     /// # Errors
     /// No such code has changed, or too much.
-    pub fn of_fix((before, after): (&Workspace, &Workspace), commit: &str) -> Result<Undo, String> {
-        let mut texts = Vec::new();
+    pub fn of_fix(workspaces: (&Workspace, &Workspace), commit: &str) -> Result<Undo, String> {
+        Undo::of_fix_except(workspaces, commit, Kept::Nothing)
+    }
+
+    /// Like [`Undo::of_fix`], but leaves a part of the fix in place, so that its tests build.
+    pub(crate) fn of_fix_except(
+        (before, after): (&Workspace, &Workspace),
+        commit: &str,
+        kept: Kept<'_>,
+    ) -> Result<Undo, String> {
+        let (mut texts, mut new_modules) = (Vec::new(), Vec::new());
         for new in after.files() {
             let old = file_at(before, Path::new(&new.path)).or_else(|| {
                 before
@@ -33,28 +43,32 @@ impl Undo {
                     .iter()
                     .find(|old| module_folder(&old.path) == module_folder(&new.path))
             });
+            if old.is_none() {
+                new_modules.push((module_folder(&new.path), new.text()));
+            }
             if let Some(old) =
                 old.filter(|old| old.text() != new.text() && !is_for_tests(after, new))
             {
                 let old = with_lost_modules((before, after), old);
-                texts.push((
-                    new.path.clone(),
-                    new.text().to_owned(),
-                    with_tests_of(&old, new.text()),
-                ));
+                texts.push(FileVersions {
+                    path: new.path.clone(),
+                    new: new.text().to_owned(),
+                    old: with_tests_of(&old, new.text()),
+                });
             }
         }
+        mix(&mut texts, &new_modules, kept);
         for path in cargo_manifests(after) {
             let read =
                 |workspace: &Workspace| std::fs::read_to_string(workspace.root().join(&path));
             if let (Ok(old), Ok(new)) = (read(before), read(after)) {
                 let old = with_lost_dependencies(&old, &new);
-                texts.push((path, new, old));
+                texts.push(FileVersions { path, new, old });
             }
         }
 
         let mut edits = Vec::new();
-        for (path, new, old) in texts {
+        for FileVersions { path, new, old } in texts {
             let diff = Diff::between(&new, &old).ok_or_else(|| {
                 format!(
                     "the changed lines of {path} look the same as other lines, so they cannot be \

@@ -13,6 +13,7 @@ mod invocation;
 mod mirror;
 pub(crate) mod patches;
 pub(crate) mod recording;
+pub(crate) mod shared_folder;
 pub(crate) mod wrapper;
 
 use std::io::BufReader;

@@ -114,6 +114,20 @@ impl TestResult {
         )
     }
 
+    /// Returns `true` if the test has failed, but passed under another schedule.
+    #[must_use]
+    pub fn has_passing_schedule(&self) -> bool {
+        let control = self.run.exploration.control.as_ref();
+        // Faults are only injected into schedules that have passed.
+        control.is_some_and(|control| control.token.is_some()) || !self.failing_faults().is_empty()
+    }
+
+    /// Returns the budget that a test needs, if it was too long to be explored.
+    #[must_use]
+    pub fn needed_steps(&self) -> Option<u64> {
+        self.run.exploration.counted.as_ref()?.needs_steps
+    }
+
     /// Returns the kinds of the faults that the test's failure needs.
     #[must_use]
     pub fn failing_faults(&self) -> FaultKinds {

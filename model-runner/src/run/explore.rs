@@ -32,6 +32,8 @@ pub struct ExploreOptions {
     pub tolerating: BTreeSet<ModelId>,
     /// Further environment variables of the tests.
     pub variables: BTreeMap<String, String>,
+    /// `true` if a test that fails under every schedule is not tried without the scheduler.
+    pub skips_plain_runs: bool,
 }
 
 /// A progress event of [`explore`].
@@ -112,7 +114,7 @@ pub fn explore(
                 result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason));
             }
             result.run.notes.extend(advice(&result));
-            if let Some(n_tried) = n_tried_in_vain(&result) {
+            if let Some(n_tried) = n_tried_in_vain(&result).filter(|_| !search.skips_plain_runs) {
                 let name = result.run.name.clone();
                 on_event(ExploreEvent::Paused { name });
                 never_passed.insert(id, (result, n_tried));

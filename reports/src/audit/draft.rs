@@ -199,13 +199,25 @@ fn check(method: &Method) -> String {
         Method::LintAbsentFor { lint, lock, .. } => key("lint", lint) + &key("lock", lock),
         Method::GraphAcyclic { module } => optional("module", module),
         Method::OverlaidTest(test) => {
-            let intro = "An ordinary run passes with the bug, so many schedules are tried.";
+            let intro = "The test runs under many schedules.";
             return check(&Method::Test(test.clone())) + &comment(intro) + "overlay = true\n";
         }
-        Method::FaultTest(test, options) => {
+        Method::ExploredTest(test, options) => {
             let kinds = Vec::from_iter(options.kinds.iter().map(|kind| kind.id().to_owned()));
-            let mut text = check(&Method::Test(test.clone())) + &list("faults", &kinds);
+            let mut text = match kinds.is_empty() {
+                true => check(&Method::OverlaidTest(test.clone())),
+                false => check(&Method::Test(test.clone())) + &list("faults", &kinds),
+            };
             text.extend(options.is_tolerated.then_some("tolerates_faults = true\n"));
+            if let Some(schedule) = &options.schedule {
+                text += &comment("This schedule fails without the fix, so it is tried first.");
+                text += &key("schedule", schedule);
+            }
+            text.extend(
+                options
+                    .min_executions
+                    .map(|n| format!("min_executions = {n}\n")),
+            );
             return text;
         }
         Method::RecordedTest(test) => {

@@ -4,43 +4,35 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use interlock_claims::internal::Unguarded;
 use interlock_source::Workspace;
 use interlock_source::internal::{LineState, WrittenItem, written_items};
 use toml::{Table, Value};
 
-use super::change::{Change, ChangedFile};
+use crate::item_head::{KEYWORDS, head};
+use crate::manifest::Unguarded;
 
 /// The directories whose files are in no program.
 const UNSHIPPED: [&str; 4] = ["benches", "examples", "fuzz", "tests"];
 
-const KEYWORDS: [&str; 11] = [
-    "const",
-    "enum",
-    "fn",
-    "impl",
-    "macro_rules",
-    "mod",
-    "static",
-    "struct",
-    "trait",
-    "type",
-    "use",
-];
-
 /// A changed file in the tree of the fix.
-pub(super) struct FixedFile<'a> {
-    pub(super) changed: &'a ChangedFile,
+pub struct FixedFile<'a> {
+    /// The path below the root of the checkout.
+    pub name_in_checkout: &'a str,
+    /// The changed lines.
+    pub lines: &'a [u32],
     /// The state of each changed line.
-    pub(super) states: &'a [LineState],
+    pub states: &'a [LineState],
     /// The path from the workspace's directory.
-    pub(super) name: String,
-    pub(super) old_text: String,
-    pub(super) text: String,
+    pub name: String,
+    /// The text before the fix.
+    pub old_text: String,
+    /// The text with the fix.
+    pub text: String,
 }
 
 /// Returns the unguarded changes of a file. `objects` are the fields that claims are about.
-pub(super) fn in_file(
+#[must_use]
+pub fn unguarded_in_file(
     after: &Workspace,
     file: &FixedFile<'_>,
     objects: &BTreeSet<String>,
@@ -53,8 +45,7 @@ pub(super) fn in_file(
         Vec::from_iter(functions.map(|own| own.span.range.start.line..=own.span.range.end.line));
     let is_analysed = |line: &u32| functions.iter().any(|lines| lines.contains(line));
     let is_shipped = !file
-        .changed
-        .name
+        .name_in_checkout
         .split('/')
         .any(|folder| UNSHIPPED.contains(&folder));
     let (old_items, items) = (written_items(&file.old_text), written_items(&file.text));
@@ -67,7 +58,7 @@ pub(super) fn in_file(
         {
             continue;
         }
-        let lines = file.changed.lines.iter().zip(file.states);
+        let lines = file.lines.iter().zip(file.states);
         let mut lines = lines.filter(|(line, _)| item.lines.contains(line));
         let unseen = lines.find(|(line, state)| match state {
             LineState::Read => !is_analysed(line) || head(item).0 == "macro_rules",
@@ -97,43 +88,26 @@ pub(super) fn in_file(
     found.into_iter().map(unguarded).collect()
 }
 
-/// Returns an entry for each manifest or lock file in which a dependency gets another version,
-/// source or feature.
-pub(super) fn in_dependencies(change: &Change) -> Vec<Unguarded> {
-    let entry = |name: &String| {
-        let [old, new] = [&change.parent, &change.id].map(|commit| {
-            let table = change.text_at(commit, name).parse().unwrap_or_default();
-            match Path::new(name).ends_with("Cargo.lock") {
-                true => locked(&table),
-                false => declared(&table),
-            }
-        });
-        let is_replaced = |own: &&(String, Value)| {
-            !new.contains(own) && new.iter().any(|(name, _)| *name == own.0)
-        };
-        let is_patch = |own: &&(String, Value)| own.0 == "patch" && !old.contains(own);
-        let (first, _) = old.iter().find(is_replaced).or(new.iter().find(is_patch))?;
-        Some(Unguarded::new(
-            name,
-            "",
-            format!("the fix changes the dependencies (`{first}`)"),
-        ))
-    };
-    change.cargo_files.iter().filter_map(entry).collect()
-}
-
-/// Returns the keyword and the name of an item. The call of a macro has the keyword `!`.
-pub(super) fn head<'t>(item: &WrittenItem<'t>) -> (&'t str, &'t str) {
-    for (idx, word) in item.tokens.iter().enumerate() {
-        match item.tokens[idx..] {
-            ["const", "fn" | "unsafe" | "async" | "extern", ..] => {}
-            ["macro_rules", "!", name, ..] | ["static", "mut", name, ..] => return (word, name),
-            [_, name, ..] if KEYWORDS.contains(word) => return (word, name),
-            [name, "!", ..] => return ("!", name),
-            _ => {}
+/// Returns an entry if a dependency gets another version, source or feature. `texts` are the old and
+/// the new version of the manifest or lock file `name`.
+#[must_use]
+pub fn unguarded_in_dependencies(name: &str, texts: [String; 2]) -> Option<Unguarded> {
+    let [old, new] = texts.map(|text| {
+        let table = text.parse().unwrap_or_default();
+        match Path::new(name).ends_with("Cargo.lock") {
+            true => locked(&table),
+            false => declared(&table),
         }
-    }
-    ("", "")
+    });
+    let is_replaced =
+        |own: &&(String, Value)| !new.contains(own) && new.iter().any(|(name, _)| *name == own.0);
+    let is_patch = |own: &&(String, Value)| own.0 == "patch" && !old.contains(own);
+    let (first, _) = old.iter().find(is_replaced).or(new.iter().find(is_patch))?;
+    Some(Unguarded::new(
+        name,
+        "",
+        format!("the fix changes the dependencies (`{first}`)"),
+    ))
 }
 
 fn unread(item: &WrittenItem<'_>) -> String {

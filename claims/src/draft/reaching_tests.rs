@@ -1,53 +1,26 @@
-//! Guesses whether a fault can strike changed code, and which older tests reach that code. Test code is
-//! not analysed, so its calls are matched by name. The guess only chooses what to run.
+//! Guesses which older tests reach changed code. Test code is not analysed, so its calls are matched
+//! by name. The guess only chooses what to run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::internal::{
     CallGraph, Follow, TestFunction, WrittenItem, test_functions, written_items,
 };
-use interlock_source::{BodyId, Dispatch, Point, PointKind, Workspace};
+use interlock_source::{BodyId, Dispatch, Workspace};
 
-use super::new_tests::Edited;
-use super::other_changes::head;
-
-/// The functions of libraries that can fail or block after a fault, or whose capacity can shrink.
-const FAULT_CALLS: &str = "accept available_parallelism blocking_send bounded channel copy flush incoming persist \
-    read read_exact read_line read_to_end rename send set_len spawn_blocking sync_all sync_channel sync_data \
-    serialize_into to_writer to_writer_pretty write write_all write_all_at write_at write_fmt write_vectored";
+use super::test_choice::TestFile;
+use crate::item_head::head;
 
 /// For each name, the functions that lead to changed code: the type or module of each, and the number
 /// of calls from there.
 type Callers<'a> = BTreeMap<&'a str, Vec<(&'a str, usize)>>;
 
-/// Returns `true` if these bodies, or code that they run, await or make a call that a fault affects.
-pub(super) fn may_meet_fault(workspace: &Workspace, changed: &[BodyId]) -> bool {
-    let reached = distances(workspace, changed, |body| {
-        let mut callees = Vec::new();
-        for point in &workspace.body(body).points {
-            callees.extend(Follow::Handed.targets(point));
-            callees.extend(Follow::Spawns.targets(point));
-        }
-        callees
-    });
-    reached
-        .into_keys()
-        .map(|id| workspace.body(id))
-        .any(|body| {
-            // These macros leave no point.
-            let source = workspace.text(body.span);
-            source.contains("write!(")
-                || source.contains("writeln!(")
-                || body.points.iter().any(is_fault_point)
-        })
-}
-
 /// Returns the unchanged tests in `files` that may run the `changed` bodies, nearest first.
 pub(super) fn reaching_tests<'f>(
     workspace: &Workspace,
     changed: &[BodyId],
-    files: &'f [Edited],
-) -> Vec<(&'f Edited, TestFunction)> {
+    files: &'f [TestFile],
+) -> Vec<(&'f TestFile, TestFunction)> {
     let items = Vec::from_iter(files.iter().map(|file| written_items(&file.text)));
     let mut helpers = Vec::new();
     for (file, items) in files.iter().zip(&items) {
@@ -68,7 +41,6 @@ pub(super) fn reaching_tests<'f>(
     for (file, items) in files.iter().zip(&items) {
         let old_items = written_items(&file.old_text);
         for test in test_functions(&file.text) {
-            // An edited test may not build at the parent, and would take its whole binary with it.
             if let Some(item) = items.iter().find(|item| *item.lines.end() == test.line)
                 && !test.is_ignored
                 && old_items.iter().any(|old| old.tokens == item.tokens)
@@ -85,18 +57,8 @@ pub(super) fn reaching_tests<'f>(
         .collect()
 }
 
-fn is_fault_point(point: &Point) -> bool {
-    match &point.kind {
-        PointKind::Await { .. } => true,
-        PointKind::Call(call) => {
-            call.targets.is_empty() && FAULT_CALLS.split(' ').any(|name| *call.name == *name)
-        }
-        _ => false,
-    }
-}
-
 /// Returns the number of edges from `starts` to each body that `next` leads to. Each is visited once.
-fn distances(
+pub(super) fn distances(
     workspace: &Workspace,
     starts: &[BodyId],
     next: impl Fn(BodyId) -> Vec<BodyId>,

@@ -1,0 +1,154 @@
+//! Makes claims of the tests of a fix, or adds a test to the static claim about its bug.
+
+use super::added_tests::{make_ids_unique, test_claim};
+use super::fix::DraftedFix;
+use super::test_choice::{FixTests, FoundTest, Origin};
+use super::trials::Session;
+use super::{DraftClaim, DraftControl};
+use crate::execution::Observed;
+use crate::{Method, Restoration, Status, Undo};
+
+/// The number of builds in which the code of one claim is set back for a test.
+const N_HOST_BUILDS_MAX: usize = 4;
+
+impl DraftedFix {
+    /// Offers the tests without a run, or claims them if the draft has nothing else. Otherwise they
+    /// stay offers, so that a test of something else cannot fail a good manifest. `command` would
+    /// try them. Returns the number of tests in the draft.
+    pub fn offer_tests(&mut self, tests: &FixTests, parent: &str, command: &str) -> usize {
+        let is_watched = self.changes_synchronisation;
+        let mut offered = Vec::from_iter(
+            tests
+                .found
+                .iter()
+                .filter(|test| test.origin <= Origin::Added),
+        );
+        offered.retain(|test| is_watched || test.is_concurrent || test.origin == Origin::Named);
+        if offered.len() < tests.found.len() + tests.generating.len() {
+            self.draft.remarks.push(format!(
+                "skipped the tests that run one thread, come from a macro or are only changed; {command} tries them"
+            ));
+        }
+
+        let claims = Vec::from_iter(offered.iter().map(|test| {
+            let mut claim = test_claim(Method::Test(test.check.clone()), None);
+            add_control(
+                &mut claim,
+                self.whole.as_ref().map(|whole| self.as_control(whole)),
+                parent,
+            );
+            claim
+        }));
+        if self.draft.claims.is_empty() && !is_watched {
+            self.draft.claims = claims;
+        } else {
+            self.draft.tests.extend(claims);
+        }
+        make_ids_unique(&mut self.draft);
+        offered.len()
+    }
+
+    /// Returns the symbol of the changed function, if the fix changes nothing else.
+    fn only_function(&self) -> Option<&String> {
+        let outline = self.draft.fix.as_ref()?;
+        match (&outline.watches[..], &outline.unguarded[..]) {
+            ([only], []) => Some(&only.function),
+            _ => None,
+        }
+    }
+
+    /// Returns an undo of the fix with the function that it guards, and an id that no other edits have.
+    fn as_control(&self, undo: &Undo) -> Undo {
+        let mut undo = undo.clone();
+        undo.pieces.extend(self.only_function().cloned());
+        let others = Vec::from_iter(self.draft.claims.iter().flat_map(|claim| &claim.undos));
+        if others
+            .iter()
+            .any(|(other, _)| other.id == undo.id && other.edits != undo.edits)
+        {
+            undo.id += &format!(" ({})", others.len());
+        }
+        undo
+    }
+}
+
+impl Session<'_> {
+    /// Returns `true` if the commit of a test has a witness. An older test belongs to any commit.
+    pub(super) fn has_witness_for(&self, test: &FoundTest) -> bool {
+        match test.origin {
+            Origin::Added | Origin::Changed => {
+                self.witnessed.contains(&(self.means.commit_of)(test).id)
+            }
+            _ => !self.witnessed.is_empty(),
+        }
+    }
+
+    /// Returns the index of the static claim whose bug makes a test fail: the test must fail with
+    /// only that claim's code set back. Where that cannot be built, a hang or a recorded finding is
+    /// taken for the bug of the only claim.
+    pub(super) fn host_of(&mut self, method: &Method, failure: &Observed) -> Option<usize> {
+        let is_only_claim = self.fix.draft.claims.len() == 1;
+        for idx in self.open_claims.clone() {
+            if is_only_claim && self.fix.only_function().is_some() {
+                return Some(idx);
+            }
+            let mut undos = self.fix.draft.claims[idx]
+                .undos
+                .iter()
+                .map(|(undo, _)| undo);
+            let mut status = None;
+            if let Some(undo) = undos.find(|undo| undo.edits_functions()).cloned()
+                && self.n_host_builds < N_HOST_BUILDS_MAX
+            {
+                self.n_host_builds += 1;
+                status = self
+                    .observe(&[method], &Restoration::Undo(undo))
+                    .pop()
+                    .map(|run| run.status);
+            }
+            let is_host = match status {
+                Some(Status::Fail) => true,
+                Some(Status::Pass) => false,
+                _ => {
+                    is_only_claim && (failure.hangs() || matches!(method, Method::RecordedTest(_)))
+                }
+            };
+            if is_host {
+                return Some(idx);
+            }
+        }
+        None
+    }
+
+    /// Adds a test that fails under the control `by` to the claim at `host`, or to a new one.
+    pub(super) fn claim(
+        &mut self,
+        test: &FoundTest,
+        method: Method,
+        by: &Restoration,
+        host: Option<usize>,
+    ) {
+        let commit = (self.means.commit_of)(test);
+        let undo = by.undo().map(|undo| self.fix.as_control(undo));
+        let claims = &mut self.fix.draft.claims;
+        if let Some(idx) = host {
+            claims[idx].further_checks.push(method);
+            add_control(&mut claims[idx], undo, self.means.parent);
+            self.open_claims.retain(|open| *open != idx);
+        } else {
+            let mut claim = test_claim(method, test.is_concurrent.then_some(&commit));
+            claim.origin = Some(commit.id.clone());
+            add_control(&mut claim, undo, self.means.parent);
+            claims.push(claim);
+        }
+        self.witnessed.insert(commit.id);
+    }
+}
+
+/// Adds the control that the claim's last check must notice: `undo`, or else the parent commit.
+fn add_control(claim: &mut DraftClaim, undo: Option<Undo>, parent: &str) {
+    match undo {
+        Some(undo) => claim.undos.push((undo, vec![claim.further_checks.len()])),
+        None => claim.control = Some(DraftControl::parent(parent)),
+    }
+}

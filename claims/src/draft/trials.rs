@@ -1,0 +1,394 @@
+//! Tries the tests of a fix with and without it, until a run is the witness of each bug.
+//!
+//! A search comes first, because its failure has a story. Each later stage costs further builds, and
+//! runs only while no run is a witness.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_model_runner::internal::FaultKinds;
+use interlock_source::Workspace;
+
+use super::added_tests::make_ids_unique;
+use super::fix::DraftedFix;
+use super::history::Commit;
+use super::test_choice::{FixTests, FoundTest, Origin};
+use crate::copies::confirm_in_copy;
+use crate::events::Role;
+use crate::events::difference::{ChangeKind, FunctionChange};
+use crate::execution::{NoRun, Observed};
+use crate::manifest::SearchOptions;
+use crate::subject::counted;
+use crate::{ControlMode, Copies, Method, QualifierKey, Restoration, Runner, Status};
+
+/// The number of older tests that are explored without faults.
+const N_REACHING_MAX: usize = 5;
+
+/// The means for trying the tests of a fix.
+pub struct Trials<'a> {
+    /// The runner of the fixed code. It remembers every run for the audit.
+    pub runner: &'a mut Runner,
+    /// The source of copies with the old code.
+    pub copies: &'a mut dyn Copies,
+    /// The workspaces before and after the fix.
+    pub workspaces: (&'a Workspace, &'a Workspace),
+    /// The id of the commit before the fix.
+    pub parent: &'a str,
+    /// `true` if the fix changes a `Cargo.toml` or the lock file.
+    pub changes_manifests: bool,
+    /// Returns the commit that wrote a test.
+    pub commit_of: &'a dyn Fn(&FoundTest) -> Commit,
+}
+
+/// The error that a test of the fix does not compile. Cargo has printed the reason.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct TrialError(String);
+
+/// The state of the trials.
+pub(super) struct Session<'a> {
+    pub(super) means: Trials<'a>,
+    pub(super) fix: &'a mut DraftedFix,
+    pub(super) tests: &'a FixTests,
+    /// The indices of the static claims that have no test yet.
+    pub(super) open_claims: Vec<usize>,
+    /// The commits that have a witness.
+    pub(super) witnessed: BTreeSet<String>,
+    /// The numbers of builds of old code that failed, and of those that looked for a test's claim.
+    pub(super) n_failed_builds: usize,
+    pub(super) n_host_builds: usize,
+    /// The reason why each tried test is no witness, by its index.
+    in_vain: BTreeMap<usize, String>,
+    /// The tests that a plain run could add nothing to, and those that no stage can use.
+    sequential: BTreeSet<usize>,
+    unusable: BTreeSet<usize>,
+}
+
+/// A test that passes at the fix.
+pub(super) struct Candidate<'a> {
+    idx: usize,
+    pub(super) test: &'a FoundTest,
+    pub(super) method: Method,
+    at_fix: Observed,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Explored,
+    Plain,
+    Reaching,
+    Recorded,
+    Faults,
+}
+
+impl DraftedFix {
+    /// Claims the tests that pass with the fix and fail without it, one for each bug.
+    ///
+    /// # Errors
+    /// A test that is named, added or changed does not compile with the fix.
+    pub fn try_tests<'a>(
+        &'a mut self,
+        means: Trials<'a>,
+        tests: &'a mut FixTests,
+    ) -> Result<(), TrialError> {
+        means.runner.reserve_copies();
+        let mut listed = BTreeMap::new();
+        for usage in std::mem::take(&mut tests.generating) {
+            let target = &usage.check.target;
+            match listed
+                .entry(target.clone())
+                .or_insert_with(|| means.runner.listed_tests(target))
+            {
+                Ok(names) => tests.add_generated(&usage, names),
+                Err(NoRun::Unbuilt(why)) => return Err(TrialError(why.clone())),
+                Err(why) => self.draft.remarks.push(format!(
+                    "skipped the tests that macros declare in {}: {why}",
+                    usage.file
+                )),
+            }
+        }
+        tests.rank(self);
+
+        let mut session = Session {
+            open_claims: (0..self.draft.claims.len()).collect(),
+            means,
+            fix: self,
+            tests,
+            witnessed: BTreeSet::new(),
+            n_failed_builds: 0,
+            n_host_builds: 0,
+            in_vain: BTreeMap::new(),
+            sequential: BTreeSet::new(),
+            unusable: BTreeSet::new(),
+        };
+        for stage in [
+            Stage::Explored,
+            Stage::Plain,
+            Stage::Reaching,
+            Stage::Faults,
+            Stage::Recorded,
+        ] {
+            if session.witnessed.is_empty() {
+                session.run(stage)?;
+            }
+        }
+        session.finish();
+        Ok(())
+    }
+}
+
+impl<'a> Session<'a> {
+    /// Tries the tests of a stage, one binary after another.
+    fn run(&mut self, stage: Stage) -> Result<(), TrialError> {
+        let tests = &self.tests.found;
+        let mut open = Vec::from_iter((0..tests.len()).filter(|idx| self.takes_part(stage, *idx)));
+        if stage == Stage::Reaching {
+            open.truncate(N_REACHING_MAX);
+        }
+        while let Some(&first) = open.first() {
+            let is_alike = |idx: &mut usize| tests[*idx].check.target == tests[first].check.target;
+            let batch = Vec::from_iter(open.extract_if(.., is_alike));
+            let n_tests = counted(batch.len(), "test");
+            self.means.runner.say(&format!(
+                "trying {n_tests} with and without the fix, {}",
+                stage.manner()
+            ));
+
+            let passing = self.passing_at_fix(stage, &batch)?;
+            self.try_without_fix(&passing, &mut |session, candidate, by, run| {
+                session.judge(stage, candidate, by, run)
+            });
+            open.retain(|idx| !self.unusable.contains(idx) && self.may_add_witness(&tests[*idx]));
+        }
+        Ok(())
+    }
+
+    fn takes_part(&self, stage: Stage, idx: usize) -> bool {
+        let (test, explores) = (&self.tests.found[idx], self.tests.request.explores);
+        !self.unusable.contains(&idx)
+            && match stage {
+                Stage::Explored => explores && test.origin != Origin::Reaching,
+                Stage::Plain => !test.origin.is_older() && !self.sequential.contains(&idx),
+                Stage::Reaching => test.origin == Origin::Reaching && test.is_concurrent,
+                Stage::Recorded => !test.origin.is_older() && self.fix.changes_locks,
+                Stage::Faults => explores && self.tests.wants_faults(test),
+            }
+    }
+
+    /// Returns `true` if a test may show a bug that no run has shown yet.
+    pub(super) fn may_add_witness(&self, test: &FoundTest) -> bool {
+        match test.origin {
+            _ if self.witnessed.is_empty() => true,
+            Origin::Reaching => false,
+            _ => !self.open_claims.is_empty() || !self.has_witness_for(test),
+        }
+    }
+
+    fn method(&self, stage: Stage, test: &FoundTest) -> Method {
+        let (check, request) = (test.check.clone(), &self.tests.request);
+        match stage {
+            Stage::Explored | Stage::Reaching => Method::OverlaidTest(check),
+            Stage::Plain => Method::Test(check),
+            Stage::Recorded => Method::RecordedTest(check),
+            Stage::Faults => {
+                let options = SearchOptions {
+                    kinds: FaultKinds::standard(),
+                    is_tolerated: request.tolerating.iter().any(|name| check.is_called(name)),
+                    ..SearchOptions::default()
+                };
+                Method::ExploredTest(check, options)
+            }
+        }
+    }
+
+    fn passing_at_fix(
+        &mut self,
+        stage: Stage,
+        batch: &[usize],
+    ) -> Result<Vec<Candidate<'a>>, TrialError> {
+        let tests = &self.tests.found;
+        let methods = Vec::from_iter(batch.iter().map(|idx| self.method(stage, &tests[*idx])));
+        self.means
+            .runner
+            .prepare(&Vec::from_iter(&methods), ControlMode::Skip);
+
+        let mut passing = Vec::new();
+        for (&idx, method) in batch.iter().zip(methods) {
+            let (test, at_fix) = (&tests[idx], self.means.runner.observed(&method, None));
+            if at_fix.status == Status::Pass {
+                passing.push(Candidate {
+                    idx,
+                    test,
+                    method,
+                    at_fix,
+                });
+                continue;
+            }
+            if at_fix.is_unbuilt {
+                if !test.origin.is_older() && self.witnessed.is_empty() {
+                    return Err(TrialError(reason(&at_fix)));
+                }
+                // Nobody has asked for the older tests, so the draft goes on without them.
+                self.unusable
+                    .extend((0..tests.len()).filter(|idx| tests[*idx].origin.is_older()));
+            }
+            self.note_failure_at_fix(stage, idx, &at_fix);
+        }
+        Ok(passing)
+    }
+
+    /// Notes a test that does not pass at the fix. A failure is told even if a later stage claims
+    /// the test, because the fix may be incomplete.
+    fn note_failure_at_fix(&mut self, stage: Stage, idx: usize, run: &Observed) {
+        let (manner, why) = (stage.manner(), reason(run));
+        if stage == Stage::Plain {
+            self.unusable.insert(idx);
+        }
+        if run.status == Status::Fail {
+            let name = &self.tests.found[idx].check.name;
+            self.fix.draft.remarks.push(format!(
+                "the test `{name}` still fails after the fix, {manner}: {why}"
+            ));
+        } else {
+            let why = format!("it gives no result after the fix, {manner}: {why}");
+            self.in_vain.entry(idx).or_insert(why);
+        }
+    }
+
+    /// Claims a test if its `run` with the old code is a witness, and otherwise notes why not.
+    fn judge(&mut self, stage: Stage, candidate: &Candidate<'_>, by: &Restoration, run: &Observed) {
+        let idx = candidate.idx;
+        let is_sequential = |run: &Observed| run.search.iter().any(|facts| facts.is_sequential);
+        let why = match run.status {
+            Status::Fail => {
+                self.in_vain.remove(&idx);
+                let Err(why) = self.accept(stage, candidate, by, run) else {
+                    return;
+                };
+                self.unusable.insert(idx);
+                why
+            }
+            Status::Pass if stage == Stage::Faults => {
+                "it passes before the fix too, even with injected faults".to_owned()
+            }
+            Status::Pass => {
+                if is_sequential(run) && is_sequential(&candidate.at_fix) {
+                    self.sequential.insert(idx);
+                }
+                "it passes before the fix too".to_owned()
+            }
+            _ if run.is_unbuilt => {
+                self.unusable.insert(idx);
+                "it does not compile without the fix".to_owned()
+            }
+            _ => format!(
+                "it gives no result before the fix, {}: {}",
+                stage.manner(),
+                reason(run)
+            ),
+        };
+        self.in_vain.insert(idx, why);
+    }
+
+    fn accept(
+        &mut self,
+        stage: Stage,
+        candidate: &Candidate<'_>,
+        by: &Restoration,
+        failure: &Observed,
+    ) -> Result<(), String> {
+        let test = candidate.test;
+        if !self.may_add_witness(test) {
+            return Ok(());
+        }
+        let method = failure.demand_on(&candidate.method);
+        self.means.runner.prepare(&[&method], ControlMode::Skip);
+        let at_fix = self.means.runner.observed(&method, None);
+        if at_fix.status != Status::Pass {
+            self.note_failure_at_fix(stage, candidate.idx, &at_fix);
+            return Ok(());
+        }
+
+        let is_concurrency_bug = failure.hangs()
+            || stage == Stage::Recorded
+            || failure
+                .search
+                .iter()
+                .any(|facts| facts.has_passing_schedule);
+        let host = by.undo().and_then(|_| self.host_of(&method, failure));
+        let is_relevant = is_concurrency_bug
+            || test.is_concurrent
+            || test.origin == Origin::Named
+            || self.fix.changes_synchronisation;
+        if host.is_none() && !is_relevant {
+            return Err(
+                "it runs one thread and does not hang, and no synchronisation has changed"
+                    .to_owned(),
+            );
+        }
+        if host.is_some() || !self.has_witness_for(test) {
+            confirm_in_copy((self.means.runner, self.means.copies), &method, failure)?;
+            self.claim(test, method, by, host);
+        }
+        Ok(())
+    }
+
+    fn finish(self) {
+        let mut older = BTreeMap::<_, Vec<_>>::new();
+        for (idx, why) in &self.in_vain {
+            let test = &self.tests.found[*idx];
+            let name = &test.check.name;
+            if test.origin.is_older() {
+                older.entry(why).or_default().push(name);
+            } else {
+                self.fix
+                    .draft
+                    .remarks
+                    .push(format!("skipped the test `{name}`, because {why}"));
+            }
+        }
+        for (why, names) in older.into_iter().filter(|_| self.witnessed.is_empty()) {
+            let others = match names.len() - 1 {
+                0 => String::new(),
+                n_others => format!(" (and {n_others} more)"),
+            };
+            self.fix.draft.remarks.push(format!(
+                "skipped the older test `{}`{others}, because {why}",
+                names[0]
+            ));
+        }
+        make_ids_unique(&mut self.fix.draft);
+    }
+}
+
+impl Stage {
+    fn manner(self) -> &'static str {
+        match self {
+            Stage::Explored | Stage::Reaching => "under many schedules",
+            Stage::Plain => "in an ordinary run",
+            Stage::Recorded => "in a recorded run",
+            Stage::Faults => "with injected faults",
+        }
+    }
+}
+
+/// Returns `true` if the record of a function's locks may differ after a change.
+pub(super) fn changes_locks(function: &FunctionChange<'_>) -> bool {
+    function.changes.iter().any(|edit| match &edit.kind {
+        ChangeKind::Gained(qualifier) | ChangeKind::Lost(qualifier)
+            if qualifier.key == QualifierKey::Under =>
+        {
+            true
+        }
+        _ => matches!(edit.role, Role::Acquire | Role::Release),
+    })
+}
+
+/// Returns the first line of the reason why a run did not pass.
+fn reason(run: &Observed) -> String {
+    let failure = run
+        .execution
+        .as_ref()
+        .and_then(|run| run.failure.as_deref());
+    let text = run.status.reason().or(failure).unwrap_or_default();
+    text.lines().next().unwrap_or_default().to_owned()
+}
