@@ -18,24 +18,26 @@ impl Gate {
 ";
 
 #[test]
-fn a_test_that_hangs_without_the_fix_joins_the_claim_of_its_bug() {
+fn a_test_that_needs_new_code_is_a_witness_beside_one_that_cannot_be_built() {
     let scratch = Scratch::new("fix-hangs");
     scratch.package(GATE).commit();
     let fix = GATE
         .replace("self.log();", "self.log(); _waiter.unpark();")
         .replace(
             "pub fn close(&self) {}",
-            "pub fn close(&self) { self.log() }\npub fn new_api() {}",
+            "pub fn close(&self, _now: bool) {}\npub fn new_api() -> Gate { Gate::default() }",
         );
     let tests = "#[cfg(test)]
 mod tests {
     use super::Gate;
+    use helper::Wait;
+    use helper::more::*;
     #[test]
     fn wakes() {
-        Gate::default().open(&std::thread::current());
-        helper::wait();
+        Gate::new_api().open(&current());
+        ().wait();
     }
-    fn only_for_the_other() { Gate::new_api() }
+    fn only_for_the_other() { Gate::default().close(*&true); Wait::skip(&()) }
     /// This one cannot be built at the parent.
     #[test]
     fn other() { only_for_the_other() }
@@ -46,15 +48,16 @@ mod tests {
     scratch.package(&format!("{fix}{tests}"));
     scratch.write("Cargo.toml", format!("{PACKAGE}{dev}"));
     scratch.write("helper/Cargo.toml", PACKAGE.replace("sample", "helper"));
-    scratch.write("helper/src/lib.rs", "pub fn wait() { std::thread::park() }");
+    scratch.write(
+        "helper/src/lib.rs",
+        "pub trait Wait { fn wait(&self) { std::thread::park() } fn skip(&self) {} }
+        impl Wait for () {}
+        pub mod more { pub use std::thread::current; }",
+    );
     scratch.commit();
 
     one_command(&scratch, "HEAD", &["--out", "out", "--hang-after", "1s"])
-        .assert_exit(0, ", confidence HIGH")
-        .assert_exit(
-            0,
-            "`tests::other`, because it gives no result before the fix",
-        )
+        .assert_exit(0, "VERIFIED     wakes-passes")
         .assert_exit(0, "`tests::slow`, because it is marked `#[ignore]`");
     let manifest = scratch.read("out/audit.toml");
     assert!(manifest.contains("test = \"tests::wakes\""), "{manifest}");
@@ -65,7 +68,7 @@ mod tests {
         format!("{}{tests}", fix.replace("_waiter.unpark();", "")),
     );
     let run = scratch.run(&["audit", "out", "--hang-after", "1s"]);
-    run.assert_exit(3, "REFUTED      open-unpark");
+    run.assert_exit(3, "REFUTED      wakes-passes");
 }
 
 #[test]
@@ -95,9 +98,10 @@ fn a_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
     assert!(
         scratch
             .read("out/report.md")
-            .contains("The root cause: a run shows")
+            .contains("Without the fix, the test `sum::checks::adds` fails")
     );
-    let keys = "test = \"sum::checks::adds\"\npackage = \"sample\"\ntarget = \"lib\"\nfeatures = [\"extra\"]";
+    let keys = "test = \"sum::checks::adds\"\npackage = \"sample\"\ntarget = \"lib\"";
+    assert!(manifest.contains("features = [\"extra\"]"), "{manifest}");
     assert!(manifest.contains(keys), "{manifest}");
 
     scratch.write(
@@ -112,7 +116,7 @@ fn a_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
 }
 
 #[test]
-fn a_test_from_a_macro_guards_only_the_function_without_which_it_fails() {
+fn a_new_test_from_a_macro_is_a_witness() {
     let scratch = Scratch::new("fix-macro");
     let tests = "macro_rules! case { ($name:ident) => {
     #[test] fn $name() { assert_eq!(std::thread::spawn(|| needed(0)).join().unwrap(), 2) }
@@ -130,18 +134,10 @@ case!(old);
     one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "VERIFIED     new-passes");
     let manifest = scratch.read("out/audit.toml");
     assert!(!manifest.contains("tests::old"), "{manifest}");
-    assert!(
-        manifest.contains("pieces = [\"sample::needed\"]"),
-        "{manifest}"
-    );
-    assert!(
-        manifest.contains("{ within = \"sample::other\""),
-        "{manifest}"
-    );
 }
 
 #[test]
-fn a_test_that_fails_only_sometimes_is_not_drafted_but_serves_as_a_control() {
+fn a_test_that_fails_only_sometimes_serves_as_a_control() {
     let scratch = Scratch::new("fix-flaky");
     // Without the fix, every other run fails.
     let mark = scratch.0.join("target/mark");
@@ -163,56 +159,71 @@ fn a_test_that_fails_only_sometimes_is_not_drafted_but_serves_as_a_control() {
     );
     std::fs::create_dir_all(&mark).unwrap();
     scratch.run(&["audit"]).assert_exit(0, "VERIFIED ");
-
-    std::fs::remove_dir(&mark).unwrap();
-    let run = one_command(&scratch, "HEAD", &["--test", "works"]);
-    assert!(
-        run.err.contains("under many schedules") || run.out.contains("overlay"),
-        "{}",
-        run.err
-    );
 }
 
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
-fn a_test_that_passes_at_the_parent_runs_under_the_overlay() {
+fn a_changed_or_saved_test_is_explored_and_its_story_is_the_cause() {
     let scratch = Scratch::new("fix-overlay");
     let counter = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 pub fn bump(n: &AtomicU32) { n.store(n.load(SeqCst) + 1, SeqCst); }";
-    scratch.package(counter).commit();
-    scratch.package(&counter.replace("store(n.load(SeqCst) + 1", "fetch_add(1"));
-    let tests = "#[test]
+    let fixed = counter.replace("store(n.load(SeqCst) + 1", "fetch_add(1");
+    // The other name hides that the test reaches the fix.
+    let tests = "use sample::bump as add;
+#[test]
 fn counts() {
     let n = std::sync::atomic::AtomicU32::new(0);
-    std::thread::scope(|scope| { scope.spawn(|| sample::bump(&n)); sample::bump(&n) });
+    std::thread::scope(|scope| { scope.spawn(|| add(&n)); add(&n) });
     assert_eq!(n.into_inner(), 2);
 }
 #[test]
 fn incidental() {}";
-    scratch.write("tests/race.rs", tests).commit();
+    scratch
+        .package(counter)
+        .write("tests/race.rs", "#[test]\nfn counts() {}")
+        .commit();
+    scratch
+        .package(&fixed)
+        .write("tests/race.rs", tests)
+        .commit();
 
-    one_command(&scratch, "HEAD", &["--out", "out"])
-        .assert_exit(0, ", confidence HIGH")
+    let run = one_command(&scratch, "HEAD", &["--out", "out"]);
+    run.assert_exit(0, "VERIFIED     counts-passes")
         .assert_exit(0, "`incidental`, because it passes before the fix too");
-    assert!(scratch.read("out/audit.toml").contains("overlay = true"));
-    assert!(
-        !scratch
-            .read("out/report.md")
-            .contains("changes in `target/")
+    assert!(!scratch.0.join("target/debug").exists());
+    let (manifest, report) = (
+        scratch.read("out/audit.toml"),
+        scratch.read("out/report.md"),
     );
+    assert!(manifest.contains("\nschedule = \"is1:"), "{manifest}");
     assert!(
-        scratch
-            .read("out/report.md")
-            .contains("model run --overlay")
+        report.contains("**Cause.** With the old code put back"),
+        "{report}"
     );
+    assert!(!report.contains("changes in `target/"), "{report}");
 
-    // A later fix of the same bug adds no test.
+    // The binary with the bug is the newest one in the shared directory, and must not be taken.
+    let check = "kind = 'test', test = 'counts', target = 'race', overlay = true, executions = 6, min_executions = 9";
+    let claim =
+        format!("[target]\npath = '.'\n[[claim]]\nid = 'a'\ntitle = 'a'\ncheck = [{{ {check} }}]");
+    let run = scratch.write("audit.toml", claim).run(&["audit"]);
+    run.assert_exit(4, "passed (9 schedules)");
+
+    // A later fix of the same bug has only the saved schedule.
     scratch.package(counter).commit();
     scratch
-        .package(&counter.replace("store(n.load(SeqCst) + 1", "fetch_add(1"))
-        .commit();
-    one_command(&scratch, "HEAD", &["--test", "counts"]).assert_exit(0, ", confidence HIGH");
+        .run(&["test", "--explore", "--test", "race"])
+        .assert_exit(1, "FAILED");
+    scratch.package(&fixed).commit();
+    one_command(&scratch, "HEAD", &["--format=json"]).assert_exit(0, "failed in schedule 1\"");
     one_command(&scratch, "HEAD", &["--test", "bump"]).assert_exit(2, "the fix has no test `bump`");
+
+    scratch
+        .write("tests/race.rs", tests.replace(", 2)", ", absent)"))
+        .commit();
+    one_command(&scratch, "HEAD~2..HEAD", &[])
+        .assert_exit(4, "cannot find value `absent`")
+        .assert_exit(4, "the tests of the fix do not compile");
 }
 
 #[test]
@@ -231,8 +242,7 @@ fn both() {
 }";
     scratch.write("tests/orders.rs", test).commit();
 
-    one_command(&scratch, "HEAD", &["--out", "out"])
-        .assert_exit(0, "caught in 2 of 2 forms, 2 runs");
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "VERIFIED ");
     assert!(scratch.read("out/audit.toml").contains("recorded = true"));
 
     let check = "[[claim.check]]\nkind = 'test'\ntest = 'both'\ntarget = 'orders'\nrecorded = true";

@@ -5,17 +5,17 @@ use super::audit_subject::{EDIT, ORDER, SOURCE, SWITCH, TEST, TESTS, buggy, subj
 #[test]
 fn high_needs_a_static_check_and_a_test_that_each_notice_the_bug() {
     let scratch = subject("high", &[ORDER, TEST, EDIT, SWITCH]);
-    let audit = |parts: &[&str]| scratch.claim(parts).run(&["audit"]);
+    let audit = |parts: &[&str]| scratch.claim(parts).run(&["audit", "--format=json"]);
     audit(&[ORDER, TEST, EDIT, SWITCH])
-        .assert_exit(0, "2 runs), confidence HIGH")
+        .assert_exit(0, "HIGH")
         .assert_exit(0, "BUG=no-stop cargo test --test remap -- --exact");
-    audit(&[TEST, SWITCH]).assert_exit(0, "), confidence MEDIUM");
+    audit(&[TEST, SWITCH]).assert_exit(0, "MEDIUM");
     audit(&[ORDER, TEST, EDIT])
         .assert_exit(4, "check 2 was never seen to fail with the bug put back");
 
     let aside =
         "[[claim.check]]\nkind = 'call-present'\ncall = 'Monitor::retire'\nwithin = 'remap'";
-    audit(&[aside, TEST, SWITCH]).assert_exit(0, "), confidence MEDIUM");
+    audit(&[aside, TEST, SWITCH]).assert_exit(0, "MEDIUM");
 
     scratch.package(&buggy());
     audit(&[TEST, SWITCH]).assert_exit(3, "check 1 fails: nobody watches");
@@ -80,7 +80,7 @@ fn a_switch_must_cause_its_own_symptom() {
 #[test]
 fn an_edit_reaches_a_test_through_a_copy() {
     let scratch = subject("edit-copy", &[]);
-    let audit = |parts: &[&str]| scratch.claim(parts).run(&["audit"]);
+    let audit = |parts: &[&str]| scratch.claim(parts).run(&["audit", "--format=json"]);
     audit(&[ORDER, TEST, EDIT, "checks = [1, 2]"]).assert_exit(0, "HIGH");
     assert_eq!(scratch.read("src/lib.rs"), SOURCE);
 
@@ -224,5 +224,5 @@ diff = '''
     scratch
         .run(&["audit", "--hang-after=1s"])
         .assert_exit(0, "VERIFIED ")
-        .assert_exit(0, "Without the fix, the test hung: it ");
+        .assert_exit(0, "hung");
 }

@@ -26,14 +26,19 @@ fn the_report_says_how_much_was_explored_and_how_to_replay_the_twin() {
     let expected = [
         "complete up to 2 preemptions (30 schedules)",
         "cargo interlock model replay 'completes+T-1=",
-        "MEDIUM (failing control, executed model or test)",
+        "It fails with the bug put back.",
     ];
     check("completes", "T-1", 0, &expected);
 }
 
 #[test]
 fn a_failing_model_refutes_the_claim() {
-    check("aborts", "T-1", 3, &["**REFUTED**: check 1 fails"]);
+    check(
+        "aborts",
+        "T-1",
+        3,
+        &["**REFUTED**: the audited code has this now"],
+    );
 }
 
 #[test]

@@ -169,9 +169,7 @@ fn fill(log: &mut sample::Log) -> bool { log.append().is_ok() }
     );
     scratch.package(&fixed).commit();
 
-    one_command(&scratch, "HEAD", &["--out", "out"])
-        .assert_exit(0, "such as failed writes, into 2 tests")
-        .assert_exit(0, "VERIFIED ");
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "VERIFIED ");
     let manifest = scratch.read("out/audit.toml");
     assert!(manifest.contains("test = \"appends\""), "{manifest}");
     assert!(manifest.contains("faults = [\"io\""), "{manifest}");

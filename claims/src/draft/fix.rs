@@ -166,7 +166,11 @@ impl<'w> Change<'_, 'w> {
             .collect();
         let changed = self.differences.iter().filter_map(|change| change.after);
         DraftedFix {
-            changes_locks: !draft.claims.is_empty() || self.differences.iter().any(changes_locks),
+            changes_locks: !draft.claims.is_empty()
+                || self
+                    .differences
+                    .iter()
+                    .any(|it| changes_locks(self.after.workspace, it)),
             draft: draft.with_unique_ids(),
             changes_synchronisation: self
                 .differences

@@ -35,7 +35,7 @@ impl<'a> Session<'a> {
                 self.n_failed_builds += 1;
                 self.means
                     .runner
-                    .say("these errors are in a temporary copy with the old code, not in yours");
+                    .say("the errors above are in a temporary copy with the old code put back");
                 if is_built {
                     return;
                 }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_model_runner::internal::FaultKinds;
-use interlock_source::Workspace;
+use interlock_source::{PointKind, Workspace};
 
 use super::added_tests::make_ids_unique;
 use super::fix::DraftedFix;
@@ -14,11 +14,11 @@ use super::history::Commit;
 use super::test_choice::{FixTests, FoundTest, Origin};
 use crate::copies::confirm_in_copy;
 use crate::events::Role;
-use crate::events::difference::{ChangeKind, FunctionChange};
+use crate::events::difference::FunctionChange;
 use crate::execution::{NoRun, Observed};
 use crate::manifest::SearchOptions;
 use crate::subject::counted;
-use crate::{ControlMode, Copies, Method, QualifierKey, Restoration, Runner, Status};
+use crate::{ControlMode, Copies, Method, Restoration, Runner, Status};
 
 /// The number of older tests that are explored without faults.
 const N_REACHING_MAX: usize = 5;
@@ -58,8 +58,9 @@ pub(super) struct Session<'a> {
     pub(super) n_host_builds: usize,
     /// The reason why each tried test is no witness, by its index.
     in_vain: BTreeMap<usize, String>,
-    /// The tests that a plain run could add nothing to, and those that no stage can use.
+    /// The tests with one schedule, to which a plain run would add nothing.
     sequential: BTreeSet<usize>,
+    /// The tests that no later stage can use.
     unusable: BTreeSet<usize>,
 }
 
@@ -257,6 +258,8 @@ impl<'a> Session<'a> {
     /// Claims a test if its `run` with the old code is a witness, and otherwise notes why not.
     fn judge(&mut self, stage: Stage, candidate: &Candidate<'_>, by: &Restoration, run: &Observed) {
         let idx = candidate.idx;
+        // An earlier form of the old code may not have compiled.
+        self.unusable.remove(&idx);
         let is_sequential = |run: &Observed| run.search.iter().any(|facts| facts.is_sequential);
         let why = match run.status {
             Status::Fail => {
@@ -371,16 +374,13 @@ impl Stage {
     }
 }
 
-/// Returns `true` if the record of a function's locks may differ after a change.
-pub(super) fn changes_locks(function: &FunctionChange<'_>) -> bool {
-    function.changes.iter().any(|edit| match &edit.kind {
-        ChangeKind::Gained(qualifier) | ChangeKind::Lost(qualifier)
-            if qualifier.key == QualifierKey::Under =>
-        {
-            true
-        }
-        _ => matches!(edit.role, Role::Acquire | Role::Release),
-    })
+/// Returns `true` if the record of a function's locks may differ after a change. Any edit of a
+/// function that takes a lock counts, because the events do not tell two parameters' locks apart.
+pub(super) fn changes_locks(after: &Workspace, change: &FunctionChange<'_>) -> bool {
+    let bodies = change.after.iter().flat_map(|function| &function.bodies);
+    let mut points = bodies.flat_map(|body| &after.body(*body).points);
+    points.any(|point| matches!(point.kind, PointKind::Acquire(_)))
+        || change.changes.iter().any(|edit| edit.role == Role::Acquire)
 }
 
 /// Returns the first line of the reason why a run did not pass.

@@ -337,14 +337,14 @@ impl Search {
             TestOutcome::Passed | TestOutcome::NotConcurrent if self.has_faults() => {
                 format!("passed; {}", result.faults.clone().unwrap_or_default())
             }
-            TestOutcome::Passed => format!("passed in {} executions", result.run.executions),
+            TestOutcome::Passed => "passed".to_owned(),
             TestOutcome::NotConcurrent => "passed; nothing in it is concurrent".to_owned(),
             TestOutcome::Failed if !result.failing_faults().is_empty() => {
                 "failed after a fault".to_owned()
             }
             TestOutcome::Failed if self.has_faults() => "failed without a fault".to_owned(),
             TestOutcome::Failed => match &result.run.failure {
-                Some(failure) => format!("failed in execution {}", failure.execution),
+                Some(failure) => format!("failed in schedule {}", failure.execution),
                 None => "failed".to_owned(),
             },
             TestOutcome::Ignored => "the test is marked `#[ignore]`".to_owned(),
