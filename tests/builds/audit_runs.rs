@@ -166,7 +166,7 @@ fn a_check_can_use_a_declared_order() {
 fn a_wrong_key_of_a_new_kind_leaves_the_check_unrun() {
     let scratch = subject("wrong-key", &[&TEST.replace("target", "traget")]);
     let run = scratch.run(&["audit"]);
-    run.assert_exit(4, "NOT RUN")
+    run.assert_exit(4, "INCONCLUSIVE handoff")
         .assert_exit(4, "did you mean `target`");
     let run = scratch
         .claim(&[ORDER, EDIT, "commit = 'HEAD'"])
