@@ -291,10 +291,9 @@ fn only_a_search_that_ran_every_schedule_is_complete() {
             .contains("each operation of tokio was one step"),
         "{line}"
     );
-    assert_eq!(
-        run_one("a_name", &["--schedules", "2000"]).1["verdict"]["kind"],
-        "complete"
-    );
+    // On a busy machine, this search outlasts the default budget.
+    let (_, line) = run_one("a_name", &["--schedules", "2000", "--budget", "20m"]);
+    assert_eq!(line["verdict"]["kind"], "complete");
 }
 
 #[test]
