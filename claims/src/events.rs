@@ -19,8 +19,8 @@ mod naming;
 mod parts;
 mod qualifiers;
 mod roles;
-mod sections;
 mod runners;
+mod sections;
 mod selection;
 #[cfg(test)]
 mod tests;

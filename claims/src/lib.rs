@@ -29,8 +29,7 @@
 //!
 //! In `src/audit`, `change` resolves a fix, `needed_build` picks its features, and `fix_draft`
 //! analyses it and its parent once each. `draft/trials` tries its tests. `listing`
-//! (in `claims`) selects the lines that explain a fix, and `audit_markdown/brief` (in `reports`)
-//! fits each claim into 400 words.
+//! selects the lines that explain a fix. An edit that nothing witnesses becomes a `watch`.
 
 mod analysis;
 mod audit;

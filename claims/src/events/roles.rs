@@ -449,13 +449,6 @@ pub(super) fn result_of(call: Node<'_>) -> Node<'_> {
     result
 }
 
-/// Returns `true` if `?` is applied to the result of `call`.
-pub(super) fn is_tried(call: Node<'_>) -> bool {
-    result_of(call)
-        .parent()
-        .is_some_and(|user| user.kind() == NodeKind::Try)
-}
-
 /// Returns `true` if the function fails where `call` does: by `?`, or in a branch on the result.
 pub(super) fn passes_error_on(call: Node<'_>) -> bool {
     let result = result_of(call);

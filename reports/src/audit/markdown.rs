@@ -216,7 +216,10 @@ fn push_provenance(text: &mut String, audit: &Audit, provenance: Provenance<'_>)
 
 fn environment(own: &Environment) -> [(&'static str, String); 4] {
     let (rustc, machine, started) = (&own.rustc, &own.machine, &own.started);
-    let folders = own.folders.iter().map(|folder| format!("`{folder}/`"));
+    let folders = own.folders.iter().map(|folder| match folder.as_str() {
+        "" => "the workspace's root".to_owned(),
+        _ => format!("`{folder}/`"),
+    });
     let variables = own.variables.iter();
     [
         ("Executed with", one_line(&format!("{rustc}, on {machine}"))),

@@ -101,11 +101,16 @@ fn failures(result: &ClaimResult) -> Vec<String> {
         let found = check.outcome.evidence.first().map(|found| &found.message);
         match found.or(run.and_then(|run| run.failure.as_ref())) {
             Some(message) if result.claim.methods == [Method::Watches] => message.clone(),
-            Some(message) => format!("check {number} fails: {message}"),
+            Some(message) => format!("check {number} fails: {}", joined_lines(message)),
             None => format!("check {number} fails"),
         }
     };
     failed.map(failure).collect()
+}
+
+/// Puts a panic's message on one line.
+pub(crate) fn joined_lines(text: &str) -> String {
+    Vec::from_iter(text.lines().map(str::trim).filter(|line| !line.is_empty())).join(", ")
 }
 
 /// Returns the verdict with its reason, as unescaped text.

@@ -101,7 +101,7 @@ impl<'a> Section<'a> {
         let test = &run.name;
         let plain = match run.result {
             ExecutionResult::Hung => ("hang", format!("`{test}` does not end")),
-            _ => ("bug", format!("`{test}` fails")),
+            _ => ("bug", format!("the test `{test}` fails without the fix")),
         };
         Some(run.story.as_ref().and_then(bug_of).unwrap_or(plain))
     }
@@ -371,6 +371,7 @@ impl<'a> Section<'a> {
     fn source_of(self, control: usize) -> String {
         match self.commit_of(control) {
             Some(commit) => format!("Before, in {}", code(short_commit(commit))),
+            None if self.page.fix.is_some() => "The old code, put back".to_owned(),
             None => "With the bug put back".to_owned(),
         }
     }

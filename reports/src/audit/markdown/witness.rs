@@ -6,6 +6,7 @@ use interlock_claims::internal::{ClaimResult, ControlVerdict, Execution, Executi
 use super::bug::Section;
 use super::claim::runs_of;
 use super::words::{clipped, paragraph, with_short_paths};
+use crate::audit::report::joined_lines;
 use crate::story::sentences::capitalised;
 use crate::text::markdown::code;
 use crate::text::plural::counted;
@@ -40,7 +41,7 @@ pub(super) fn failure(run: &Execution) -> String {
         _ if run.result == ExecutionResult::Hung || is_stuck => format!("{subject} hangs."),
         Some(text) => format!(
             "{subject} fails: {}",
-            paragraph(&clipped(text, N_MESSAGE_WORDS_MAX))
+            paragraph(&clipped(&joined_lines(text), N_MESSAGE_WORDS_MAX))
         ),
         None => format!("{subject} fails."),
     }
