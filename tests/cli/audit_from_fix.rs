@@ -120,7 +120,7 @@ fn without_a_claim_the_message_says_what_was_tried() {
         .package(&fixed(DEPOT).replace("+= 1", "+= 2"))
         .commit();
     let run = one_command(&scratch, "HEAD", &["--out", "out"]);
-    run.assert_exit(4, "tests that it adds: it adds none")
+    run.assert_exit(4, "tests: it adds or changes none")
         .assert_exit(4, "commit a test that fails or hangs");
     assert!(run.out.is_empty() && !scratch.0.join("out").exists());
 

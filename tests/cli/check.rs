@@ -108,7 +108,7 @@ fn the_committed_report_is_what_the_audit_prints() {
     let report = scratch.read("audits/p0-3-fixture/report.md");
     let lines = report.split_inclusive('\n');
     // The stamp at the end is a digest of the date too.
-    let is_dated = |line: &str| line.starts_with("- **Date") || line.starts_with("<!-- Unless");
+    let is_dated = |line: &str| line.starts_with("Checked by ") || line.starts_with("<!-- Unless");
     let report: String = lines.filter(|line| !is_dated(line)).collect();
 
     let file = root().join("audits/p0-3-fixture/report.md");

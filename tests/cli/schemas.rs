@@ -12,6 +12,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("audit-1.json", 1, "5c32aaa2f926414b943627f2c932ed69"),
     ("audit-1.json", 2, "a95be68f17aff4fa4e1a302eed0d8dfd"),
     ("audit-1.json", 3, "036f2e84f1f6587a9fb2b5a5e55ab667"),
+    ("audit-1.json", 4, "c106401a8e73097450beb00505b00324"),
     ("audit-diff-1.json", 1, "3ff55f50918a3cf98f4439ca40646487"),
     ("check-1.json", 1, "ba24cf799717d2854b07e906e890b24c"),
     ("check-1.json", 2, "84d2b4f85f701944b568de529a759832"),

@@ -72,7 +72,8 @@ const VIEWS: [&str; 6] = ["as_deref", "as_ref", "as_str", "text", "to_string", "
 const ALLOWED_SEARCHES: &[(&str, &str)] = &[
     // The object of an event is a name from the analysed source.
     ("claims/src/checks/events.rs", "object.contains"),
-    ("claims/src/events/pins.rs", "object.contains"),
+    ("claims/src/events/marking.rs", "object.contains"),
+    ("claims/src/events/marking.rs", "object.starts_with"),
     ("claims/src/events/trace.rs", "object =="),
     ("claims/src/review/outline.rs", "object.contains"),
     // These shorten paths, wherever they stand.

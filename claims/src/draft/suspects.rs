@@ -182,14 +182,19 @@ pub(super) fn search(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -
             .map(|what| format!("wrote no claim for {what}")),
     );
     draft.left_out(n_untried, "possible claim", "over the limit (`--limit`)");
+    remark_on_rejected(&rejected, draft);
+    found.unfixed.extend(hanging);
+    found
+}
+
+/// Adds a remark about the functions whose checks do not tell the fix from the code before it.
+fn remark_on_rejected(rejected: &[String], draft: &mut Draft) {
     if let Some(first) = rejected.first() {
         let why = format!(
             "whose check does not go from failing before the commit to passing after it (the first is about `{first}`)"
         );
         draft.left_out(rejected.len(), "possible claim", &why);
     }
-    found.unfixed.extend(hanging);
-    found
 }
 
 impl Suspect {

@@ -156,6 +156,9 @@ fn finding(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
         });
         return format!("The result is {}.", listed_in_words(counts.collect()));
     }
+    if sections.iter().any(|it| it.result.controls.is_empty()) {
+        return "No check fails. Not every claim was tried with its bug put back.".to_owned();
+    }
     match (is_of_bugs(page, sections), sections.len()) {
         (true, 1) => "The bug was found in the old code, and is not found in the new. This audit fails if a check finds it again.".to_owned(),
         (true, n_bugs) => format!(
