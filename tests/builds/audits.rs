@@ -37,7 +37,7 @@ fn a_failing_model_refutes_the_claim() {
         "aborts",
         "T-1",
         3,
-        &["**REFUTED**: the audited code has this now"],
+        &["**REFUTED**: the model `aborts` fails"],
     );
 }
 
