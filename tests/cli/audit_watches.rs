@@ -366,7 +366,7 @@ fn changed_code_that_no_check_keeps_in_place_is_listed() {
         scratch.write("Cargo.toml", manifest).commit();
     }
 
-    let (_, FixOutline { unguarded, .. }) = drafted(&scratch, "HEAD", &["--no-run"]);
+    let (_, FixOutline { unguarded, .. }) = drafted(&scratch, "HEAD", &[]);
     for why in edits
         .iter()
         .map(|edit| edit.2)

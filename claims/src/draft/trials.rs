@@ -225,7 +225,9 @@ impl<'a> Session<'a> {
                 continue;
             }
             if at_fix.is_unbuilt {
-                if !test.origin.is_older() && self.witnessed.is_empty() {
+                // An edit of a test with one thread is no reason to refuse the audit of the source.
+                let is_incidental = test.origin == Origin::Changed && !test.is_concurrent;
+                if !test.origin.is_older() && !is_incidental && self.witnessed.is_empty() {
                     return Err(TrialError(reason(&at_fix)));
                 }
                 // Nobody has asked for the older tests, so the draft goes on without them.
