@@ -11,7 +11,7 @@
 //! only if it is among them. `prover/paths` traces each doubt back to a call in the checked
 //! function. Where `flow` has no rule, it gives lints the shortest guard scope and the prover the
 //! longest. In `claims/src`, `checks/` combines counterexamples with *doubts* (calls that cannot be
-//! followed). `neighbours` looks for nearby bugs that the claim misses, `control` puts the bug
+//! followed). `neighbours` looks for nearby bugs that the claim misses, `controls` puts the bug
 //! back, and `verdict` decides.
 //!
 //! **`orders`** (in `source-model`) reduces each function to its control flow and calls, and runs a
@@ -31,49 +31,31 @@
 //! analyses it and its parent once each. `draft/trials` tries its tests. `listing`
 //! selects the lines that explain a fix. An edit that nothing witnesses becomes a `watch`.
 
-mod analysis;
 mod audit;
-mod callee;
-mod check;
+mod base;
 mod checks;
 mod compat;
-mod context;
-mod control;
-mod copies;
-mod doubts;
+mod controls;
 mod draft;
 mod events;
 mod execution;
-mod fix_coverage;
-mod item_head;
-mod listing;
 mod manifest;
-mod nearest;
-mod neighbours;
-mod outcome;
-mod place;
-mod points;
-mod reading;
 mod record;
-mod remark;
-mod rename;
 mod review;
-mod subject;
-mod suggestions;
-mod symbol_record;
-mod traversal;
-mod undo;
+mod upkeep;
 mod verdict;
-mod watch;
 
-pub use audit::{Activity, ControlMode, Means, NotRunPolicy, Progress, TargetInfo};
+pub use audit::{Activity, Means, NotRunPolicy, Progress, TargetInfo};
+pub use base::place::{Excerpt, Place, Site};
+pub use checks::outcome::Status;
 pub use compat::audit::{Audit, ClaimResult, run, run_builds, run_with};
 pub use compat::manifest::{Build, Manifest, Reading};
 pub use compat::outcome::{CheckResult, ControlResult, Evidence, EvidenceStep, Outcome};
 pub use compat::verdict::{ControlVerdict, Verdict, recorded_verdict};
-pub use control::AppliedEdit;
-pub use copies::{ChangedCopy, Copies, TreeChange};
+pub use controls::AppliedEdit;
 pub use draft::{Draft, DraftClaim, DraftControl, FixCommit, Head};
+pub use execution::ControlMode;
+pub use execution::copies::{ChangedCopy, Copies, TreeChange};
 pub use execution::{Environment, Runner, RunnerOptions, shell_word};
 use internal::{Diff, FixOutline, OldCode, Undo, UndoEdit};
 pub use manifest::{
@@ -81,20 +63,26 @@ pub use manifest::{
     ManifestError, Method, ModelCheck, OrderRule, Override, Preface, Problem, Qualifier,
     QualifierKey, Restoration, RestoredBug, Symbol, Target, TargetSource, TestCheck,
 };
-pub use outcome::Status;
-pub use place::{Excerpt, Place, Site};
 pub use record::{
     AuditDiff, Changes, ClaimDiff, Execution, Record, RecordError, RecordedCheck, RecordedClaim,
     RecordedControl, Trend,
 };
-pub use symbol_record::{SymbolDigest, SymbolRecord};
+pub use verdict::symbol_record::{SymbolDigest, SymbolRecord};
 pub use verdict::{Confidence, Grounds};
 
 /// Items that only this project's crates share. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use crate::audit::{Audit, CheckResult, ClaimResult, run_with_listings};
-    pub use crate::control::{ControlResult, ControlVerdict};
+    pub use crate::audit::fix_coverage::{FixCoverage, Piece};
+    pub use crate::audit::listing::Listing;
+    pub use crate::audit::{Audit, run_with_listings};
+    pub use crate::base::evidence::{Evidence, EvidenceStep};
+    pub use crate::base::place::ListedLine;
+    pub use crate::base::remark::Remark;
+    pub use crate::checks::outcome::CheckResult;
+    pub use crate::checks::outcome::Outcome;
+    pub use crate::controls::watch::{WatchState, Watched};
+    pub use crate::controls::{ControlResult, ControlVerdict};
     pub use crate::draft::fix::DraftedFix;
     pub use crate::draft::history::{BlamedLines, Commit, Version};
     pub use crate::draft::other_changes::{
@@ -107,23 +95,19 @@ pub mod internal {
     pub use crate::execution::{
         Execution, ExecutionKind, ExecutionResult, Recorder, Recording, SavedSchedules,
     };
-    pub use crate::fix_coverage::{FixCoverage, Piece};
-    pub use crate::listing::Listing;
+    pub use crate::manifest::VerdictKind;
     pub use crate::manifest::{
         Account, Build, FixOutline, Manifest, SearchOptions, Terms, Unguarded, Watch,
         parse_with_terms,
     };
-    pub use crate::outcome::{Evidence, EvidenceStep, Outcome};
-    pub use crate::place::ListedLine;
-    pub use crate::reading::Reading;
-    pub use crate::remark::Remark;
-    pub use crate::rename::{Rename, SourceNames};
+    pub use crate::manifest::{Diff, OldCode, Undo, UndoEdit};
+    pub use crate::record::reading::Reading;
     pub use crate::review::{
         Review, ReviewItem, ReviewTopic, ReviewVerdict, ReviewedVersion, SavedAudit, Siblings,
     };
-    pub use crate::undo::{Diff, OldCode, Undo, UndoEdit};
-    pub use crate::verdict::{Verdict, VerdictKind};
-    pub use crate::watch::{WatchState, Watched};
+    pub use crate::upkeep::rename::{Rename, SourceNames};
+    pub use crate::verdict::ClaimResult;
+    pub use crate::verdict::Verdict;
 }
 
 /// The former path of the crate `interlock-model-runner`.

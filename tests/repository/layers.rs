@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The layers of each crate, lowest first. A layer may name only itself and those before it.
-const LAYERS: [(&str, &str); 4] = [
+const LAYERS: [(&str, &str); 5] = [
     (
         "source-model",
         "base syntax project types body analysis verify edit compat",
@@ -19,10 +19,17 @@ const LAYERS: [(&str, &str); 4] = [
         "protocol process suite stand_ins build discover results run collect compat",
     ),
     (
+        "claims",
+        "base manifest events checks upkeep execution controls verdict record audit draft review compat",
+    ),
+    (
         "reports",
         "text story model findings explore graph explain page audit compat sample",
     ),
 ];
+
+const ROOT_EXPORT: &str = "\npub use ";
+const INTERNAL_EXPORT: &str = "\n    pub use crate::";
 
 fn rust_files(folder: &Path) -> Vec<PathBuf> {
     let paths = std::fs::read_dir(folder)
@@ -45,22 +52,27 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
         .filter(|word| !word.is_empty())
 }
 
-/// Returns the layer of each item that a crate's root exports.
-fn exports(lib: &str) -> BTreeMap<&str, &str> {
+/// Returns the layer of each item that `lib` exports in a statement that begins with `start`.
+fn exports<'a>(lib: &'a str, start: &str) -> BTreeMap<&'a str, &'a str> {
     let mut homes = BTreeMap::new();
-    for rest in lib.split("\npub use ").skip(1) {
+    for rest in lib.split(start).skip(1) {
         let (path, items) = rest.split_once(';').unwrap().0.rsplit_once("::").unwrap();
         homes.extend(words(items).map(|item| (item, words(path).next().unwrap())));
     }
     homes
 }
 
-/// Returns the names after `crate::` that belong to one of the `higher` layers. Comments and unit
+/// Returns the names after `prefix` that belong to one of the `higher` layers. Comments and unit
 /// tests may name any layer.
-fn upward(code: &str, exports: &BTreeMap<&str, &str>, higher: &[&str]) -> Vec<String> {
+fn upward(
+    code: &str,
+    prefix: &str,
+    exports: &BTreeMap<&str, &str>,
+    higher: &[&str],
+) -> Vec<String> {
     let lines = code.lines().take_while(|line| *line != "mod tests {");
     let code = Vec::from_iter(lines.filter(|line| !line.trim().starts_with("//"))).join("\n");
-    let names = code.split("crate::").skip(1).flat_map(|rest| {
+    let names = code.split(prefix).skip(1).flat_map(|rest| {
         let n_names = if rest.starts_with('{') { usize::MAX } else { 1 };
         words(rest.split(';').next().unwrap()).take(n_names)
     });
@@ -78,7 +90,8 @@ fn each_folder_is_a_layer_that_imports_only_lower_ones() {
             .join("src");
         let lib = std::fs::read_to_string(src.join("lib.rs")).unwrap();
         let layers = Vec::from_iter(words(layers));
-        let mut exports = exports(&lib);
+        let internal = exports(&lib, INTERNAL_EXPORT);
+        let mut exports = exports(&lib, ROOT_EXPORT);
         // A function may have the name of a layer.
         exports.retain(|item, _| !layers.contains(item));
         let mut seen = BTreeSet::new();
@@ -92,7 +105,9 @@ fn each_folder_is_a_layer_that_imports_only_lower_ones() {
                 .position(|layer| file.starts_with(src.join(layer)));
             let rank = rank.unwrap_or_else(|| panic!("{package}: {path} is in no layer"));
             let code = std::fs::read_to_string(&file).unwrap();
-            let found = upward(&code, &exports, &layers[rank + 1..]);
+            let higher = &layers[rank + 1..];
+            let mut found = upward(&code, "crate::", &exports, higher);
+            found.extend(upward(&code, "crate::internal::", &internal, higher));
             assert!(found.is_empty(), "{package}: {path} imports {found:?}");
             seen.insert(rank);
         }
@@ -102,8 +117,14 @@ fn each_folder_is_a_layer_that_imports_only_lower_ones() {
 
 #[test]
 fn an_upward_import_is_caught_also_through_the_root() {
-    let exports = exports("\npub use high::run::{run, Run};\npub use low::Fact;");
+    let exports = exports(
+        "\npub use high::run::{run, Run};\npub use low::Fact;",
+        ROOT_EXPORT,
+    );
     let code =
         "use crate::{\nFact, Run};\n// crate::run\nfn f() { crate::high::g(crate::low::high) }";
-    assert_eq!(upward(code, &exports, &["high"]), ["Run", "high"]);
+    assert_eq!(
+        upward(code, "crate::", &exports, &["high"]),
+        ["Run", "high"]
+    );
 }

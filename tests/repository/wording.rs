@@ -77,7 +77,7 @@ const ALLOWED_SEARCHES: &[(&str, &str)] = &[
     ("claims/src/events/trace.rs", "object =="),
     ("claims/src/review/outline.rs", "object.contains"),
     // These shorten paths, wherever they stand.
-    ("claims/src/execution.rs", "message.split_once"),
+    ("claims/src/execution/mod.rs", "message.split_once"),
     ("model-runner/src/protocol/failure.rs", "held_by.replace"),
     // The author of a test states the symptom that its failure must contain.
     ("claims/src/execution/model_runs.rs", "message.contains"),

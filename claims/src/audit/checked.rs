@@ -7,23 +7,24 @@ use std::collections::BTreeSet;
 use interlock_source::{Name, Workspace};
 
 use super::controls::awaits_execution;
-use crate::analysis::Analysis;
-use crate::context::{CheckContext, VisitedCode};
-use crate::doubts::{Bearing, Doubt, assuming_block, merged, numbered, recording_block};
+use crate::audit::listing::BestListing;
+use crate::base::analysis::Analysis;
+use crate::base::digests::function_digests;
+use crate::checks::check;
+use crate::checks::context::{CheckContext, VisitedCode};
+use crate::checks::doubts::{Bearing, Doubt, assuming_block, merged, numbered, recording_block};
+use crate::checks::outcome::{Outcome, Status, doubtful_reason};
 use crate::internal::{
     Build, CheckResult, ClaimResult, ControlResult, ControlVerdict, Execution, Manifest, Remark,
 };
-use crate::listing::BestListing;
-use crate::manifest::Account;
-use crate::neighbours::{Neighbours, duplicate_claim_doubt};
-use crate::outcome::{Outcome, Status, doubtful_reason};
-use crate::record::{RecordedExecution, definition, function_digests};
-use crate::subject::counted;
-use crate::symbol_record::{named_symbols, rests_on};
+use crate::manifest::subject::counted;
+use crate::manifest::{Account, subject};
+use crate::record::{RecordedExecution, definition};
+use crate::upkeep::neighbours::{Neighbours, duplicate_claim_doubt};
+use crate::upkeep::suggestions;
+use crate::verdict::symbol_record::{named_symbols, rests_on};
 use crate::verdict::{Grounds, Verdict, confidence, lenient_verdict, verdict};
-use crate::{
-    Assume, Assumed, Claim, Method, RecordedClaim, Runner, check, control, subject, suggestions,
-};
+use crate::{Assume, Assumed, Claim, Method, RecordedClaim, Runner, controls};
 
 /// The maximum number of locations listed per `cfg` predicate. The rest are only counted.
 const N_PLACES_MAX: usize = 8;
@@ -233,7 +234,7 @@ impl<'m> Checked<'m> {
             let not_run = ControlVerdict::NotRun("no result was saved for it".to_owned());
             self.controls.push(match recorded {
                 Some(recorded) => recorded.restored(control.title.clone()),
-                None => control::without_edits(control, not_run),
+                None => controls::without_edits(control, not_run),
             });
             let digest = recorded.and_then(|recorded| recorded.digest.clone());
             self.control_digests.push(digest);

@@ -7,15 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::checked::Checked;
-use super::{Activity, ControlMode, Means};
-use crate::analysis::Analysis;
-use crate::control::{self, Plan, Trial};
-use crate::copies::{Copies, TreeChange, confirm_in_copy, observe_old_code};
-use crate::execution::{ExecutionResult, Observed, Runner, expects_hang};
+use super::{Activity, Means};
+use crate::audit::listing::Origin;
+use crate::base::analysis::Analysis;
+use crate::base::digests::sha256;
+use crate::checks::outcome::Status;
+use crate::controls::{self, Plan, Trial};
+use crate::execution::copies::{Copies, TreeChange, confirm_in_copy, observe_old_code};
+use crate::execution::{ControlMode, ExecutionResult, Observed, Runner, expects_hang};
 use crate::internal::{CheckResult, ControlResult, ControlVerdict, Execution, Remark};
-use crate::listing::Origin;
-use crate::manifest::sha256;
-use crate::outcome::Status;
 use crate::{Control, Method, Restoration};
 
 /// A control, split by the kind of check that must notice it.
@@ -43,7 +43,7 @@ pub(super) fn run(
             let verdict = not_run.clone().unwrap_or(ControlVerdict::MadeFail);
             claim
                 .controls
-                .push(control::without_edits(control, verdict));
+                .push(controls::without_edits(control, verdict));
             claim.control_digests.push(digest(claim, idx));
             if not_run.is_none() {
                 positions.push((at, idx, Halves::of(claim, idx)));
@@ -187,7 +187,7 @@ fn only_awaits_execution(claim: &Checked<'_>, idx: usize) -> bool {
 /// Returns the identity of the change that a control makes, if the manifest determines it.
 fn digest(claim: &Checked<'_>, idx: usize) -> Option<String> {
     match &claim.claim.bugs[idx].by {
-        Restoration::Edits => Some(sha256(&control::described(&claim.claim.controls[idx]))),
+        Restoration::Edits => Some(sha256(&controls::described(&claim.claim.controls[idx]))),
         Restoration::Undo(undo) => Some(sha256(&undo.described())),
         Restoration::Patch { text, .. } => text.as_deref().map(sha256),
         Restoration::Commit { .. }
@@ -240,7 +240,7 @@ fn run_edits(
                 trials.push(claim.trial(control, plan));
             }
             Err(why) => {
-                let result = control::without_edits(control, ControlVerdict::CouldNotApply(why));
+                let result = controls::without_edits(control, ControlVerdict::CouldNotApply(why));
                 results.push(((*at, *idx, None), result));
             }
         }
@@ -249,7 +249,7 @@ fn run_edits(
     let announce = &mut |trial: usize| {
         report_progress(tried[trial].0, Activity::Control(tried[trial].1 + 1));
     };
-    let ran = control::run_all(analysis, &trials, announce, &|trial, edited, result| {
+    let ran = controls::run_all(analysis, &trials, announce, &|trial, edited, result| {
         let (claim, control) = (&claims[tried[trial].0], (tried[trial].1, Origin::Edit));
         let versions = [edited, analysis.workspace];
         claim
@@ -483,7 +483,7 @@ fn run_static_half(
     let plan = Plan::between(analysis.workspace, changed.workspace, &named);
     match &halves.analysed {
         Some(control) => {
-            claim.controls[idx] = control::run(analysis, changed, &claim.trial(control, plan));
+            claim.controls[idx] = controls::run(analysis, changed, &claim.trial(control, plan));
         }
         None => claim.controls[idx].edits = plan.edits,
     }
@@ -517,7 +517,7 @@ fn add_executed(
     }
 
     let result: &mut ControlResult = &mut claim.controls[idx];
-    result.verdict = control::judge(&halves.executed, &failed, &unnoticed, &claim.checks);
+    result.verdict = controls::judge(&halves.executed, &failed, &unnoticed, &claim.checks);
     result.failed_checks.extend(failed);
     result.failed_checks.sort_unstable();
 }

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_lints::Certainty;
 use interlock_source::{LineCol, TextRange};
 
-use super::{CheckResult, ClaimResult};
+use crate::base::evidence::Evidence;
+use crate::checks::outcome::{CheckResult, Outcome, Status};
+use crate::controls::watch::Watched;
 use crate::manifest::{Account, Watch};
-use crate::outcome::{Evidence, Outcome, Status};
-use crate::verdict::{Grounds, Verdict};
-use crate::watch::Watched;
+use crate::verdict::{ClaimResult, Grounds, Verdict};
 use crate::{Check, Claim, Method, Place};
 
 /// Returns the functions whose old code a claim has been shown to notice, if that claim was decided.

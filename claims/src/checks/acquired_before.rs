@@ -5,9 +5,10 @@
 use interlock_source::{Acquisition, Function, LockClass, Point, Workspace};
 
 use super::lock_not_acquired_while::{check_pair, waits_for};
-use crate::context::CheckContext;
-use crate::outcome::Outcome;
-use crate::{Symbol, subject};
+use crate::Symbol;
+use crate::checks::context::CheckContext;
+use crate::checks::outcome::Outcome;
+use crate::manifest::subject;
 
 /// The locks and the functions that a check names.
 pub(crate) struct Resolved<'w> {
@@ -41,7 +42,7 @@ pub(crate) fn nesting<'w>(
     let bodies = function.bodies.iter().map(|id| workspace.body(*id));
     let mut points = bodies.flat_map(|body| body.points.iter().map(move |point| (body, point)));
     let found = points.find(|(body, point)| {
-        crate::points::held_of(point, held).is_some_and(|guard| {
+        crate::base::points::held_of(point, held).is_some_and(|guard| {
             let effects = workspace.effects_where(body, point, |own, _| own.lock.class == *wanted);
             let mut effects = effects.iter();
             effects.any(|effect| waits_for(effect, wanted) && effect.is_under(guard))

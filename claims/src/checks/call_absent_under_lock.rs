@@ -7,13 +7,14 @@ use interlock_lints::Certainty;
 use interlock_source::{Acquisition, Function, Goal, LockClass, Point, Subject, Workspace};
 
 use super::lock_not_acquired_while::{held_step, if_held};
-use crate::callee::{Callee, CalleeMatch, bare_name};
-use crate::context::CheckContext;
-use crate::nearest::{did_you_mean, nearest_paths};
-use crate::outcome::{Evidence, Outcome, Search};
-use crate::place::{Place, Site};
-use crate::points::{describe_point, held_of, points};
-use crate::traversal::{Reached, bodies_within};
+use crate::base::callee::{Callee, CalleeMatch, bare_name};
+use crate::base::evidence::Evidence;
+use crate::base::nearest::{did_you_mean, nearest_paths};
+use crate::base::place::{Place, Site};
+use crate::base::points::{describe_point, held_of, points};
+use crate::base::traversal::{Reached, bodies_within};
+use crate::checks::context::CheckContext;
+use crate::checks::outcome::{Outcome, Search};
 
 pub(crate) fn check(
     context: &CheckContext<'_, '_>,

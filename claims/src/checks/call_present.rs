@@ -8,12 +8,13 @@ use interlock_lints::Certainty;
 use interlock_source::{Function, Goal, LiveCall, PointKind};
 
 use super::call_absent_under_lock::may_be_callee;
-use crate::callee::{Callee, CalleeMatch, bare_name};
-use crate::context::CheckContext;
-use crate::doubts::Doubt;
-use crate::outcome::{Evidence, Outcome, Status};
-use crate::place::{Place, Site};
-use crate::points::{describe_point, points};
+use crate::base::callee::{Callee, CalleeMatch, bare_name};
+use crate::base::evidence::Evidence;
+use crate::base::place::{Place, Site};
+use crate::base::points::{describe_point, points};
+use crate::checks::context::CheckContext;
+use crate::checks::doubts::Doubt;
+use crate::checks::outcome::{Outcome, Status};
 
 /// Runs the check. If the symbol matches several functions, each must contain the call.
 pub(crate) fn check(

@@ -6,12 +6,14 @@ use interlock_lints::Certainty;
 use interlock_source::internal::{OrderDoubt, has_field};
 use interlock_source::{Function, PointKind, Workspace};
 
-use crate::context::CheckContext;
-use crate::doubts::{Doubt, subject_name};
-use crate::events::{Event, EventName, Trace};
-use crate::nearest::last_two_segments;
-use crate::outcome::{Evidence, Outcome, Search, Status};
-use crate::subject::counted;
+use crate::base::evidence::Evidence;
+use crate::base::nearest::last_two_segments;
+use crate::checks::context::CheckContext;
+use crate::checks::doubts::{Doubt, subject_name};
+use crate::checks::outcome::{Outcome, Search, Status};
+use crate::events::{Event, Trace};
+use crate::manifest::EventName;
+use crate::manifest::subject::counted;
 use crate::{Bound, EventRule, Place, Site};
 
 pub(super) const IN_TEST_CODE: &str =

@@ -9,11 +9,11 @@ use interlock_source::{Function, Goal, Held, Span};
 
 use super::lint_absent;
 use crate::Assumed;
-use crate::context::CheckContext;
-use crate::doubts::Doubt;
-use crate::outcome::{Outcome, Status};
-use crate::place::Site;
-use crate::points::points;
+use crate::base::place::Site;
+use crate::base::points::points;
+use crate::checks::context::CheckContext;
+use crate::checks::doubts::Doubt;
+use crate::checks::outcome::{Outcome, Status};
 
 pub(crate) const LINT: &str = "lock-order-inversion";
 /// The assumption that accepts the graph of the resolved calls as complete.

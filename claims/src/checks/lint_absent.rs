@@ -13,19 +13,13 @@ use interlock_lints::{Certainty, Subject, subject};
 use interlock_source::{Acquisition, Function, Goal, LockFamily, Point, PointKind, Workspace};
 
 use crate::Assumed;
-use crate::context::CheckContext;
-use crate::doubts::Doubt;
-use crate::outcome::{Evidence, Outcome, Search};
-use crate::place::{Place, Site};
-use crate::points::{describe_point, points};
-
-/// The lints that report a thread acquiring a lock it already holds.
-pub(crate) const REENTRIES: [&str; 4] = [
-    "reentrant-lock",
-    "recursive-read",
-    "dashmap-mutation-in-iteration",
-    "dashmap-guard-reentry",
-];
+use crate::base::analysis::REENTRIES;
+use crate::base::evidence::Evidence;
+use crate::base::place::{Place, Site};
+use crate::base::points::{describe_point, points};
+use crate::checks::context::CheckContext;
+use crate::checks::doubts::Doubt;
+use crate::checks::outcome::{Outcome, Search};
 
 /// The other lints whose silence counts as evidence. The rest only know common shapes of their bug.
 pub(crate) const EXHAUSTIVE: [&str; 8] = [

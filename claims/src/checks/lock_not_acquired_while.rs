@@ -10,11 +10,12 @@ use interlock_source::{
     Workspace,
 };
 
-use crate::context::CheckContext;
-use crate::outcome::{Evidence, Outcome, Search};
-use crate::place::{Place, Site};
-use crate::points::{describe_point, held_of, points};
-use crate::traversal::bodies_within;
+use crate::base::evidence::Evidence;
+use crate::base::place::{Place, Site};
+use crate::base::points::{describe_point, held_of, points};
+use crate::base::traversal::bodies_within;
+use crate::checks::context::CheckContext;
+use crate::checks::outcome::{Outcome, Search};
 
 pub(crate) fn check(
     context: &CheckContext<'_, '_>,

@@ -6,10 +6,11 @@
 use interlock_source::{Acquisition, Effect, Function, Goal, Point, PointKind, Reach, Workspace};
 
 use super::lock_not_acquired_while::{certainty, waits_for};
-use crate::context::CheckContext;
-use crate::outcome::{Evidence, Outcome, Search};
-use crate::place::{Place, Site};
-use crate::points::describe_point;
+use crate::base::evidence::Evidence;
+use crate::base::place::{Place, Site};
+use crate::base::points::describe_point;
+use crate::checks::context::CheckContext;
+use crate::checks::outcome::{Outcome, Search};
 
 pub(crate) fn check(
     context: &CheckContext<'_, '_>,

@@ -11,12 +11,13 @@ use interlock_source::{DeclaredOrder, Function, Goal, Subject};
 
 use super::events::{IN_TEST_CODE, absence, missing_item};
 use crate::Assumed;
-use crate::context::CheckContext;
-use crate::doubts::{Doubt, subject_name};
-use crate::events::EventName;
+use crate::base::evidence::Evidence;
+use crate::base::place::{Place, Site};
+use crate::checks::context::CheckContext;
+use crate::checks::doubts::{Doubt, subject_name};
+use crate::checks::outcome::{Outcome, Search, Status};
 use crate::events::marking::{marks_of, names_of};
-use crate::outcome::{Evidence, Outcome, Search, Status};
-use crate::place::{Place, Site};
+use crate::manifest::EventName;
 
 /// Runs the check. If the symbol matches several functions, each must keep the order.
 pub(crate) fn check(

@@ -7,7 +7,7 @@ use interlock_source::{FileOwner, Function, Workspace};
 use super::fix::counterpart;
 use super::history::Commit;
 use super::{Draft, DraftClaim, DraftControl, FixCommit};
-use crate::callee::bare_name;
+use crate::base::callee::bare_name;
 use crate::{Method, TestCheck};
 
 impl Draft {

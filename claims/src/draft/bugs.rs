@@ -8,11 +8,12 @@ use super::fix::Change;
 use super::history::Commit;
 use super::suspects::Suspect;
 use super::{DraftClaim, DraftControl, prose};
-use crate::analysis::Analysis;
+use crate::audit::listing::Listing;
+use crate::base::analysis::Analysis;
+use crate::base::evidence::Evidence;
+use crate::checks::outcome::Status;
 use crate::events::Role;
 use crate::events::difference::{ChangeKind, ChangedPlace, FunctionChange};
-use crate::listing::Listing;
-use crate::outcome::{Evidence, Status};
 use crate::{Bound, CheckKind, EventRule, Method, Place, Undo};
 
 /// The lints that fall silent once a task's handle is kept, whether or not anything joins it.

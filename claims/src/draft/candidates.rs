@@ -6,14 +6,15 @@ use std::collections::BTreeSet;
 use interlock_source::{Function, Name, Span, Workspace};
 
 use super::DraftClaim;
-use crate::analysis::Analysis;
 use crate::audit::checked::in_builds;
-use crate::context::{CheckContext, VisitedCode};
-use crate::doubts::{Bearing, Doubt};
+use crate::base::analysis::Analysis;
+use crate::checks::context::{CheckContext, VisitedCode};
+use crate::checks::doubts::{Bearing, Doubt};
+use crate::checks::outcome::{Outcome, Status};
+use crate::checks::{check, doubts};
 use crate::internal::Evidence;
-use crate::neighbours::Neighbours;
-use crate::outcome::{Outcome, Status};
-use crate::{Check, Claim, Method, Place, check, doubts};
+use crate::upkeep::neighbours::Neighbours;
+use crate::{Check, Claim, Method, Place};
 
 /// The alternative claims about one bug or change, strongest first. There is at least one.
 pub(super) struct Candidate(pub(super) Vec<DraftClaim>);

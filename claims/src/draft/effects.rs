@@ -3,9 +3,9 @@
 use interlock_lints::Certainty;
 use interlock_lints::internal::Finding;
 
-use crate::callee::bare_name;
+use crate::base::callee::bare_name;
+use crate::base::nearest::field_name;
 use crate::manifest::Account;
-use crate::nearest::field_name;
 
 /// Returns the account of a finding whose bug is in the function at `path`.
 pub(super) fn of_finding(finding: &Finding, path: &str) -> Account {

@@ -4,7 +4,7 @@ use interlock_source::internal::Follow;
 use interlock_source::{BodyId, Function, Node, NodeKind, Point, PointKind, Trees, Workspace};
 
 use super::reaching_tests::distances;
-use crate::callee::bare_name;
+use crate::base::callee::bare_name;
 use crate::events::Role;
 use crate::events::difference::FunctionChange;
 

@@ -9,9 +9,9 @@ use interlock_source::Workspace;
 use super::candidates::Candidate;
 use super::names::Names;
 use super::{DraftClaim, DraftControl, Head, effects};
-use crate::analysis::{Analysis, LintGroup};
-use crate::callee::bare_name;
-use crate::checks::lint_absent::{EXHAUSTIVE, REENTRIES};
+use crate::base::analysis::{Analysis, LintGroup, REENTRIES};
+use crate::base::callee::bare_name;
+use crate::checks::lint_absent::EXHAUSTIVE;
 use crate::{Assumed, CheckKind, Method, Undo};
 
 /// Returns the claims that rule a finding out, or `None` if no symbol names one of its functions.

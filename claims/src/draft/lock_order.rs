@@ -8,9 +8,9 @@ use interlock_source::{Acquisition, BodyKind, Edit, Function, LockFamily, Projec
 
 use super::names::Names;
 use super::{DraftClaim, DraftControl};
-use crate::analysis::Analysis;
+use crate::base::analysis::Analysis;
+use crate::base::nearest::last_two_segments;
 use crate::checks::graph_acyclic::{LINT, RESOLVED_CALLS};
-use crate::nearest::last_two_segments;
 use crate::{Assumed, Method};
 
 /// The number of edges that the notes list.

@@ -1,7 +1,8 @@
 //! Chooses short symbols that name exactly one function or lock in every state of a workspace.
 
-use crate::analysis::Analysis;
-use crate::{Symbol, subject};
+use crate::Symbol;
+use crate::base::analysis::Analysis;
+use crate::manifest::subject;
 
 /// The states of a workspace in which a symbol must be unambiguous.
 pub(super) struct Names<'a, 'w>(pub(super) &'a [Analysis<'w>]);

@@ -12,10 +12,10 @@ use super::fix::{Change, counterpart};
 use super::suspects::Suspect;
 use super::{DraftClaim, effects, findings};
 use crate::Method;
-use crate::analysis::LintGroup;
-use crate::callee::bare_name;
+use crate::base::analysis::LintGroup;
+use crate::base::callee::bare_name;
+use crate::base::points::points;
 use crate::checks::acquired_before::nesting;
-use crate::points::points;
 
 pub(super) const INVERSION: &str = "lock-order-inversion";
 

@@ -8,7 +8,7 @@ use interlock_source::Workspace;
 use interlock_source::internal::{LineState, WrittenItem, written_items};
 use toml::{Table, Value};
 
-use crate::item_head::{KEYWORDS, head};
+use crate::base::item_head::{KEYWORDS, head};
 use crate::manifest::Unguarded;
 
 /// The directories whose files are in no program.

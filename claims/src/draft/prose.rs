@@ -6,12 +6,12 @@ use interlock_source::{Function, LockFamily, PointKind, Workspace};
 use super::DraftClaim;
 use super::candidates::Trial;
 use super::fix::Change;
-use crate::callee::{Callee, bare_name};
-use crate::checks::lint_absent::REENTRIES;
+use crate::base::analysis::REENTRIES;
+use crate::base::callee::{Callee, bare_name};
+use crate::base::nearest::field_name;
+use crate::base::points::points;
 use crate::events::difference::FunctionChange;
 use crate::internal::Evidence;
-use crate::nearest::field_name;
-use crate::points::points;
 use crate::{CheckKind, Method};
 
 /// The number of words of a commit's message that the symptom takes, besides the subject.

@@ -9,7 +9,7 @@ use interlock_source::internal::{
 use interlock_source::{BodyId, Dispatch, Workspace};
 
 use super::test_choice::TestFile;
-use crate::item_head::head;
+use crate::base::item_head::head;
 
 /// For each name, the functions that lead to changed code: the type or module of each, and the number
 /// of calls from there.

@@ -15,12 +15,11 @@ use super::bugs::Bug;
 use super::candidates::{Candidate, Rejection, Trial};
 use super::fix::Change;
 use super::{Draft, effects, findings, nestings};
-use crate::analysis::LintGroup;
-use crate::callee::Callee;
-use crate::checks::lint_absent::REENTRIES;
+use crate::base::analysis::{LintGroup, REENTRIES};
+use crate::base::callee::Callee;
+use crate::base::points::points;
 use crate::events::difference::FunctionChange;
 use crate::internal::Evidence;
-use crate::points::points;
 use crate::{CheckKind, Method};
 
 /// The number of suspects whose checks are tried.

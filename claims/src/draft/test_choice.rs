@@ -14,9 +14,9 @@ use super::fix::DraftedFix;
 use super::reaching_tests::reaching_tests;
 use super::test_threads::runs_concurrently;
 use crate::TestCheck;
-use crate::callee::bare_name;
+use crate::base::callee::bare_name;
+use crate::base::item_head::head;
 use crate::execution::SavedSchedules;
-use crate::item_head::head;
 
 /// A Rust file of a package, in the tree of the fix.
 #[derive(Clone)]

@@ -1,9 +1,9 @@
 //! Finds a form of the old code with which the tests of a fix compile, and runs them there.
 
 use super::trials::{Candidate, Session};
-use crate::copies::observe_old_code;
+use crate::controls::undo::Kept;
+use crate::execution::copies::observe_old_code;
 use crate::execution::{NoRun, Observed};
-use crate::undo::Kept;
 use crate::{Method, Restoration, RestoredBug, Status, Undo};
 
 /// The number of failed builds after which a group of tests is no longer split.

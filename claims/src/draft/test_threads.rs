@@ -3,7 +3,7 @@
 use interlock_source::internal::WrittenItem;
 use interlock_source::{PointKind, Workspace};
 
-use crate::item_head::head;
+use crate::base::item_head::head;
 
 /// The names, besides those with `spawn`, of functions and types that run code side by side.
 const CONCURRENT: [&str; 9] = [

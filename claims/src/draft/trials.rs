@@ -12,12 +12,12 @@ use super::added_tests::make_ids_unique;
 use super::fix::DraftedFix;
 use super::history::Commit;
 use super::test_choice::{FixTests, FoundTest, Origin};
-use crate::copies::confirm_in_copy;
 use crate::events::Role;
 use crate::events::difference::FunctionChange;
+use crate::execution::copies::confirm_in_copy;
 use crate::execution::{NoRun, Observed};
 use crate::manifest::SearchOptions;
-use crate::subject::counted;
+use crate::manifest::subject::counted;
 use crate::{ControlMode, Copies, Method, Restoration, Runner, Status};
 
 /// The number of older tests that are explored without faults.

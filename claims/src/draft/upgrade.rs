@@ -11,10 +11,10 @@ use toml::de::{DeTable, DeValue};
 
 use super::candidates::outcome;
 use super::watches::watches;
-use crate::analysis::Analysis;
+use crate::base::analysis::Analysis;
+use crate::checks::outcome::Status;
 use crate::events::difference::differences;
 use crate::manifest::{Manifest, Watch};
-use crate::outcome::Status;
 use crate::{Claim, Method, OldCode, Undo};
 
 type Value<'t> = Spanned<DeValue<'t>>;
@@ -223,7 +223,7 @@ fn watches_of(today: &Workspace, mut undos: Vec<&Undo>) -> Result<Vec<Watch>, St
         if matches!(&undo.edits[0].code, OldCode::Function(code) if code.ends_with("{\n}\n")) {
             for watch in &mut found {
                 watch.old_digest = None;
-                watch.fails = crate::callee::bare_name(&watch.function) == "drop";
+                watch.fails = crate::base::callee::bare_name(&watch.function) == "drop";
             }
         }
         found.retain(|watch| all.iter().all(|known| known.function != watch.function));

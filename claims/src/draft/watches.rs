@@ -5,13 +5,12 @@ use std::collections::BTreeSet;
 use interlock_source::{Function, Workspace};
 
 use crate::Diff;
-use crate::callee::bare_name;
+use crate::base::callee::bare_name;
+use crate::controls::watch::{WatchState, Watched};
 use crate::events::difference::{ChangedPlace, EventChange, FunctionChange};
 use crate::manifest::Watch;
-use crate::subject::counted;
-use crate::suggestions::symbol_of;
-use crate::undo::code_digest;
-use crate::watch::{WatchState, Watched};
+use crate::manifest::diff::code_digest;
+use crate::manifest::subject::{counted, symbol_of};
 
 /// The number of changes of one function that are put into words.
 const N_CHANGES_MAX: usize = 2;

@@ -8,7 +8,8 @@ use interlock_source::{Name, Node, NodeKind};
 
 use super::qualifiers::{Circumstance, LOOP};
 use super::roles::{DROP, Role, is_error_exit, is_guarded, passes_error_on, result_of};
-use super::{Event, EventName, Trace};
+use super::{Event, Trace};
+use crate::manifest::EventName;
 use crate::{Qualifier, QualifierKey};
 
 /// The most events of one name that are compared with each other, and the most whose order is.

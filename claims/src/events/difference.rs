@@ -11,8 +11,9 @@ use super::functions::ChangedFunctions;
 use super::naming::{Renames, literal};
 use super::sections::{Carried, splits};
 use super::wording::action_with_effect;
-use super::{Event, EventName, Role, Trace};
-use crate::nearest::field_name;
+use super::{Event, Role, Trace};
+use crate::base::nearest::field_name;
+use crate::manifest::EventName;
 use crate::{Place, Qualifier};
 
 /// The difference between two versions of a function outside tests.

@@ -6,7 +6,7 @@ use interlock_source::internal::has_field;
 use interlock_source::{Function, Name, NodeKind, Span, Trees, Workspace};
 
 use super::naming::{Renames, UNKNOWN, field_name, function_name};
-use crate::callee::bare_name;
+use crate::base::callee::bare_name;
 
 /// The functions outside tests that a change touches.
 #[derive(Default)]

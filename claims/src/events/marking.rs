@@ -8,11 +8,12 @@ use interlock_source::internal::{
 };
 use interlock_source::{DeclaredOrder, Function, Node, NodeKind, Trees};
 
+use super::Event;
 use super::excuses::{absences, tried_result};
 use super::naming::{Naming, Renames, may_be_one_object};
 use super::roles::{Operation, Role, is_logged, is_polled, operation, stronger};
-use super::{Event, EventName};
-use crate::callee::bare_name;
+use crate::base::callee::bare_name;
+use crate::manifest::EventName;
 
 /// A function, for all calls that pass it the same objects.
 struct Instance<'t> {

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use interlock_source::internal::{Behaviour, NodeFacts, argument, derivation, is_view};
 use interlock_source::{Acquisition, LockClass, Node, NodeKind};
 
-use super::EventName;
 use super::parts::Parts;
 use super::roles::{Operation, Role, is_workspace_call};
-use crate::callee::bare_name;
-use crate::nearest::last_two_segments;
+use crate::base::callee::bare_name;
+use crate::base::nearest::last_two_segments;
+use crate::manifest::EventName;
 
 /// The name of a value or type that is not known.
 pub(super) const UNKNOWN: &str = "_";
@@ -191,6 +191,16 @@ pub(super) fn function_name(path: &str) -> &str {
         bare_name(path)
     } else {
         name
+    }
+}
+
+impl EventName {
+    /// Returns `true` if the event may have the object that `wanted` has, or else is `wanted`.
+    pub(super) fn has_subject_of(&self, wanted: &EventName) -> bool {
+        match (&self.object, &wanted.object) {
+            (Some(own), Some(other)) => may_be_one_object(own, other),
+            _ => self == wanted,
+        }
     }
 }
 

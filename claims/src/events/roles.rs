@@ -6,9 +6,9 @@ use interlock_source::internal::{
 };
 use interlock_source::{Acquisition, LockFamily, Mode, Node, NodeKind, PointKind, Primitive};
 
-use super::EventName;
 use super::parts::Parts;
-use crate::callee::bare_name;
+use crate::base::callee::bare_name;
+use crate::manifest::EventName;
 
 /// The part that an event plays. Later variants say more about how threads meet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,10 +3,11 @@
 use interlock_source::{Edition, Sources, Workspace};
 
 use super::difference::{ChangeKind, differences};
-use crate::analysis::Analysis;
-use crate::context::CheckContext;
+use crate::base::analysis::Analysis;
+use crate::checks::check;
+use crate::checks::context::CheckContext;
 use crate::internal::Manifest;
-use crate::{Method, Status, check};
+use crate::{Method, Status};
 
 const ITEMS: &str = "
 use std::io::Write;

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use interlock_source::internal::{Sequence, may_go_on};
 use interlock_source::{Function, Name, Node, NodeId, NodeKind, Trees, Workspace};
 
-use super::EventName;
 use super::conditions::{Condition, EarlyExit, constant, is_jump};
 use super::excuses::containers;
 use super::naming::{Naming, Renames, UNKNOWN};
@@ -14,6 +13,7 @@ use super::parts::Parts;
 use super::qualifiers::Circumstance;
 use super::roles::{Operation, Role, is_dropped, is_logged, operation, stronger};
 use crate::Place;
+use crate::manifest::EventName;
 
 /// The most calls in a row that a trace follows. A function's events end there by definition.
 pub(super) const DEPTH_MAX: usize = 4;

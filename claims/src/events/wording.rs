@@ -8,7 +8,7 @@ use super::qualifiers::{Circumstance, LOOP, PASSED_ON, SELECT, TASK};
 use super::roles::{DROP, PENDING, UPDATE};
 use super::{Event, Role};
 use crate::QualifierKey;
-use crate::nearest::field_name;
+use crate::base::nearest::field_name;
 
 /// The length from which a test is not quoted.
 const N_TEST_CHARS_MAX: usize = 60;

@@ -16,8 +16,8 @@ use super::{
     Execution, ExecutionKind, ExecutionResult, NoRun, Observed, SearchFacts, model_runs, portable,
     shell_word,
 };
+use crate::checks::outcome::Status;
 use crate::manifest::SearchOptions;
-use crate::outcome::Status;
 use crate::{Method, ModelCheck, RestoredBug, TestCheck};
 
 /// The number of executions with which the scheduler lets a search pass.

@@ -11,8 +11,8 @@ use interlock_model_runner::{
 
 use super::runner::Site;
 use super::{Execution, ExecutionKind, ExecutionResult, Observed, portable, shell_word};
-use crate::nearest::{did_you_mean, nearest};
-use crate::outcome::Status;
+use crate::base::nearest::{did_you_mean, nearest};
+use crate::checks::outcome::Status;
 use crate::{ControlMode, ModelCheck};
 
 /// The maximum number of endless waits that are kept of one failure.

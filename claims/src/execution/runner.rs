@@ -16,7 +16,7 @@ use super::explored_runs::{ExploredTests, SavedSchedules, SearchRequest};
 use super::model_runs::Models;
 use super::test_runs::{Request, Tests};
 use super::{Environment, NoRun, Observed, Recorder, instrumented_build};
-use crate::record::file_digests;
+use crate::base::built_files::file_digests;
 use crate::{ControlMode, Method, Restoration, RestoredBug};
 
 /// The environment variables that change how code is built, or how much a test explores.

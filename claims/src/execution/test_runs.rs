@@ -10,8 +10,8 @@ use super::runner::Site;
 use super::{
     Execution, ExecutionKind, ExecutionResult, NoRun, Observed, Recording, portable, shell_word,
 };
-use crate::nearest::{did_you_mean, nearest};
-use crate::outcome::Status;
+use crate::base::nearest::{did_you_mean, nearest};
+use crate::checks::outcome::Status;
 use crate::{Method, Restoration, RestoredBug, TestCheck};
 
 /// The number of runs of a test that is kept at an earlier commit, if they are quick.

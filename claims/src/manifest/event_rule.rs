@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::table::Table;
-use crate::events::EventName;
+use crate::manifest::EventName;
 
 /// A limit on the number of places at which a function has an event.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

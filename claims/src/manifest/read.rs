@@ -12,10 +12,11 @@ use super::terms::{Terms, read_account, read_fix, read_undos};
 use super::{
     Assume, Assumed, Build, Change, Check, CheckKind, Claim, Control, ControlEdit, Manifest,
     ManifestError, Method, Override, Preface, Problem, Restoration, RestoredBug, Symbol, Target,
-    TargetSource, sha256,
+    TargetSource,
 };
-use crate::nearest::{did_you_mean, nearest};
-use crate::verdict::VerdictKind;
+use crate::base::digests::sha256;
+use crate::base::nearest::{did_you_mean, nearest};
+use crate::manifest::VerdictKind;
 
 /// The check kinds.
 const KINDS: [&str; 11] = [

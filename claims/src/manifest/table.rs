@@ -9,7 +9,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::Problem;
-use crate::nearest::nearest;
+use crate::base::nearest::nearest;
 
 /// A manifest's line index and the problems found so far.
 pub(super) struct Document {

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use super::table::Table;
 use super::{Manifest, ManifestError};
-use crate::outcome::Evidence;
-use crate::place::ListedLine;
+use crate::base::evidence::Evidence;
+use crate::base::place::ListedLine;
 use crate::{Diff, OldCode, Undo, UndoEdit};
 
 /// The terms on which an audit is decided and presented.

@@ -5,11 +5,11 @@
 
 use interlock_source::{DeclaredOrder, Workspace};
 
-use super::digests::short;
+use crate::base::digests::short;
 use crate::internal::Build;
 use crate::{
     Assumed, Bound, CheckKind, Claim, EventRule, Method, OrderRule, QualifierKey, Restoration,
-    control,
+    controls,
 };
 
 /// Returns the digest of everything in the manifest that decides a claim's verdict.
@@ -52,7 +52,7 @@ pub(crate) fn definition(claim: &Claim, builds: &[Build], workspace: &Workspace)
     for (control, bug) in claim.controls.iter().zip(&claim.bugs) {
         lines.push(format!("{:?} {:?}", control.checks, bug.symptom));
         lines.push(match &bug.by {
-            Restoration::Edits => control::described(control),
+            Restoration::Edits => controls::described(control),
             Restoration::Patch { text, .. } => text.clone().unwrap_or_default(),
             Restoration::Commit { revision, files } => format!("{revision} {files:?}"),
             Restoration::CommitWithTests { revision } => format!("{revision} with tests"),

@@ -1,7 +1,8 @@
 //! The differences between two records of an audit.
 
 use super::{Changes, Record, RecordedClaim};
-use crate::verdict::{Confidence, VerdictKind};
+use crate::manifest::VerdictKind;
+use crate::verdict::Confidence;
 
 /// The differences between two records.
 #[derive(Clone, Debug)]

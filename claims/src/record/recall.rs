@@ -8,11 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::{SymbolPattern, Workspace};
 
-use super::{Changes, Record, RecordedClaim, RecordedControl, file_digests, function_digests};
+use super::{Changes, Record, RecordedClaim, RecordedControl};
+use crate::base::built_files::file_digests;
+use crate::base::digests::function_digests;
+use crate::checks::outcome::Status;
 use crate::internal::{ClaimResult, Verdict};
-use crate::outcome::Status;
-use crate::suggestions::symbol_of;
-use crate::symbol_record::patterns;
+use crate::manifest::subject::symbol_of;
+use crate::verdict::symbol_record::patterns;
 use crate::{Claim, Copies, RestoredBug};
 
 /// A record, compared with today's source.

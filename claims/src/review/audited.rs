@@ -4,11 +4,11 @@ use interlock_source::{Function, Workspace};
 
 use super::{ReviewItem, ReviewTopic};
 use crate::Place;
+use crate::base::nearest::last_two_segments;
+use crate::controls::watch::WatchState;
 use crate::events::difference::{ChangedPlace, FunctionChange};
 use crate::manifest::{Manifest, Terms};
-use crate::nearest::last_two_segments;
-use crate::symbol_record::patterns;
-use crate::watch::WatchState;
+use crate::verdict::symbol_record::patterns;
 
 /// An audit that is kept beside the reviewed code.
 pub struct SavedAudit {
@@ -50,7 +50,7 @@ pub(super) fn items(
 impl SavedAudit {
     /// Says what a function of the old version is to the audit, as the rest of a sentence.
     fn role_of(&self, workspace: &Workspace, function: &Function) -> Option<String> {
-        let name = crate::callee::bare_name(&function.path);
+        let name = crate::base::callee::bare_name(&function.path);
         let fix = self.terms.fix.as_ref();
         let watch = fix.into_iter().flat_map(|fix| &fix.watches).find(|watch| {
             watch.function.ends_with(name) && watch.functions(workspace).contains(&function)

@@ -11,9 +11,10 @@ use super::outline::{Action, Outline, Outlines, is_action, own_node};
 use super::siblings::{self, N_NEIGHBOURS, Step};
 use super::{ReviewItem, ReviewTopic, Siblings, plans};
 use crate::QualifierKey;
+use crate::base::nearest::last_two_segments;
 use crate::events::difference::{ChangeKind, ChangedPlace, EventChange, FunctionChange};
-use crate::events::{Event, EventName, Role, TASK};
-use crate::nearest::last_two_segments;
+use crate::events::{Event, Role, TASK};
+use crate::manifest::EventName;
 
 /// The reason to read a change, the weakest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -9,7 +9,8 @@ use interlock_source::{Function, Name, Node, NodeKind, Trees, Workspace};
 
 use super::plans::planned_variant;
 use crate::Place;
-use crate::events::{Event, EventName, Role, Trace};
+use crate::events::{Event, Role, Trace};
+use crate::manifest::EventName;
 
 /// The most functions of one version that searches may read.
 const N_OUTLINES_MAX: usize = 1_000;

@@ -6,7 +6,8 @@ use interlock_source::internal::NodeFacts;
 use interlock_source::{Node, NodeKind};
 
 use super::outline::{Action, Outlines, own_node};
-use crate::events::{EventName, Role};
+use crate::events::Role;
+use crate::manifest::EventName;
 
 /// Returns `Enum::Variant` for a variant that is put into a list.
 pub(super) fn planned_variant(node: Node<'_>) -> Option<EventName> {

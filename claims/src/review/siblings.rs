@@ -9,11 +9,11 @@ use std::rc::Rc;
 
 use interlock_source::{Function, Node};
 
-use super::Siblings;
 use super::outline::{Action, Outline, Outlines, own_node};
-use super::plans;
+use super::{Siblings, plans};
 use crate::Qualifier;
-use crate::events::{EventName, Role};
+use crate::events::Role;
+use crate::manifest::EventName;
 
 /// The number of actions on each side of a step that may be its anchor.
 pub(super) const N_NEIGHBOURS: usize = 3;
