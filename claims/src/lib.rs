@@ -103,7 +103,8 @@ pub mod internal {
     pub use crate::manifest::{Diff, OldCode, Undo, UndoEdit};
     pub use crate::record::reading::Reading;
     pub use crate::review::{
-        Review, ReviewItem, ReviewTopic, ReviewVerdict, ReviewedVersion, SavedAudit, Siblings,
+        ChangedFunction, Review, ReviewItem, ReviewTopic, ReviewVerdict, ReviewedVersion,
+        SavedAudit, Siblings,
     };
     pub use crate::upkeep::rename::{Rename, SourceNames};
     pub use crate::verdict::ClaimResult;

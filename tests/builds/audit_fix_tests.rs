@@ -200,6 +200,10 @@ fn incidental() {}";
         report.contains("**Cause.** With the old code put back"),
         "{report}"
     );
+    assert!(
+        report.contains("is in `bump`, which the fix changes."),
+        "{report}"
+    );
     assert!(!report.contains("changes in `target/"), "{report}");
 
     // The binary with the bug is the newest one in the shared directory, and must not be taken.
@@ -266,4 +270,19 @@ fn both() {
         .assert_exit(4, "stacks have no lines");
     scratch.write("tests/orders.rs", "#[test]\nfn both() {}");
     scratch.run(&audit).assert_exit(4, "acquired no lock");
+}
+
+#[test]
+fn the_report_names_the_tests_that_still_fail_or_show_nothing() {
+    let scratch = Scratch::new("fix-in-vain");
+    scratch.package(GATE).commit();
+    let fix = GATE.replace("self.log();", "self.log(); _waiter.unpark();");
+    let tests = "#[test]\nfn idle() {}\n#[test]\nfn broken() { panic!(\"no\"); }";
+    scratch.package(&(fix + tests)).commit();
+    one_command(&scratch, "HEAD", &[])
+        .assert_exit(0, "- The test `broken` still fails after the fix")
+        .assert_exit(
+            0,
+            "- The test `idle` shows no bug, because it passes before the fix too.",
+        );
 }

@@ -77,7 +77,8 @@ fn an_edit_without_a_witness_is_verified_in_no_format() {
             0,
             ": the fix could not be verified\n\nThe commit says: \"Tidy up.\"",
         )
-        .assert_exit(0, "`src/lib.rs:9` | it now calls `notify_all` on `hot` |");
+        .assert_exit(0, "`src/lib.rs:9` | it now calls `notify_all` on `hot` |")
+        .assert_exit(0, "\n+self.hot.notify_all();\n");
 
     scratch.package(&kiln(&[RAISE]));
     for (format, failure) in [
@@ -378,4 +379,44 @@ fn changed_code_that_no_check_keeps_in_place_is_listed() {
         );
     }
     assert_eq!(unguarded.len(), edits.len() + 1, "{unguarded:#?}");
+}
+
+#[test]
+fn a_doubtful_finding_whose_call_goes_in_a_rewrite_is_no_witness() {
+    let source = |reap: &str, step: u32| {
+        format!(
+            "use std::{{process::Child, sync::Mutex}};
+            pub struct Job {{ state: Mutex<u32> }}
+            impl Job {{
+                pub fn reap(&self, child: &mut Child) {{ let mut state = self.state.lock().unwrap(); {reap} }}
+                pub fn poke(&self) {{ *self.state.lock().unwrap() += {step}; }}
+            }}"
+        )
+    };
+    let before = source("child.wait().unwrap(); *state = 0;", 1);
+    for (name, after, n_claims) in [
+        (
+            "moved",
+            source("*state = 0; drop(state); child.wait().unwrap();", 2),
+            1,
+        ),
+        ("swept", source("*state = 0;", 2), 0),
+    ] {
+        let scratch = history(name, &before, &after);
+        assert_eq!(drafted(&scratch, "HEAD", &[]).0.len(), n_claims, "{name}");
+    }
+}
+
+#[test]
+fn a_test_that_was_not_run_is_called_no_bug() {
+    let test = "#[test] fn stokes() { std::thread::spawn(|| ()).join().unwrap(); }";
+    let after = kiln(&["let n = n + 1;", RAISE]) + test;
+    let run = one_command(
+        &history("untried", &kiln(&[RAISE]), &after),
+        "HEAD",
+        &["--no-run"],
+    );
+    run.assert_exit(4, "Only a test can show the bug, and none was run.")
+        .assert_exit(4, "| # | claim |");
+    assert!(!run.out.contains("## 1."), "{}", run.out);
 }

@@ -100,7 +100,7 @@ fn packages_limit_the_analysis_to_themselves_and_their_dependencies() {
             .write("audit.toml", target + CLAIM)
             .run(&["audit"])
     };
-    audit("app").assert_exit(0, "read only with default features, only `app`");
+    audit("app").assert_exit(0, "read with default features, only `app`");
     audit("tool").assert_exit(4, "no function is called `append`");
     audit("absent").assert_exit(2, "no package `absent`");
 }

@@ -250,3 +250,35 @@ fn a_gap_in_an_unchanged_file_is_not_part_of_the_change() {
     let source = "pub fn f() {}\nfn g() { let = ; }";
     review("old-gap", source, source).assert_exit(0, "**UNCHANGED**");
 }
+
+#[test]
+fn the_first_line_leads_to_the_most_changed_function() {
+    let source = |one: &str, two: &str| {
+        format!(
+            "pub struct S {{ a: std::sync::Condvar, b: std::sync::Condvar }}
+            pub fn one(s: &S) {{ {one} }}
+            pub fn two(s: &S) {{\n{two} }}"
+        )
+    };
+    let after = source("s.a.notify_all();", "s.b.notify_one(); s.b.notify_all();");
+    review("ranked", &source("", ""), &after).assert_exit(
+        0,
+        "changes in `sample::two` (`src/lib.rs:4`), `sample::one` (`src/lib.rs:2`).",
+    );
+}
+
+#[test]
+fn a_step_does_not_lack_itself() {
+    let after = stream("").replace(
+        "{ self.monitor.take()",
+        "{ self.remove_node(); self.monitor.take()",
+    ) + "pub fn stop(stream: &mut Stream) { stream.wait(); }";
+    let run = review("itself", &stream(""), &after);
+    assert!(
+        !run.assert_exit(0, "")
+            .out
+            .contains("without `Stream::wait`"),
+        "{}",
+        run.out
+    );
+}

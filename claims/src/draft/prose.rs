@@ -42,11 +42,17 @@ pub(super) fn told(
 
 /// Says what the most telling edit of each function does.
 fn edits(functions: &[&FunctionChange<'_>]) -> Option<String> {
-    let sentence = |function: &&FunctionChange<'_>| {
+    let (mut sentences, mut previous) = (Vec::new(), None);
+    for function in functions {
+        let Some(edit) = function.changes.first() else {
+            continue;
+        };
         let name = bare_name(&function.function().path);
-        Some(format!("`{name}` {}.", function.changes.first()?.predicate))
-    };
-    let sentences = Vec::from_iter(functions.iter().filter_map(sentence));
+        sentences.push(match previous.replace(&edit.predicate) {
+            Some(same) if *same == edit.predicate => format!("The same goes for `{name}`."),
+            _ => format!("`{name}` {}.", edit.predicate),
+        });
+    }
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }
 

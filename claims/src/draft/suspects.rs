@@ -85,6 +85,7 @@ const SOURCES: [(Kind, Weight, Source); 7] = [
             effects::effect(own.lint.id, "", "").is_some()
                 && change.touches(own)
                 && change.mends(own)
+                && !change.sweeps_away(own)
         })
     }),
 ];
@@ -250,6 +251,19 @@ impl Change<'_, '_> {
         finding.lint.level == Level::Deny
             || !finding.locks.is_empty()
             || findings::places(finding).any(is_edited)
+    }
+
+    /// Returns `true` if a finding's call is deleted in a wider rewrite, which then says nothing about
+    /// whether that call was a bug.
+    fn sweeps_away(&self, finding: &Finding) -> bool {
+        let (within, outside): (Vec<_>, Vec<_>) = self.differences.iter().partition(|function| {
+            findings::places(finding).any(|place| place.item == *function.function().path)
+        });
+        let mut removed = within.iter().flat_map(|function| &function.removed);
+        removed.any(|span| overlap(*span, finding.primary.span))
+            && outside
+                .iter()
+                .any(|function| function.edits_concurrent_code)
     }
 
     /// Returns `true` if the new version makes the call at `old_call` under more or fewer guards.

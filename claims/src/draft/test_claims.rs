@@ -48,10 +48,13 @@ impl DraftedFix {
         offered.len()
     }
 
-    /// Returns the symbol of the changed function, if the fix changes nothing else.
+    /// Returns the symbol of the changed function, if the fix otherwise only adds functions.
     fn only_function(&self) -> Option<&String> {
         let outline = self.draft.fix.as_ref()?;
-        match (&outline.watches[..], &outline.unguarded[..]) {
+        let watches = outline.watches.iter();
+        let edits = Vec::from_iter(watches.filter(|it| it.old_digest.is_some() || it.fails));
+        match (&edits[..], &outline.unguarded[..]) {
+            ([], []) if outline.watches.len() == 1 => Some(&outline.watches[0].function),
             ([only], []) => Some(&only.function),
             _ => None,
         }

@@ -20,7 +20,7 @@ use crate::manifest::SearchOptions;
 use crate::manifest::subject::counted;
 use crate::{ControlMode, Copies, Method, Restoration, Runner, Status};
 
-/// The number of older tests that are explored without faults.
+/// The number of older tests that a stage tries, unless faults were asked for.
 const N_REACHING_MAX: usize = 5;
 
 /// The means for trying the tests of a fix.
@@ -142,8 +142,16 @@ impl<'a> Session<'a> {
     fn run(&mut self, stage: Stage) -> Result<(), TrialError> {
         let tests = &self.tests.found;
         let mut open = Vec::from_iter((0..tests.len()).filter(|idx| self.takes_part(stage, *idx)));
-        if stage == Stage::Reaching {
-            open.truncate(N_REACHING_MAX);
+        if stage != Stage::Faults || !self.tests.request.asks_for_faults {
+            let reaching = open
+                .iter()
+                .filter(|idx| tests[**idx].origin == Origin::Reaching);
+            let surplus = Vec::from_iter(reaching.skip(N_REACHING_MAX).copied());
+            open.retain(|idx| !surplus.contains(idx));
+            if stage == Stage::Faults {
+                let why = "in the search with faults (`--faults` tries them)";
+                self.fix.draft.left_out(surplus.len(), "older test", why);
+            }
         }
         while let Some(&first) = open.first() {
             let is_alike = |idx: &mut usize| tests[*idx].check.target == tests[first].check.target;
@@ -248,9 +256,18 @@ impl<'a> Session<'a> {
         }
         if run.status == Status::Fail {
             let name = &self.tests.found[idx].check.name;
-            self.fix.draft.remarks.push(format!(
-                "the test `{name}` still fails after the fix, {manner}: {why}"
-            ));
+            let remark = format!("the test `{name}` still fails after the fix, {manner}: {why}");
+            // Most tests are not written to survive faults.
+            if let Some(outline) = self
+                .fix
+                .draft
+                .fix
+                .as_mut()
+                .filter(|_| stage != Stage::Faults)
+            {
+                outline.failing_tests.push(remark.clone());
+            }
+            self.fix.draft.remarks.push(remark);
         } else {
             let why = format!("it gives no result after the fix, {manner}: {why}");
             self.in_vain.entry(idx).or_insert(why);
@@ -337,29 +354,38 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
+    /// Says why tests are no witnesses.
     fn finish(self) {
-        let mut older = BTreeMap::<_, Vec<_>>::new();
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
         for (idx, why) in &self.in_vain {
             let test = &self.tests.found[*idx];
-            let name = &test.check.name;
-            if test.origin.is_older() {
-                older.entry(why).or_default().push(name);
-            } else {
-                self.fix
-                    .draft
-                    .remarks
-                    .push(format!("skipped the test `{name}`, because {why}"));
-            }
+            groups
+                .entry((test.origin.is_older(), why))
+                .or_default()
+                .push(&test.check.name);
         }
-        for (why, names) in older.into_iter().filter(|_| self.witnessed.is_empty()) {
+
+        let (draft, has_witness) = (&mut self.fix.draft, !self.witnessed.is_empty());
+        for ((is_older, why), names) in groups {
+            let age = if is_older { "older " } else { "" };
             let others = match names.len() - 1 {
                 0 => String::new(),
                 n_others => format!(" (and {n_others} more)"),
             };
-            self.fix.draft.remarks.push(format!(
-                "skipped the older test `{}`{others}, because {why}",
-                names[0]
-            ));
+            let tests = format!("the {age}test `{}`{others}", names[0]);
+            if !is_older {
+                let remark = |name| format!("skipped the test `{name}`, because {why}");
+                draft.remarks.extend(names.iter().map(remark));
+            } else if !has_witness {
+                draft
+                    .remarks
+                    .push(format!("skipped {tests}, because {why}"));
+            }
+            if let Some(outline) = draft.fix.as_mut().filter(|_| !has_witness) {
+                outline
+                    .vain_tests
+                    .push(format!("{tests} shows no bug, because {why}"));
+            }
         }
         make_ids_unique(&mut self.fix.draft);
     }

@@ -30,6 +30,8 @@ pub(crate) struct FunctionChange<'w> {
     pub(crate) edits_concurrent_code: bool,
     /// The old version's events that are gone or run in other circumstances.
     pub(crate) touched: Vec<Span>,
+    /// Those of them that are gone, with no operation of the same name in their place.
+    pub(crate) removed: Vec<Span>,
 }
 
 /// One change of a function's events.
@@ -141,9 +143,17 @@ impl<'w> FunctionChange<'w> {
         let alignment = Alignment::of(&old, &new, helpers);
         let groups = alignment.edits();
 
-        let chosen = alignment.choose(&groups).into_iter();
-        let mut changes = Vec::from_iter(chosen.map(|edit| EventChange::of(&alignment, edit)));
-        changes.sort_by_key(|change| Reverse((change.role, change.kind != ChangeKind::Removed)));
+        let mut chosen = alignment.choose(&groups);
+        chosen.sort_by_cached_key(|edit| {
+            let is_removal = matches!(edit, Edit::Removed(_));
+            (
+                Reverse(edit.event().strength()),
+                is_removal,
+                alignment.only_counts(*edit),
+            )
+        });
+        let mut changes =
+            Vec::from_iter(chosen.iter().map(|edit| EventChange::of(&alignment, *edit)));
         if before.is_some() && after.is_some() {
             changes.splice(..0, splits(&old, &new).iter().map(EventChange::split));
             changes.splice(..0, splits(&new, &old).iter().map(EventChange::merged));
@@ -154,6 +164,10 @@ impl<'w> FunctionChange<'w> {
             .iter()
             .filter(|(_, new)| groups.iter().flatten().any(|edit| edit.event() == *new));
         let touched = edited.map(|(old, _)| old).chain(&alignment.removed);
+        let removed = alignment.removed.iter().filter(|old| {
+            let mut added = alignment.added.iter();
+            added.all(|new| new.name().operation != old.name().operation)
+        });
         let calls = old.events().chain(new.events()).filter(|event| {
             event.callers().chain([*event]).all(|call| {
                 call.callee()
@@ -167,6 +181,7 @@ impl<'w> FunctionChange<'w> {
             helpers: calls.filter_map(Event::callee).collect(),
             changes,
             edits_concurrent_code: is_concurrent && shape(&old) != shape(&new),
+            removed: removed.map(|old| old.node().span()).collect(),
             touched: touched.map(|old| old.node().span()).collect(),
         }
     }

@@ -6,7 +6,7 @@ use super::alignment::{Alignment, Edit};
 use super::naming::UNKNOWN;
 use super::qualifiers::{Circumstance, LOOP, PASSED_ON, SELECT, TASK};
 use super::roles::{DROP, PENDING, UPDATE};
-use super::{Event, Role};
+use super::{Event, Role, Trace};
 use crate::QualifierKey;
 use crate::base::nearest::field_name;
 
@@ -18,12 +18,18 @@ impl<'a, 't> Alignment<'a, 't> {
     pub(super) fn predicate(&self, edit: Edit<'a, 't>) -> String {
         let event = edit.event();
         let action = action(event);
-        let is_kept = self.pairs.iter().any(|(_, new)| new.name() == event.name());
+        let is_kept = self.only_counts(edit);
         match edit {
             Edit::Added(_) if is_kept => format!("now {action} in one more place"),
             Edit::Added(_) => format!("now {}", action_with_effect(event)),
             Edit::Removed(_) if is_kept => format!("now {action} in one place fewer"),
             Edit::Removed(_) => format!("no longer {}", action_with_effect(event)),
+            Edit::Gained(_, changed) | Edit::Lost(_, changed) if self.keeps_test(edit, changed) => {
+                format!(
+                    "now {action} for another result of {}",
+                    self.test(edit, changed)
+                )
+            }
             Edit::Gained(_, gained) => format!("now {action} {}", self.circumstance(edit, gained)),
             Edit::Lost(_, lost) if lost.condition.is_some() => {
                 format!(
@@ -39,6 +45,36 @@ impl<'a, 't> Alignment<'a, 't> {
             }
             Edit::Lost(_, lost) => format!("no longer {action} {}", self.circumstance(edit, lost)),
             Edit::Swapped(_, later) => format!("now {action} before it {}", self::action(later)),
+        }
+    }
+
+    /// Returns `true` if an edit adds or removes an event that the function has elsewhere too.
+    pub(super) fn only_counts(&self, edit: Edit<'a, 't>) -> bool {
+        matches!(edit, Edit::Added(_) | Edit::Removed(_))
+            && self
+                .pairs
+                .iter()
+                .any(|(_, new)| new.name() == edit.event().name())
+    }
+
+    /// Returns `true` if both versions of an event depend on the expression that `changed` tests.
+    fn keeps_test(&self, edit: Edit<'a, 't>, changed: &Circumstance<'t>) -> bool {
+        let Some(test) = tested_text(self.version_of(edit), changed) else {
+            return false;
+        };
+        let has_test = |event: Event<'a, 't>| {
+            let mut all = event.circumstances().iter();
+            all.any(|it| tested_text(event.trace, it) == Some(test))
+        };
+        let mut pairs = self.pairs.iter();
+        pairs.any(|(old, new)| *new == edit.event() && has_test(*old) && has_test(*new))
+    }
+
+    /// Returns the version that has the circumstance of an edit.
+    fn version_of(&self, edit: Edit<'a, 't>) -> &'a Trace<'t> {
+        match edit {
+            Edit::Lost(..) => self.before,
+            _ => self.after,
         }
     }
 
@@ -60,15 +96,7 @@ impl<'a, 't> Alignment<'a, 't> {
 
     /// Quotes the test behind a condition, as the version that has it spells it.
     fn test(&self, edit: Edit<'a, 't>, circumstance: &Circumstance<'t>) -> String {
-        let trace = match edit {
-            Edit::Lost(..) => self.before,
-            _ => self.after,
-        };
-        let text = circumstance
-            .condition
-            .as_ref()
-            .map(|condition| trace.workspace.text(extent(condition.node)));
-        match text {
+        match tested_text(self.version_of(edit), circumstance) {
             Some(text) if is_quotable(text) => {
                 format!("`{text}`")
             }
@@ -122,6 +150,11 @@ fn object<'a>(event: Event<'a, '_>) -> Option<&'a str> {
         _ if event.role() == Role::Join => None,
         _ => Some(declared).filter(|name| *name != UNKNOWN),
     }
+}
+
+fn tested_text<'t>(trace: &Trace<'t>, circumstance: &Circumstance<'t>) -> Option<&'t str> {
+    let condition = circumstance.condition.as_ref()?;
+    Some(trace.workspace.text(extent(condition.node)))
 }
 
 /// Returns the span of an expression with its operands. That of a method call starts at its name.

@@ -113,6 +113,30 @@ impl Diff {
         }
     }
 
+    /// Returns the opposite diff without its common indentation, for a reader.
+    #[must_use]
+    pub fn reversed(&self) -> Diff {
+        let indentation = |line: &str| line.len() - line.trim_start_matches([' ', '\t']).len();
+        let lines = self.0.iter().flatten();
+        let margin = lines.map(|(_, line)| indentation(line)).min().unwrap_or(0);
+
+        let mut hunks = self.0.clone();
+        for hunk in &mut hunks {
+            for (sign, line) in hunk.iter_mut() {
+                line.drain(..margin);
+                *sign = match sign {
+                    Sign::Kept => Sign::Kept,
+                    Sign::Removed => Sign::Added,
+                    Sign::Added => Sign::Removed,
+                };
+            }
+            for change in hunk.split_mut(|(sign, _)| *sign == Sign::Kept) {
+                change.sort_by_key(|(sign, _)| *sign == Sign::Added);
+            }
+        }
+        Diff(hunks)
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

@@ -81,6 +81,10 @@ pub struct FixOutline {
     pub unguarded: Vec<Unguarded>,
     /// The warnings that the fix brings. A manifest does not keep them, since later commits mend them.
     pub new_warnings: Vec<Evidence>,
+    /// The tests that fail although the fix is in place, one fragment each. A manifest does not keep them.
+    pub failing_tests: Vec<String>,
+    /// The reasons why the tried tests show no bug, if none does. A manifest does not keep them.
+    pub vain_tests: Vec<String>,
 }
 
 /// Changed code that no check keeps in place.
@@ -139,6 +143,8 @@ pub(super) fn read_fix(root: &Table<'_>) -> Option<FixOutline> {
         message: table.optional("message"),
         watches,
         new_warnings: Vec::new(),
+        failing_tests: Vec::new(),
+        vain_tests: Vec::new(),
         pieces: table.texts("pieces"),
         unguarded: table
             .tables("unguarded", "an entry of `unguarded`")

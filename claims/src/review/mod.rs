@@ -16,7 +16,7 @@ use interlock_source::{LineCol, TextRange, Workspace};
 
 use crate::Place;
 use crate::base::nearest::last_two_segments;
-use crate::events::difference::{ChangedPlace, differences};
+use crate::events::difference::{ChangedPlace, FunctionChange, differences};
 pub use audited::SavedAudit;
 
 /// One side of a change.
@@ -38,11 +38,21 @@ pub struct Review {
     pub items: Vec<ReviewItem>,
     /// `true` if a search for siblings has spent its budget.
     pub is_cut: bool,
-    /// The functions that synchronise in a new way, whether or not they have an item.
-    pub changed: BTreeSet<String>,
+    /// The functions that synchronise in a new way, the most changed first.
+    pub changed: Vec<ChangedFunction>,
     /// The number of findings below `warn` that are new or gone.
     pub n_notes: usize,
     has_code: bool,
+}
+
+/// A function that synchronises in a new way.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct ChangedFunction {
+    /// Its short name.
+    pub name: String,
+    /// Its most telling new line, unless the function is gone.
+    pub place: Option<Place>,
 }
 
 /// One statement about one location.
@@ -130,6 +140,7 @@ impl Review {
         }
 
         let (mut review, mut edited) = (Review::default(), BTreeSet::new());
+        let mut changed = BTreeMap::new();
         for (old, new) in builds {
             let mut functions = differences(old, new);
             let mut items = unread(old, new);
@@ -147,14 +158,13 @@ impl Review {
                     .into_iter()
                     .chain(function.helpers.iter().copied());
                 edited.extend(paths.map(|path| path.to_string()));
-                if function
-                    .changes
-                    .iter()
-                    .any(|it| !excluded.contains(&*it.at.place().file))
-                {
-                    review
-                        .changed
-                        .insert(last_two_segments(&function.function().path).to_owned());
+                let mut places = function.changes.iter().map(|it| it.at.place());
+                if places.any(|place| !excluded.contains(&*place.file)) {
+                    let weight = (function.after.is_some(), function.changes.len());
+                    changed.insert(
+                        function.function().path.to_string(),
+                        (Reverse(weight), ChangedFunction::of(new, function)),
+                    );
                 }
             }
 
@@ -176,6 +186,8 @@ impl Review {
             review.has_code |= new.coverage().n_bodies > 0;
         }
 
+        let ranked = BTreeSet::from_iter(changed.into_values());
+        review.changed = ranked.into_iter().map(|(_, function)| function).collect();
         review.add_findings(before, after, &edited);
         review
             .items
@@ -240,6 +252,20 @@ impl ReviewItem {
             text,
             siblings: None,
             risk: changes::Risk::Other,
+        }
+    }
+}
+
+impl ChangedFunction {
+    fn of(after: &Workspace, change: &FunctionChange<'_>) -> ChangedFunction {
+        let path = change.function().path;
+        let edit = change.changes.iter().find_map(|edit| match &edit.at {
+            ChangedPlace::New(place) if place.item == *path => Some(place.clone()),
+            _ => None,
+        });
+        ChangedFunction {
+            name: last_two_segments(&path).to_owned(),
+            place: edit.or_else(|| Some(Place::of_function(after, change.after?))),
         }
     }
 }

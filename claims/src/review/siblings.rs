@@ -11,9 +11,9 @@ use interlock_source::{Function, Node};
 
 use super::outline::{Action, Outline, Outlines, own_node};
 use super::{Siblings, plans};
-use crate::Qualifier;
 use crate::events::Role;
 use crate::manifest::EventName;
+use crate::{Place, Qualifier};
 
 /// The number of actions on each side of a step that may be its anchor.
 pub(super) const N_NEIGHBOURS: usize = 3;
@@ -66,6 +66,9 @@ pub(super) fn of_added(
         let mut siblings = compare(code, other_sites(code, anchor), anchor, step);
         let own = code.place(changed.node);
         siblings.having.retain(|place| *place != own);
+        siblings
+            .lacking
+            .retain(|place| is_comparable(&own, place, anchor, step));
         let is_pattern = siblings.lacking.len() <= (siblings.having.len() + 1) * N_LACKING_EACH_MAX;
         (is_pattern && siblings.having.len() + siblings.lacking.len() > 0).then_some(siblings)
     });
@@ -84,7 +87,7 @@ pub(super) fn missing_step<'t>(
         .flat_map(|(other, node)| other.around(*node, N_NEIGHBOURS));
     let mut seen = BTreeSet::new();
     let steps = near
-        .filter(|own| seen.insert(&own.name))
+        .filter(|own| seen.insert(&own.name) && own.callee != Some(anchor.node.body().item))
         .filter(|own| match own.role {
             Some(role) => role > Role::Poll,
             None => plans::effect(code, own).is_some(),
@@ -108,6 +111,15 @@ pub(super) fn namesakes(code: &Outlines<'_>, step: &Action<'_>) -> Option<Siblin
         having,
         lacking: Vec::new(),
     })
+}
+
+/// Returns `false` if `other` has a plain reason to lack the guard that `changed` has gained: it is
+/// another branch of the same function, or it shares only a helper with it, and not its type.
+fn is_comparable(changed: &Place, other: &Place, anchor: &Action<'_>, step: Step<'_>) -> bool {
+    let [owner, other_owner] =
+        [changed, other].map(|it| it.item.rsplit_once("::").map(|(owner, _)| owner));
+    matches!(step, Step::Named(_))
+        || other.item != changed.item && (anchor.name.object.is_some() || owner == other_owner)
 }
 
 /// Sorts places of an anchor by whether they have a step. Those that do are located at the step.

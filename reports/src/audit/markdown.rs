@@ -141,6 +141,9 @@ pub(crate) fn parts(page: &AuditPage<'_>) -> Vec<Part> {
     let opening = summary::title(page, &sections) + &summary::summary(page, &sections);
     let mut parts = vec![Part::new(PartKind::Frame, &opening)];
     for section in &sections {
+        if page.fix.is_some() && bug::is_untried(section.result) {
+            continue;
+        }
         parts.push(Part::new(PartKind::Claim, &section.render()));
         if section.result.claim.methods != [Method::Watches] {
             parts.push(Fold::Evidence.around(&claim::details(&links, section.result)));

@@ -1,7 +1,9 @@
 //! Renders the review of a change as Markdown of at most 300 words.
 
 use interlock_claims::Place;
-use interlock_claims::internal::{Review, ReviewItem, ReviewTopic, ReviewVerdict, Siblings};
+use interlock_claims::internal::{
+    ChangedFunction, Review, ReviewItem, ReviewTopic, ReviewVerdict, Siblings,
+};
 
 use crate::text::markdown::{code, prose};
 use crate::text::plural::counted;
@@ -67,7 +69,17 @@ fn head(review: &Review) -> String {
         ReviewVerdict::Unchanged => {
             "no change of findings, lock orders, joins, signals or guards was found".to_owned()
         }
-        ReviewVerdict::Changed if review.items.is_empty() => nothing_to_check(review),
+        ReviewVerdict::Changed if review.items.is_empty() => match changed_functions(review) {
+            Some(names) => format!("no known risk, but synchronisation changes in {names}"),
+            None => format!("{} came or went", counted(review.n_notes, "note")),
+        },
+        ReviewVerdict::Changed | ReviewVerdict::ReadClosely => match changed_functions(review) {
+            Some(names) => format!(
+                "{}. Synchronisation also changes in {names}",
+                counts(review)
+            ),
+            None => counts(review),
+        },
         _ if review.items.is_empty() => "the workspace has no function to read".to_owned(),
         _ => counts(review),
     };
@@ -79,24 +91,22 @@ fn head(review: &Review) -> String {
     format!("**{verdict}**: {summary}.{cut}\n")
 }
 
-fn nothing_to_check(review: &Review) -> String {
-    let mut names = Vec::from_iter(
-        review
-            .changed
-            .iter()
-            .take(N_FUNCTIONS_MAX)
-            .map(|it| code(it)),
-    );
-    if let Some(n_more @ 1..) = review.changed.len().checked_sub(N_FUNCTIONS_MAX) {
+/// Names the functions that synchronise in a new way and have no item, as a place to start reading.
+fn changed_functions(review: &Review) -> Option<String> {
+    let has_item = |place: &Place| review.items.iter().any(|it| it.place.item == place.item);
+    let mut functions = review
+        .changed
+        .iter()
+        .filter(|it| !it.place.as_ref().is_some_and(has_item));
+    let name = |function: &ChangedFunction| {
+        let place = function.place.as_ref().map_or("gone".to_owned(), location);
+        format!("{} ({place})", code(&function.name))
+    };
+    let mut names = Vec::from_iter(functions.by_ref().take(N_FUNCTIONS_MAX).map(name));
+    if let n_more @ 1.. = functions.count() {
         names.push(format!("and {n_more} more"));
     }
-    match names.is_empty() {
-        true => format!("{} came or went", counted(review.n_notes, "note")),
-        false => format!(
-            "found nothing to check in the changed synchronisation of {}",
-            names.join(", ")
-        ),
-    }
+    (!names.is_empty()).then(|| names.join(", "))
 }
 
 fn counts(review: &Review) -> String {

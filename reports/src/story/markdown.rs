@@ -1,13 +1,39 @@
 //! A story as Markdown, for a job's summary and for audits.
 
-use interlock_model_runner::internal::story::Story;
+use interlock_model_runner::internal::story::{Site, Story};
 
+use super::focus::focused;
 use super::words::Telling;
 use crate::text::markdown::{cell, code, listing, prose};
 
 /// Renders a story as blocks, each after an empty line.
 pub(crate) fn story_markdown(story: &Story) -> String {
-    let telling = Telling::of(story);
+    blocks(&Telling::of(story))
+}
+
+/// Renders the part of a story that bears on a fix, and points out the last step in its old code.
+pub(crate) fn story_of_fix(story: &Story, is_old_code: &dyn Fn(&Site) -> bool) -> String {
+    let story = focused(story, &|step| step.calls.iter().any(is_old_code));
+    let mut telling = Telling::of(&story);
+    let taken = telling
+        .rows
+        .iter_mut()
+        .rev()
+        .filter(|row| !row.step.missing);
+    for row in taken {
+        if let Some(site) = row.step.calls.iter().find(|site| is_old_code(site)) {
+            let (number, function) = (&row.number, &site.function);
+            telling.sentences.push(format!(
+                "Step {number} is in `{function}`, which the fix changes."
+            ));
+            row.mark.get_or_insert("old code");
+            break;
+        }
+    }
+    blocks(&telling)
+}
+
+fn blocks(telling: &Telling<'_>) -> String {
     let mut text = String::new();
     for sentence in &telling.sentences {
         text += &format!("\n{}\n", prose(sentence));

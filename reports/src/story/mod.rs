@@ -1,5 +1,6 @@
 //! The story of a failure. `words` says it once; the terminal, Markdown and the page only lay that out.
 
+mod focus;
 pub(crate) mod json;
 pub(crate) mod markdown;
 pub(crate) mod sentences;

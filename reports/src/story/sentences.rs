@@ -5,7 +5,7 @@ use interlock_model_runner::internal::story::{
 };
 
 use super::words::{
-    actor, as_used, awaited, call, code, io_verb, is_own_function, last_segments,
+    actor, as_used, awaited, call, code, io_verb, is_own_function, last_poll, last_segments,
     last_use_of_waker, number, object,
 };
 
@@ -18,34 +18,42 @@ pub(super) fn sentences(story: &Story) -> Vec<String> {
 
 /// Returns the kind of a story's bug, and the bug in a few words.
 pub(crate) fn bug_of(story: &Story) -> Option<(&'static str, String)> {
-    let waits = story
-        .stuck
-        .iter()
-        .filter_map(|stuck| story.steps[stuck.step].object);
-    let awaited = waits.min_by_key(|at| story.objects[*at].name.is_none());
-    match (awaited, story.race) {
-        (Some(_), _) => Some((
+    if !story.stuck.is_empty() {
+        let named = story.stuck.iter().find_map(|stuck| hang(story, stuck));
+        return Some((
             "hang",
-            format!("a wait for {} never ends", object(story, awaited)),
-        )),
-        _ if !story.stuck.is_empty() => Some(("hang", "a thread or task never ends".to_owned())),
-        (
-            None,
-            Some(Race {
-                object: at @ Some(_),
-                ..
-            }),
-        ) => Some((
-            "race",
-            format!("the result depends on who uses {} first", object(story, at)),
-        )),
-        (None, race) => race.map(|_| {
-            (
-                "race",
-                "the result depends on the order of two steps".to_owned(),
-            )
-        }),
+            named.unwrap_or("a thread or task never ends".to_owned()),
+        ));
     }
+    let bug = match story.race?.object {
+        at @ Some(_) => format!("the result depends on who uses {} first", object(story, at)),
+        None => "the result depends on the order of two steps".to_owned(),
+    };
+    Some(("race", bug))
+}
+
+/// Names an endless wait by its object, or else by the user's function in which it is.
+fn hang(story: &Story, stuck: &Stuck) -> Option<String> {
+    if let Some(poll) = last_poll(story, stuck) {
+        return Some(format!(
+            "{} is never woken",
+            code(&story.steps[poll].calls[0].function)
+        ));
+    }
+    let step = &story.steps[stuck.step];
+    let name = step.object.and_then(|at| story.objects[at].name.as_ref());
+    if name.is_some_and(|name| !name.contains('(')) && !step.calls.first()?.dependency {
+        return Some(format!(
+            "a wait for {} never ends",
+            object(story, step.object)
+        ));
+    }
+    let site = step
+        .calls
+        .iter()
+        .find(|it| !it.dependency && !it.function.is_empty())?;
+    let waits = matches!(step.action, Action::Wait { until } if until != Awaited::End);
+    waits.then(|| format!("a wait in {} never ends", code(&site.function)))
 }
 
 fn race(story: &Story, race: Race) -> String {
@@ -157,6 +165,15 @@ fn wait(story: &Story, stuck: &Stuck) -> String {
             "{who} never ends; it was last seen{within} at step {number}."
         ));
     };
+    if let Some(poll) = last_poll(story, stuck) {
+        let (function, number) = (
+            code(&story.steps[poll].calls[0].function),
+            number(story, poll),
+        );
+        return capitalised(&format!(
+            "{who} waits for a future, which last ran in {function} (step {number}). Nobody wakes it."
+        ));
+    }
     let awaited = awaited(story, stuck.step, until, &object(story, step.object));
     let own_call = step.calls.iter().skip(1).find(|site| !site.dependency);
     let mut text = match own_call.and_then(|site| site.code.as_ref()) {
@@ -234,4 +251,53 @@ pub(crate) fn capitalised(text: &str) -> String {
     let mut chars = text.chars();
     let first = chars.next().map(|char| char.to_ascii_uppercase());
     first.into_iter().chain(chars).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use interlock_model_runner::internal::story::Step;
+
+    use super::*;
+
+    /// Names the hang of an actor that polls a future of its own, and then parks in a dependency.
+    fn hang_in(entrance: &str) -> String {
+        let site = |function: &str, dependency| Site {
+            function: function.to_owned(),
+            dependency,
+            ..Site::default()
+        };
+        let poll = Step {
+            calls: vec![site("Acquire::poll", false)],
+            ..Step::default()
+        };
+        let wait = Step {
+            action: Action::Wait {
+                until: Awaited::Notification,
+            },
+            calls: vec![
+                site("Inner::park", true),
+                site(entrance, true),
+                site("Pool::get", false),
+            ],
+            ..Step::default()
+        };
+        let story = Story {
+            steps: vec![poll, wait],
+            stuck: vec![Stuck {
+                step: 1,
+                peers: Vec::new(),
+            }],
+            ..Story::default()
+        };
+        bug_of(&story).unwrap().1
+    }
+
+    #[test]
+    fn a_hang_in_a_dependency_is_named_after_the_users_code() {
+        assert_eq!(hang_in("block_on"), "`Acquire::poll` is never woken");
+        assert_eq!(
+            hang_in("Receiver::recv"),
+            "a wait in `Pool::get` never ends"
+        );
+    }
 }

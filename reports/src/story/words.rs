@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use interlock_model_runner::internal::story::{
-    Action, ActorKind, Awaited, IoVerb, Quote, Site, Step, Story,
+    Action, ActorKind, Awaited, IoVerb, Quote, Site, Step, Story, Stuck,
 };
 use interlock_model_runner::internal::{LockMode, ObjectKind};
 
@@ -336,6 +336,23 @@ pub(super) fn last_use_of_waker(story: &Story, wait: usize) -> Option<usize> {
     })
 }
 
+/// Returns the last poll of the user's future, if a wait is only that of a dependency's `block_on`.
+/// The executor's own lock or condition variable says nothing about the hang.
+pub(super) fn last_poll(story: &Story, stuck: &Stuck) -> Option<usize> {
+    let wait = &story.steps[stuck.step];
+    let foreign = Vec::from_iter(wait.calls.iter().take_while(|site| site.dependency));
+    let is_parked = stuck.peers.is_empty()
+        && last_segments(&foreign.last()?.function, 1) == "block_on"
+        && foreign
+            .iter()
+            .any(|site| last_segments(&site.function, 1) == "park");
+    let own = story.steps[..stuck.step].iter().rposition(|step| {
+        step.actor == wait.actor && step.calls.first().is_some_and(|site| !site.dependency)
+    })?;
+    let is_poll = last_segments(&story.steps[own].calls[0].function, 1).starts_with("poll");
+    (is_parked && is_poll).then_some(own)
+}
+
 /// Returns `true` if a step's object has a name, which its call does not show.
 fn is_bare(story: &Story, step: &Step) -> bool {
     written_call(step).is_none()
@@ -451,7 +468,7 @@ fn excerpts(story: &Story) -> Vec<usize> {
         if story.race.is_none() && !is_join {
             let guards = stuck.peers.iter().filter_map(|peer| peer.step);
             wanted.extend(guards.filter(|at| matches!(steps[*at].action, Action::Lock { .. })));
-            wanted.push(stuck.step);
+            wanted.push(last_poll(story, stuck).unwrap_or(stuck.step));
         }
     }
     if story.race.is_none() {

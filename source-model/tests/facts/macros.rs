@@ -331,6 +331,16 @@ fn endless_recursion_is_a_gap() {
 }
 
 #[test]
+fn a_wrapper_does_not_call_itself_through_a_reexported_crate() {
+    let workspace = load(
+        "pub use tracing as inner;
+        #[macro_export] macro_rules! event { ($($t:tt)*) => { $crate::inner::event!($($t)*) } }
+        fn f() { event!(1); }",
+    );
+    assert_eq!(workspace.coverage().unparsed, []);
+}
+
+#[test]
 fn growth_is_bounded() {
     let doubling = "macro_rules! m { ($($t:tt)*) => { m!($($t)*, $($t)*) } }
         fn f(d: &Depot) { m!(a); d.shelf.lock().unwrap(); }";

@@ -189,7 +189,8 @@ fn call_at(step: &Place) -> Option<&str> {
 
 /// Returns `false` for an empty line, a comment and an import. A lone brace can end a guard's scope.
 fn is_code(line: &str) -> bool {
-    !(line.is_empty() || line.starts_with("//") || line.starts_with("use "))
+    let is_attribute = line.starts_with("#[") && line.ends_with(']');
+    !(line.is_empty() || line.starts_with("//") || line.starts_with("use ") || is_attribute)
 }
 
 fn number(count: usize) -> u32 {

@@ -4,13 +4,14 @@ use interlock_claims::internal::{
     ClaimResult, ControlVerdict, Evidence, Execution, ExecutionResult, ListedLine, Listing, Verdict,
 };
 use interlock_claims::{Method, Restoration, Status};
+use interlock_model_runner::internal::story::Site;
 
 use super::link::Links;
-use super::words::{paragraph, short_commit, with_short_paths};
+use super::words::{paragraph, short_commit, short_path, with_short_paths};
 use super::{listing, one_line, steps, witness};
 use crate::audit::fix::only_pins;
 use crate::audit::report::{AuditPage, claim_override, claim_reason, unfollowed};
-use crate::story::markdown::story_markdown;
+use crate::story::markdown::{story_markdown, story_of_fix};
 use crate::story::sentences::{bug_of, capitalised};
 use crate::text::markdown::code;
 use crate::text::plural::counted;
@@ -209,8 +210,18 @@ impl<'a> Section<'a> {
         };
         Some(format!(
             "**{label}.** With the old code put back, one run went like this.\n{}",
-            story_markdown(story)
+            story_of_fix(story, &|site| self.is_edited(site))
         ))
+    }
+
+    /// Returns `true` if a call is in a function that the fix has changed.
+    fn is_edited(self, site: &Site) -> bool {
+        self.page.report.audit.watched.iter().any(|edit| {
+            let (watch, name) = (&edit.watch, &site.function);
+            watch.file == site.file
+                && watch.old_digest.is_some()
+                && format!("::{}", watch.function).ends_with(&format!("::{name}"))
+        })
     }
 
     /// Renders the manifest's cause. If it has no steps, those of a control are added.
@@ -293,7 +304,8 @@ impl<'a> Section<'a> {
         let edit = edits.find(|it| it.place.as_ref().is_some_and(|at| at.item == *item))?;
         Some(paragraph(&format!(
             "`{}` {}",
-            edit.watch.function, edit.watch.change
+            short_path(&edit.watch.function),
+            edit.watch.change
         )))
     }
 
@@ -385,4 +397,12 @@ impl<'a> Section<'a> {
         self.commit_of(control)
             .map_or_else(Links::none, |commit| self.links.at_commit(commit, files))
     }
+}
+
+/// Returns `true` for a claim that only a run could tell anything about, if none was made.
+pub(super) fn is_untried(result: &ClaimResult) -> bool {
+    matches!(result.verdict, Verdict::NotRun(_))
+        && result.claim.root_cause.is_none()
+        && result.executions.is_empty()
+        && result.claim.methods.iter().all(Method::is_executed)
 }

@@ -1,17 +1,23 @@
 //! Renders the parts of a fix for which no bug was established, and the warnings that it brings.
 
+use interlock_claims::Method;
 use interlock_claims::internal::{Evidence, FixCoverage, WatchState, Watched};
 
+use super::bug::is_untried;
 use super::link::Links;
 use super::summary::revision;
 use super::words::{short_path, with_short_paths};
 use super::{Fold, Part, PartKind};
 use crate::audit::report::AuditPage;
-use crate::text::markdown::{cell, code, code_cell};
+use crate::text::markdown::{cell, code, code_cell, fenced};
 use crate::text::plural::counted;
+use crate::text::visible::visible_line;
 
 /// The number of rows of a table that are not folded away.
 const N_ROWS_MAX: usize = 8;
+
+/// The number of lines of code that a report without a bug shows.
+const N_DIFF_LINES_MAX: usize = 24;
 
 pub(super) fn new_warnings(links: &Links, fix: &FixCoverage) -> Vec<Part> {
     let row = |Evidence {
@@ -50,13 +56,20 @@ pub(super) fn edits(links: &Links, page: &AuditPage<'_>, fix: &FixCoverage) -> V
         return Vec::new();
     }
 
-    let mut parts = if audit.claims.is_empty() {
+    let mut parts = if audit.claims.iter().all(is_untried) {
         table("The fix changes this:\n", "change", &rows, N_ROWS_MAX)
     } else {
         let places = counted(rows.len(), "place");
-        let intro = format!(
-            "## Other changes\n\nThe fix also changes {places}, for which no bug was established.\n"
-        );
+        let mut methods = audit.claims.iter().flat_map(|it| &it.claim.methods);
+        let intro = if edits.len() == audit.watched.len() && methods.all(Method::is_executed) {
+            format!(
+                "## All changes\n\nThe fix changes {places}. It is not known which of them a test needs.\n"
+            )
+        } else {
+            format!(
+                "## Other changes\n\nThe fix also changes {places}, for which no bug was established.\n"
+            )
+        };
         let n_shown = if rows.len() > N_ROWS_MAX {
             0
         } else {
@@ -64,22 +77,43 @@ pub(super) fn edits(links: &Links, page: &AuditPage<'_>, fix: &FixCoverage) -> V
         };
         table(&intro, "change", &rows, n_shown)
     };
+    if audit.claims.iter().all(is_untried) {
+        parts.extend(diffs(&edits));
+    }
     if !edits.is_empty() {
         parts.push(Part::new(PartKind::Frame, &promise(&edits)));
     }
     if let Some(first) = edits.first().filter(|_| audit.claims.is_empty()) {
         let revision = revision(page).unwrap_or("REV".to_owned());
-        let advice = format!(
-            "To verify the fix, commit a test that reaches {} and fails without it, and audit both \
-             commits. If the fix has such a test, run {}.",
+        let mut advice = format!(
+            "To verify the fix, commit a test that reaches {} and fails without it, and audit both commits.",
             code(short_path(&first.watch.function)),
-            code(&format!(
-                "cargo interlock audit --from-fix {revision} --test NAME"
-            ))
         );
+        if fix.outline.vain_tests.is_empty() {
+            let command = format!("cargo interlock audit --from-fix {revision} --test NAME");
+            advice += &format!(" If the fix has such a test, run {}.", code(&command));
+        }
         parts.push(Part::new(PartKind::Frame, &advice));
     }
     parts
+}
+
+/// Renders the code of the first edits, as far as it fits on the screen.
+fn diffs(edits: &[&Watched]) -> Option<Part> {
+    let mut lines = Vec::new();
+    for Watched { watch, .. } in edits {
+        let Some(diff) = &watch.diff else { break };
+        let name = short_path(&watch.function);
+        let text = format!("@@ {} {name} @@\n{}", watch.file, diff.reversed());
+        if lines.len() + text.lines().count() > N_DIFF_LINES_MAX {
+            break;
+        }
+        lines.extend(
+            text.lines()
+                .map(|line| format!("{}\n", visible_line(&line.replace('\t', "    ")))),
+        );
+    }
+    (!lines.is_empty()).then(|| Part::new(PartKind::Claim, &fenced("diff", &lines.concat())))
 }
 
 /// Says what watching does, and how many of the functions have changed since.

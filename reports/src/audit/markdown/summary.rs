@@ -3,14 +3,18 @@
 use interlock_claims::internal::{Audit, Build, ClaimResult, Verdict, VerdictKind};
 use interlock_claims::{ControlMode, Method};
 
-use super::bug::Section;
+use super::bug::{Section, is_untried};
 use super::one_line;
-use super::words::{listed_in_words, paragraph, short_commit, short_path, spelt};
+use super::words::{clipped, listed_in_words, paragraph, short_commit, short_path, spelt};
 use crate::audit::fix::ONLY_PINS;
 use crate::audit::report::{AuditPage, first_place};
 use crate::story::sentences::capitalised;
 use crate::text::markdown::{cell, code};
 use crate::text::plural::counted;
+
+/// The number of remarks on tests that a list has, and of the words of each.
+const N_REMARKS_MAX: usize = 3;
+const N_REMARK_WORDS_MAX: usize = 30;
 
 pub(super) fn title(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
     let audit = page.report.audit;
@@ -62,6 +66,10 @@ pub(super) fn summary(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String 
         ));
     }
     paragraphs.push(sentences.join(" "));
+    if let Some(fix) = page.fix {
+        paragraphs.extend(tests("**Look at this first:**", &fix.outline.failing_tests));
+        paragraphs.extend(tests("These tests were tried:", &fix.outline.vain_tests));
+    }
     String::from_iter(paragraphs.iter().map(|it| format!("\n{it}\n"))) + &table(page, sections)
 }
 
@@ -98,14 +106,27 @@ pub(super) fn conclusion(page: &AuditPage<'_>, sections: &[Section<'_>]) -> Stri
     format!("## Conclusion\n\n{}\n", sentences.join(" "))
 }
 
+/// Lists the first remarks on tests after `intro`.
+fn tests(intro: &str, remarks: &[String]) -> Option<String> {
+    let row = |remark: &String| {
+        format!(
+            "\n- {}",
+            capitalised(&paragraph(&clipped(remark, N_REMARK_WORDS_MAX)))
+        )
+    };
+    let mut rows = String::from_iter(remarks.iter().take(N_REMARKS_MAX).map(row));
+    if let Some(n_more @ 1..) = remarks.len().checked_sub(N_REMARKS_MAX) {
+        rows += &format!("\n- And {n_more} more.");
+    }
+    (!remarks.is_empty()).then(|| format!("{intro}\n{rows}"))
+}
+
 /// Says which code the checks have left out, unless that is none of the default build.
 fn unread(audit: &Audit) -> Option<String> {
     let builds = &audit.reading.builds;
     if builds.iter().any(|build| *build != Build::default()) {
         let described = Vec::from_iter(builds.iter().map(ToString::to_string)).join("; and with ");
-        return Some(one_line(&format!(
-            "The source was read only with {described}."
-        )));
+        return Some(one_line(&format!("The source was read with {described}.")));
     }
     let has_unread = audit.claims.iter().any(|result| !result.unread.is_empty());
     has_unread.then(|| "Code behind a disabled `cfg` was not read.".to_owned())
@@ -149,6 +170,15 @@ fn finding(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
     if sections.is_empty() {
         return "No check or test was shown to find a bug in the old code.".to_owned();
     }
+    if page.fix.is_some() && sections.iter().all(|it| is_untried(it.result)) {
+        return "Only a test can show the bug, and none was run.".to_owned();
+    }
+    if let [only] = sections
+        && only.result.claim.methods == [Method::Watches]
+    {
+        return "No bug was established for this fix, but code that it replaced is back."
+            .to_owned();
+    }
     if sections.iter().any(|it| !it.result.verdict.kind().holds()) {
         let counts = VerdictKind::ALL.iter().filter_map(|kind| {
             let n_claims = with_verdict(sections, |verdict| verdict == *kind).len();
@@ -179,7 +209,7 @@ fn basis(audit: &Audit) -> Vec<String> {
             .push("The evidence comes from runs, and holds for the cases that ran.".to_owned());
     } else if has_run {
         sentences.push("The source was analysed, and the code was run.".to_owned());
-    } else if !audit.claims.is_empty() {
+    } else if !audit.claims.iter().all(is_untried) {
         sentences.push("The evidence comes from the source, not from a run.".to_owned());
     }
 
@@ -206,7 +236,8 @@ fn table(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
         return String::new();
     }
     let holds = sections.iter().all(|it| it.result.verdict.kind().holds());
-    let columns = match is_of_bugs(page, sections) {
+    let is_tried = !sections.iter().any(|it| is_untried(it.result));
+    let columns = match is_of_bugs(page, sections) && is_tried {
         true if holds => "bug | fixed at",
         true => "bug | where",
         false => "claim | where",
@@ -241,7 +272,7 @@ fn table(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
 
 /// Says what follows from the one verdict that all of `such` have.
 fn advice(page: &AuditPage<'_>, such: &[Section<'_>], n_all: usize) -> String {
-    let (noun, nouns) = match is_of_bugs(page, such) {
+    let (noun, nouns) = match is_of_bugs(page, such) && !is_untried(such[0].result) {
         true => ("fix", "fixes"),
         false => ("claim", "claims"),
     };

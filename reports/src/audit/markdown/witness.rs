@@ -65,6 +65,12 @@ fn check(section: Section<'_>, idx: usize) -> String {
         };
     }
     let run = runs_of(result, idx).next();
+    if let Some(run) = run.filter(|run| run.executions == Some(1) && is_caught) {
+        let (kind, name) = (run.kind.word(), code(&run.name));
+        return format!(
+            "The {kind} {name} passes in the one schedule that was tried. It fails with the bug put back."
+        );
+    }
     let extent = run
         .and_then(extent)
         .map(|it| format!(" ({it})"))

@@ -103,14 +103,19 @@ impl Expander {
             .map(|segment| name_of(&segment.ident))
             .collect();
         let name = path.pop()?;
-        match path.first() {
+        let found = match path.first() {
             None => self.find_plain(name, site),
             Some(first) if matches!(first.as_str(), "crate" | "self" | "super") => {
                 self.find_in(name, None)
             }
             Some(first) if self.macros.library == Some(*first) => self.find_in(name, None),
             Some(first) => self.find_in(name, Some(*first)),
-        }
+        }?;
+        // A wrapper calls its namesake in another crate as `$crate::reexported::name!`.
+        let is_wrapper = path.len() > 1
+            && !found.definition.is_reexported
+            && self.within.as_ref().is_some_and(|outer| outer.name == name);
+        (!is_wrapper).then_some(found)
     }
 
     fn find_plain(&self, name: Name, site: TextRange) -> Option<Found> {

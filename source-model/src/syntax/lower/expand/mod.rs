@@ -80,6 +80,8 @@ pub(crate) struct Expansion {
     nesting: usize,
     /// The crate of the definition, or `None` for the file's own crate.
     krate: Option<Name>,
+    /// The name of the macro.
+    name: Name,
 }
 
 /// The expansion that a piece of code came from, if any.
@@ -297,6 +299,7 @@ impl Lowerer {
             depth,
             nesting,
             krate,
+            name: found.definition.name,
         })));
         let result = read(self, tokens);
         self.expander.enter(outer);
