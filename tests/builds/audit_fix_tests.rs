@@ -286,3 +286,22 @@ fn the_report_names_the_tests_that_still_fail_or_show_nothing() {
             "- The test `idle` shows no bug, because it passes before the fix too.",
         );
 }
+
+#[test]
+fn a_test_of_a_new_field_is_no_witness() {
+    let scratch = Scratch::new("fix-feature");
+    scratch.package(GATE).commit();
+    let feature = GATE
+        .replace(
+            "{ is_open:",
+            "{ is_shut: std::sync::atomic::AtomicBool, is_open:",
+        )
+        .replace(
+            "close(&self) {}",
+            "close(&self) { self.is_shut.store(true, std::sync::atomic::Ordering::SeqCst); }",
+        );
+    let test = "#[test]\nfn shuts() { let gate = Gate::default(); gate.close(); assert!(gate.is_shut.into_inner()); }";
+    scratch.package(&(feature + test)).commit();
+    one_command(&scratch, "HEAD", &[])
+        .assert_exit(0, "`shuts` shows no bug, because it needs the new types");
+}

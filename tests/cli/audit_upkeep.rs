@@ -234,6 +234,10 @@ fn an_upgrade_turns_drafted_rules_into_watches_and_keeps_the_rest() {
         .package(&harmless)
         .run(&["audit"])
         .assert_exit(3, "REFUTED      wakes");
+    scratch
+        .package(&TILL.replace("till.paid.notify_all();", ""))
+        .run(&["audit", "upgrade"])
+        .assert_exit(2, "has its code from before the fix again");
 
     scratch
         .package(TILL)

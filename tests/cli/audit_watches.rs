@@ -297,7 +297,7 @@ fn a_commit_that_only_respells_the_fix_gives_it_no_words() {
 fn a_fix_that_brings_a_warning_says_so_in_its_summary() {
     let after =
         kiln(&[RAISE, WAKE]) + &format!("impl Kiln {{ pub fn double(&self) {{ {TWICE} }} }}");
-    let run = one_command(&history("warning", &kiln(&[RAISE]), &after), "HEAD", &[]);
+    let run = one_command(&history("warning", &kiln(&[TWICE]), &after), "HEAD", &[]);
     run.assert_exit(0, "The change also brings [1 new warning]");
 }
 
@@ -419,4 +419,44 @@ fn a_test_that_was_not_run_is_called_no_bug() {
     run.assert_exit(4, "Only a test can show the bug, and none was run.")
         .assert_exit(4, "| # | claim |");
     assert!(!run.out.contains("## 1."), "{}", run.out);
+}
+
+#[test]
+fn similar_code_neither_hides_a_revert_nor_fakes_one() {
+    let method = |of: &str, body: &str| {
+        format!("impl {of} {{\nfn cool(&self) {{\nlet n = 1;\n{RAISE}\n{body}\n}}\n}}\n")
+    };
+    let base = kiln(&[WAKE])
+        + "struct Oven { heat: Mutex<u32>, hot: Condvar }\ntrait A { fn cool(&self) {} }\ntrait B { fn cool(&self); }\n";
+    let unfixed = method("A for Kiln", "");
+    for (name, similar, old) in [
+        ("other-trait", method("B for Kiln", ""), &*unfixed),
+        ("other-type", method("Oven", ""), &*unfixed),
+        ("override", method("Oven", WAKE), "impl A for Kiln {}"),
+    ] {
+        let (rest, new) = (base.clone() + &similar, method("A for Kiln", WAKE));
+        let scratch = history(name, &(rest.clone() + old), &(rest.clone() + &new));
+        drafted(&scratch, "HEAD", &[]);
+        later(&scratch, &(rest.clone() + old)).assert_exit(3, "watched-edits");
+        later(&scratch, &(rest + &new.replace("cool", "chill"))).assert_exit(0, "");
+    }
+}
+
+#[test]
+fn an_older_call_does_not_stand_in_for_an_inserted_one() {
+    let body = |wake, last| kiln(&["if n == 0 {", wake, "return;", "}", RAISE, WAKE, last]);
+    let scratch = history("second", &body("", ""), &body(WAKE, ""));
+    drafted(&scratch, "HEAD", &[]);
+    later(&scratch, &body("", "println!();")).assert_exit(3, "`Kiln::stoke` has its code");
+}
+
+#[test]
+fn a_claim_in_doubt_does_not_excuse_old_code() {
+    let scratch = history("doubt", &kiln(&[TWICE]), &kiln(&[RAISE]));
+    drafted(&scratch, "HEAD", &[]);
+    let hidden = kiln(&[TWICE])
+        .replace("{ *self.heat.lock().unwrap() }", "{ (self.read)(self) }")
+        .replace("hot: ", "read: fn(&Kiln) -> u32, hot: ")
+        + "pub fn set(kiln: &mut Kiln) { kiln.read = |it| *it.heat.lock().unwrap(); }";
+    later(&scratch, &hidden).assert_exit(3, "REFUTED");
 }

@@ -282,3 +282,55 @@ fn a_step_does_not_lack_itself() {
         run.out
     );
 }
+
+#[test]
+fn a_lost_join_is_named_unless_something_does_its_work() {
+    let source = |end: &str| {
+        format!(
+            "use std::thread::{{JoinHandle, sleep, spawn}};
+            pub fn run(early: bool) {{ let a = spawn(|| ()); let b = spawn(|| ());\n{end} }}"
+        )
+    };
+    let (one, both) = (
+        "a.join().unwrap();",
+        "a.join().unwrap();\nb.join().unwrap();",
+    );
+    let branches = "if early { a.join().unwrap(); return; }\na.join().unwrap();";
+    for (before, after, is_lost) in [
+        (one, "sleep(Default::default());", true),
+        (both, one, true),
+        (branches, "if early { return; }\na.join().unwrap();", true),
+        (branches, one, false),
+        (both, "for it in [a, b] { it.join().unwrap(); }", false),
+        (one, "Some(a).map(JoinHandle::join);", false),
+    ] {
+        let run = review("join", &source(before), &source(after));
+        assert_eq!(
+            run.out.contains("(old): `sample::run`"),
+            is_lost,
+            "{after}: {}",
+            run.out
+        );
+    }
+}
+
+#[test]
+fn another_instance_or_a_repeated_comparison_splits_no_section() {
+    let source = |body: &str| format!("{LOCKS}pub fn add(s: &S, other: &S) {{ {body} }}");
+    for after in [
+        "let n = *other.a.lock().unwrap(); *s.a.lock().unwrap() += n;",
+        "let n = *s.a.lock().unwrap(); let mut a = s.a.lock().unwrap(); if *a == n { *a = n + 1; }",
+    ] {
+        let run = review(
+            "unsplit",
+            &source("*s.a.lock().unwrap() += 1;"),
+            &source(after),
+        );
+        assert_eq!(
+            run.assert_exit(0, "CHANGED").out.lines().count(),
+            1,
+            "{}",
+            run.out
+        );
+    }
+}

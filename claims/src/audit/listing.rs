@@ -11,6 +11,7 @@ use interlock_source::{FileId, Function, Held, HeldAtError, Workspace};
 use crate::base::analysis::LintGroup;
 use crate::base::place::ListedLine;
 use crate::base::points::points;
+use crate::events::difference::differences;
 use crate::internal::{ClaimResult, ControlResult, ControlVerdict, Evidence};
 use crate::{CheckKind, Method, Place, QualifierKey, Status};
 use changes::{Changes, Relevance};
@@ -145,7 +146,11 @@ fn compared(
     found: Option<&Evidence>,
 ) -> Listing {
     let steps: Vec<&Place> = found.into_iter().flat_map(places).collect();
-    let items = items(audited, methods, &steps);
+    let mut items = items(audited, methods, &steps);
+    // A test names no function of the fix.
+    if items.is_empty() && edited.is_none() {
+        items.extend(most_changed(buggy, audited));
+    }
     let relevance = edited.map_or(Relevance::Around(&items), Relevance::Only);
     let changes = Changes::between([buggy, audited], &relevance, &steps);
 
@@ -177,6 +182,16 @@ fn compared(
         after: after.lines(&locks, &changes.sides[1].all),
         locks,
     }
+}
+
+/// Returns the path of the function whose synchronisation differs most.
+fn most_changed(buggy: &Workspace, audited: &Workspace) -> Option<String> {
+    let mut functions = differences(buggy, audited);
+    functions.retain(|it| it.before.and(it.after).is_some() && !it.changes.is_empty());
+    let function = functions
+        .iter()
+        .min_by_key(|it| std::cmp::Reverse(it.changes.len()))?;
+    Some(function.function().path.to_string())
 }
 
 /// Returns the locations of a counterexample, the primary one first.

@@ -16,7 +16,7 @@ use crate::audit::listing::Listing;
 use crate::base::analysis::Analysis;
 use crate::controls::watch::{self, Watched};
 use crate::internal::{Manifest, Reading, Remark};
-use crate::manifest::{Terms, VerdictKind};
+use crate::manifest::{Terms, VerdictKind, Watch};
 use crate::record::{Recall, definition, moved_symbols};
 use crate::upkeep::rename::relocation::{Relocation, relocate};
 use crate::verdict::{ClaimResult, Verdict};
@@ -165,8 +165,9 @@ pub fn run_with_listings(
     }
 
     if let Some(fix) = &terms.fix {
-        let decided = old_code::decided_functions(&audit.claims);
-        audit.watched = watch::judge(builds[0], &fix.watches, &decided);
+        let is_decided =
+            |watch: &Watch| audit.claims.iter().any(|it| old_code::outranks(it, watch));
+        audit.watched = watch::judge(builds[0], &fix.watches, &is_decided);
     }
     if let Some(result) = old_code::refutation(&audit.watched) {
         audit.claims.push(result);

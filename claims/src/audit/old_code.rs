@@ -1,6 +1,6 @@
 //! Turns the return of watched code into a refuted claim, which every format shows as a failure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use interlock_lints::Certainty;
 use interlock_source::{LineCol, TextRange};
@@ -12,20 +12,26 @@ use crate::manifest::{Account, Watch};
 use crate::verdict::{ClaimResult, Grounds, Verdict};
 use crate::{Check, Claim, Method, Place};
 
-/// Returns the functions whose old code a claim has been shown to notice, if that claim was decided.
-pub(super) fn decided_functions(claims: &[ClaimResult]) -> BTreeSet<&str> {
-    claims
-        .iter()
-        .filter(|result| result.verdict.kind().holds() || result.verdict == Verdict::Refuted)
-        // An ordinary run may pass by luck.
-        .filter(|result| {
-            let mut methods = result.claim.methods.iter();
-            result.verdict == Verdict::Refuted || !methods.all(|it| matches!(it, Method::Test(_)))
-        })
-        .flat_map(|result| &result.claim.bugs)
-        .filter_map(|bug| bug.by.undo())
-        .flat_map(|undo| undo.pieces.iter().map(String::as_str))
-        .collect()
+/// Returns `true` if a claim knows better than a watch whether the old code of its function does harm.
+pub(super) fn outranks(result: &ClaimResult, watch: &Watch) -> bool {
+    let mut undos = result.claim.bugs.iter().filter_map(|bug| bug.by.undo());
+    let is_piece = undos.any(|undo| undo.pieces.contains(&watch.function));
+    if !result.verdict.kind().holds() {
+        return is_piece && result.verdict == Verdict::Refuted;
+    }
+
+    let analysed = Vec::from_iter(result.checks.iter().filter(|check| !check.is_executed));
+    let is_proven =
+        !analysed.is_empty() && analysed.iter().all(|it| it.outcome.status == Status::Pass);
+    // A test may have been weakened, so it counts only if it has just failed in that function.
+    let controls = result.executions.iter().filter(|run| run.control.is_some());
+    let steps = controls
+        .filter_map(|run| run.story.as_ref())
+        .flat_map(|story| &story.steps);
+    is_piece && is_proven
+        || steps
+            .flat_map(|step| &step.calls)
+            .any(|site| watch.has_site(site))
 }
 
 /// Returns the claim that no old code is back, if some is.

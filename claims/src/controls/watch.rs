@@ -3,15 +3,15 @@
 //! A watch proves nothing. It fails an audit only if the old code is back, and any other change of
 //! its function is a remark.
 
-use std::collections::BTreeSet;
-
+use interlock_model_runner::internal::story::Site;
+use interlock_source::internal::Behaviour;
 use interlock_source::{Function, Workspace};
 
 use crate::base::callee::bare_name;
-use crate::events::Trace;
+use crate::events::{Role, Trace};
 use crate::manifest::Watch;
 use crate::manifest::diff::code_digest;
-use crate::upkeep::rename::relocation::meant_functions;
+use crate::upkeep::rename::relocation::{has_code_of, meant_functions};
 use crate::{Diff, OldCode, Place, UndoEdit};
 
 /// A watched edit, as today's code has it.
@@ -54,18 +54,18 @@ impl WatchState {
     }
 }
 
-/// Compares the watched edits of one fix with a workspace. The functions in `decided` have a claim
-/// that holds, which outranks their text.
+/// Compares the watched edits of one fix with a workspace. A function that a claim has decided
+/// fails no watch.
 pub(crate) fn judge(
     workspace: &Workspace,
     watches: &[Watch],
-    decided: &BTreeSet<&str>,
+    is_decided: &dyn Fn(&Watch) -> bool,
 ) -> Vec<Watched> {
     let mut all = Vec::from_iter(watches.iter().map(|watch| Watched::of(workspace, watch)));
     let is_reverted = all.iter().all(|edit| edit.state == WatchState::OldCode);
     for edit in all.iter_mut().filter(|it| it.state == WatchState::OldCode) {
         let watch = &edit.watch;
-        edit.is_failure = (watch.fails || is_reverted) && !decided.contains(&*watch.function);
+        edit.is_failure = (watch.fails || is_reverted) && !is_decided(watch);
         // Functions are deleted for many reasons, so the absence of a new one says little.
         if !edit.is_failure && edit.place.is_none() {
             edit.state = WatchState::Gone;
@@ -77,8 +77,13 @@ pub(crate) fn judge(
 impl Watched {
     pub(crate) fn of(workspace: &Workspace, watch: &Watch) -> Watched {
         let named = watch.functions(workspace).into_iter();
+        let mut twins = Vec::from_iter(&watch.lookalikes);
         let found = named
             .map(|function| (watch.state_of(workspace, function), function))
+            .filter(|(state, function)| {
+                let twin = twins.iter().position(|path| **path == *function.path);
+                *state != WatchState::OldCode || twin.map(|idx| twins.remove(idx)).is_none()
+            })
             .filter(|(state, _)| !watch.is_removal() || *state == WatchState::OldCode)
             .min_by_key(|(state, _)| *state)
             .or_else(|| Some((WatchState::OldCode, watch.under_old_name(workspace)?)));
@@ -98,22 +103,60 @@ impl Watched {
 }
 
 impl Watch {
+    /// Returns `true` if a call of a story is in the old version of the watched function.
+    #[must_use]
+    pub fn has_site(&self, site: &Site) -> bool {
+        self.file == site.file
+            && !self.is_addition()
+            && format!("::{}", self.function).ends_with(&format!("::{}", site.function))
+    }
+
     /// Returns the functions that the watch may mean.
     pub(crate) fn functions<'w>(&self, workspace: &'w Workspace) -> Vec<&'w Function> {
-        let edit = UndoEdit {
+        let mut functions = meant_functions(workspace, &self.function, &[&self.as_edit()]);
+        if workspace.find_functions(&self.function).is_empty() {
+            functions.retain(|function| !self.is_lookalike(function));
+        }
+        functions
+    }
+
+    /// Returns the value of [`Watch::lookalikes`]. `fixed` is the watched function, unless it is removed.
+    pub(crate) fn lookalikes_in(
+        &self,
+        workspace: &Workspace,
+        fixed: Option<&Function>,
+    ) -> Vec<String> {
+        let is_old = |other: &Function| self.state_of(workspace, other) == WatchState::OldCode;
+        let mut others = workspace.find_functions(bare_name(&self.function));
+        others.retain(|other| match fixed {
+            Some(fixed) if fixed.path == other.path => fixed != *other && is_old(other),
+            _ => is_old(other) || has_code_of(workspace.text(other.span), &self.as_edit()),
+        });
+        others.iter().map(|other| other.path.to_string()).collect()
+    }
+
+    fn is_lookalike(&self, function: &Function) -> bool {
+        self.lookalikes.iter().any(|path| **path == *function.path)
+    }
+
+    fn as_edit(&self) -> UndoEdit {
+        UndoEdit {
             function: Some(self.function.clone()),
             file: Some(self.file.clone()),
             code: match &self.diff {
                 Some(diff) => OldCode::Diff(diff.clone()),
                 None => OldCode::Function(self.code.clone()),
             },
-        };
-        meant_functions(workspace, &self.function, &[&edit])
+        }
     }
 
     pub(crate) fn state_of(&self, workspace: &Workspace, function: &Function) -> WatchState {
         let digest = Some(code_digest(workspace.text(function.span)));
-        let is_undone = |diff: &Diff| is_undone(workspace, function, diff);
+        // Lines that the fix only inserted may have moved, also into a callee, so their calls must be gone.
+        let is_undone = |diff: &Diff| {
+            diff.is_applied_in(workspace.text(function.span))
+                && count_inserted_calls(workspace, function, diff) <= self.n_old_calls
+        };
         if digest == self.new_digest {
             WatchState::InPlace
         } else if digest == self.old_digest || self.diff.as_ref().is_some_and(is_undone) {
@@ -140,8 +183,8 @@ impl Watch {
         })
     }
 
-    /// Returns `true` if a missing function has not gone with its type or file, and its changed line
-    /// has not moved into another one.
+    /// Returns `true` if a missing function has not gone with its type or file, and no other has taken
+    /// its place.
     fn is_deleted(&self, workspace: &Workspace) -> bool {
         let owner = self.function.rsplit("::").nth(1).unwrap_or_default();
         let file = workspace.files().iter().find(|it| it.path == self.file);
@@ -149,14 +192,19 @@ impl Watch {
             !owner.starts_with(char::is_uppercase)
                 || crate::base::words::words(file.text()).any(|word| word == owner)
         });
-        let has_line = |function: &Function| workspace.text(function.span).contains(&self.code);
-        // A destructor cannot be renamed, and its line does not do the same work elsewhere.
-        has_owner && (self.fails || !self.neighbours(workspace).any(has_line))
+        // A destructor cannot be renamed.
+        has_owner && (self.fails || self.neighbours(workspace).count() <= self.n_old_functions)
     }
 
-    fn neighbours<'w>(&self, workspace: &'w Workspace) -> impl Iterator<Item = &'w Function> {
+    /// Returns the functions outside tests in the watched file.
+    pub(crate) fn neighbours<'w>(
+        &self,
+        workspace: &'w Workspace,
+    ) -> impl Iterator<Item = &'w Function> {
         let functions = workspace.functions().iter();
-        functions.filter(move |function| workspace.file(function.span.file).path == self.file)
+        functions.filter(move |function| {
+            !function.is_test && workspace.file(function.span.file).path == self.file
+        })
     }
 
     fn place_in(&self, workspace: &Workspace, function: &Function) -> Place {
@@ -170,15 +218,24 @@ impl Watch {
     }
 }
 
-/// Returns `true` if a function that has changed in other places too has all its old lines again.
-/// Lines that the fix only inserted may have moved, also into a callee, so their calls must be gone.
-fn is_undone(workspace: &Workspace, function: &Function, diff: &Diff) -> bool {
-    if !diff.is_applied_in(workspace.text(function.span)) {
-        return false;
+/// Counts the calls in a function and its callees that synchronise like the lines which a fix has
+/// inserted. One way to lock or to wake is as good as another.
+pub(crate) fn count_inserted_calls(
+    workspace: &Workspace,
+    function: &Function,
+    undo: &Diff,
+) -> usize {
+    let inserted = undo.words_without_replacement();
+    if inserted.is_empty() {
+        return 0;
     }
-    let (trees, inserted) = (workspace.trees(), diff.words_without_replacement());
+    let inserts = |behaviour: Behaviour| inserted.iter().any(|word| behaviour.has_name(word));
+    let trees = workspace.trees();
     let trace = Trace::of(&trees, function);
-    !trace
-        .events()
-        .any(|event| event.strength().synchronises() && inserted.contains(event.node().name()))
+    let alike = trace.events().filter(|event| match event.role() {
+        Role::Acquire if inserts(Behaviour::TakesLock) => true,
+        Role::Notify if inserts(Behaviour::Wakes) => true,
+        _ => event.strength().synchronises() && inserted.contains(event.node().name()),
+    });
+    alike.count()
 }

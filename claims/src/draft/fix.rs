@@ -192,6 +192,10 @@ impl<'w> Change<'_, 'w> {
         let mut warnings = Vec::new();
         for group in [LintGroup::Guards, LintGroup::Default] {
             let mut gone = findings::gone((self.before, self.after), group, warns);
+            gone.retain(|old| {
+                findings::places(old)
+                    .any(|it| self.after.workspace.find_functions(&it.item).is_empty())
+            });
             for finding in findings::gone((self.after, self.before), group, warns) {
                 // The finding of a renamed function is both gone and new.
                 if let Some(idx) = gone

@@ -256,14 +256,14 @@ impl Change<'_, '_> {
     /// Returns `true` if a finding's call is deleted in a wider rewrite, which then says nothing about
     /// whether that call was a bug.
     fn sweeps_away(&self, finding: &Finding) -> bool {
-        let (within, outside): (Vec<_>, Vec<_>) = self.differences.iter().partition(|function| {
-            findings::places(finding).any(|place| place.item == *function.function().path)
-        });
-        let mut removed = within.iter().flat_map(|function| &function.removed);
-        removed.any(|span| overlap(*span, finding.primary.span))
-            && outside
+        let deletes = |function: &FunctionChange<'_>| {
+            function
+                .removed
                 .iter()
-                .any(|function| function.edits_concurrent_code)
+                .any(|span| overlap(*span, finding.primary.span))
+        };
+        let functions = || self.differences.iter();
+        functions().any(deletes) && functions().any(|it| it.edits_concurrent_code && !deletes(it))
     }
 
     /// Returns `true` if the new version makes the call at `old_call` under more or fewer guards.

@@ -101,6 +101,13 @@ pub(super) enum Origin {
     Reaching,
 }
 
+impl FoundTest {
+    /// Returns `true` for a test with one thread that the fix only edits, as it must when an API changes.
+    pub(super) fn is_incidental(&self) -> bool {
+        self.origin == Origin::Changed && !self.is_concurrent
+    }
+}
+
 impl Origin {
     pub(super) fn is_older(self) -> bool {
         matches!(self, Origin::Saved | Origin::Reaching)

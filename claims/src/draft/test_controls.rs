@@ -9,6 +9,9 @@ use crate::{Method, Restoration, RestoredBug, Status, Undo};
 /// The number of failed builds after which a group of tests is no longer split.
 const N_FAILED_BUILDS_MAX: usize = 12;
 
+/// The id of the control that puts old functions under the new types.
+pub(super) const OLD_BODIES: &str = "the fix, except its types and signatures";
+
 /// The receiver of a test's run with old code.
 type OnRun<'f, 'a> = &'f mut dyn FnMut(&mut Session<'a>, &Candidate<'a>, &Restoration, &Observed);
 
@@ -98,10 +101,7 @@ impl<'a> Session<'a> {
                 "the fix, except the new code that tests need",
             ),
             self.fix.whole.clone(),
-            except(
-                Kept::Declarations,
-                "the fix, except its types and signatures",
-            ),
+            except(Kept::Declarations, OLD_BODIES),
         ];
 
         let mut forms = Vec::<Restoration>::new();

@@ -40,6 +40,11 @@ pub(super) fn runs_concurrently(
             ] => true,
             [_, name, ..] if name.starts_with("spawn") || CONCURRENT.contains(&name) => true,
             [owner, ":", ":", name] => spawns(workspace, &format!("{owner}::{name}")),
+            ["=" | ";" | "{" | "(", name, "(", _]
+                if name.starts_with(char::is_lowercase) && name != "drop" =>
+            {
+                spawns(workspace, name)
+            }
             _ => false,
         };
         if item.tokens.windows(4).any(starts) {

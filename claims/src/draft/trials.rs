@@ -12,6 +12,7 @@ use super::added_tests::make_ids_unique;
 use super::fix::DraftedFix;
 use super::history::Commit;
 use super::test_choice::{FixTests, FoundTest, Origin};
+use super::test_controls::OLD_BODIES;
 use crate::events::Role;
 use crate::events::difference::FunctionChange;
 use crate::execution::copies::confirm_in_copy;
@@ -58,8 +59,8 @@ pub(super) struct Session<'a> {
     pub(super) n_host_builds: usize,
     /// The reason why each tried test is no witness, by its index.
     in_vain: BTreeMap<usize, String>,
-    /// The tests with one schedule, to which a plain run would add nothing.
-    sequential: BTreeSet<usize>,
+    /// The explored tests that are not worth the build for a plain run.
+    exhausted: BTreeSet<usize>,
     /// The tests that no later stage can use.
     unusable: BTreeSet<usize>,
 }
@@ -118,7 +119,7 @@ impl DraftedFix {
             n_failed_builds: 0,
             n_host_builds: 0,
             in_vain: BTreeMap::new(),
-            sequential: BTreeSet::new(),
+            exhausted: BTreeSet::new(),
             unusable: BTreeSet::new(),
         };
         for stage in [
@@ -176,7 +177,7 @@ impl<'a> Session<'a> {
         !self.unusable.contains(&idx)
             && match stage {
                 Stage::Explored => explores && test.origin != Origin::Reaching,
-                Stage::Plain => !test.origin.is_older() && !self.sequential.contains(&idx),
+                Stage::Plain => !test.origin.is_older() && !self.exhausted.contains(&idx),
                 Stage::Reaching => test.origin == Origin::Reaching && test.is_concurrent,
                 Stage::Recorded => !test.origin.is_older() && self.fix.changes_locks,
                 Stage::Faults => explores && self.tests.wants_faults(test),
@@ -234,8 +235,7 @@ impl<'a> Session<'a> {
             }
             if at_fix.is_unbuilt {
                 // An edit of a test with one thread is no reason to refuse the audit of the source.
-                let is_incidental = test.origin == Origin::Changed && !test.is_concurrent;
-                if !test.origin.is_older() && !is_incidental && self.witnessed.is_empty() {
+                if !test.origin.is_older() && !test.is_incidental() && self.witnessed.is_empty() {
                     return Err(TrialError(reason(&at_fix)));
                 }
                 // Nobody has asked for the older tests, so the draft goes on without them.
@@ -257,14 +257,10 @@ impl<'a> Session<'a> {
         if run.status == Status::Fail {
             let name = &self.tests.found[idx].check.name;
             let remark = format!("the test `{name}` still fails after the fix, {manner}: {why}");
-            // Most tests are not written to survive faults.
-            if let Some(outline) = self
-                .fix
-                .draft
-                .fix
-                .as_mut()
-                .filter(|_| stage != Stage::Faults)
-            {
+            // Most tests are not written to survive faults, and an older one may have a bug of its own.
+            let is_telling =
+                stage != Stage::Faults && self.tests.found[idx].origin != Origin::Reaching;
+            if let Some(outline) = self.fix.draft.fix.as_mut().filter(|_| is_telling) {
                 outline.failing_tests.push(remark.clone());
             }
             self.fix.draft.remarks.push(remark);
@@ -293,8 +289,10 @@ impl<'a> Session<'a> {
                 "it passes before the fix too, even with injected faults".to_owned()
             }
             Status::Pass => {
-                if is_sequential(run) && is_sequential(&candidate.at_fix) {
-                    self.sequential.insert(idx);
+                if candidate.test.is_incidental()
+                    || is_sequential(run) && is_sequential(&candidate.at_fix)
+                {
+                    self.exhausted.insert(idx);
                 }
                 "it passes before the fix too".to_owned()
             }
@@ -336,6 +334,10 @@ impl<'a> Session<'a> {
                 .search
                 .iter()
                 .any(|facts| facts.has_passing_schedule);
+        // This mixture never existed, and a test of any new feature fails in it.
+        if !is_concurrency_bug && by.undo().is_some_and(|undo| undo.id == OLD_BODIES) {
+            return Err("it needs the new types, and with the old functions it neither hangs nor depends on the schedule".to_owned());
+        }
         let host = by.undo().and_then(|_| self.host_of(&method, failure));
         let is_relevant = is_concurrency_bug
             || test.is_concurrent

@@ -14,6 +14,7 @@ use super::watches::watches;
 use crate::base::analysis::Analysis;
 use crate::checks::outcome::Status;
 use crate::events::difference::differences;
+use crate::manifest::diff::code_digest;
 use crate::manifest::{Manifest, Watch};
 use crate::{Claim, Method, OldCode, Undo};
 
@@ -43,7 +44,7 @@ impl Upgrade {
     /// Converts the manifest that was parsed from `text`. Returns `None` if it has no drafted rule.
     ///
     /// # Errors
-    /// The old code of such a rule is not stored, or a table to remove was rewritten by hand.
+    /// The old code of such a rule is not stored or is back, or a table to remove was rewritten by hand.
     pub fn of(
         manifest: &Manifest,
         text: &str,
@@ -65,7 +66,12 @@ impl Upgrade {
                 needed.extend(stored.iter().map(|undo| undo.id.as_str()));
             } else if stored.is_empty() {
                 return Err(format!("the claim `{}` keeps no old code", claim.id));
+            } else if let Some(function) = undone_function(today, claim, &stored) {
+                return Err(format!(
+                    "`{function}` has its code from before the fix again"
+                ));
             } else if claim.methods.iter().all(is_drafted_rule) {
+                editor.keep_as_comment(table);
                 editor.remove_table(table)?;
                 removed.push(claim.id.clone());
             } else {
@@ -143,6 +149,21 @@ impl<'t> Editor<'t> {
         Ok(needed)
     }
 
+    /// Repeats a table's own keys and comments as comments, since its author may have written them.
+    fn keep_as_comment(&mut self, table: &Value<'_>) {
+        let header = table.span().start;
+        let Some(end) = self.headers.range(header + 1..).next() else {
+            return;
+        };
+        let start = self.with_comments(header);
+        let lines = self.text[start..*end]
+            .lines()
+            .filter(|line| !line.is_empty() && !line.starts_with("[["));
+        let comments = lines.map(|line| format!("# {}\n", line.trim_start_matches("# ")));
+        self.edits
+            .push((start..start, String::from_iter(comments) + "\n"));
+    }
+
     /// Removes a table and those within it, each up to the comments of the next.
     fn remove_table(&mut self, table: &Value<'_>) -> Result<(), String> {
         if !self.headers.contains(&table.span().start) {
@@ -197,6 +218,35 @@ fn is_drafted_rule(method: &Method) -> bool {
     method.is_pin() && matches!(method, Method::Guarded { .. })
 }
 
+/// Returns a function whose stored old code is back, if a rule of the claim fails. A watch would take
+/// that code for the fix.
+fn undone_function<'u>(today: &Workspace, claim: &Claim, stored: &[&'u Undo]) -> Option<&'u str> {
+    let undone = stored
+        .iter()
+        .flat_map(|undo| &undo.edits)
+        .find_map(|edit| {
+            let symbol = edit.function.as_deref()?;
+            let mut texts = today
+                .find_functions(symbol)
+                .into_iter()
+                .map(|it| today.text(it.span));
+            let is_back = texts.any(|text| match &edit.code {
+                OldCode::Diff(diff) => diff.is_applied_in(text),
+                OldCode::Function(old) => code_digest(old) == code_digest(text),
+                OldCode::Helper(_) => false,
+            });
+            is_back.then_some(symbol)
+        })?;
+    let analysis = Analysis::of(today, None);
+    let mut rules = claim
+        .methods
+        .iter()
+        .filter(|method| is_drafted_rule(method));
+    rules
+        .any(|rule| outcome(&analysis, rule).status == Status::Fail)
+        .then_some(undone)
+}
+
 /// Returns `false` if the static checks among `methods` are known to pass with the old code.
 fn may_notice(today: &Workspace, methods: &[&Method], undo: &Undo) -> bool {
     let Ok(old) = undo.applied_to(today) else {
@@ -223,6 +273,7 @@ fn watches_of(today: &Workspace, mut undos: Vec<&Undo>) -> Result<Vec<Watch>, St
         if matches!(&undo.edits[0].code, OldCode::Function(code) if code.ends_with("{\n}\n")) {
             for watch in &mut found {
                 watch.old_digest = None;
+                watch.n_old_functions = watch.neighbours(today).count().saturating_sub(1);
                 watch.fails = crate::base::callee::bare_name(&watch.function) == "drop";
             }
         }
@@ -247,6 +298,9 @@ fn of_stored_diff(undo: &Undo) -> Option<Watch> {
         old_digest: None,
         new_digest: None,
         diff: Some(diff.clone()),
+        lookalikes: Vec::new(),
+        n_old_calls: 0,
+        n_old_functions: 0,
     })
 }
 

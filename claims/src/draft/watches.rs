@@ -6,7 +6,7 @@ use interlock_source::{Function, Workspace};
 
 use crate::Diff;
 use crate::base::callee::bare_name;
-use crate::controls::watch::{WatchState, Watched};
+use crate::controls::watch::count_inserted_calls;
 use crate::events::difference::{ChangedPlace, EventChange, FunctionChange};
 use crate::manifest::Watch;
 use crate::manifest::diff::code_digest;
@@ -88,10 +88,9 @@ fn of_function(
         watch.diff = Diff::between(after.text(new.span), before.text(old.span))
             .filter(|diff| (1..=N_DIFF_LINES_MAX).contains(&diff.n_lines()));
     }
-    // A namesake, such as another `From` of the same type, may have had the old code all along.
-    if Watched::of(after, &watch).state == WatchState::OldCode {
-        (watch.diff, watch.fails) = (None, false);
-        watch.old_digest.clone_from(&watch.new_digest);
+    if let Some(diff) = &watch.diff {
+        watch.n_old_calls = count_inserted_calls(before, old, diff);
+        watch.lookalikes = watch.lookalikes_in(after, Some(new));
     }
     watch
 }
@@ -115,7 +114,7 @@ fn plain(
     let changed = lines.find(|line| {
         !known.contains(line) && !line.starts_with("//") && line.contains(char::is_alphanumeric)
     });
-    Watch {
+    let mut watch = Watch {
         function: symbol_of(workspace, function).to_owned(),
         file: workspace.file(function.span.file).path.clone(),
         change,
@@ -124,5 +123,13 @@ fn plain(
         old_digest: old_text.map(code_digest),
         new_digest: new_text.map(code_digest),
         diff: None,
+        lookalikes: Vec::new(),
+        n_old_calls: 0,
+        n_old_functions: 0,
+    };
+    watch.lookalikes = watch.lookalikes_in(after, new);
+    if old.is_none() {
+        watch.n_old_functions = watch.neighbours(before).count();
     }
+    watch
 }

@@ -58,8 +58,8 @@ pub(crate) enum ChangeKind {
     Removed,
     Gained(Qualifier),
     Lost(Qualifier),
-    /// The event now comes before the one of this name.
-    MovedBefore(EventName),
+    /// The event now comes before another.
+    Moved,
     /// The event now writes under one hold of a lock what was read under another.
     Split,
     /// The reverse of `Split`.
@@ -197,7 +197,7 @@ impl EventChange {
                 Edit::Removed(_) => ChangeKind::Removed,
                 Edit::Gained(_, gained) => ChangeKind::Gained(gained.qualifier.clone()),
                 Edit::Lost(_, lost) => ChangeKind::Lost(lost.qualifier.clone()),
-                Edit::Swapped(_, second) => ChangeKind::MovedBefore(second.name().clone()),
+                Edit::Swapped(..) => ChangeKind::Moved,
             },
             event: event.name().clone(),
             effect: effect.map(|effect| effect.name().clone()),

@@ -26,6 +26,6 @@ mod tests;
 mod trace;
 mod wording;
 
-pub(crate) use qualifiers::TASK;
+pub(crate) use qualifiers::{LOOP, TASK};
 pub use roles::Role;
 pub(crate) use trace::{Event, Trace};

@@ -14,7 +14,7 @@ use super::{Event, Trace};
 use crate::{Bound, EventRule, Qualifier, QualifierKey};
 
 pub(crate) const TASK: &str = "task";
-pub(super) const LOOP: &str = "loop";
+pub(crate) const LOOP: &str = "loop";
 pub(super) const SELECT: &str = "select";
 pub(super) const PASSED_ON: &str = "passed on";
 

@@ -2,7 +2,7 @@
 //! Another thread can change the data in between.
 
 use interlock_source::Node;
-use interlock_source::internal::{derivation, inputs};
+use interlock_source::internal::{NodeFacts, derivation, inputs};
 
 use super::alignment::statement_of;
 use super::{Event, Role, Trace};
@@ -45,6 +45,8 @@ fn carried<'a, 't>(trace: &'a Trace<'t>) -> Vec<Carried<'a, 't>> {
                 && sources.contains(&outermost(*first).node())
                 && !first.has(&QualifierKey::Under.of(lock))
                 && !is_under_one_guard(*first, second)
+                && !are_other_instances(*first, second)
+                && !is_checked_again(outermost(write), [*first, second])
         });
         found.extend(first.map(|first| Carried {
             lock,
@@ -63,15 +65,33 @@ fn is_under_one_guard(first: Event<'_, '_>, second: Event<'_, '_>) -> bool {
     guards.any(|guard| first.has(guard) || first.object() == Some(&guard.value))
 }
 
-/// Returns the expressions from which an event's operands and conditions are computed.
+/// Returns `true` if the function itself takes both locks, and reaches them on different paths.
+fn are_other_instances<'t>(first: Event<'_, 't>, second: Event<'_, 't>) -> bool {
+    let [one, other] = [first.node(), second.node()].map(|it| it.acquisition()?.lock.path.as_ref());
+    first.depth() + second.depth() == 0 && one.is_some() && other.is_some() && one != other
+}
+
+/// Returns `true` if a write happens only if the data of both holds is equal.
+fn is_checked_again<'a, 't>(write: Event<'a, 't>, holds: [Event<'a, 't>; 2]) -> bool {
+    nearest_test(write).is_some_and(|test| {
+        let compared = inputs(test);
+        matches!(test.operator(), Some("==" | "!="))
+            && holds
+                .iter()
+                .all(|hold| compared.contains(&outermost(*hold).node()))
+    })
+}
+
+/// Returns the expressions from which an event's operands and condition are computed.
 fn sources<'t>(event: Event<'_, 't>) -> Vec<Node<'t>> {
-    let tests = event
-        .circumstances()
-        .iter()
-        .filter_map(|circumstance| Some(statement_of(circumstance.condition.as_ref()?.node)));
     // An outer test may be a fast path, which the nearest one repeats under the lock.
-    let expressions = event.operands().into_iter().chain(tests.take(1));
+    let expressions = event.operands().into_iter().chain(nearest_test(event));
     expressions.flat_map(inputs).collect()
+}
+
+fn nearest_test<'t>(event: Event<'_, 't>) -> Option<Node<'t>> {
+    let mut circumstances = event.circumstances().iter();
+    circumstances.find_map(|it| Some(statement_of(it.condition.as_ref()?.node)))
 }
 
 /// Returns each change of guarded data, with the acquisition that its guard comes from.

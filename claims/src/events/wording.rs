@@ -51,10 +51,9 @@ impl<'a, 't> Alignment<'a, 't> {
     /// Returns `true` if an edit adds or removes an event that the function has elsewhere too.
     pub(super) fn only_counts(&self, edit: Edit<'a, 't>) -> bool {
         matches!(edit, Edit::Added(_) | Edit::Removed(_))
-            && self
-                .pairs
-                .iter()
-                .any(|(_, new)| new.name() == edit.event().name())
+            && self.pairs.iter().any(|(_, new)| {
+                new.name() == edit.event().name() && object(*new) == object(edit.event())
+            })
     }
 
     /// Returns `true` if both versions of an event depend on the expression that `changed` tests.

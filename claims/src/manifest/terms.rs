@@ -56,6 +56,13 @@ pub struct Watch {
     pub new_digest: Option<String>,
     /// The lines that turn the new code into the old.
     pub diff: Option<Diff>,
+    /// The paths of the other functions that could be taken for this one when the fix was made. Its
+    /// own path stands for a namesake that had the old code.
+    pub lookalikes: Vec<String>,
+    /// The number of the old function's calls that are like those which the fix inserts.
+    pub n_old_calls: usize,
+    /// For a new function, the number of functions that its file had before.
+    pub n_old_functions: usize,
 }
 
 impl Watch {
@@ -170,6 +177,9 @@ fn read_watch(table: &Table<'_>) -> Watch {
         old_digest: table.optional("old_digest"),
         new_digest: table.optional("new_digest"),
         diff,
+        lookalikes: table.texts("lookalikes"),
+        n_old_calls: table.count("old_calls").unwrap_or(0),
+        n_old_functions: table.count("old_functions").unwrap_or(0),
     };
     if watch.old_digest.is_none() && watch.new_digest.is_none() && !table.has("diff") {
         let message = "`[[watch]]` needs `diff`, `old_digest` or `new_digest`";

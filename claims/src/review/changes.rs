@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use interlock_source::Function;
+use interlock_source::internal::Behaviour;
+use interlock_source::{Function, Node, NodeKind, PointKind};
 use similar::{Algorithm, DiffTag, capture_diff_slices};
 
 use super::outline::{Action, Outline, Outlines, is_action, own_node};
@@ -13,7 +14,7 @@ use super::{ReviewItem, ReviewTopic, Siblings, plans};
 use crate::QualifierKey;
 use crate::base::nearest::last_two_segments;
 use crate::events::difference::{ChangeKind, ChangedPlace, EventChange, FunctionChange};
-use crate::events::{Event, Role, TASK};
+use crate::events::{Event, LOOP, Role, TASK, Trace};
 use crate::manifest::EventName;
 
 /// The reason to read a change, the weakest first.
@@ -96,12 +97,15 @@ fn has_moved(
     let waits = |role| matches!(role, Role::Wait | Role::Receive | Role::Join);
     let wakes = |role| matches!(role, Role::Send | Role::Close | Role::Notify | Role::Abort);
     let is_added = |other: &&EventChange| other.kind == ChangeKind::Added;
-    let is_alike = |other: &EventChange| {
-        other.role == change.role
-            || waits(other.role) && waits(change.role)
-            || wakes(other.role) && wakes(change.role)
-    };
     let telling = |it: &EventChange| it.effect.clone().unwrap_or_else(|| it.event.clone());
+    let is_alike = |other: &EventChange| {
+        let is_sleep =
+            other.role == Role::Wait && Behaviour::Sleeps.has_name(&telling(other).operation);
+        !is_sleep
+            && (other.role == change.role
+                || waits(other.role) && waits(change.role)
+                || wakes(other.role) && wakes(change.role))
+    };
     let all = functions.iter().flat_map(|other| &other.changes);
     change.kind == ChangeKind::Removed
         && (function.changes.iter().filter(is_added).any(is_alike)
@@ -141,19 +145,9 @@ fn of_event<'t>(
     let event = outline.trace.events().find(|event| {
         event.node().span().range == change.at.place().range && event.name() == &change.event
     })?;
-    // Branches that were merged share one step, and a callee may have taken it over.
     let is_kept = || {
-        let Some(new) = function.after.and_then(|new| after.get(new)) else {
-            return false;
-        };
-        let is_as_frequent = |step: &Event<'_, 't>| {
-            new.trace.named(step.name()).len() >= outline.trace.named(step.name()).len()
-        };
-        new.trace
-            .named(event.name())
-            .iter()
-            .any(|it| it.depth() == 0)
-            || event.effects().first().is_some_and(is_as_frequent)
+        let new = function.after.and_then(|new| after.get(new));
+        new.is_some_and(|new| has_successor(event, (&outline.trace, &new.trace)))
     };
     let siblings = siblings_of(after, newest, &outline, event, &change.kind);
     let risk = among_siblings(&change.kind, siblings.as_ref()).or_else(|| {
@@ -166,6 +160,39 @@ fn of_event<'t>(
         ChangedPlace::New(_) => ChangedPlace::New(place),
     };
     Some(item(&at, &change.predicate, risk, siblings))
+}
+
+/// Returns `true` if the new version of a function does the work of a removed step in another way.
+fn has_successor<'t>(step: Event<'_, 't>, (old, new): (&Trace<'t>, &Trace<'t>)) -> bool {
+    let n_tests = |it: Event<'_, 't>| {
+        it.qualifiers()
+            .filter(|it| it.key == QualifierKey::When)
+            .count()
+    };
+    let in_loop = QualifierKey::Inside.of(LOOP);
+    // Branches that were merged share one step, and so do the rounds of a new loop.
+    let is_merged = new.named(step.name()).into_iter().any(|kept| {
+        kept.depth() == 0
+            && (step.role() != Role::Join || n_tests(kept) < n_tests(step) || kept.has(&in_loop))
+    });
+    let is_in_callee = step
+        .effects()
+        .first()
+        .is_some_and(|effect| new.named(effect.name()).len() >= old.named(effect.name()).len());
+    let is_passed_by_name = new
+        .events()
+        .flat_map(|call| call.node().args())
+        .any(|argument| argument.kind() == NodeKind::Path && argument.name() == step.node().name());
+    let n_spawns = |trace: &Trace<'t>| trace.events().filter(|it| needs_join(it.node())).count();
+    is_merged
+        || is_in_callee
+        || is_passed_by_name
+        || step.role() == Role::Join && n_spawns(new) < n_spawns(old)
+}
+
+/// Returns `true` for a spawn outside a scope, which would join the thread itself.
+fn needs_join(call: Node<'_>) -> bool {
+    matches!(call.point().map(|point| &point.kind), Some(PointKind::Spawn(spawn)) if !spawn.function.contains("Scope"))
 }
 
 /// Returns the risk of a change that takes a step or a guard away.

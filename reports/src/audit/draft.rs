@@ -55,6 +55,15 @@ pub fn audit_watches(watches: &[Watch]) -> String {
         text += &key("code", &watch.code);
         text.extend(watch.old_digest.as_ref().map(|it| key("old_digest", it)));
         text.extend(watch.new_digest.as_ref().map(|it| key("new_digest", it)));
+        if !watch.lookalikes.is_empty() {
+            text += &list("lookalikes", &watch.lookalikes);
+        }
+        for (name, count) in [
+            ("old_calls", watch.n_old_calls),
+            ("old_functions", watch.n_old_functions),
+        ] {
+            text.extend((count > 0).then(|| format!("{name} = {count}\n")));
+        }
         if !watch.fails {
             text += "fails = false\n";
         }

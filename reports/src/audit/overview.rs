@@ -60,7 +60,12 @@ pub fn audit_diff_markdown(diff: &AuditDiff<'_>) -> String {
     for claim in &diff.claims {
         let (id, trend) = (code_cell(claim.id), claim.trend.word());
         let (old, new) = (cell(&verdict(claim.old)), cell(&verdict(claim.new)));
-        text += &format!("| {id} | {old} | {new} | {trend} |\n");
+        let of_what = if old == new && matches!(claim.trend, Trend::Better | Trend::Worse) {
+            " evidence"
+        } else {
+            ""
+        };
+        text += &format!("| {id} | {old} | {new} | {trend}{of_what} |\n");
     }
 
     let claims = diff.claims.iter().map(|own| (code(own.id), details(own)));
@@ -73,11 +78,7 @@ pub fn audit_diff_markdown(diff: &AuditDiff<'_>) -> String {
 }
 
 fn verdict(claim: Option<&RecordedClaim>) -> String {
-    match claim.map(|own| (&own.verdict, &own.confidence)) {
-        Some((verdict, Some(confidence))) => format!("{verdict}, {confidence}"),
-        Some((verdict, None)) => verdict.clone(),
-        None => "absent".to_owned(),
-    }
+    claim.map_or("absent".to_owned(), |claim| claim.verdict.clone())
 }
 
 fn details(claim: &ClaimDiff<'_>) -> Vec<String> {

@@ -118,7 +118,7 @@ fn resembles(text: &str, edit: &UndoEdit) -> bool {
 }
 
 /// Like [`resembles`], for a function of another name or type. A signature alone does not count.
-pub(super) fn has_code_of(text: &str, edit: &UndoEdit) -> bool {
+pub(crate) fn has_code_of(text: &str, edit: &UndoEdit) -> bool {
     let is_in_body = |line: &&str| {
         words(line).count() > 1
             && words(line).all(|word| word != "fn")

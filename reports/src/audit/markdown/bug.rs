@@ -54,8 +54,8 @@ impl<'a> Section<'a> {
     pub(super) fn name(self) -> String {
         let of_run = self.bug_of_run().map(|(_, bug)| bug);
         match (self.kind(), self.result.account.bug.clone().or(of_run)) {
+            (None | Some("bug"), Some(bug)) => capitalised(&with_short_paths(&bug)),
             (Some(kind), Some(bug)) => format!("{}: {}", capitalised(kind), with_short_paths(&bug)),
-            (None, Some(bug)) => capitalised(&with_short_paths(&bug)),
             (_, None) => self.result.claim.title.clone(),
         }
     }
@@ -214,14 +214,19 @@ impl<'a> Section<'a> {
         ))
     }
 
+    /// Returns the changed function that the failing run was in last.
+    pub(super) fn function_of_run(self) -> Option<&'a str> {
+        let steps = self.failed_run()?.story.as_ref()?.steps.iter().rev();
+        let site = steps
+            .flat_map(|step| &step.calls)
+            .find(|site| self.is_edited(site))?;
+        Some(&site.function)
+    }
+
     /// Returns `true` if a call is in a function that the fix has changed.
     fn is_edited(self, site: &Site) -> bool {
-        self.page.report.audit.watched.iter().any(|edit| {
-            let (watch, name) = (&edit.watch, &site.function);
-            watch.file == site.file
-                && watch.old_digest.is_some()
-                && format!("::{}", watch.function).ends_with(&format!("::{name}"))
-        })
+        let mut edits = self.page.report.audit.watched.iter();
+        edits.any(|edit| edit.watch.has_site(site))
     }
 
     /// Renders the manifest's cause. If it has no steps, those of a control are added.

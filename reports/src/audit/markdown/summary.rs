@@ -68,7 +68,9 @@ pub(super) fn summary(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String 
     paragraphs.push(sentences.join(" "));
     if let Some(fix) = page.fix {
         paragraphs.extend(tests("**Look at this first:**", &fix.outline.failing_tests));
-        paragraphs.extend(tests("These tests were tried:", &fix.outline.vain_tests));
+        if sections.is_empty() {
+            paragraphs.extend(tests("These tests were tried:", &fix.outline.vain_tests));
+        }
     }
     String::from_iter(paragraphs.iter().map(|it| format!("\n{it}\n"))) + &table(page, sections)
 }
@@ -157,11 +159,29 @@ fn outcome(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
     } else if !open.is_empty() {
         format!("{} not decided", of_all(&open))
     } else if is_of_bugs {
-        format!("{} {} fixed", bugs(sections), is(sections))
+        fixed(sections)
     } else if sections.len() == 1 {
         "the claim holds".to_owned()
     } else {
         format!("all {} claims hold", sections.len())
+    }
+}
+
+/// Says that bugs are fixed, as far as their claims show that.
+fn fixed(sections: &[Section<'_>]) -> String {
+    let subject = format!("{} {}", bugs(sections), is(sections));
+    let n_guarded = with_verdict(sections, |kind| kind == VerdictKind::Guarded).len();
+    let place = match sections {
+        [only] if only.result.symbols.is_empty() => only.function_of_run(),
+        _ => None,
+    };
+    match (n_guarded, place) {
+        (0, Some(function)) => format!("{subject} fixed in `{function}`"),
+        (0, None) => format!("{subject} fixed"),
+        _ if n_guarded == sections.len() => {
+            format!("{subject} no longer found, but a point is open")
+        }
+        _ => format!("{subject} fixed, {} with an open point", spelt(n_guarded)),
     }
 }
 
