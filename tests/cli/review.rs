@@ -334,3 +334,17 @@ fn another_instance_or_a_repeated_comparison_splits_no_section() {
         );
     }
 }
+
+#[test]
+fn a_wake_up_that_another_helper_still_makes_is_not_lost() {
+    let source = |flush: &str, call: &str| {
+        format!(
+            "pub struct S {{ room: std::sync::Condvar }}
+            {flush}
+            fn close(s: &S) {{ s.room.notify_all(); }}
+            pub fn end(s: &S) {{ {call} close(s); }}"
+        )
+    };
+    let before = source("fn flush(s: &S) { s.room.notify_all(); }", "flush(s);");
+    review("helpers", &before, &source("", "")).assert_exit(0, "**CHANGED**");
+}

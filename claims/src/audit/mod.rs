@@ -5,6 +5,7 @@ pub(crate) mod checked;
 mod controls;
 pub(crate) mod fix_coverage;
 pub(crate) mod listing;
+mod moved_tests;
 mod old_code;
 
 use std::collections::BTreeSet;
@@ -188,11 +189,10 @@ pub(crate) fn decide(
         .map(|build| Analysis::of(build, None))
         .collect();
     let mut manifest = manifest.clone();
-    let lenient = manifest
-        .claims
-        .iter_mut()
-        .filter(|_| policy == Policy::Lenient);
-    let relocations = Vec::from_iter(lenient.map(|claim| relocate(&analyses[0], claim)));
+    let relocations = match policy {
+        Policy::Lenient => follow_moves(&analyses[0], &mut means, &mut manifest),
+        _ => Vec::new(),
+    };
     let manifest = &manifest;
     let mut report_progress = |at: usize, activity| {
         progress(Progress {
@@ -263,6 +263,27 @@ pub(crate) fn decide(
         recalled: recalled.map(Record::origin),
     };
     (audit, listings)
+}
+
+/// Makes each claim name its functions, locks and tests as they are found today.
+fn follow_moves(
+    analysis: &Analysis<'_>,
+    means: &mut Means<'_>,
+    manifest: &mut Manifest,
+) -> Vec<BTreeSet<Relocation>> {
+    let claims = &mut manifest.claims;
+    let mut relocations = Vec::from_iter(claims.iter_mut().map(|claim| relocate(analysis, claim)));
+    if let Some(runner) = means.runner.as_deref_mut().filter(|_| !means.is_recalled) {
+        let methods = claims.iter().flat_map(|claim| &claim.methods);
+        runner.prepare(
+            &Vec::from_iter(methods.filter(|it| it.test().is_some())),
+            means.control_mode,
+        );
+        for (claim, relocations) in claims.iter_mut().zip(&mut relocations) {
+            relocations.extend(moved_tests::relocate_tests(runner, claim));
+        }
+    }
+    relocations
 }
 
 /// Runs the models and tests of all claims, and returns the circumstances of these runs.

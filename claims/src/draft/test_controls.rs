@@ -1,5 +1,7 @@
 //! Finds a form of the old code with which the tests of a fix compile, and runs them there.
 
+use std::cmp::Reverse;
+
 use super::trials::{Candidate, Session};
 use crate::controls::undo::Kept;
 use crate::execution::copies::observe_old_code;
@@ -51,7 +53,7 @@ impl<'a> Session<'a> {
             is_built |= runs.iter().any(|run| run.execution.is_some());
 
             let mut results = Vec::from_iter(group.iter().zip(&runs));
-            results.sort_by_key(|(_, run)| !tells_cause(run));
+            results.sort_by_key(|(_, run)| Reverse(clarity(run)));
             for (candidate, run) in results {
                 on_run(self, candidate, &by, run);
             }
@@ -123,8 +125,8 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Returns `true` if the story of a run names a race or a wait that never ends.
-fn tells_cause(run: &Observed) -> bool {
-    let story = run.execution.as_ref().and_then(|run| run.story.as_ref());
-    story.is_some_and(|story| story.race.is_some() || !story.stuck.is_empty())
+/// Ranks a run by its story: one that tells the cause is best, and then one that shows a hang.
+fn clarity(run: &Observed) -> Option<(bool, bool)> {
+    let story = run.execution.as_ref()?.story.as_ref()?;
+    Some((story.tells_cause(), !story.stuck.is_empty()))
 }

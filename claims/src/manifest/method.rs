@@ -313,6 +313,16 @@ impl Method {
             _ => None,
         }
     }
+
+    pub(crate) fn test_mut(&mut self) -> Option<&mut TestCheck> {
+        match self {
+            Method::Test(test)
+            | Method::OverlaidTest(test)
+            | Method::RecordedTest(test)
+            | Method::ExploredTest(test, _) => Some(test),
+            _ => None,
+        }
+    }
 }
 
 impl TestCheck {

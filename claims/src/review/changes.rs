@@ -145,6 +145,15 @@ fn of_event<'t>(
     let event = outline.trace.events().find(|event| {
         event.node().span().range == change.at.place().range && event.name() == &change.event
     })?;
+    // The helpers of a rewritten type have new names for the same steps.
+    let other = match change.kind {
+        ChangeKind::Added => before.get(old),
+        ChangeKind::Removed => function.after.and_then(|new| after.get(new)),
+        _ => None,
+    };
+    if other.is_some_and(|other| is_in_replaced_helper(event, &outline.trace, &other.trace)) {
+        return None;
+    }
     let is_kept = || {
         let new = function.after.and_then(|new| after.get(new));
         new.is_some_and(|new| has_successor(event, (&outline.trace, &new.trace)))
@@ -159,7 +168,30 @@ fn of_event<'t>(
         ChangedPlace::Old(_) => ChangedPlace::Old(place),
         ChangedPlace::New(_) => ChangedPlace::New(place),
     };
-    Some(item(&at, &change.predicate, risk, siblings))
+    let predicate = match event.callers().last() {
+        Some(helper) if change.kind == ChangeKind::Removed => {
+            format!(
+                "no longer calls {}, which {}",
+                helper.name().quoted(),
+                change.action
+            )
+        }
+        _ => change.predicate.clone(),
+    };
+    Some(item(&at, &predicate, risk, siblings))
+}
+
+/// Returns `true` if a helper has a step, and in the other version one has it too, or has the same
+/// operation on an object that this version does not use. Each join counts on its own.
+fn is_in_replaced_helper<'t>(step: Event<'_, 't>, own: &Trace<'t>, other: &Trace<'t>) -> bool {
+    let is_same = |name: &EventName| match name == step.name() {
+        true => step.role() != Role::Join,
+        false => name.operation == step.name().operation && own.named(name).is_empty(),
+    };
+    step.depth() > 0
+        && other
+            .events()
+            .any(|it| it.depth() > 0 && is_same(it.name()))
 }
 
 /// Returns `true` if the new version of a function does the work of a removed step in another way.
@@ -315,8 +347,7 @@ fn of_actions<'t>(
                 items.push(item(&at, &format!("now lists {entry}"), risk, siblings));
             }
         }
-        // A name that the old version lacks has no custom yet, or is only a rename.
-        if !before.users(action).is_empty()
+        if siblings::has_custom(before, action)
             && let Some((step, siblings)) = siblings::missing_step(after, outline, action)
         {
             let predicate = format!("now has {} without {}", action.name.quoted(), step.quoted());

@@ -103,6 +103,15 @@ pub(super) fn missing_step<'t>(
     candidates.min_by_key(|(_, own)| Reverse(own.having.len()))
 }
 
+/// Returns `true` if the old version has an action, so that there may be a usual way to take it. A
+/// signal counts also if its field has moved to another type.
+pub(super) fn has_custom(before: &Outlines<'_>, action: &Action<'_>) -> bool {
+    match action.role {
+        Some(role) if role <= Role::Poll => !sites(before, action).is_empty(),
+        _ => !before.users(action).is_empty(),
+    }
+}
+
 /// Returns the remaining places of a step that has no anchor.
 pub(super) fn namesakes(code: &Outlines<'_>, step: &Action<'_>) -> Option<Siblings> {
     let having = Vec::from_iter(sites(code, step).iter().map(|(_, node)| code.place(*node)));

@@ -297,6 +297,20 @@ pub struct Quote {
 }
 
 impl Story {
+    /// Returns `true` if the story has a race, or says who is in the way of a wait. Otherwise its steps
+    /// only lead to the place where the failure shows.
+    #[must_use]
+    pub fn tells_cause(&self) -> bool {
+        self.race.is_some()
+            || self.stuck.iter().any(|stuck| {
+                !stuck.peers.is_empty()
+                    && self.steps[stuck.step].action
+                        != Action::Wait {
+                            until: Awaited::End,
+                        }
+            })
+    }
+
     /// Returns the sites of the steps and of the spawns.
     pub fn sites_mut(&mut self) -> impl Iterator<Item = &mut Site> {
         let of_steps = self.steps.iter_mut().flat_map(|step| &mut step.calls);

@@ -106,6 +106,14 @@ mod tests {
     }
 
     #[test]
+    fn the_peer_of_a_bystander_is_no_cause() {
+        let mut story = hang();
+        story.stuck.swap(0, 1);
+        assert!(story.tells_cause());
+        assert!(!focused(&story, &|step| step.actor == 2).tells_cause());
+    }
+
+    #[test]
     fn a_story_without_a_step_of_interest_stays_whole() {
         assert_eq!(focused(&hang(), &|_| false), hang());
     }

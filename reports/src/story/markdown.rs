@@ -30,7 +30,15 @@ pub(crate) fn story_of_fix(story: &Story, is_old_code: &dyn Fn(&Site) -> bool) -
             break;
         }
     }
-    blocks(&telling)
+    let label = if story.tells_cause() {
+        "Cause"
+    } else {
+        "Steps"
+    };
+    format!(
+        "**{label}.** With the old code put back, one run went like this.\n{}",
+        blocks(&telling)
+    )
 }
 
 fn blocks(telling: &Telling<'_>) -> String {

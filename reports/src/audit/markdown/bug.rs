@@ -202,16 +202,7 @@ impl<'a> Section<'a> {
             );
         }
         let story = self.failed_run()?.story.as_ref()?;
-        // Without a race or a wait, the steps only lead to the failure.
-        let label = if bug_of(story).is_some() {
-            "Cause"
-        } else {
-            "Steps"
-        };
-        Some(format!(
-            "**{label}.** With the old code put back, one run went like this.\n{}",
-            story_of_fix(story, &|site| self.is_edited(site))
-        ))
+        Some(story_of_fix(story, &|site| self.is_edited(site)))
     }
 
     /// Returns the changed function that the failing run was in last.
