@@ -40,6 +40,7 @@ pub(super) fn runs_concurrently(
             ] => true,
             [_, name, ..] if name.starts_with("spawn") || CONCURRENT.contains(&name) => true,
             [owner, ":", ":", name] => spawns(workspace, &format!("{owner}::{name}")),
+            // A plain call. That of `drop` would match every destructor of the workspace.
             ["=" | ";" | "{" | "(", name, "(", _]
                 if name.starts_with(char::is_lowercase) && name != "drop" =>
             {

@@ -149,10 +149,11 @@ impl<'a> Session<'a> {
                 .filter(|idx| tests[**idx].origin == Origin::Reaching);
             let surplus = Vec::from_iter(reaching.skip(N_REACHING_MAX).copied());
             open.retain(|idx| !surplus.contains(idx));
-            if stage == Stage::Faults {
-                let why = "in the search with faults (`--faults` tries them)";
-                self.fix.draft.left_out(surplus.len(), "older test", why);
-            }
+            let why = match stage {
+                Stage::Faults => "in the search with faults (`--faults` tries them)",
+                _ => "that may reach the fix (`--test NAME` tries one)",
+            };
+            self.fix.draft.left_out(surplus.len(), "older test", why);
         }
         while let Some(&first) = open.first() {
             let is_alike = |idx: &mut usize| tests[*idx].check.target == tests[first].check.target;
