@@ -284,8 +284,8 @@ pub(crate) enum FactKind {
     Panicked,
     /// A panic while the tasks run on after the test.
     PanickedInDrain,
-    /// In a trace, it follows a panic. The stack has the running functions that the code under test
-    /// has called directly, of which one may catch the panic.
+    /// It follows each panic. The stack has the running functions that the code under test has called
+    /// directly, of which one has raised the panic, and one may catch it.
     Unwinds,
     /// In a trace, a join after a panic. The value is the thread, or the entry that made the task.
     JoinedThread,
@@ -294,6 +294,8 @@ pub(crate) enum FactKind {
     /// The actor is the one on whose behalf the failed call was made.
     CallFailed,
     ErrorFormatted,
+    /// The actor's first write to `stdout` or `stderr` since it has formatted the error.
+    Printed,
     ErrorDropped,
     ErrorLostInBuffer,
     /// The actor has ended with the error as its result, and had no handle.

@@ -128,9 +128,7 @@ impl Execution {
             }
         }
         self.add_fact_at(self.actor(me), kind, 0, &calls);
-        if self.is_traced {
-            self.add_fact_at(self.actor(me), FactKind::Unwinds, 0, &callees);
-        }
+        self.add_fact_at(self.actor(me), FactKind::Unwinds, 0, &callees);
     }
 
     pub(crate) fn log_thread_join(&mut self, me: usize, thread: usize) {

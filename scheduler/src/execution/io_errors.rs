@@ -121,6 +121,23 @@ impl Execution {
         self.add_fact_once(self.actor(me), FactKind::ErrorFormatted, &stack);
     }
 
+    /// Follows a write to `stdout` or `stderr`.
+    #[inline(never)]
+    pub(crate) fn note_print(&mut self, me: usize) {
+        if self.io_errors.injected.is_none() {
+            return;
+        }
+        let actor = self.actor(me);
+        let latest = self.shared.faults.facts.iter().rfind(|fact| {
+            fact.actor == actor && matches!(fact.kind, FactKind::ErrorFormatted | FactKind::Printed)
+        });
+        if latest.is_some_and(|fact| fact.kind == FactKind::ErrorFormatted) {
+            let mut buffer = [0; FRAMES_MAX];
+            let stack = self.user_calls_among(self.backtrace_of_task(&mut buffer));
+            self.add_fact_at(actor, FactKind::Printed, 0, &stack);
+        }
+    }
+
     /// Returns `true` if the entry of this general code must not be skipped.
     #[inline(always)]
     pub(super) fn follows_error_in(&self, callee: &Class) -> bool {

@@ -39,6 +39,32 @@ pub(super) struct Origin {
     pub(super) is_test_code: bool,
 }
 
+/// The meaning of a return address.
+pub(super) struct Location {
+    /// The path of the function.
+    pub(super) function: String,
+    pub(super) origin: Option<Origin>,
+}
+
+/// The return addresses that [`Places::locate`] has resolved. Asking for any other is a bug.
+#[derive(Default)]
+pub(super) struct Locations(pub(super) BTreeMap<usize, Location>);
+
+impl Locations {
+    /// Returns the innermost of some return addresses that is in the source that steps show.
+    pub(super) fn origin(&self, stack: &[usize]) -> Option<Origin> {
+        stack.iter().find_map(|call| self.0[call].origin.clone())
+    }
+
+    pub(super) fn place(&self, address: usize) -> Option<Place> {
+        Some(self.origin(&[address])?.place)
+    }
+
+    pub(super) fn function(&self, address: usize) -> &str {
+        &self.0[&address].function
+    }
+}
+
 /// A function on a stack.
 struct Symbol {
     name: Name,
@@ -134,6 +160,7 @@ pub(super) struct Places<'a> {
     pub(super) symbolizer: Symbolizer<'a>,
     /// The functions at each address, inlined ones first.
     known: BTreeMap<usize, Vec<Symbol>>,
+    locations: Locations,
 }
 
 impl<'a> Places<'a> {
@@ -148,7 +175,22 @@ impl<'a> Places<'a> {
             functions: OnceCell::new(),
             symbolizer: Symbolizer::new(&settings.symbolizer),
             known: BTreeMap::new(),
+            locations: Locations::default(),
         }
+    }
+
+    /// Resolves return addresses, and returns them with all earlier ones.
+    pub(super) fn locate(&mut self, addresses: impl Iterator<Item = usize>) -> &Locations {
+        for address in addresses {
+            if !self.locations.0.contains_key(&address) {
+                let location = Location {
+                    function: self.function(address),
+                    origin: self.origin(&[address]),
+                };
+                self.locations.0.insert(address, location);
+            }
+        }
+        &self.locations
     }
 
     fn look_up(&mut self, address: usize) {

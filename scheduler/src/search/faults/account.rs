@@ -33,7 +33,8 @@ impl Account {
     /// Counts a point if it is worth trying. Returns `true` if it can be tried too.
     pub(super) fn add_point(&mut self, places: &mut Places<'_>, reached: &Reached) -> bool {
         let kind = reached.point.kind();
-        let is_worth_trying = rules(kind).is_worth_trying(places, &reached.point);
+        let locations = places.locate(reached.point.stack.iter().copied());
+        let is_worth_trying = rules(kind).is_worth_trying(locations, &reached.point);
         if is_worth_trying {
             self.points.insert(reached.id, kind);
         }
@@ -61,8 +62,9 @@ impl Account {
         // A replay shows only a failure, so its token makes the test's own failure count.
         let mut schedule = run.schedule.clone();
         schedule.plan.faults.is_tolerated = true;
-        let would_fail =
-            run.ending != Ending::Passed && !run.has_shrunk() && !cancel::excuses_again(run, note);
+        let would_fail = run.ending != Ending::Passed
+            && !run.has_shrunk()
+            && !cancel::excuses_again(&run.strikes, note);
         let token = would_fail.then(|| schedule.token());
         let (file, line) = note.place.clone().unzip();
         self.notes.push(json!({

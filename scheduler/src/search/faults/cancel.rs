@@ -5,27 +5,28 @@
 //! same future is dropped one poll earlier. That poll has then left something behind that the drop does
 //! not undo.
 
+use super::record::{ControlRun, Observation, Record};
 use super::{Evidence, FaultNote, Harm, Rules, Verdict, Victim};
 use crate::cancel::{Control, Drain, Phase, Position, ScopePoll, Task, TaskState};
 use crate::faults::{FactKind, FaultKind, Operation, Point, Strike};
-use crate::search::places::{Place, Places};
-use crate::search::runs::{Ending, Run, Runs};
-use crate::shared::{Actor, Recording};
+use crate::search::places::{Locations, Place};
+use crate::search::runs::Ending;
+use crate::shared::Actor;
 
 /// The id of a note.
 const DOUBTFUL_HANG: &str = "doubtful-hang";
 
 pub(super) struct Cancel;
 
-/// The end of an execution with a cancel, or of one of its controls.
-struct Aftermath {
-    ending: Ending,
-    phase: Phase,
-    drain: Drain,
-    tasks: Vec<Task>,
-    main: Position,
-    has_panic: bool,
-    has_background_panic: bool,
+/// The state of the cancel and of the tasks at the end of an execution.
+#[derive(Clone)]
+pub(super) struct Aftermath {
+    pub(super) phase: Phase,
+    /// The last poll of the struck scope. It has no meaning without a strike.
+    pub(super) target: ScopePoll,
+    pub(super) drain: Drain,
+    pub(super) tasks: Vec<Task>,
+    pub(super) main: Position,
 }
 
 impl Rules for Cancel {
@@ -39,17 +40,17 @@ impl Rules for Cancel {
         format!("{cause}, and the future is cancelled at this await")
     }
 
-    fn is_worth_trying(&self, places: &mut Places<'_>, point: &Point) -> bool {
+    fn is_worth_trying(&self, locations: &Locations, point: &Point) -> bool {
         // The execution knows only names, and so may take a helper in `tests/` for the code under test.
         let mut origins = point
             .stack
             .iter()
-            .filter_map(|call| places.origin(&[*call]));
+            .filter_map(|call| locations.origin(&[*call]));
         origins.any(|origin| !origin.is_test_code)
     }
 
-    fn handed_to(&self, evidence: &mut Evidence<'_, '_>) -> Vec<Actor> {
-        let strikes = evidence.strikes.iter();
+    fn handed_to(&self, evidence: &Evidence<'_>) -> Vec<Actor> {
+        let strikes = evidence.run.strikes.iter();
         strikes
             .filter(|strike| strike.fault.kind == FaultKind::Cancel)
             .filter(|strike| {
@@ -60,50 +61,46 @@ impl Rules for Cancel {
     }
 }
 
-/// Judges the last execution, in which a cancel has struck. `general` gives the verdict of the rules
-/// that all kinds share. Returns `None` if the time is up.
+/// Judges an execution in which a cancel has struck. `general` gives the verdict of the rules that all
+/// kinds share.
 pub(super) fn judge(
-    runs: &mut Runs<'_>,
-    run: &Run,
-    general: impl FnOnce(&mut Runs<'_>, &Run) -> Option<Verdict>,
-) -> Option<Verdict> {
-    let after = Aftermath::of_last(runs, run);
-    let target = runs.server.shared().faults.cancel.target;
-    if run.outcome.is_cut || (after.drain == Drain::Running && !run.has_cycle()) {
-        return Some(Verdict::Unknown);
+    record: &Record<'_>,
+    general: impl FnOnce(&Record<'_>) -> Result<Verdict, ControlRun>,
+) -> Result<Verdict, ControlRun> {
+    let run = record.run;
+    if run.is_cut || (run.cancel.drain == Drain::Running && !run.has_cycle) {
+        return Ok(Verdict::Unknown);
     }
     // Nobody has given up on the future, so whatever has happened is due to the hold alone.
-    if after.phase != Phase::Cancelled {
-        return Some(Verdict::Survives(Vec::new()));
+    if run.cancel.phase != Phase::Cancelled {
+        return Ok(Verdict::Survives(Vec::new()));
     }
 
-    let verdict = general(runs, run)?;
-    if !needs_controls(run, &verdict, &target, &after) {
-        return Some(verdict);
+    let verdict = general(record)?;
+    if !needs_controls(run, &verdict) {
+        return Ok(verdict);
     }
-    let verdict = compare(runs, run, verdict, &target, &after)?;
+    let verdict = compare(record, verdict)?;
     // The report of a failure reads the output of the last execution.
     if matches!(verdict, Verdict::Fails(_) | Verdict::Harms(_))
-        && runs.execute(&run.schedule, Recording::Off)?.ending != run.ending
+        && record.control(ControlRun::Repeated)?.ending != run.ending
     {
-        return Some(Verdict::Unknown);
+        return Ok(Verdict::Unknown);
     }
-    Some(verdict)
+    Ok(verdict)
 }
 
 /// Returns `true` if the controls would excuse a note's hang even in a test that tolerates faults.
-pub(super) fn excuses_again(run: &Run, note: &FaultNote) -> bool {
-    note.id == DOUBTFUL_HANG
-        && run
-            .strikes
-            .iter()
-            .any(|strike| strike.fault.kind == FaultKind::Cancel)
+pub(super) fn excuses_again(strikes: &[Strike], note: &FaultNote) -> bool {
+    let mut kinds = strikes.iter().map(|strike| strike.fault.kind);
+    note.id == DOUBTFUL_HANG && kinds.any(|kind| kind == FaultKind::Cancel)
 }
 
-fn needs_controls(run: &Run, verdict: &Verdict, target: &ScopePoll, after: &Aftermath) -> bool {
+fn needs_controls(run: &Observation, verdict: &Verdict) -> bool {
+    let (after, target) = (&run.cancel, &run.cancel.target);
     match verdict {
         Verdict::Unknown | Verdict::Fails(Harm::Crash) => false,
-        Verdict::Fails(Harm::Hang) => !run.has_cycle() && !is_mishandled_timeout(target, after),
+        Verdict::Fails(Harm::Hang) => !run.has_cycle && !is_mishandled_timeout(target, after),
         Verdict::Fails(_) | Verdict::Harms(_) => !target.is_internal,
         Verdict::Survives(_) => run.ending.is_hang() || after.left().next().is_some(),
     }
@@ -125,23 +122,19 @@ fn is_mishandled_timeout(target: &ScopePoll, after: &Aftermath) -> bool {
 }
 
 /// Confirms or corrects the general verdict by the controls.
-fn compare(
-    runs: &mut Runs<'_>,
-    run: &Run,
-    verdict: Verdict,
-    target: &ScopePoll,
-    after: &Aftermath,
-) -> Option<Verdict> {
-    let earlier = Aftermath::of_control(runs, run, Control::Before(target.number))?;
+fn compare(record: &Record<'_>, verdict: Verdict) -> Result<Verdict, ControlRun> {
+    let run = record.run;
+    let (after, target) = (&run.cancel, &run.cancel.target);
+    let earlier = record.control(ControlRun::Cancel(Control::Before(target.number)))?;
     let mut notes = match verdict {
         Verdict::Survives(notes) => notes,
         Verdict::Fails(Harm::Hang) => Vec::new(),
-        _ if earlier.has_ended() && earlier.ending == Ending::Passed && !earlier.has_panic => {
-            return Some(verdict);
+        _ if earlier.has_ended() && earlier.ending == Ending::Passed && !earlier.has_panic() => {
+            return Ok(verdict);
         }
         // The test fails in any case if it unwraps the handle of the cancelled task.
-        Verdict::Harms(_) if earlier.has_ended() && !earlier.has_background_panic => {
-            return Some(verdict);
+        Verdict::Harms(_) if earlier.has_ended() && !earlier.has_background_panic() => {
+            return Ok(verdict);
         }
         Verdict::Harms(victim) => vec![FaultNote {
             id: "background-panic",
@@ -151,7 +144,11 @@ fn compare(
         _ => Vec::new(),
     };
 
-    let mut suspects = Vec::from_iter(after.left().filter(|task| earlier.spares(task, after)));
+    let mut suspects = Vec::from_iter(
+        after
+            .left()
+            .filter(|task| earlier.cancel.spares(task, after)),
+    );
     if run.ending.is_hang() {
         if earlier.has_ended()
             && (is_to_blame(target, after.main)
@@ -159,35 +156,35 @@ fn compare(
                     .iter()
                     .any(|task| is_to_blame(target, task.position)))
         {
-            return Some(Verdict::Fails(Harm::Hang));
+            return Ok(Verdict::Fails(Harm::Hang));
         }
         notes.retain(|note| note.id != DOUBTFUL_HANG);
         if earlier.has_ended() || target.is_internal {
             notes.push(doubtful_hang(
                 "the test never ends",
-                runs.places.place(after.main.call),
+                record.locations.place(after.main.call),
             ));
         }
     }
     if !suspects.is_empty() {
-        let uncancelled = Aftermath::of_control(runs, run, Control::Uncancelled)?;
-        suspects.retain(|task| uncancelled.spares(task, after));
+        let uncancelled = record.control(ControlRun::Cancel(Control::Uncancelled))?;
+        suspects.retain(|task| uncancelled.cancel.spares(task, after));
     }
-    let mut is_final = after.is_final();
+    let mut is_final = run.is_final();
     if !suspects.is_empty() && after.drain == Drain::Cut {
-        let later = Aftermath::of_control(runs, run, Control::LongDrain)?;
-        suspects.retain(|task| later.left().any(|left| left.number == task.number));
+        let later = record.control(ControlRun::Cancel(Control::LongDrain))?;
+        suspects.retain(|task| later.cancel.left().any(|left| left.number == task.number));
         is_final = later.is_final();
     }
 
     for task in suspects {
-        let place = runs.places.place(task.position.call);
-        let name = match runs.places.place(task.spawn) {
+        let place = record.locations.place(task.position.call);
+        let name = match record.locations.place(task.spawn) {
             Some((file, line)) => format!("a task spawned at {file}:{line}"),
             None => "a task".to_owned(),
         };
         if is_final && is_to_blame(target, task.position) {
-            return Some(Verdict::Harms(Victim {
+            return Ok(Verdict::Harms(Victim {
                 harm: Harm::Stranded,
                 actor: Actor::Task(task.number),
                 place,
@@ -196,7 +193,7 @@ fn compare(
         }
         notes.push(doubtful_hang(&format!("{name} does not end"), place));
     }
-    Some(Verdict::Survives(notes))
+    Ok(Verdict::Survives(notes))
 }
 
 /// Returns `true` if the code under test is to blame for a wait that the last poll of `target` caused.
@@ -214,46 +211,29 @@ fn doubtful_hang(symptom: &str, place: Option<Place>) -> FaultNote {
     }
 }
 
-impl Aftermath {
-    fn of_last(runs: &mut Runs<'_>, run: &Run) -> Aftermath {
-        let log = &runs.server.shared().faults;
-        let main = Actor::Thread(run.outcome.test_thread);
-        let mut panics = log.facts.iter().filter(|fact| fact.kind.is_panic());
-        Aftermath {
-            ending: run.ending,
-            phase: log.cancel.phase,
-            drain: log.cancel.drain,
-            tasks: log.cancel.tasks.to_vec(),
-            main: log.cancel.main,
-            has_panic: log.facts.iter().any(|fact| fact.kind == FactKind::Panicked),
-            has_background_panic: panics.any(|panic| panic.actor != main),
-        }
-    }
-
-    fn of_control(runs: &mut Runs<'_>, run: &Run, control: Control) -> Option<Aftermath> {
-        let mut schedule = run.schedule.clone();
-        let faults = &mut schedule.plan.faults;
-        faults.control = control;
-        if control != Control::LongDrain {
-            faults.given.retain(|fault| fault.kind != FaultKind::Cancel);
-        }
-        let run = runs.execute(&schedule, Recording::Off)?;
-        Some(Aftermath::of_last(runs, &run))
-    }
-
+impl Observation {
     /// Returns `true` if the test has passed or failed, after its cancel.
     fn has_ended(&self) -> bool {
-        self.phase == Phase::Cancelled && matches!(self.ending, Ending::Passed | Ending::Failed(_))
+        self.cancel.phase == Phase::Cancelled
+            && matches!(self.ending, Ending::Passed | Ending::Failed(_))
     }
 
     /// Returns `true` if the tasks that are left never end.
     fn is_final(&self) -> bool {
-        match self.drain {
+        match self.cancel.drain {
             Drain::NotBegun => matches!(self.ending, Ending::Deadlock | Ending::OnlyTimers),
             drain => drain == Drain::Complete,
         }
     }
 
+    fn has_panic(&self) -> bool {
+        self.facts
+            .iter()
+            .any(|fact| fact.kind == FactKind::Panicked)
+    }
+}
+
+impl Aftermath {
     /// Returns the tasks that have reached the workspace's code, and have not ended.
     fn left(&self) -> impl Iterator<Item = &Task> {
         let tasks = self.tasks.iter();

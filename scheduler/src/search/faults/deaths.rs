@@ -1,26 +1,23 @@
 //! The background threads and tasks of the code under test that panic after a fault.
 
 use super::evidence::Evidence;
+use super::record::Observation;
 use super::{FaultNote, Harm, Victim};
 use crate::faults::{Fact, FactKind, FaultKind, Operation};
 use crate::search::places::Origin;
-use crate::search::runs::{Ending, Run};
+use crate::search::runs::Ending;
 use crate::shared::Actor;
 use crate::trace::EntryKind;
 use crate::trace_roles::{End, Use};
 
 /// Returns `false` if the test's own failure shows that it has noticed something. After a cancel it
 /// fails anyway, for want of the result.
-pub(super) fn may_go_unnoticed(run: &Run) -> bool {
-    run.ending == Ending::Passed
-        || run
-            .strikes
-            .iter()
-            .any(|strike| strike.fault.kind == FaultKind::Cancel)
+pub(super) fn may_go_unnoticed(run: &Observation) -> bool {
+    run.ending == Ending::Passed || run.has_struck(FaultKind::Cancel)
 }
 
 /// Returns an actor that has died unnoticed. Adds a note for each death that may have been noticed.
-pub(super) fn find(evidence: &mut Evidence<'_, '_>, notes: &mut Vec<FaultNote>) -> Option<Victim> {
+pub(super) fn find(evidence: &Evidence<'_>, notes: &mut Vec<FaultNote>) -> Option<Victim> {
     if !may_go_unnoticed(evidence.run) {
         return None;
     }
@@ -79,8 +76,8 @@ pub(super) fn find(evidence: &mut Evidence<'_, '_>, notes: &mut Vec<FaultNote>) 
 
 /// Returns `true` if a death may be no bug. A test that tolerates faults passes even if it is told of
 /// one, and the handler of a connection may end with it.
-fn may_be_expected(run: &Run) -> bool {
-    run.schedule.plan.faults.is_tolerated
+fn may_be_expected(run: &Observation) -> bool {
+    run.is_tolerated
         || run.has_shrunk()
         || run
             .strikes
@@ -89,8 +86,8 @@ fn may_be_expected(run: &Run) -> bool {
 }
 
 /// Returns `true` if a panic directly follows a send whose receiver was dropped with the cancelled future.
-fn has_answered_cancelled_caller(evidence: &Evidence<'_, '_>, panic: &Fact) -> bool {
-    let mut strikes = evidence.strikes.iter();
+fn has_answered_cancelled_caller(evidence: &Evidence<'_>, panic: &Fact) -> bool {
+    let mut strikes = evidence.run.strikes.iter();
     let cancel = strikes.find(|strike| strike.fault.kind == FaultKind::Cancel);
     let (Some(history), Some(cancel)) = (evidence.history, cancel) else {
         return false;
@@ -112,26 +109,26 @@ fn has_answered_cancelled_caller(evidence: &Evidence<'_, '_>, panic: &Fact) -> b
     cancel.actor != evidence.main() && droppers.any(|(actor, _)| actor == cancel.actor)
 }
 
-fn panics_without_fault(evidence: &mut Evidence<'_, '_>, origin: Option<&Origin>) -> bool {
+fn panics_without_fault(evidence: &Evidence<'_>, origin: Option<&Origin>) -> bool {
     evidence.baseline.iter().any(|fact| {
         fact.kind == FactKind::Panicked && evidence.origin(&fact.stack).as_ref() == origin
     })
 }
 
 /// Returns `true` if the code under test catches a panic, given the facts after it.
-fn is_caught(evidence: &mut Evidence<'_, '_>, later: &[Fact]) -> bool {
+fn is_caught(evidence: &Evidence<'_>, later: &[Fact]) -> bool {
     let Some(unwinding) = later.iter().find(|fact| fact.kind == FactKind::Unwinds) else {
         return false;
     };
     unwinding
         .stack
         .iter()
-        .any(|callee| evidence.places.function(*callee) == "std::panic::catch_unwind")
+        .any(|callee| evidence.locations.function(*callee) == "std::panic::catch_unwind")
 }
 
 /// Returns `false` if the actor of a panic is known to be neither joined nor replaced. A join in a
 /// destructor does not count, because it comes at the end and can tell nobody.
-fn may_be_supervised(evidence: &mut Evidence<'_, '_>, panic: &Fact, later: &[Fact]) -> bool {
+fn may_be_supervised(evidence: &Evidence<'_>, panic: &Fact, later: &[Fact]) -> bool {
     let (Some(history), Some(spawn)) = (evidence.history, evidence.spawn_site(panic.actor)) else {
         return true;
     };

@@ -1,55 +1,54 @@
 //! The facts of an execution with faults, and the questions that the rules share.
 
-use crate::faults::{Fact, FactKind, FaultKind, Stack, Strike};
+use super::record::Observation;
+use crate::faults::{Fact, FactKind, Stack};
 use crate::search::history::History;
-use crate::search::places::{Origin, Places};
-use crate::search::runs::Run;
+use crate::search::places::{Locations, Origin};
 use crate::shared::Actor;
 
 /// All that is known of an execution in which a fault has struck.
-pub(super) struct Evidence<'a, 'p> {
-    pub(super) run: &'a Run,
-    pub(super) output: &'a str,
-    pub(super) strikes: &'a [Strike],
-    pub(super) facts: &'a [Fact],
+pub(super) struct Evidence<'a> {
+    pub(super) run: &'a Observation,
     /// The facts of the same schedule without faults, if the execution was traced.
     pub(super) baseline: &'a [Fact],
     /// The trace, if one was needed and had room.
     pub(super) history: Option<&'a History<'a>>,
     /// The trace of the baseline, for a hang with a lasting fault.
     pub(super) baseline_history: Option<&'a History<'a>>,
-    pub(super) start_of_code: usize,
-    pub(super) places: &'a mut Places<'p>,
+    pub(super) locations: &'a Locations,
 }
 
-impl<'a> Evidence<'a, '_> {
+impl<'a> Evidence<'a> {
     /// Returns the actor that runs the test's function.
     pub(super) fn main(&self) -> Actor {
-        Actor::Thread(self.run.outcome.test_thread)
-    }
-
-    pub(super) fn has_struck(&self, kind: FaultKind) -> bool {
-        self.strikes.iter().any(|strike| strike.fault.kind == kind)
+        self.run.main
     }
 
     /// Returns the facts from the first strike on.
     pub(super) fn aftermath(&self) -> &'a [Fact] {
         let first = self
+            .run
             .facts
             .iter()
             .position(|fact| fact.kind == FactKind::Struck);
-        &self.facts[first.unwrap_or(self.facts.len())..]
+        &self.run.facts[first.unwrap_or(self.run.facts.len())..]
     }
 
     /// Returns the innermost line of a stack that is in the workspace.
-    pub(super) fn origin(&mut self, stack: &[usize]) -> Option<Origin> {
-        self.places.origin(stack)
+    pub(super) fn origin(&self, stack: &[usize]) -> Option<Origin> {
+        self.locations.origin(stack)
     }
 
-    pub(super) fn is_in_destructor(&mut self, stack: &[usize]) -> bool {
+    /// Returns `true` if any call of a stack is in the code under test.
+    pub(super) fn has_tested_code(&self, stack: &[usize]) -> bool {
+        let mut origins = stack.iter().filter_map(|call| self.origin(&[*call]));
+        origins.any(|origin| !origin.is_test_code)
+    }
+
+    pub(super) fn is_in_destructor(&self, stack: &[usize]) -> bool {
         stack
             .iter()
-            .any(|call| self.places.function(*call).ends_with("::drop"))
+            .any(|call| self.locations.function(*call).ends_with("::drop"))
     }
 
     /// Returns the calls of an entry of the trace.
@@ -60,15 +59,15 @@ impl<'a> Evidence<'a, '_> {
             .flat_map(|history| history.entries[site].calls);
         calls
             .take_while(|offset| *offset != 0)
-            .map(|offset| self.start_of_code + offset as usize)
+            .map(|offset| self.run.start_of_code + offset as usize)
             .collect()
     }
 
-    pub(super) fn origin_of_site(&mut self, site: usize) -> Option<Origin> {
+    pub(super) fn origin_of_site(&self, site: usize) -> Option<Origin> {
         self.origin(&self.stack_of_site(site))
     }
 
-    pub(super) fn is_site_in_test_code(&mut self, site: usize) -> bool {
+    pub(super) fn is_site_in_test_code(&self, site: usize) -> bool {
         self.origin_of_site(site)
             .is_some_and(|origin| origin.is_test_code)
     }
@@ -80,7 +79,7 @@ impl<'a> Evidence<'a, '_> {
 
     /// Returns `true` for the test's function, and for the threads and tasks that test code has spawned.
     /// Without a trace, the outermost line of an actor's facts decides.
-    pub(super) fn is_part_of_test(&mut self, actor: Actor) -> bool {
+    pub(super) fn is_part_of_test(&self, actor: Actor) -> bool {
         if actor == self.main() {
             return true;
         }
@@ -89,10 +88,10 @@ impl<'a> Evidence<'a, '_> {
         {
             return origin.is_test_code;
         }
-        let facts = self.facts.iter().filter(|fact| fact.actor == actor);
+        let facts = self.run.facts.iter().filter(|fact| fact.actor == actor);
         facts
             .flat_map(|fact| fact.stack.iter().rev())
-            .find_map(|call| self.places.origin(&[*call]))
+            .find_map(|call| self.locations.origin(&[*call]))
             .is_some_and(|origin| origin.is_test_code)
     }
 }

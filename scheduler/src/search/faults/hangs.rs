@@ -24,7 +24,7 @@ pub(super) enum Blame {
 }
 
 /// Judges a hang. `handed` has the parts of the test that are known to have been told of the fault.
-pub(super) fn blame(evidence: &mut Evidence<'_, '_>, mut handed: BTreeSet<Actor>) -> Blame {
+pub(super) fn blame(evidence: &Evidence<'_>, mut handed: BTreeSet<Actor>) -> Blame {
     handed.extend(parts_that_gave_up(evidence));
     if handed.is_empty() {
         return Blame::Code;
@@ -77,7 +77,7 @@ pub(super) fn blame(evidence: &mut Evidence<'_, '_>, mut handed: BTreeSet<Actor>
 
 /// Returns the channels on which an actor waits for a message in test code.
 pub(super) fn channels_awaited_by_test(
-    evidence: &mut Evidence<'_, '_>,
+    evidence: &Evidence<'_>,
     history: &History<'_>,
     actor: Actor,
 ) -> Vec<Object> {
@@ -94,7 +94,7 @@ pub(super) fn channels_awaited_by_test(
 
 /// Returns `true` if one of the `waiters` collects the results of the loop that has spawned `actor`.
 fn owes_result(
-    evidence: &mut Evidence<'_, '_>,
+    evidence: &Evidence<'_>,
     history: &History<'_>,
     waiters: &BTreeSet<Actor>,
     actor: Actor,
@@ -121,7 +121,7 @@ fn unclear(place: Option<Place>) -> Blame {
 }
 
 /// Returns the parts of the test that have panicked after a fault, or have ended at an error.
-fn parts_that_gave_up(evidence: &mut Evidence<'_, '_>) -> Vec<Actor> {
+fn parts_that_gave_up(evidence: &Evidence<'_>) -> Vec<Actor> {
     let facts = evidence.aftermath();
     let mut parts = Vec::new();
     for panic in facts.iter().filter(|fact| fact.kind == FactKind::Panicked) {
@@ -146,7 +146,7 @@ fn parts_that_gave_up(evidence: &mut Evidence<'_, '_>) -> Vec<Actor> {
 
 /// Returns `true` if a wait in the code under test should end, although parts of the test gave up.
 fn is_owed_an_answer(
-    evidence: &mut Evidence<'_, '_>,
+    evidence: &Evidence<'_>,
     history: &History<'_>,
     handed: &BTreeSet<Actor>,
     actor: Actor,
@@ -175,7 +175,7 @@ fn is_owed_an_answer(
         return true;
     }
     // The only part that saw an error has gone on, so nobody has given up.
-    if handed.iter().eq([&actor]) && !evidence.has_struck(FaultKind::Cancel) {
+    if handed.iter().eq([&actor]) && !evidence.run.has_struck(FaultKind::Cancel) {
         return true;
     }
 
@@ -188,9 +188,9 @@ fn is_owed_an_answer(
 }
 
 /// Returns `true` if test code has reached a site through the function in which a fault has struck.
-fn is_in_failed_function(evidence: &mut Evidence<'_, '_>, site: usize) -> bool {
+fn is_in_failed_function(evidence: &Evidence<'_>, site: usize) -> bool {
     let entry = entry_function(evidence, &evidence.stack_of_site(site));
-    let strikes = evidence.strikes.iter();
+    let strikes = evidence.run.strikes.iter();
     entry.is_some()
         && strikes
             .filter(|strike| !strike.fault.kind.is_lasting())
@@ -204,11 +204,13 @@ fn are_siblings(history: &History<'_>, first: Actor, second: Actor) -> bool {
 }
 
 /// Returns the function of the code under test that test code has called.
-fn entry_function(evidence: &mut Evidence<'_, '_>, stack: &[usize]) -> Option<String> {
+fn entry_function<'a>(evidence: &Evidence<'a>, stack: &[usize]) -> Option<&'a str> {
     let mut entry = None;
     for call in stack {
         match evidence.origin(&[*call]) {
-            Some(origin) if origin.is_test_code => return Some(evidence.places.function(entry?)),
+            Some(origin) if origin.is_test_code => {
+                return Some(evidence.locations.function(entry?));
+            }
             Some(_) => entry = Some(*call),
             None => {}
         }
@@ -216,7 +218,7 @@ fn entry_function(evidence: &mut Evidence<'_, '_>, stack: &[usize]) -> Option<St
     None
 }
 
-fn is_in_test_code(evidence: &mut Evidence<'_, '_>, history: &History<'_>, actor: Actor) -> bool {
+fn is_in_test_code(evidence: &Evidence<'_>, history: &History<'_>, actor: Actor) -> bool {
     last_sites(history, actor)
         .into_iter()
         .filter_map(|site| evidence.origin_of_site(site))

@@ -4,9 +4,8 @@
 use super::evidence::Evidence;
 use super::{FaultNote, Harm, Rules, Victim, hangs};
 use crate::faults::{Fact, FactKind, FaultKind, Operation, Point, Strike};
-use crate::search::places::{Place, Places};
+use crate::search::places::{Locations, Place};
 use crate::search::runs::Ending;
-use crate::search::symptom::PANIC;
 use crate::shared::Actor;
 use crate::sys;
 use crate::trace_roles::{End, Use};
@@ -17,6 +16,14 @@ const DROPS: [FactKind; 4] = [
     FactKind::ErrorLostInBuffer,
     FactKind::ErrorNeverJoined,
     FactKind::ErrorReturnedDetached,
+];
+
+/// The beginnings of the paths of the functions that put an error into a panic's message: `unwrap` and
+/// `expect` of a `Result`, and `panic!`. A plain assertion calls others.
+const PANICS_WITH_ERROR: [&str; 3] = [
+    "core::result::",
+    "core::panicking::panic_fmt",
+    "core::panicking::panic_display",
 ];
 
 pub(super) struct Io;
@@ -36,8 +43,8 @@ impl Rules for Io {
         }
     }
 
-    fn is_worth_trying(&self, places: &mut Places<'_>, point: &Point) -> bool {
-        let origin = places.origin(&point.stack);
+    fn is_worth_trying(&self, locations: &Locations, point: &Point) -> bool {
+        let origin = locations.origin(&point.stack);
         origin.is_some_and(|origin| !origin.is_test_code)
     }
 
@@ -46,9 +53,10 @@ impl Rules for Io {
         facts.iter().any(is_dropped_result)
     }
 
-    fn handed_to(&self, evidence: &mut Evidence<'_, '_>) -> Vec<Actor> {
+    fn handed_to(&self, evidence: &Evidence<'_>) -> Vec<Actor> {
         let facts = evidence.aftermath().iter();
         let mut handed = Vec::from_iter(facts.filter_map(|fact| recipient(evidence, fact)));
+        handed.extend(parts_that_panic_at_text(evidence));
         if has_received_text(evidence) {
             handed.push(evidence.main());
         }
@@ -57,13 +65,13 @@ impl Rules for Io {
 
     /// A reset loses the messages that are under way, and a test may wait for one for ever. Nor need a
     /// test's server accept a second connection.
-    fn excuses_hang(&self, evidence: &mut Evidence<'_, '_>) -> bool {
+    fn excuses_hang(&self, evidence: &Evidence<'_>) -> bool {
         operation(evidence) == Some(Operation::Reset)
-            && !evidence.run.schedule.plan.faults.is_tolerated
+            && !evidence.run.is_tolerated
             && (first(evidence, FactKind::Retried).is_some() || !awaits_answer(evidence))
     }
 
-    fn victim(&self, evidence: &mut Evidence<'_, '_>) -> Option<Victim> {
+    fn victim(&self, evidence: &Evidence<'_>) -> Option<Victim> {
         // The handler of a connection is meant to end with it.
         if operation(evidence)? == Operation::Reset
             || !passes_unaware(evidence)
@@ -96,7 +104,7 @@ impl Rules for Io {
         })
     }
 
-    fn notes(&self, evidence: &mut Evidence<'_, '_>) -> Vec<FaultNote> {
+    fn notes(&self, evidence: &Evidence<'_>) -> Vec<FaultNote> {
         if !self.handed_to(evidence).is_empty() {
             return Vec::new();
         }
@@ -131,7 +139,7 @@ impl Rules for Io {
 }
 
 /// Returns the part of the test that a fact shows to have had the error.
-fn recipient(evidence: &mut Evidence<'_, '_>, fact: &Fact) -> Option<Actor> {
+fn recipient(evidence: &Evidence<'_>, fact: &Fact) -> Option<Actor> {
     let actor = match fact.kind {
         FactKind::ErrorFormatted | FactKind::ErrorDropped => {
             let origin = evidence.origin(&fact.stack);
@@ -139,10 +147,6 @@ fn recipient(evidence: &mut Evidence<'_, '_>, fact: &Fact) -> Option<Actor> {
             let is_test =
                 origin.map_or(fact.actor == evidence.main(), |origin| origin.is_test_code);
             return is_test.then_some(fact.actor);
-        }
-        FactKind::Panicked => {
-            let origin = evidence.origin(&fact.stack)?;
-            return (origin.is_test_code && is_quoted_by_test(evidence)).then_some(fact.actor);
         }
         FactKind::ErrorReturnedDetached => fact.actor,
         FactKind::ErrorNeverJoined if evidence.origin(&fact.stack)?.is_test_code => {
@@ -154,51 +158,73 @@ fn recipient(evidence: &mut Evidence<'_, '_>, fact: &Fact) -> Option<Actor> {
 }
 
 /// Returns `true` if the test still waits on a channel through which it was sent the error as text.
-fn has_received_text(evidence: &mut Evidence<'_, '_>) -> bool {
-    let (Some(history), Some(text)) = (evidence.history, first(evidence, FactKind::ErrorFormatted))
+fn has_received_text(evidence: &Evidence<'_>) -> bool {
+    // After a text that went to a log, the next message may be about something else.
+    let Some(history) = evidence
+        .history
+        .filter(|_| !has_reached_log_macro(evidence))
     else {
         return false;
     };
-    // After a text that went to a log, the next message may be about something else.
-    if is_logged(evidence) {
-        return false;
-    }
+    let facts = evidence.aftermath();
     let channels = hangs::channels_awaited_by_test(evidence, history, evidence.main());
     channels
         .into_iter()
         .flat_map(|channel| history.users(channel, Use::Transfer(End::Sender)))
-        .any(|(sender, site)| sender == text.actor && site >= text.site)
+        .any(|(sender, site)| {
+            let earlier = &facts[..facts.partition_point(|fact| fact.site <= site)];
+            keepers_of_text(evidence, earlier).contains(&sender)
+        })
 }
 
-/// Returns `true` if a panic outside the code under test has the error's text in its first line.
-fn is_quoted_by_test(evidence: &mut Evidence<'_, '_>) -> bool {
-    let Some(description) = description(evidence) else {
-        return false;
+/// Returns the parts of the test that panic at an error after the injected one was kept as text. A
+/// string cannot be followed, so their error is taken to be that text.
+fn parts_that_panic_at_text(evidence: &Evidence<'_>) -> Vec<Actor> {
+    let shows_error = |callee: &usize| {
+        let function = evidence.locations.function(*callee);
+        PANICS_WITH_ERROR
+            .iter()
+            .any(|path| function.starts_with(path))
     };
-    // The compiler may spell a file's path in another way than the line tables.
-    let panics = evidence.facts.iter().filter(|fact| fact.kind.is_panic());
-    let tested_lines: Vec<String> = panics
-        .filter_map(|panic| evidence.origin(&panic.stack))
-        .filter(|origin| !origin.is_test_code)
-        .map(|origin| format!(".rs:{}:", origin.place.1))
-        .collect();
-    evidence.output.split(PANIC).skip(1).any(|panic| {
-        let mut lines = panic.lines();
-        let position = lines.next().unwrap_or_default();
-        !tested_lines.iter().any(|line| position.contains(line))
-            && lines.next().is_some_and(|text| text.contains(&description))
-    })
+    let facts = evidence.aftermath();
+    let mut parts = Vec::new();
+    for (fact_idx, pair) in facts.windows(2).enumerate() {
+        if let [panic, unwinding] = pair
+            && (panic.kind, unwinding.kind) == (FactKind::Panicked, FactKind::Unwinds)
+            && evidence
+                .origin(&panic.stack)
+                .is_some_and(|origin| origin.is_test_code)
+            && unwinding.stack.iter().any(shows_error)
+            && !keepers_of_text(evidence, &facts[..fact_idx]).is_empty()
+        {
+            parts.push(panic.actor);
+        }
+    }
+    parts
 }
 
-/// Returns the system's text for the error, without the number that `Debug` leaves out.
-fn description(evidence: &Evidence<'_, '_>) -> Option<String> {
-    let (errno, _) = error_of(strike(evidence)?);
-    let shown = std::io::Error::from_raw_os_error(errno).to_string();
-    Some(shown.split('(').next()?.trim_end().to_owned())
+/// Returns the actors that have made a text of the error, and have not printed it. Code that logs an
+/// error and also returns its text makes two.
+fn keepers_of_text(evidence: &Evidence<'_>, facts: &[Fact]) -> Vec<Actor> {
+    let mut keepers = Vec::new();
+    for fact in facts {
+        if fact.kind == FactKind::ErrorFormatted {
+            keepers.push(fact.actor);
+        } else if is_print_by_tested_code(evidence, fact)
+            && let Some(keeper_idx) = keepers.iter().position(|actor| *actor == fact.actor)
+        {
+            keepers.swap_remove(keeper_idx);
+        }
+    }
+    keepers
+}
+
+fn is_print_by_tested_code(evidence: &Evidence<'_>, fact: &Fact) -> bool {
+    fact.kind == FactKind::Printed && evidence.has_tested_code(&fact.stack)
 }
 
 /// Returns the note on the error of a file, which the test was not handed.
-fn lost_error(evidence: &mut Evidence<'_, '_>) -> Option<FaultNote> {
+fn lost_error(evidence: &Evidence<'_>) -> Option<FaultNote> {
     let mut facts = evidence.aftermath().iter();
     let drop = facts.rfind(|fact| DROPS.contains(&fact.kind));
     let is_reported = is_reported(evidence);
@@ -229,34 +255,38 @@ fn lost_error(evidence: &mut Evidence<'_, '_>) -> Option<FaultNote> {
 }
 
 /// Returns `true` if the test's pass shows that it was told of no error.
-fn passes_unaware(evidence: &Evidence<'_, '_>) -> bool {
+fn passes_unaware(evidence: &Evidence<'_>) -> bool {
     evidence.run.ending == Ending::Passed
-        && !evidence.run.schedule.plan.faults.is_tolerated
+        && !evidence.run.is_tolerated
         && first(evidence, FactKind::Panicked).is_none()
 }
 
 /// Returns `true` if the error was turned into text, or would have been with a logger.
-fn is_reported(evidence: &Evidence<'_, '_>) -> bool {
+fn is_reported(evidence: &Evidence<'_>) -> bool {
     first(evidence, FactKind::ErrorFormatted).is_some() || is_logged(evidence)
 }
 
-/// Returns `true` if the error is in the test's output, or would be with a logger.
-fn is_logged(evidence: &Evidence<'_, '_>) -> bool {
+/// Returns `true` if the code under test has printed the error, or would have with a logger.
+fn is_logged(evidence: &Evidence<'_>) -> bool {
+    let mut facts = evidence.aftermath().iter();
+    facts.any(|fact| is_print_by_tested_code(evidence, fact)) || has_reached_log_macro(evidence)
+}
+
+fn has_reached_log_macro(evidence: &Evidence<'_>) -> bool {
     let facts = evidence.aftermath();
     let mut holders = facts
         .iter()
         .filter(|fact| matches!(fact.kind, FactKind::CallFailed | FactKind::ErrorDropped));
-    description(evidence).is_some_and(|text| evidence.output.contains(&text))
-        || holders.any(|holder| {
-            facts
-                .iter()
-                .any(|fact| fact.kind == FactKind::Logged && fact.actor == holder.actor)
-        })
+    holders.any(|holder| {
+        facts
+            .iter()
+            .any(|fact| fact.kind == FactKind::Logged && fact.actor == holder.actor)
+    })
 }
 
 /// Returns `true` if the test is stuck in a call of the code under test that has sent a request, or that
 /// waits for a lock.
-fn awaits_answer(evidence: &mut Evidence<'_, '_>) -> bool {
+fn awaits_answer(evidence: &Evidence<'_>) -> bool {
     let Some(history) = evidence.history else {
         return false;
     };
@@ -272,7 +302,7 @@ fn awaits_answer(evidence: &mut Evidence<'_, '_>) -> bool {
             continue;
         };
         let mut requests = Vec::from_iter(life.send.map(|site| evidence.stack_of_site(site)));
-        for fact in evidence.facts {
+        for fact in &evidence.run.facts {
             if fact.kind == FactKind::Sent && fact.actor == *actor {
                 requests.push(fact.stack);
             }
@@ -289,7 +319,7 @@ fn awaits_answer(evidence: &mut Evidence<'_, '_>) -> bool {
 }
 
 /// Returns the call by which test code has entered the code under test, if a stack ends in the latter.
-fn call_by_test(evidence: &mut Evidence<'_, '_>, stack: &[usize]) -> Option<usize> {
+fn call_by_test(evidence: &Evidence<'_>, stack: &[usize]) -> Option<usize> {
     if evidence.origin(stack)?.is_test_code {
         return None;
     }
@@ -306,12 +336,12 @@ fn is_dropped_result(fact: &Fact) -> bool {
     )
 }
 
-fn operation(evidence: &Evidence<'_, '_>) -> Option<Operation> {
+fn operation(evidence: &Evidence<'_>) -> Option<Operation> {
     Some(strike(evidence)?.point.operation)
 }
 
-fn strike<'a>(evidence: &Evidence<'a, '_>) -> Option<&'a Strike> {
-    let mut strikes = evidence.strikes.iter();
+fn strike<'a>(evidence: &Evidence<'a>) -> Option<&'a Strike> {
+    let mut strikes = evidence.run.strikes.iter();
     strikes.find(|strike| strike.fault.kind == FaultKind::Io)
 }
 
@@ -319,7 +349,7 @@ fn error_of(strike: &Strike) -> (i32, &'static str) {
     sys::errors_of(strike.point.operation)[usize::from(strike.fault.variant)]
 }
 
-fn place_of_failed_call(evidence: &mut Evidence<'_, '_>) -> Option<Place> {
+fn place_of_failed_call(evidence: &Evidence<'_>) -> Option<Place> {
     let stack = match first(evidence, FactKind::CallFailed) {
         Some(call) => &call.stack,
         None => &strike(evidence)?.point.stack,
@@ -327,6 +357,6 @@ fn place_of_failed_call(evidence: &mut Evidence<'_, '_>) -> Option<Place> {
     Some(evidence.origin(stack)?.place)
 }
 
-fn first<'a>(evidence: &Evidence<'a, '_>, kind: FactKind) -> Option<&'a Fact> {
+fn first<'a>(evidence: &Evidence<'a>, kind: FactKind) -> Option<&'a Fact> {
     evidence.aftermath().iter().find(|fact| fact.kind == kind)
 }

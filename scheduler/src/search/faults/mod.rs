@@ -1,5 +1,7 @@
 //! The search with faults, and the verdict on an execution in which one has struck. Each kind of fault
 //! adds its [`Rules`].
+//!
+//! Only `stages`, `observer` and `account` see executions. The rules are functions of a `record`.
 
 mod account;
 mod cancel;
@@ -8,14 +10,17 @@ mod deaths;
 mod evidence;
 mod hangs;
 mod io;
+mod observer;
+mod record;
 mod stages;
 mod verdict;
 
 pub(super) use account::{Account, message_lines, strikes_to_json};
 use evidence::Evidence;
-pub(super) use verdict::{Verdict, judge};
+pub(super) use observer::judge;
+pub(super) use verdict::Verdict;
 
-use super::places::{Place, Places};
+use super::places::{Locations, Place};
 use crate::faults::{Fact, FaultKind, Point, Strike};
 use crate::shared::Actor;
 
@@ -25,7 +30,7 @@ trait Rules {
     fn describe(&self, strike: &Strike) -> String;
 
     /// Returns `false` if a fault at this point could say nothing about the code under test.
-    fn is_worth_trying(&self, _places: &mut Places<'_>, _point: &Point) -> bool {
+    fn is_worth_trying(&self, _locations: &Locations, _point: &Point) -> bool {
         true
     }
 
@@ -35,22 +40,22 @@ trait Rules {
     }
 
     /// Returns the parts of the test that were told of the fault.
-    fn handed_to(&self, _evidence: &mut Evidence<'_, '_>) -> Vec<Actor> {
+    fn handed_to(&self, _evidence: &Evidence<'_>) -> Vec<Actor> {
         Vec::new()
     }
 
     /// Returns `true` if a hang is the test's own doing.
-    fn excuses_hang(&self, _evidence: &mut Evidence<'_, '_>) -> bool {
+    fn excuses_hang(&self, _evidence: &Evidence<'_>) -> bool {
         false
     }
 
     /// Returns a thread or task whose fate is a failure, however the test has ended.
-    fn victim(&self, _evidence: &mut Evidence<'_, '_>) -> Option<Victim> {
+    fn victim(&self, _evidence: &Evidence<'_>) -> Option<Victim> {
         None
     }
 
     /// Returns the notes on an execution that is no failure.
-    fn notes(&self, _evidence: &mut Evidence<'_, '_>) -> Vec<FaultNote> {
+    fn notes(&self, _evidence: &Evidence<'_>) -> Vec<FaultNote> {
         Vec::new()
     }
 }

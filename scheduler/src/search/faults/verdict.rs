@@ -5,13 +5,15 @@ use std::collections::BTreeSet;
 
 use super::evidence::Evidence;
 use super::hangs::Blame;
+use super::record::{ControlRun, Observation, Record};
 use super::{FaultNote, Harm, Rules, Victim, cancel, deaths, hangs, rules};
-use crate::faults::{Fact, FactKind, FaultKind, Strike};
+use crate::faults::{FactKind, FaultKind, Strike};
 use crate::search::history::History;
-use crate::search::runs::{Ending, Run, Runs};
-use crate::search::symptom::Symptom;
-use crate::shared::{Actor, Recording, Seen};
+use crate::search::runs::Ending;
 use crate::sys::Signal;
+
+/// The id of the note on a test that has failed without being told of the fault.
+pub(super) const FAILED_ASSERTION: &str = "failed-assertion";
 
 /// The meaning of an execution with faults.
 #[derive(Clone, Debug)]
@@ -24,145 +26,63 @@ pub(in crate::search) enum Verdict {
     Unknown,
 }
 
-impl Run {
-    /// Returns the reason why the execution's faults make it a failure.
-    pub(in crate::search) fn harm(&self) -> Option<Harm> {
-        match self.verdict.as_ref()? {
-            Verdict::Fails(harm) => Some(*harm),
-            Verdict::Harms(victim) => Some(victim.harm),
-            Verdict::Survives(_) | Verdict::Unknown => None,
-        }
-    }
-
-    pub(in crate::search) fn victim(&self) -> Option<&Victim> {
-        match &self.verdict {
-            Some(Verdict::Harms(victim)) => Some(victim),
-            _ => None,
-        }
-    }
-
-    pub(super) fn has_shrunk(&self) -> bool {
-        self.strikes
-            .iter()
-            .any(|strike| strike.fault.kind == FaultKind::Capacity)
-    }
-
-    /// Returns `true` if the test has passed, and nothing is noted.
-    pub(super) fn is_unaffected(&self) -> bool {
-        self.ending == Ending::Passed
-            && match &self.verdict {
-                Some(Verdict::Survives(notes)) => notes.is_empty(),
-                verdict => verdict.is_none(),
-            }
-    }
-
-    /// Returns `true` if the test has passed, or has ended in a way that its faults excuse.
-    pub(in crate::search) fn is_acceptable(&self) -> bool {
-        match &self.verdict {
-            Some(verdict) => matches!(verdict, Verdict::Survives(_)),
-            None => self.ending == Ending::Passed,
-        }
-    }
-}
-
-/// Judges the last execution, which may be repeated for that. Returns `None` if the time is up.
-pub(in crate::search) fn judge(runs: &mut Runs<'_>, run: &Run) -> Option<Verdict> {
+/// Returns the verdict on a record, or the control run that the record still lacks for that.
+pub(super) fn judge(record: &Record<'_>) -> Result<Verdict, ControlRun> {
     // After an edit, a token may name another point.
-    for strike in &run.strikes {
-        if !rules(strike.fault.kind).is_worth_trying(&mut runs.places, &strike.point) {
-            return Some(Verdict::Survives(Vec::new()));
+    for strike in &record.run.strikes {
+        if !rules(strike.fault.kind).is_worth_trying(record.locations, &strike.point) {
+            return Ok(Verdict::Survives(Vec::new()));
         }
     }
-    if run
-        .strikes
-        .iter()
-        .any(|strike| strike.fault.kind == FaultKind::Cancel)
-    {
-        cancel::judge(runs, run, judge_ending)
+    if record.run.has_struck(FaultKind::Cancel) {
+        cancel::judge(record, judge_ending)
     } else {
-        judge_ending(runs, run)
+        judge_ending(record)
     }
 }
 
-fn judge_ending(runs: &mut Runs<'_>, run: &Run) -> Option<Verdict> {
-    if run.has_cycle() {
-        return Some(Verdict::Fails(Harm::Hang));
+fn judge_ending(record: &Record<'_>) -> Result<Verdict, ControlRun> {
+    let mut run = record.run;
+    if run.has_cycle {
+        return Ok(Verdict::Fails(Harm::Hang));
     }
-    if is_at_limit(run) {
-        return Some(Verdict::Unknown);
+    if run.is_at_limit {
+        return Ok(Verdict::Unknown);
     }
 
-    let is_traced = needs_trace(run, &runs.server.shared().faults.facts);
-    let mut baseline = Vec::new();
-    let mut baseline_entries = None;
-    if is_traced {
-        let mut faultless = run.schedule.clone();
-        faultless.plan.faults.given.clear();
-        if run.ending.is_hang()
-            && run
-                .strikes
-                .iter()
-                .any(|strike| strike.fault.kind.is_lasting())
-        {
-            runs.trace(&faultless)?;
-            baseline_entries = runs.server.shared().trace.entries().map(<[_]>::to_vec);
+    let mut baseline = None;
+    if needs_trace(run) {
+        let faultless = if run.ending.is_hang() && run.has_shrunk() {
+            ControlRun::FaultlessTraced
         } else {
-            runs.execute(&faultless, Recording::Off)?;
+            ControlRun::Faultless
+        };
+        baseline = Some(record.control(faultless)?);
+        let traced = record.control(ControlRun::Traced)?;
+        if traced.ending != run.ending || traced.strikes.len() != run.strikes.len() {
+            return Ok(Verdict::Unknown);
         }
-        baseline = runs.server.shared().faults.facts.to_vec();
-        let again = runs.trace(&run.schedule)?;
-        if again.ending != run.ending || again.strikes.len() != run.strikes.len() {
-            return Some(Verdict::Unknown);
-        }
+        run = traced;
+    }
+    if run.lacks_facts {
+        return Ok(Verdict::Unknown);
     }
 
-    let output = runs.server.output();
-    let shared = runs.server.shared();
-    if shared.faults.facts.is_cut {
-        return Some(Verdict::Unknown);
-    }
-    let history = shared
-        .trace
-        .entries()
-        .filter(|_| is_traced)
-        .map(History::of);
-    let baseline_history = baseline_entries.as_deref().map(History::of);
-    let mut evidence = Evidence {
+    let history = run.trace.as_deref().map(History::of);
+    let baseline_trace = baseline.and_then(|baseline| baseline.trace.as_deref());
+    Ok(weigh(&Evidence {
         run,
-        output: &output,
-        strikes: &shared.faults.strikes,
-        facts: &shared.faults.facts,
-        baseline: &baseline,
+        baseline: baseline.map_or(&[], |baseline| &baseline.facts),
         history: history.as_ref(),
-        baseline_history: baseline_history.as_ref(),
-        start_of_code: shared.trace.start_of_code,
-        places: &mut runs.places,
-    };
-    Some(weigh(&mut evidence, &runs.settings.test))
+        baseline_history: baseline_trace.map(History::of).as_ref(),
+        locations: record.locations,
+    }))
 }
 
-/// Returns `true` if the execution's end may be due to the scheduler.
-fn is_at_limit(run: &Run) -> bool {
-    let is_skewed = run.outcome.seen.has(Seen::CLOCK_SKEW);
-    match run.ending {
-        Ending::Passed => false,
-        Ending::Steps => run.outcome.is_cut || (is_skewed && run.schedule.plan.limit_shift > 0),
-        Ending::Failed(_) | Ending::Killed(_) | Ending::Deadlock | Ending::OnlyTimers => is_skewed,
-        Ending::WaitsOutside
-        | Ending::Threads
-        | Ending::NeedsCurrentThread
-        | Ending::Unsupported => true,
-    }
-}
-
-fn needs_trace(run: &Run, facts: &[Fact]) -> bool {
-    let main = Actor::Thread(run.outcome.test_thread);
-    let has_other_panic = facts
-        .iter()
-        .any(|fact| fact.kind.is_panic() && fact.actor != main);
+fn needs_trace(run: &Observation) -> bool {
     run.ending.is_hang()
-        || (has_other_panic && deaths::may_go_unnoticed(run))
-        || rules_of(&run.strikes).any(|rules| rules.needs_trace(facts))
+        || (run.has_background_panic() && deaths::may_go_unnoticed(run))
+        || rules_of(&run.strikes).any(|rules| rules.needs_trace(&run.facts))
 }
 
 /// Returns the rules of the kinds that have struck.
@@ -173,7 +93,7 @@ fn rules_of(strikes: &[Strike]) -> impl Iterator<Item = &'static dyn Rules> {
         .map(rules)
 }
 
-fn weigh(evidence: &mut Evidence<'_, '_>, test: &str) -> Verdict {
+fn weigh(evidence: &Evidence<'_>) -> Verdict {
     let run = evidence.run;
     let kinds = Vec::from_iter(rules_of(&run.strikes));
     if let Some(victim) = kinds.iter().find_map(|rules| rules.victim(evidence)) {
@@ -183,7 +103,7 @@ fn weigh(evidence: &mut Evidence<'_, '_>, test: &str) -> Verdict {
     // Code may rely on the sizes that it has chosen, so a smaller one is no reason to blame a panic.
     // The search also tries each other fault without it.
     let has_shrunk = run.has_shrunk();
-    let is_tolerated = run.schedule.plan.faults.is_tolerated && !has_shrunk;
+    let is_tolerated = run.is_tolerated && !has_shrunk;
     let handed = BTreeSet::from_iter(kinds.iter().flat_map(|rules| rules.handed_to(evidence)));
     let mut notes = Vec::from_iter(kinds.iter().flat_map(|rules| rules.notes(evidence)));
     match run.ending {
@@ -195,7 +115,7 @@ fn weigh(evidence: &mut Evidence<'_, '_>, test: &str) -> Verdict {
         }
         Ending::Failed(_) | Ending::Killed(_) => {
             if handed.is_empty() {
-                notes.push(failed_assertion(evidence, test));
+                notes.push(failed_assertion(evidence));
             }
         }
         _ if kinds.iter().any(|rules| rules.excuses_hang(evidence)) => {}
@@ -213,8 +133,7 @@ fn weigh(evidence: &mut Evidence<'_, '_>, test: &str) -> Verdict {
 }
 
 /// Returns the note on a test that has failed without being told of the fault.
-fn failed_assertion(evidence: &mut Evidence<'_, '_>, test: &str) -> FaultNote {
-    let symptom = Symptom::of(evidence.run.ending, evidence.output, test);
+fn failed_assertion(evidence: &Evidence<'_>) -> FaultNote {
     let panics = evidence
         .aftermath()
         .iter()
@@ -223,8 +142,8 @@ fn failed_assertion(evidence: &mut Evidence<'_, '_>, test: &str) -> FaultNote {
         .map(|panic| &panic.stack)
         .find_map(|stack| evidence.origin(stack));
     FaultNote {
-        id: "failed-assertion",
+        id: FAILED_ASSERTION,
         place: origin.map(|origin| origin.place),
-        text: format!("the test fails: {}", symptom.first_cause()),
+        text: "the test fails".to_owned(),
     }
 }

@@ -8,6 +8,7 @@ use super::{files, input, polling, time};
 use crate::execution::{step_outside, with};
 use crate::sys::linux::c::{self, c_int, c_long};
 use crate::sys::linux::kernel::{self, Arguments, Errno, Result};
+use crate::sys::with_stale_frames;
 
 /// The start and length of a buffer, with the layout of an `iovec`.
 type Buffer = [usize; 2];
@@ -18,6 +19,7 @@ pub(super) unsafe fn write(number: c_long, arguments: Arguments) -> Result {
     let descriptor = descriptor as c_int;
     // No thread reads the test's output, so its order needs no exploring. A pager may block it.
     if descriptor <= c::STDERR_FILENO {
+        with_stale_frames(|execution, me| execution.note_print(me));
         // SAFETY: the caller vouches for the buffers.
         return unsafe { kernel::call(number, arguments) };
     }

@@ -19,9 +19,9 @@ struct NestedSpawn {
     site: usize,
 }
 
-impl Traces<'_, '_, '_> {
+impl Traces<'_> {
     /// Returns `true` if enough requests at a time would hang the real pool too.
-    pub(super) fn has_exhausted_pool(&mut self) -> bool {
+    pub(super) fn has_exhausted_pool(&self) -> bool {
         if !self.has_shrunk(Operation::BlockingPool) {
             return false;
         }

@@ -26,9 +26,9 @@ pub(super) enum Excuse {
 /// An actor that could end a wait, with its use of the awaited object.
 type Peer = (Actor, Option<Calls>);
 
-impl Traces<'_, '_, '_> {
+impl Traces<'_> {
     /// Blames the code under test if one of its sends would hang at the real size too, given more load.
-    pub(super) fn blame_for_full_channels(&mut self) -> Blame {
+    pub(super) fn blame_for_full_channels(&self) -> Blame {
         let mut blame = Blame::Test;
         for wait in self.hang.graph.waits() {
             let Target::Signal(channel, Signal::Capacity) = wait.target else {
@@ -55,7 +55,7 @@ impl Traces<'_, '_, '_> {
     pub(super) fn real_capacity(&self, channel: Object) -> Option<u64> {
         let calls = self.hang.entries[channel.made? as usize].calls;
         let calls = calls.map(|offset| self.address(offset));
-        let points = self.evidence.strikes.iter().map(|strike| &strike.point);
+        let points = self.evidence.run.strikes.iter().map(|strike| &strike.point);
         points
             .filter(|point| {
                 point.operation == Operation::Channel && calls.starts_with(&point.stack)
@@ -65,7 +65,7 @@ impl Traces<'_, '_, '_> {
     }
 
     /// Checks that an actor depends only on code under test that cannot go on.
-    pub(super) fn check_deadlock(&mut self, first: Actor) -> Result<(), Excuse> {
+    pub(super) fn check_deadlock(&self, first: Actor) -> Result<(), Excuse> {
         let mut seen = BTreeSet::from([first]);
         let mut pending = vec![first];
         while let Some(actor) = pending.pop() {
@@ -76,7 +76,7 @@ impl Traces<'_, '_, '_> {
     }
 
     /// Returns the actors that could let an actor go on.
-    fn blockers(&mut self, actor: Actor) -> Result<Vec<Actor>, Excuse> {
+    fn blockers(&self, actor: Actor) -> Result<Vec<Actor>, Excuse> {
         let hang = self.hang;
         let mut waits = match hang.graph.status(actor) {
             ActorStatus::Ended(_) => return Ok(Vec::new()),
@@ -114,7 +114,7 @@ impl Traces<'_, '_, '_> {
     }
 
     /// Returns the peers of a wait, unless they are unknown or the real size may rule the wait out.
-    fn peers(&mut self, wait: &Wait<Actor, Object, usize>) -> Option<Vec<Peer>> {
+    fn peers(&self, wait: &Wait<Actor, Object, usize>) -> Option<Vec<Peer>> {
         let mut peers = Vec::new();
         for peer in self.hang.graph.peers(wait) {
             peers.push((
@@ -151,7 +151,7 @@ impl Traces<'_, '_, '_> {
 
     /// Returns `true` if a channel of the baseline would fill under more load. A fixed series of sends,
     /// such as a header and a body, would not.
-    fn can_outgrow(&mut self, channel: Object, capacity: u64) -> bool {
+    fn can_outgrow(&self, channel: Object, capacity: u64) -> bool {
         let baseline = self.baseline;
         let Some(load) = self.loads.get(&channel) else {
             return false;
@@ -187,7 +187,7 @@ impl Traces<'_, '_, '_> {
 
     /// Returns `true` if the test decides when an actor makes these calls. It does not while the actor is
     /// inside the very call of the test that leads to them.
-    fn is_up_to_test(&mut self, actor: Actor, calls: &Calls) -> bool {
+    fn is_up_to_test(&self, actor: Actor, calls: &Calls) -> bool {
         let hang = self.hang;
         match self.caller(calls) {
             Caller::Test => true,

@@ -14,7 +14,7 @@ use super::hangs::Blame;
 use super::{Evidence, FaultNote, Rules};
 use crate::faults::{Operation, Point, Strike};
 use crate::search::history::History;
-use crate::search::places::{Place, Places};
+use crate::search::places::{Locations, Place};
 use crate::shared::Actor;
 use crate::trace::{Calls, Entry, EntryKind, N_INNER_CALLS, Object};
 use crate::waits::internal::{Signal, Target};
@@ -23,12 +23,12 @@ use load::Load;
 pub(super) struct Capacity;
 
 /// The trace of a hang, and that of the same schedule without faults.
-struct Traces<'t, 'a, 'p> {
-    evidence: &'t mut Evidence<'a, 'p>,
+struct Traces<'a> {
+    evidence: &'a Evidence<'a>,
     hang: &'a History<'a>,
     baseline: &'a History<'a>,
     /// The loads of the baseline's channels.
-    loads: &'t BTreeMap<Object, Load>,
+    loads: &'a BTreeMap<Object, Load>,
 }
 
 /// The part that test code has in a call.
@@ -55,17 +55,17 @@ impl Rules for Capacity {
     }
 
     /// The size of a dependency's own channel may be part of its protocol.
-    fn is_worth_trying(&self, places: &mut Places<'_>, point: &Point) -> bool {
+    fn is_worth_trying(&self, locations: &Locations, point: &Point) -> bool {
         let maker = point.stack.first();
         point.operation != Operation::Channel
-            || maker.is_some_and(|call| places.place(*call).is_some())
+            || maker.is_some_and(|call| locations.place(*call).is_some())
     }
 
-    fn excuses_hang(&self, evidence: &mut Evidence<'_, '_>) -> bool {
+    fn excuses_hang(&self, evidence: &Evidence<'_>) -> bool {
         !matches!(blame(evidence), Blame::Code)
     }
 
-    fn notes(&self, evidence: &mut Evidence<'_, '_>) -> Vec<FaultNote> {
+    fn notes(&self, evidence: &Evidence<'_>) -> Vec<FaultNote> {
         if evidence.run.ending.is_hang()
             && let Blame::Unclear(note) = blame(evidence)
         {
@@ -76,11 +76,11 @@ impl Rules for Capacity {
     }
 }
 
-fn blame(evidence: &mut Evidence<'_, '_>) -> Blame {
+fn blame(evidence: &Evidence<'_>) -> Blame {
     let (Some(hang), Some(baseline)) = (evidence.history, evidence.baseline_history) else {
         return unclear(None, "the test never ends, and is too long to find out why");
     };
-    let mut traces = Traces {
+    let traces = Traces {
         evidence,
         hang,
         baseline,
@@ -100,9 +100,9 @@ fn unclear(place: Option<Place>, text: &str) -> Blame {
     })
 }
 
-impl Traces<'_, '_, '_> {
+impl Traces<'_> {
     /// Returns `true` if the code under test hangs on a real machine with one processor.
-    fn lacks_processors(&mut self) -> bool {
+    fn lacks_processors(&self) -> bool {
         if !self.has_shrunk(Operation::Processors) || self.may_have_filled_queue() {
             return false;
         }
@@ -146,15 +146,15 @@ impl Traces<'_, '_, '_> {
     }
 
     fn has_shrunk(&self, operation: Operation) -> bool {
-        let mut strikes = self.evidence.strikes.iter();
+        let mut strikes = self.evidence.run.strikes.iter();
         strikes.any(|strike| strike.point.operation == operation)
     }
 
     fn address(&self, offset: u32) -> usize {
-        self.evidence.start_of_code + offset as usize
+        self.evidence.run.start_of_code + offset as usize
     }
 
-    fn caller(&mut self, calls: &Calls) -> Caller {
+    fn caller(&self, calls: &Calls) -> Caller {
         let mut has_tested_code = false;
         for offset in &calls[..N_INNER_CALLS] {
             if *offset == 0 {
@@ -171,7 +171,7 @@ impl Traces<'_, '_, '_> {
     }
 
     /// Returns the calls up to the innermost one in the workspace.
-    fn up_to_workspace<'c>(&mut self, calls: &'c Calls) -> &'c [u32] {
+    fn up_to_workspace<'c>(&self, calls: &'c Calls) -> &'c [u32] {
         let innermost = calls.iter().position(|offset| {
             *offset == 0 || self.evidence.origin(&[self.address(*offset)]).is_some()
         });

@@ -1,0 +1,150 @@
+//! The link between executions and the rules. It writes the record, and makes the control runs that the
+//! rules ask for.
+
+use super::cancel::Aftermath;
+use super::record::{ControlRun, Observation, Record};
+use super::verdict::{self, FAILED_ASSERTION};
+use super::{Harm, Verdict, Victim};
+use crate::cancel::Control;
+use crate::faults::FaultKind;
+use crate::search::runs::{Ending, Run, Runs};
+use crate::search::symptom::Symptom;
+use crate::shared::{Actor, Recording, Seen};
+
+impl Run {
+    /// Returns the reason why the execution's faults make it a failure.
+    pub(in crate::search) fn harm(&self) -> Option<Harm> {
+        match self.verdict.as_ref()? {
+            Verdict::Fails(harm) => Some(*harm),
+            Verdict::Harms(victim) => Some(victim.harm),
+            Verdict::Survives(_) | Verdict::Unknown => None,
+        }
+    }
+
+    pub(in crate::search) fn victim(&self) -> Option<&Victim> {
+        match &self.verdict {
+            Some(Verdict::Harms(victim)) => Some(victim),
+            _ => None,
+        }
+    }
+
+    pub(super) fn has_shrunk(&self) -> bool {
+        self.strikes
+            .iter()
+            .any(|strike| strike.fault.kind == FaultKind::Capacity)
+    }
+
+    /// Returns `true` if the test has passed, and nothing is noted.
+    pub(super) fn is_unaffected(&self) -> bool {
+        self.ending == Ending::Passed
+            && match &self.verdict {
+                Some(Verdict::Survives(notes)) => notes.is_empty(),
+                verdict => verdict.is_none(),
+            }
+    }
+
+    /// Returns `true` if the test has passed, or has ended in a way that its faults excuse.
+    pub(in crate::search) fn is_acceptable(&self) -> bool {
+        match &self.verdict {
+            Some(verdict) => matches!(verdict, Verdict::Survives(_)),
+            None => self.ending == Ending::Passed,
+        }
+    }
+}
+
+/// Judges the last execution, which may be repeated for that. Returns `None` if the time is up.
+pub(in crate::search) fn judge(runs: &mut Runs<'_>, run: &Run) -> Option<Verdict> {
+    // A note quotes the output, which a control run would replace.
+    let output = runs.server.output();
+    let observed = observe(runs, run, Recording::Off);
+    let mut locations = runs.places.locate(observed.addresses());
+    let mut controls = Vec::new();
+    let mut verdict = loop {
+        let record = Record {
+            run: &observed,
+            controls: &controls,
+            locations,
+        };
+        let control = match verdict::judge(&record) {
+            Ok(verdict) => break verdict,
+            Err(control) => control,
+        };
+        let observation = run_control(runs, run, control)?;
+        locations = runs.places.locate(observation.addresses());
+        controls.push((control, observation));
+    };
+
+    if let Verdict::Survives(notes) = &mut verdict
+        && let Some(note) = notes.iter_mut().find(|note| note.id == FAILED_ASSERTION)
+    {
+        let symptom = Symptom::of(run.ending, &output, &runs.settings.test);
+        note.text += &format!(": {}", symptom.first_cause());
+    }
+    Some(verdict)
+}
+
+fn run_control(runs: &mut Runs<'_>, run: &Run, control: ControlRun) -> Option<Observation> {
+    let mut schedule = run.schedule.clone();
+    let faults = &mut schedule.plan.faults;
+    match control {
+        ControlRun::Faultless | ControlRun::FaultlessTraced => faults.given.clear(),
+        ControlRun::Traced | ControlRun::Repeated => {}
+        ControlRun::Cancel(variation) => {
+            faults.control = variation;
+            if variation != Control::LongDrain {
+                faults.given.retain(|fault| fault.kind != FaultKind::Cancel);
+            }
+        }
+    }
+    let (again, recording) = match control {
+        ControlRun::Traced | ControlRun::FaultlessTraced => {
+            (runs.trace(&schedule)?, Recording::Traces)
+        }
+        _ => (runs.execute(&schedule, Recording::Off)?, Recording::Off),
+    };
+    Some(observe(runs, &again, recording))
+}
+
+/// Copies the last execution out of the shared memory.
+fn observe(runs: &mut Runs<'_>, run: &Run, recording: Recording) -> Observation {
+    let shared = runs.server.shared();
+    let log = &shared.faults;
+    let trace = shared
+        .trace
+        .entries()
+        .filter(|_| recording == Recording::Traces);
+    Observation {
+        ending: run.ending,
+        main: Actor::Thread(run.outcome.test_thread),
+        is_tolerated: run.schedule.plan.faults.is_tolerated,
+        has_cycle: run.has_cycle(),
+        is_cut: run.outcome.is_cut,
+        is_at_limit: is_at_limit(run),
+        strikes: run.strikes.clone(),
+        facts: log.facts.to_vec(),
+        lacks_facts: log.facts.is_cut,
+        trace: trace.map(<[_]>::to_vec),
+        start_of_code: shared.trace.start_of_code,
+        cancel: Aftermath {
+            phase: log.cancel.phase,
+            target: log.cancel.target,
+            drain: log.cancel.drain,
+            tasks: log.cancel.tasks.to_vec(),
+            main: log.cancel.main,
+        },
+    }
+}
+
+/// Returns `true` if the execution's end may be due to the scheduler.
+fn is_at_limit(run: &Run) -> bool {
+    let is_skewed = run.outcome.seen.has(Seen::CLOCK_SKEW);
+    match run.ending {
+        Ending::Passed => false,
+        Ending::Steps => run.outcome.is_cut || (is_skewed && run.schedule.plan.limit_shift > 0),
+        Ending::Failed(_) | Ending::Killed(_) | Ending::Deadlock | Ending::OnlyTimers => is_skewed,
+        Ending::WaitsOutside
+        | Ending::Threads
+        | Ending::NeedsCurrentThread
+        | Ending::Unsupported => true,
+    }
+}
