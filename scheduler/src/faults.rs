@@ -310,6 +310,8 @@ pub(crate) enum FactKind {
     Retried,
     /// In a trace, a write to a connection of the test.
     Sent,
+    /// In a trace, a call of `accept`.
+    Accepts,
 }
 
 impl FactKind {

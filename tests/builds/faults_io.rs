@@ -42,7 +42,7 @@ fn an_injected_error_is_followed_to_the_line_that_mishandles_it() {
         .lines()
         .map(|line| serde_json::from_str::<Value>(line).unwrap());
     let results: Vec<Value> = lines.filter(|line| line["reason"] == "test").collect();
-    assert_eq!(results.len(), 37, "{}{}", run.out, run.err);
+    assert_eq!(results.len(), 43, "{}{}", run.out, run.err);
 
     let mut found: Vec<Finding> = results.iter().flat_map(findings).collect();
     found.sort();

@@ -90,10 +90,10 @@ impl Execution {
         self.restore_hooks();
     }
 
-    /// Notes a write to a connection of the test.
-    pub(crate) fn note_socket_write(&mut self, me: usize) {
+    /// Notes a call on a socket, if this is a trace.
+    pub(crate) fn note_socket_call(&mut self, me: usize, kind: FactKind) {
         if self.is_traced {
-            self.add_fact_once(self.actor(me), FactKind::Sent, &self.call_stack(me));
+            self.add_fact_once(self.actor(me), kind, &self.call_stack(me));
         }
     }
 

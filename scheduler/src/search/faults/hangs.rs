@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use super::FaultNote;
 use super::evidence::Evidence;
+use super::{FaultNote, reset};
 use crate::faults::{FactKind, FaultKind};
 use crate::search::history::History;
 use crate::search::places::Place;
@@ -176,6 +176,9 @@ fn is_owed_an_answer(
     }
     // The only part that saw an error has gone on, so nobody has given up.
     if handed.iter().eq([&actor]) && !evidence.run.has_struck(FaultKind::Cancel) {
+        return true;
+    }
+    if reset::has_only_lost_server(evidence, history, handed, actor) {
         return true;
     }
 

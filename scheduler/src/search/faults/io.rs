@@ -2,14 +2,13 @@
 //! `execution/io_errors.rs` follows.
 
 use super::evidence::Evidence;
-use super::{FaultNote, Harm, Rules, Victim, hangs};
+use super::{FaultNote, Harm, Rules, Victim, hangs, reset};
 use crate::faults::{Fact, FactKind, FaultKind, Operation, Point, Strike};
 use crate::search::places::{Locations, Place};
 use crate::search::runs::Ending;
 use crate::shared::Actor;
 use crate::sys;
 use crate::trace_roles::{End, Use};
-use crate::waits::internal::{Mode, Target};
 
 const DROPS: [FactKind; 4] = [
     FactKind::ErrorDropped,
@@ -68,7 +67,8 @@ impl Rules for Io {
     fn excuses_hang(&self, evidence: &Evidence<'_>) -> bool {
         operation(evidence) == Some(Operation::Reset)
             && !evidence.run.is_tolerated
-            && (first(evidence, FactKind::Retried).is_some() || !awaits_answer(evidence))
+            && (first(evidence, FactKind::Retried).is_some()
+                || !reset::has_unanswered_call(evidence))
     }
 
     fn victim(&self, evidence: &Evidence<'_>) -> Option<Victim> {
@@ -281,51 +281,6 @@ fn has_reached_log_macro(evidence: &Evidence<'_>) -> bool {
         facts
             .iter()
             .any(|fact| fact.kind == FactKind::Logged && fact.actor == holder.actor)
-    })
-}
-
-/// Returns `true` if the test is stuck in a call of the code under test that has sent a request, or that
-/// waits for a lock.
-fn awaits_answer(evidence: &Evidence<'_>) -> bool {
-    let Some(history) = evidence.history else {
-        return false;
-    };
-    for (actor, life) in &history.actors {
-        let site = match life.waits.first() {
-            None if evidence.run.ending == Ending::Steps && *actor == evidence.main() => life.step,
-            wait => wait.copied(),
-        };
-        let Some(stack) = site.map(|site| evidence.stack_of_site(site)) else {
-            continue;
-        };
-        let Some(call) = call_by_test(evidence, &stack) else {
-            continue;
-        };
-        let mut requests = Vec::from_iter(life.send.map(|site| evidence.stack_of_site(site)));
-        for fact in &evidence.run.facts {
-            if fact.kind == FactKind::Sent && fact.actor == *actor {
-                requests.push(fact.stack);
-            }
-        }
-        let mut waits = history.graph.waits_of(*actor).iter();
-        if requests.iter().any(|request| request.contains(&call))
-            || waits
-                .any(|wait| matches!(wait.target, Target::Lock(_, mode) if mode != Mode::Permit))
-        {
-            return true;
-        }
-    }
-    false
-}
-
-/// Returns the call by which test code has entered the code under test, if a stack ends in the latter.
-fn call_by_test(evidence: &Evidence<'_>, stack: &[usize]) -> Option<usize> {
-    if evidence.origin(stack)?.is_test_code {
-        return None;
-    }
-    stack.iter().copied().find(|call| {
-        let origin = evidence.origin(&[*call]);
-        origin.is_some_and(|origin| origin.is_test_code)
     })
 }
 

@@ -12,6 +12,7 @@ mod hangs;
 mod io;
 mod observer;
 mod record;
+mod reset;
 mod stages;
 mod verdict;
 

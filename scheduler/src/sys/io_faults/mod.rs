@@ -12,7 +12,7 @@ pub(crate) use error_value::frame_refers_to_error;
 use super::linux::kernel::{self, Arguments, Errno, Result};
 use super::{with, with_stale_frames};
 use crate::execution::{Execution, step_in_failed_call};
-use crate::faults::{FaultKind, Operation};
+use crate::faults::{FactKind, FaultKind, Operation};
 use c::{c_int, c_long};
 
 /// The change that a fault makes to a call.
@@ -83,6 +83,9 @@ fn strike(
     number: c_long,
     arguments: Arguments,
 ) -> Option<Effect> {
+    if matches!(number, c::SYS_accept | c::SYS_accept4) {
+        execution.note_socket_call(me, FactKind::Accepts);
+    }
     if execution.has_struck(FaultKind::Io) {
         return after_strike(execution, me, number, arguments);
     }
@@ -90,7 +93,7 @@ fn strike(
     let operation = files::operation(&execution.io_errors.created, number, arguments)
         .or_else(|| sockets::operation(execution, number, descriptor))?;
     if operation == Operation::Reset && sockets::is_write(number) {
-        execution.note_socket_write(me);
+        execution.note_socket_call(me, FactKind::Sent);
     }
     if let Some(errno) = execution.io_fault_point(me, operation) {
         if operation == Operation::Reset {
