@@ -68,7 +68,7 @@ impl Execution {
         let mut sources = caller
             .stack
             .iter()
-            .map(|call| self.symbols.class(*call).source);
+            .map(|call| self.symbols.class(*call).source.in_tokens());
         let is_by_test = sources.find(|source| *source != Source::Other) == Some(Source::Test);
         if is_by_test || self.shared.faults.is_paused {
             return None;
@@ -160,12 +160,12 @@ impl Execution {
             _ if error.is_dropped => {}
             TraceRole::Error(ErrorRole::ChecksLogLevel) => {
                 let call = self.calls_in_task(me, Some(caller)).next();
-                if call.is_some_and(|call| self.symbols.class(call).source == Source::Tested) {
+                if call.is_some_and(|call| self.symbols.class(call).source.is_tested()) {
                     self.add_fact_once(self.actor(me), FactKind::Logged, &Stack::default());
                 }
             }
             _ => {
-                if class.source == Source::Tested
+                if class.source.is_tested()
                     && self.symbols.class(caller).source == Source::Test
                     && self.is_gone(error.caller)
                 {

@@ -9,8 +9,8 @@ use super::hints::Hints;
 use super::symbolizer::{Line, Symbolizer};
 use crate::class::{Name, Owner, Role};
 use crate::lock_methods::LockRole;
-use crate::settings::{Settings, test_crate};
-use crate::source::TEST_WORDS;
+use crate::settings::Settings;
+use crate::source::Sources;
 use crate::symbols::Functions;
 use crate::sys;
 use crate::trace_roles::{TraceRole, Use};
@@ -269,20 +269,21 @@ impl<'a> Places<'a> {
 
     /// Returns the innermost of some return addresses that is in the source that steps show.
     pub(super) fn origin(&mut self, stack: &[usize]) -> Option<Origin> {
-        let (address, place) = stack
+        stack
             .iter()
-            .find_map(|call| Some((call, self.place(*call)?)))?;
-        let Symbol { name, role, .. } = self.known[address].last()?;
-        let mut modules = Vec::from_iter(name.segments().skip(1));
-        let package = modules.pop();
-        let mut words = modules.iter().flat_map(|module| module.split('_'));
-        // A test's module may hold the code under test, and a library's function may have its path.
-        let is_test_code = place.0.split('/').any(|folder| folder == "tests")
-            || words.any(|word| TEST_WORDS.contains(&word))
-            || (*role == Role::Test && package == test_crate().as_deref());
-        Some(Origin {
-            place,
-            is_test_code,
+            .find_map(|call| self.origins_at(*call).flatten().next())
+    }
+
+    /// Returns the origin of each function at a return address, inlined ones first.
+    pub(super) fn origins_at(&mut self, address: usize) -> impl Iterator<Item = Option<Origin>> {
+        self.look_up(address);
+        let sources = Sources::new(&self.settings.test, &self.settings.tested_crates);
+        self.known[&address].iter().map(move |symbol| {
+            let place = symbol.place.clone()?;
+            Some(Origin {
+                is_test_code: sources.is_test_code(&symbol.name, symbol.role, &place.0),
+                place,
+            })
         })
     }
 

@@ -138,7 +138,7 @@ impl Frames {
 /// Returns the frames at a return address that have source, inlined ones first.
 fn frames_at(places: &mut Places<'_>, call: usize) -> Vec<Frame> {
     let name = Name::parse(places.symbol_text(call).unwrap_or_default());
-    let is_test = places.origin(&[call]).is_some_and(|it| it.is_test_code);
+    let origins = Vec::from_iter(places.origins_at(call));
     let crates = &places.settings.tested_crates;
     let own_crate = (name.segments().last()).filter(|own| crates.iter().any(|it| it == own));
     // The closures of a macro such as `select!` have its lines. A test may be named after a dependency.
@@ -153,9 +153,10 @@ fn frames_at(places: &mut Places<'_>, call: usize) -> Vec<Frame> {
     for (depth, line) in (1..).zip(&lines) {
         let Some(line) = line else { continue };
         let is_inlined = depth < lines.len();
+        let origin = origins.get(depth - 1).and_then(Option::as_ref);
         let (file, code) = match shown(&line.file, places.settings) {
             Some((prefix, file)) if prefix.ends_with('/') => (file, Code::Dependency),
-            Some((_, file)) if is_test && !is_inlined => (file, Code::Test),
+            Some((_, file)) if origin.is_some_and(|it| it.is_test_code) => (file, Code::Test),
             Some((_, file)) => (file, Code::Tested),
             None => match name_in_package(&line.file) {
                 Some(file) if is_inlined || !is_of_macro(&file) => (file, Code::Dependency),
