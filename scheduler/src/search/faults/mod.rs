@@ -14,6 +14,8 @@ mod observer;
 mod record;
 mod reset;
 mod stages;
+#[cfg(test)]
+mod tests;
 mod verdict;
 
 pub(super) use account::{Account, message_lines, strikes_to_json};
