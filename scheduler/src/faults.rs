@@ -323,6 +323,7 @@ impl FactKind {
 /// The points, strikes and facts of one execution.
 pub(crate) struct FaultLog {
     pub(crate) is_paused: bool,
+    /// `true` after a panic in a search with faults. Joins are logged from then on.
     pub(crate) has_panic: bool,
     /// For each kind, the number of visits of its points.
     pub(crate) n_visits: [u32; FaultKind::ALL.len()],

@@ -102,14 +102,15 @@ impl Execution {
         });
     }
 
+    /// Logs a panic. An execution without faults does so too, for `search/story/panics.rs`.
     pub(super) fn log_panic(&mut self, me: usize) {
         let kind = match self.shared.faults.cancel.drain {
-            _ if self.shared.plan.faults.kinds.is_empty() => return,
+            _ if self.shared.faults.facts.is_cut => return,
             Drain::NotBegun => FactKind::Panicked,
             Drain::Running => FactKind::PanickedInDrain,
             Drain::Complete | Drain::Cut => return,
         };
-        self.shared.faults.has_panic = true;
+        self.shared.faults.has_panic = !self.shared.plan.faults.kinds.is_empty();
 
         // A panic begins in precompiled code, so only the real stack has its line.
         let mut frames = [0; FRAMES_MAX];

@@ -3,11 +3,10 @@
 
 use super::allowance::{Allowance, Cut};
 use super::judge::LIVELOCK_FACTOR;
-use super::places::Place;
 use super::probe::well_past;
 use super::runs::{Ending, Run, Runs};
+use super::story::panics::Panics;
 use super::story::{self, Cause};
-use super::symptom::Symptom;
 use super::token::Schedule;
 use super::{Halt, Search};
 use crate::random::mix;
@@ -21,16 +20,14 @@ const WORK: u64 = 6_000_000;
 #[derive(PartialEq, Eq)]
 pub(super) struct Outline {
     ending: Ending,
-    panics: Vec<Place>,
+    panics: Panics,
 }
 
 impl Outline {
     fn of_last_execution(runs: &mut Runs<'_>, run: &Run) -> Outline {
-        let symptom = Symptom::of(run.ending, &runs.server.output(), &runs.settings.test);
-        let causes = symptom.causes().into_iter();
         Outline {
             ending: run.ending,
-            panics: causes.filter_map(|(_, place)| place.cloned()).collect(),
+            panics: Panics::of_last_execution(runs, run),
         }
     }
 }

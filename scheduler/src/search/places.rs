@@ -287,6 +287,18 @@ impl<'a> Places<'a> {
         })
     }
 
+    /// Returns the line that has raised a panic, with its file's whole path. It may be a dependency's.
+    pub(super) fn line_of_panic(&mut self, stack: &[usize]) -> Option<Place> {
+        stack.iter().find_map(|call| {
+            self.look_up(*call);
+            if self.known[call].last()?.trace == TraceRole::Unwinds {
+                return None;
+            }
+            let line = self.lines_before(*call).pop()??;
+            Some((line.file.display().to_string(), line.line))
+        })
+    }
+
     /// Returns `true` if a return address is in the test's own function, or in a closure of it.
     pub(super) fn is_in_test_function(&mut self, address: usize) -> bool {
         self.look_up(address);

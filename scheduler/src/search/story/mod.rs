@@ -5,6 +5,7 @@ mod course;
 mod ending;
 mod focus;
 mod frames;
+pub(super) mod panics;
 mod race;
 mod reader;
 mod slice;
