@@ -4,7 +4,7 @@ use super::allowance::{Allowance, Cut};
 use super::one_thread::has_only_moved;
 use super::places::Place;
 use super::runs::{Ending, Run, Runs};
-use super::symptom::has_panic_at;
+use super::story::panics::has_panic_at;
 use super::token::Schedule;
 use crate::random::mix;
 use crate::shared::{Ranking, Strategy};
@@ -121,7 +121,7 @@ impl Probes {
             schedule.plan.variant = mix(seed, 0);
             let mut run = self.allowance.run(runs, &schedule)?;
             let has_passed = self.has_passed(&run) || has_only_moved(runs, &run);
-            let panics = |place| has_panic_at(&runs.server.output(), place);
+            let panics = |place| has_panic_at(runs, place);
             if has_passed && !self.first_panic.as_ref().is_some_and(panics) {
                 self.continuations[..=position].rotate_right(1);
                 run.schedule.plan.steps_max = self.steps_max;

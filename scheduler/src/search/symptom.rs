@@ -1,4 +1,5 @@
-//! The way in which a test failed, as its exit and the output of `std` and libtest show.
+//! The way in which a test failed, as its exit and the output of `std` and libtest show. It serves
+//! messages and the signatures of tokens, and no verdict.
 
 use super::faults::{Harm, Victim};
 use super::places::Place;
@@ -101,11 +102,6 @@ impl Symptom {
             .collect()
     }
 
-    /// Returns the place of the first panic, unless that is the failure itself.
-    pub(super) fn earlier_panic(&self) -> Option<Place> {
-        self.earlier_panics.last().map(|panic| panic.place.clone())
-    }
-
     /// Returns the protocol's id for this kind of failure.
     pub(super) fn id(&self) -> &'static str {
         match self.kind {
@@ -173,10 +169,6 @@ impl std::fmt::Display for Panic {
         let (file, line) = &self.place;
         write!(formatter, "{} ({file}:{line})", self.message)
     }
-}
-
-pub(super) fn has_panic_at(output: &str, (file, line): &Place) -> bool {
-    output.contains(&format!("{PANIC}{file}:{line}:"))
 }
 
 fn signal_name(signal: Signal) -> String {

@@ -27,7 +27,7 @@ impl Execution {
     }
 
     fn source_of(&self, call: usize) -> Source {
-        self.symbols.class(call).source
+        self.symbols.class(call).source.in_tokens()
     }
 
     pub(crate) fn add_task(&mut self, me: usize, header: usize) {

@@ -207,7 +207,8 @@ fn read_failure(
     let is_own = first
         .and_then(|step| step.stack.first())
         .is_some_and(|it| it.code == Code::Test);
-    finale.earlier_panic = symptom.earlier_panic().filter(|_| !is_own);
+    let panics = panics::Panics::of_last_execution(runs, run);
+    finale.earlier_panic = panics.first_other.filter(|_| !is_own);
     Some((reading.course, finale))
 }
 
