@@ -119,7 +119,7 @@ pub struct Limits {
     pub checked_twice: u64,
     /// The stack size of each task. Untouched pages use no memory.
     pub stack_bytes: usize,
-    /// The time budget of the search, unless the request sets another.
+    /// The outer limit on the time of the search, unless the request sets another.
     pub budget_ms: u64,
 }
 
@@ -131,6 +131,6 @@ impl Limits {
         passed_over: 8,
         checked_twice: 50,
         stack_bytes: 0x80000,
-        budget_ms: 60_000,
+        budget_ms: 600_000,
     };
 }

@@ -9,7 +9,7 @@ use interlock_claims::{TargetSource, shell_word};
 use interlock_source::Workspace;
 use interlock_source::internal::{RealPath, configuration_files};
 
-use crate::args::{DecideArgs, ModelLimitArgs};
+use crate::args::DecideArgs;
 use crate::git::{commit_of, git, repository_root};
 
 /// The first second of the year 10000, whose date does not fit a four-digit year.
@@ -275,8 +275,8 @@ pub(crate) fn command_line(manifest: &Path, claims: &[String], args: &DecideArgs
                 .map(|value| format!(" {option} {}", shell_word(value))),
         );
     }
-    if args.limits.budget() != ModelLimitArgs::default().budget() {
-        line += &format!(" --budget {}s", args.limits.budget().as_secs().max(1));
+    if let Some(budget) = args.limits.budget {
+        line += &format!(" --budget {}s", budget.as_secs().max(1));
     }
     line.extend(args.no_controls.then_some(" --no-controls"));
     line.extend(args.no_run.then_some(" --no-run"));

@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use interlock_model_runner::FoundModel;
 use interlock_model_runner::internal::{
     ExploreEvent, ExploreOptions, FailureKind, FailureStep, TestOutcome, TestResult, Unexplored,
     explore,
 };
-use interlock_model_runner::{FoundModel, RunOptions};
 
 use super::instrumented_build::{build, build_programs};
 use super::runner::Site;
@@ -395,10 +395,7 @@ fn search(
         }
         ExploreEvent::Progress { .. } | ExploreEvent::Paused { .. } => {}
     };
-    let limits = RunOptions {
-        budget: site.search_limit,
-        ..site.run.clone()
-    };
+    let limits = site.search_options();
     let tests = Vec::from_iter(tests.iter().map(|(_, test)| (*test).clone()));
     explore(&tests, &search, &limits, None, &mut on_event)
 }

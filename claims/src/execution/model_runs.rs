@@ -47,8 +47,8 @@ impl Models {
             RunEvent::Progress { .. } | RunEvent::Paused { .. } => {}
         };
         let done = match control_mode {
-            ControlMode::Run => run_all(&new, &site.run, &mut tell),
-            ControlMode::Skip => run_without_twins(&new, &site.run, &mut tell),
+            ControlMode::Run => run_all(&new, &site.search_options(), &mut tell),
+            ControlMode::Skip => run_without_twins(&new, &site.search_options(), &mut tell),
         };
         for run in done.runs {
             self.runs.entry(run.id.clone()).or_default().push(run);

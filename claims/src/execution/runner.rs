@@ -354,6 +354,14 @@ impl Runner {
 }
 
 impl Site {
+    /// Returns the options of a search, for which time is only an outer limit.
+    pub(super) fn search_options(&self) -> RunOptions {
+        RunOptions {
+            budget: self.search_limit,
+            ..self.run.clone()
+        }
+    }
+
     fn load(root: &Path, options: RunnerOptions, target: Option<PathBuf>) -> Result<Site, String> {
         let mut workspace = ModelWorkspace::load(Some(&root.join("Cargo.toml")))
             .map_err(|error| error.to_string())?;
