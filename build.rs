@@ -24,6 +24,7 @@ fn main() -> io::Result<()> {
         "sync",
         "loom-models",
         "scheduler",
+        "model-runner/src/protocol/explore_request.rs",
         "recorder/src",
         "undo/src",
         "waits/src",
@@ -47,8 +48,11 @@ fn main() -> io::Result<()> {
     std::fs::write(Path::new(&out).join("overlay_library.rs"), code + "];\n")
 }
 
-/// Returns the manifests and sources under a directory, excluding tests.
+/// Returns the manifests and sources under a directory, excluding tests, or else the one file.
 fn files_below(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    if folder.is_file() {
+        return Ok(vec![folder.to_owned()]);
+    }
     let mut files = Vec::new();
     for entry in std::fs::read_dir(folder)? {
         match entry?.path() {

@@ -4,17 +4,20 @@
 
 pub(crate) mod lock_orders;
 mod locks_page;
+mod single_tests;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use interlock_lints::{Config, Level, find, lints_after, normalised_id};
+use interlock_model_runner::internal::TestLimits;
 use interlock_model_runner::{ModelKind, Suite};
 use interlock_source::{DeclaredOrder, LockOrder, Sources, UserModel};
 use serde::Deserialize;
 use toml::Spanned;
 
 use self::lock_orders::RawLockOrder;
+use self::single_tests::RawTest;
 use crate::exit_code::UsageError;
 use crate::input::{read_optional, read_text};
 
@@ -40,6 +43,8 @@ pub(crate) struct Settings {
     pub(crate) keeps_task_order: Vec<String>,
     /// The tests whose assertions must hold after an injected fault too.
     pub(crate) tolerates_faults: Vec<String>,
+    /// The limits of single tests, by their names.
+    pub(crate) test_limits: BTreeMap<String, TestLimits>,
     /// The patterns of the features that the second pass leaves off.
     pub(crate) skipped_features: Vec<String>,
 }
@@ -85,6 +90,8 @@ struct RawConfig {
     as_of: Option<String>,
     #[serde(default)]
     package: BTreeMap<String, RawPackage>,
+    #[serde(default)]
+    test: BTreeMap<String, RawTest>,
 }
 
 /// A `[package.NAME]` table.
@@ -157,7 +164,7 @@ struct Metadata {
 /// The tables of a manifest whose `metadata.interlock` may hold the configuration.
 const SECTIONS: [&str; 2] = ["workspace", "package"];
 
-const KEYS: [&str; 11] = [
+const KEYS: [&str; 12] = [
     "keep-task-order",
     "lints",
     "fail-on",
@@ -168,6 +175,7 @@ const KEYS: [&str; 11] = [
     "order",
     "package",
     "skip-features",
+    "test",
     "tolerate-faults",
 ];
 const SUITE_KEYS: [&str; 7] = [
@@ -273,7 +281,7 @@ fn check_keys(table: &toml::Table, file: &Path) -> Result<(), UsageError> {
     Ok(())
 }
 
-fn settings_from_raw(written: RawConfig, text: &str, file: &Path) -> anyhow::Result<Settings> {
+fn settings_from_raw(mut written: RawConfig, text: &str, file: &Path) -> anyhow::Result<Settings> {
     let mut levels = levels_of(&written.lints, file)?;
     // Declaring an order asks for its lint, so an upgrade cannot bring that as a surprise.
     let asked_for = (!written.lock_orders.is_empty()).then_some(lock_orders::LINT_ID);
@@ -303,6 +311,14 @@ fn settings_from_raw(written: RawConfig, text: &str, file: &Path) -> anyhow::Res
         check_model(model)?;
     }
 
+    for (name, test) in &written.test {
+        written
+            .keeps_task_order
+            .extend(test.keep_task_order.then(|| name.clone()));
+        written
+            .tolerates_faults
+            .extend(test.tolerate_faults.then(|| name.clone()));
+    }
     let suites = written.suites.into_iter().map(suite).collect();
     Ok(Settings {
         lints: Config { levels },
@@ -317,6 +333,7 @@ fn settings_from_raw(written: RawConfig, text: &str, file: &Path) -> anyhow::Res
         suites,
         keeps_task_order: written.keeps_task_order,
         tolerates_faults: written.tolerates_faults,
+        test_limits: single_tests::limits(&written.test, file)?,
         skipped_features: written.skipped_features,
     })
 }

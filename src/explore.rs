@@ -10,13 +10,13 @@ mod selection;
 mod symptom;
 mod test_table;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Instant;
 
 use anyhow::Context;
 use interlock_model_runner::internal::{
-    ExploreEvent, ExploreOptions, catch_interrupt, explore, has_faults, is_interrupted,
+    ExploreEvent, ExploreOptions, TestLimits, catch_interrupt, explore, has_faults, is_interrupted,
 };
 use interlock_model_runner::{FoundModel, ModelId};
 use interlock_reports::internal::{
@@ -135,6 +135,7 @@ fn search(
         seed: request.seed(),
         executions: request.explore.executions,
         steps: request.explore.steps,
+        limits: limits_of_tests(request, &built.discovery.models, &mut notes)?,
         first: regressions.schedules_of(&selection.tests),
         faults: request.faults(),
         tolerating: tolerating_tests(request, &built.discovery.models, &mut notes)?,
@@ -225,6 +226,36 @@ fn note_limits_of_a_pass(request: &Request, built: &Built, report: &mut ExploreR
         let note = "doctests are left out; `cargo test --doc` runs them";
         report.notes.push(note.to_owned());
     }
+}
+
+/// Returns the limits of the tests that the configuration names. An option on the command line wins.
+fn limits_of_tests(
+    request: &Request,
+    tests: &[FoundModel],
+    notes: &mut Vec<String>,
+) -> anyhow::Result<BTreeMap<ModelId, TestLimits>> {
+    let given = TestLimits {
+        executions: request.explore.executions,
+        steps: request.explore.steps,
+        max_delay: request.explore.max_delay,
+        time_limit: request.explore.time_limit,
+    };
+    let paths = Vec::from_iter(tests.iter().map(|test| test.id.path.as_str()));
+    let mut limits = BTreeMap::new();
+    for (name, own) in config::load(&request.workspace.root)?.test_limits {
+        let mut named = tests.iter().filter(|test| test.is_called(&name)).peekable();
+        if named.peek().is_none() && request.build.has_all_tests() {
+            notes.push(format!(
+                "there are settings for the test `{name}`, but this build has no such test{}",
+                suggestion(&name, &paths)
+            ));
+        }
+        for test in named {
+            let known = limits.entry(test.id.clone()).or_insert(given);
+            *known = known.or(own);
+        }
+    }
+    Ok(limits)
 }
 
 /// Returns the tests whose assertions count after a fault.

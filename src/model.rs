@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Context;
 use interlock_model_runner::internal::{
     ModelReport, Note, Replayed, RunEvent, StaticFacts, Verdict, catch_interrupt, describe_all,
-    discover_tests, is_interrupted, merge, run_all, run_in_turns,
+    discover_tests, is_interrupted, merge, run_all, run_in_rounds,
 };
 use interlock_model_runner::{
     BuildError, BuildOptions, Discovery, FoundModel, ListEvent, ModelCommand as Done, ModelKind,
@@ -28,6 +28,7 @@ use crate::config::{self, Settings, suggestion};
 use crate::documents::{Target, targets};
 use crate::ending::print_next;
 use crate::exit_code::{Outcome, UsageError};
+use crate::explore::TIME_LIMIT;
 use crate::git::path_in_repository;
 use crate::model_advice::next_command;
 use crate::model_failures::Failures;
@@ -155,7 +156,7 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
     let mut failures = Failures::new(&built, &args.build, documents.with_twins);
     catch_interrupt().context("failed to handle interrupts")?;
     let run = if shared.is_some() {
-        run_in_turns
+        run_in_rounds
     } else {
         run_all
     };
@@ -435,7 +436,7 @@ pub(crate) fn options(
 ) -> RunOptions {
     let available = || std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     RunOptions {
-        budget: limits.budget(),
+        budget: limits.budget.unwrap_or(TIME_LIMIT),
         silence: limits.hang_after,
         memory_bytes: limits.memory,
         jobs: jobs.map_or_else(available, usize::from),

@@ -41,10 +41,8 @@ pub(crate) fn guidance(
     }
 
     // A name may belong to a package or target that was not built.
-    let is_whole =
-        !args.selection.narrows() && args.tests.is_empty() && !args.lib && args.targets.is_empty();
     for name in &guidance.keeps_order {
-        if is_whole && !models.iter().any(|model| model.is_called(name)) {
+        if args.has_all_tests() && !models.iter().any(|model| model.is_called(name)) {
             notes.push(format!(
                 "`keep-task-order` names `{name}`, but this build has no such test"
             ));

@@ -28,6 +28,7 @@ pub(crate) const RECORDER: &str = "recorder/";
 /// The directories of the sources that both include, and that only the scheduler does.
 const WAITS: &str = "waits/";
 const UNDO: &str = "undo/";
+const REQUEST: &str = "model-runner/";
 
 /// The default of `--max-delay`. It stays below the 10 ms for which tests commonly sleep in order to
 /// let another thread go first.
@@ -174,7 +175,9 @@ pub(crate) fn runtime_sources(folder: &str) -> Vec<(String, Vec<u8>)> {
     for (path, bytes) in FILES {
         if let Some(path) = path.strip_prefix(folder) {
             sources.push((path.to_owned(), bytes.to_vec()));
-        } else if path.starts_with(WAITS) || (path.starts_with(UNDO) && folder == SCHEDULER) {
+        } else if path.starts_with(WAITS)
+            || ((path.starts_with(UNDO) || path.starts_with(REQUEST)) && folder == SCHEDULER)
+        {
             sources.push((format!("../{path}"), bytes.to_vec()));
         }
     }
@@ -198,7 +201,7 @@ fn library() -> OverlayLibrary {
     let files = FILES
         .iter()
         .filter(|(path, _)| {
-            ![SCHEDULER, RECORDER, WAITS, UNDO]
+            ![SCHEDULER, RECORDER, WAITS, UNDO, REQUEST]
                 .iter()
                 .any(|folder| path.starts_with(folder))
         })

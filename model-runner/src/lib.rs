@@ -82,6 +82,7 @@ pub mod internal {
         Fault, FaultCount, FaultKind, FaultKinds, FaultNote, FaultSearch, has_faults,
     };
     pub use crate::protocol::note::{Note, NoteKind};
+    pub use crate::protocol::replay_token::has_optimised_build;
     pub use crate::protocol::shard::ShardGap;
     pub use crate::protocol::step::{FailureStep, HolderAt, ObjectKind, StepKind, mode_name};
     pub use crate::protocol::verdict::{CutReason, Verdict};
@@ -90,10 +91,10 @@ pub mod internal {
     pub use crate::results::model_report::ModelReport;
     pub use crate::results::model_run::ModelRun;
     pub use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
-    pub use crate::run::explore::{ExploreEvent, ExploreOptions, explore};
+    pub use crate::run::explore::{ExploreEvent, ExploreOptions, TestLimits, explore};
     pub use crate::run::replay::{Debugger, ReplaySteps, Replayed, replay_test};
     pub use crate::run::{
-        RunEvent, Runs, describe_all, replay, run_all, run_in_turns, run_without_twins,
+        RunEvent, Runs, describe_all, replay, run_all, run_in_rounds, run_without_twins,
     };
     pub use crate::stand_ins::overlay_with;
     pub use crate::suite::cargo_flags::CargoFlags;

@@ -18,6 +18,26 @@ const TRUSTED: [&str; 5] = [
 ];
 /// The crates whose atomics only filter log events, and are no steps.
 const LOGGERS: [&str; 3] = ["log", "tracing", "tracing_core"];
+/// The crates that write log events, and the traits of other such writers. Their steps are not charged.
+const LOG_WRITERS: [&str; 4] = [
+    "tracing_subscriber",
+    "tracing_appender",
+    "tracing_log",
+    "env_logger",
+];
+const LOG_WRITER_TRAITS: [&str; 3] = [
+    "log::Log",
+    "slog::Drain",
+    "tracing_core::subscriber::Subscriber",
+];
+/// The crates and functions, besides tokio, that poll a future whenever it is woken.
+const EXECUTORS: [&str; 5] = [
+    "async_io::driver::",
+    "async_task::",
+    "futures_executor::local_pool::run_executor",
+    "futures_lite::future::block_on",
+    "pollster::",
+];
 const STANDARD: [&str; 3] = ["core", "alloc", "std"];
 /// The modules of the standard library that synchronise.
 const STANDARD_SYNC: [&str; 5] = [
@@ -35,8 +55,24 @@ pub(crate) struct Class {
     pub(crate) role: Role,
     pub(crate) lock: LockRole,
     pub(crate) trace: TraceRole,
+    pub(crate) purpose: Purpose,
     /// Only [`Symbols`](crate::symbols::Symbols) sets this.
     pub(crate) source: Source,
+}
+
+/// A job of a function that, unlike a [`Role`], changes no step.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    #[default]
+    Other,
+    LogWriter,
+    /// The layout of a log line, which the workspace may have written itself.
+    LogFormat,
+    Executor,
+    /// A poll whose caller may act on the future not being ready, as a `select!` does.
+    Peek,
+    /// The poll of a branch of a join.
+    Branch,
 }
 
 /// The hooks that a function needs in patched code.
@@ -261,7 +297,31 @@ impl Name {
             role,
             lock,
             trace: self.trace_role(),
+            purpose: self.purpose(),
             source: Source::Other,
+        }
+    }
+
+    fn purpose(&self) -> Purpose {
+        let name = self.path.split(':').next().unwrap_or_default();
+        if self
+            .implemented
+            .starts_with("tracing_subscriber::fmt::format::")
+        {
+            Purpose::LogFormat
+        } else if LOG_WRITERS.contains(&name)
+            || LOG_WRITER_TRAITS.contains(&self.implemented.as_str())
+        {
+            Purpose::LogWriter
+        } else if EXECUTORS.iter().any(|path| self.path.starts_with(path)) {
+            Purpose::Executor
+        } else {
+            match (self.parent(), self.function()) {
+                ("MaybeDone" | "TryMaybeDone", "poll") => Purpose::Branch,
+                ("PollFn" | "PollOnce" | "PollImmediate" | "Select", "poll") => Purpose::Peek,
+                ("FutureExt", "now_or_never") => Purpose::Peek,
+                _ => Purpose::Other,
+            }
         }
     }
 

@@ -244,6 +244,8 @@ pub(crate) struct FaultPlan {
     pub(crate) kinds: FaultKinds,
     /// `true` if the test's assertions hold after a fault too.
     pub(crate) is_tolerated: bool,
+    /// `true` if points are counted as if a module such as `load_test` were test code, as in older tokens.
+    pub(crate) has_wide_test_code: bool,
     pub(crate) given: ArrayVec<Fault, FAULTS_MAX>,
     pub(crate) control: Control,
 }

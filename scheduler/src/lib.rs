@@ -37,6 +37,8 @@
 #![deny(unsafe_code)]
 
 #[forbid(unsafe_code)]
+mod busy_calls;
+#[forbid(unsafe_code)]
 mod cancel;
 #[forbid(unsafe_code)]
 mod channels;
@@ -46,6 +48,9 @@ mod class;
 mod error_roles;
 #[forbid(unsafe_code)]
 mod execution;
+#[forbid(unsafe_code)]
+#[path = "../../model-runner/src/protocol/explore_request.rs"]
+mod explore_request;
 #[forbid(unsafe_code)]
 mod faults;
 #[forbid(unsafe_code)]

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::explore_request::{ExploreRequest, SEARCH_VARIABLE};
 use crate::faults::{FaultKind, FaultPlan};
 use crate::json::Value;
 use crate::shared::Backtraces;
@@ -13,17 +14,18 @@ const OPTIONS: &str = "INTERLOCK_OVERLAY";
 const HINTS: &str = "INTERLOCK_OVERLAY_HINTS";
 const KEEP_ORDER: &str = "INTERLOCK_OVERLAY_KEEP_ORDER";
 const REPLAY: &str = "INTERLOCK_OVERLAY_REPLAY";
-const TURN: &str = "INTERLOCK_OVERLAY_TURN";
 
 /// The variables of the environment that every request sets, and all that one may set.
 pub(crate) const REQUIRED_VARIABLES: [&str; 3] = [OUT, REQUEST, OPTIONS];
-pub(crate) const VARIABLES: [&str; 7] = [REPLAY, OUT, REQUEST, OPTIONS, HINTS, KEEP_ORDER, TURN];
-
-/// The numbers of sampled schedules at the scales `ci` and `full`.
-const N_SCHEDULES: u64 = 1_000;
-const N_SCHEDULES_FULL: u64 = 20_000;
-/// The number of whole executions from which a test that shares its suite's budget counts as sampled.
-pub(crate) const N_EXECUTIONS_MIN: u64 = 100;
+pub(crate) const VARIABLES: [&str; 7] = [
+    REPLAY,
+    OUT,
+    REQUEST,
+    OPTIONS,
+    HINTS,
+    KEEP_ORDER,
+    SEARCH_VARIABLE,
+];
 
 /// The settings of one search.
 #[derive(Clone, Debug, Default)]
@@ -38,10 +40,8 @@ pub(crate) struct Settings {
     pub(crate) only_confirms: bool,
     /// The options of a replay that a user has asked for.
     pub(crate) replay: Option<Replay>,
+    /// The outer limit on time.
     pub(crate) budget: Duration,
-    pub(crate) n_schedules: u64,
-    /// The bound of a systematic search that replaces sampling.
-    pub(crate) preemptions: Option<u32>,
     /// The longest time for which threads may be held back in an execution that counts.
     pub(crate) max_delay_ns: u64,
     /// `true` if tokio runtimes are built exactly as the test asks, and keep their order of tasks.
@@ -53,41 +53,17 @@ pub(crate) struct Settings {
     pub(crate) sources: Vec<(PathBuf, Option<String>)>,
     /// `true` if the test links code in another language.
     pub(crate) has_native_code: bool,
+    /// `true` if the build has optimised libraries.
+    pub(crate) is_optimised: bool,
     /// The command that finds the lines of addresses.
     pub(crate) symbolizer: Vec<String>,
     /// For the canary: the parts of libraries whose known functions the test must enter.
     pub(crate) roll_call: Vec<String>,
     /// The file with the analyser's hints.
     pub(crate) hints: Option<PathBuf>,
-    /// The test's turn, if it shares its suite's budget.
-    pub(crate) turn: Option<Turn>,
-    /// The options of a counted search, for which `budget` is only an outer limit.
-    pub(crate) explore: Option<Explore>,
-}
-
-/// The options of `test --explore`.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Explore {
-    pub(crate) seed: u64,
-    pub(crate) executions: Option<u64>,
-    pub(crate) steps: Option<u64>,
-    /// The tokens of schedules that once failed.
-    pub(crate) first: Vec<String>,
-    /// The kinds of fault to try, and whether the test tolerates them.
+    pub(crate) search: ExploreRequest,
+    /// The kinds of fault that the search asks for, and whether the test tolerates them.
     pub(crate) faults: FaultPlan,
-}
-
-/// A share of a suite's budget (`model-runner/src/run/turns.rs`).
-#[derive(Clone, Debug)]
-pub(crate) struct Turn {
-    /// The file that holds the search's progress between two turns.
-    pub(crate) file: PathBuf,
-    /// The time after which no further execution starts.
-    pub(crate) slice: Duration,
-    /// `true` if the turn ends at `N_EXECUTIONS_MIN`.
-    pub(crate) is_basic: bool,
-    /// The time after which the search ends if it shows no new orders.
-    pub(crate) spare: Duration,
 }
 
 /// The options of a user's replay (`model-runner/src/run/replay.rs`).
@@ -109,11 +85,7 @@ impl Settings {
             return Err(format!("protocol {} is unknown", request["protocol"]));
         }
 
-        let by_scale = if request["scale"] == "full" {
-            N_SCHEDULES_FULL
-        } else {
-            N_SCHEDULES
-        };
+        let search: ExploreRequest = std::env::var(SEARCH_VARIABLE).unwrap_or_default().parse()?;
         let test = std::env::args().skip_while(|word| word != "--exact").nth(1);
         Ok(Settings {
             test: test.unwrap_or_default(),
@@ -122,16 +94,15 @@ impl Settings {
             replay: Replay::from_environment(),
             only_confirms: request["confirms"] == true,
             budget: Duration::from_millis(request["budget_ms"].as_u64().unwrap_or(60_000)),
-            n_schedules: options["schedules"].as_u64().unwrap_or(by_scale),
-            preemptions: options["preemptions"]
-                .as_u64()
-                .and_then(|n| n.try_into().ok()),
-            max_delay_ns: options["max_delay_ns"].as_u64().unwrap_or_default(),
+            max_delay_ns: search
+                .max_delay_ns
+                .or(options["max_delay_ns"].as_u64())
+                .unwrap_or_default(),
             keeps_runtime: options["keep_runtime"] == true
                 || std::env::var_os(KEEP_ORDER).is_some(),
             hints: std::env::var_os(HINTS).map(PathBuf::from),
-            turn: Turn::from_environment(),
-            explore: Explore::from_json(&options["explore"])?,
+            faults: fault_plan(&search)?,
+            search,
             tested_crates: options["crates"]
                 .elements()
                 .filter_map(text)
@@ -139,53 +110,12 @@ impl Settings {
                 .collect(),
             symbolizer: options["symbolizer"].elements().filter_map(text).collect(),
             roll_call: options["roll_call"].elements().filter_map(text).collect(),
+            is_optimised: options["optimised"] == true,
             has_native_code: options["native_code"] == true,
             sources: options["sources"]
                 .elements()
                 .filter_map(|pair| Some((text(&pair[0])?.into(), text(&pair[1]))))
                 .collect(),
-        })
-    }
-}
-
-impl Explore {
-    fn from_json(explore: &Value) -> Result<Option<Explore>, String> {
-        if *explore == Value::Null {
-            return Ok(None);
-        }
-        let seed = explore["seed"].as_str().and_then(|seed| seed.parse().ok());
-        let mut faults = FaultPlan {
-            is_tolerated: explore["tolerates_faults"] == true,
-            ..FaultPlan::default()
-        };
-        for id in explore["faults"].elements() {
-            let kind = FaultKind::ALL.into_iter().find(|kind| *id == kind.id());
-            faults
-                .kinds
-                .add(kind.ok_or_else(|| format!("the kind of fault {id} is unknown"))?);
-        }
-        Ok(Some(Explore {
-            seed: seed.ok_or("the request has no valid seed")?,
-            executions: explore["executions"].as_u64(),
-            steps: explore["steps"].as_u64(),
-            first: explore["first"]
-                .elements()
-                .chain(explore["first_faults"].elements())
-                .filter_map(text)
-                .collect(),
-            faults,
-        }))
-    }
-}
-
-impl Turn {
-    fn from_environment() -> Option<Turn> {
-        let turn = json_variable(TURN)?;
-        Some(Turn {
-            file: turn["file"].as_str()?.into(),
-            slice: Duration::from_millis(turn["slice_ms"].as_u64()?),
-            is_basic: turn["basic"] == true,
-            spare: Duration::from_millis(turn["spare_ms"].as_u64()?),
         })
     }
 }
@@ -203,6 +133,19 @@ impl Replay {
             },
         })
     }
+}
+
+fn fault_plan(search: &ExploreRequest) -> Result<FaultPlan, String> {
+    let mut plan = FaultPlan {
+        is_tolerated: search.tolerates_faults,
+        ..FaultPlan::default()
+    };
+    for id in &search.faults {
+        let kind = FaultKind::ALL.into_iter().find(|kind| id == kind.id());
+        plan.kinds
+            .add(kind.ok_or_else(|| format!("the kind of fault {id} is unknown"))?);
+    }
+    Ok(plan)
 }
 
 fn json_variable(name: &str) -> Option<Value> {

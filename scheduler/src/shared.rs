@@ -6,11 +6,12 @@ mod events;
 use std::sync::atomic::AtomicBool;
 
 pub(crate) use self::events::{Actor, Event, EventKind, LockEvent, Site, apply_observed};
+use crate::busy_calls::BusyCalls;
 use crate::faults::{FaultLog, FaultPlan};
 use crate::known_functions::RollCall;
 use crate::sys::Ports;
 use crate::trace::Trace;
-use crate::work::Usage;
+use crate::work::{SetUp, Usage};
 
 /// The number of decisions that one execution can be given, and can report.
 pub(crate) const DECISIONS_MAX: usize = 1 << 19;
@@ -53,8 +54,8 @@ pub(crate) struct Shared {
     /// `true` while a streaming execution waits for the search to read `events`.
     pub(crate) is_full: AtomicBool,
     pub(crate) backtraces: Backtraces,
-    /// `false` if the request is for a replay.
-    pub(crate) is_search: bool,
+    /// `true` if threads may be switched in user space (`sys/carrier`).
+    pub(crate) has_carrier: bool,
     /// The names of the threads, padded with null bytes.
     pub(crate) names: [[u8; 16]; THREADS_MAX],
     /// The number of the event around which events are recorded too.
@@ -63,7 +64,7 @@ pub(crate) struct Shared {
     pub(crate) orders: HashBits,
     /// The calls that have touched an object which threads share and change.
     pub(crate) meetings: HashBits,
-    /// The call sites at which recent executions have stalled one thread alone.
+    /// The call sites at which a sweep has stalled a thread.
     pub(crate) tried_stalls: HashBits,
     pub(crate) acquisitions: Acquisitions,
     pub(crate) roll_call: RollCall,
@@ -129,6 +130,8 @@ impl CodeAddresses {
 
 /// The calls through which the executions so far have taken a lock.
 pub(crate) struct Acquisitions {
+    /// `true` if there are findings to aim at.
+    pub(crate) are_wanted: bool,
     n_calls: usize,
     calls: [Acquisition; ACQUISITIONS_MAX],
 }
@@ -180,6 +183,8 @@ impl Acquisitions {
 pub(crate) struct Plan {
     /// The seed of the sampler, and of the random numbers that the test gets.
     pub(crate) seed: u64,
+    /// The seed of a set-up that executions can share (`execution/set_up.rs`).
+    pub(crate) set_up_seed: Option<u64>,
     pub(crate) strategy: Strategy,
     pub(crate) stalls: StallPlan,
     pub(crate) policy: Policy,
@@ -190,8 +195,9 @@ pub(crate) struct Plan {
     pub(crate) keeps_order: bool,
     /// The number of steps after which the execution is cut, or 0 for the general limit.
     pub(crate) steps_max: u64,
-    /// The work after which the execution is cut, or 0.
+    /// The work and the charge after which the execution is cut, or 0.
     pub(crate) work_max: u64,
+    pub(crate) charge_max: u64,
     /// The number of times that the general limit is doubled. A doubled limit holds for any execution.
     pub(crate) limit_shift: u8,
     /// `true` if the general limit holds only for an execution that mostly waits.
@@ -213,6 +219,8 @@ pub(crate) struct Plan {
     pub(crate) focus: u64,
     pub(crate) n_given: usize,
     pub(crate) recording: Recording,
+    /// `true` if the build has optimised libraries. The token only passes this on to a replay's build.
+    pub(crate) is_optimised: bool,
     pub(crate) imitations: Imitations,
     pub(crate) numbers: Numbers,
     /// The day on which the execution starts, counted from 1970, or 0 for the default, or [`REAL_DAY`].
@@ -349,8 +357,22 @@ pub(crate) struct StallPlan {
     pub(crate) period: u64,
     /// `true` if only sites count at which threads have met.
     pub(crate) needs_meeting: bool,
-    /// `true` if no thread stalls while another does, nor where a recent execution tried that.
+    /// `true` if no thread stalls while another does.
     pub(crate) is_exclusive: bool,
+    /// In a sweep, the number of sites that get their first stall. Any other plan has 0.
+    pub(crate) n_new_sites: u64,
+    pub(crate) sites: Sites,
+}
+
+/// The way in which call sites are told apart.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum Sites {
+    /// By the whole stack, in dependencies too.
+    #[default]
+    Stacks,
+    /// By the calls in the workspace that lead to the step, and to the one before it.
+    Gaps,
 }
 
 /// The default order of threads (`execution/policy.rs`).
@@ -394,7 +416,16 @@ pub(crate) struct Outcome {
     pub(crate) seen: Seen,
     pub(crate) n_steps: u64,
     pub(crate) usage: Usage,
-    /// `true` if the plan's `steps_max` or `work_max` ended the execution.
+    /// The counts of the set-up, once that has ended.
+    pub(crate) set_up: Option<SetUp>,
+    /// The work that this execution shares with the other forks of its set-up, or 0.
+    pub(crate) forked_work: u64,
+    pub(crate) busy_calls: BusyCalls,
+    /// The number of call sites that have had their first stall.
+    pub(crate) n_new_stalls: u64,
+    /// A hash of the addresses of the locks that were taken.
+    pub(crate) lock_digest: u64,
+    /// `true` if a limit of the plan on steps, work or charge ended the execution.
     pub(crate) is_cut: bool,
     /// The number of function calls, which shows that a long computation is still running.
     pub(crate) n_calls: u64,
@@ -545,6 +576,8 @@ impl Seen {
     pub(crate) const SPED_UP: Seen = Seen(1 << 24);
     /// A `timeout` of tokio elapsed.
     pub(crate) const ELAPSED: Seen = Seen(1 << 25);
+    /// The test started a thread or task, or joined futures.
+    pub(crate) const CONCURRENCY: Seen = Seen(1 << 26);
     /// The test tried to bind a port that another process has.
     pub(crate) const TAKEN_PORT: Seen = Seen(1 << 30);
     /// The code under test ran on a thread other than the test's.
@@ -589,14 +622,19 @@ pub(crate) enum Choice {
     Batch,
     /// 1 if a task's budget is spent.
     Yield,
+    /// The length of the time for which a joined future is held back (`execution/branches.rs`).
+    Branch,
 }
 
 impl Choice {
-    pub(crate) const COUNT: usize = Choice::Yield as usize + 1;
+    pub(crate) const COUNT: usize = Choice::Branch as usize + 1;
 
     /// Returns `true` if the decision concerns the order of tasks on one thread.
     pub(crate) fn orders_tasks(self) -> bool {
-        matches!(self, Choice::Task | Choice::Batch | Choice::Yield)
+        matches!(
+            self,
+            Choice::Task | Choice::Batch | Choice::Yield | Choice::Branch
+        )
     }
 }
 

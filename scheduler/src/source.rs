@@ -2,6 +2,7 @@
 //! files in a folder `tests`. An execution knows no files, and tells an integration test by its crate.
 
 use crate::class::{Class, Name, Owner, Role};
+use crate::faults::FaultPlan;
 
 /// The words in the names of modules that only tests use.
 const TEST_WORDS: [&str; 7] = [
@@ -36,11 +37,11 @@ impl Source {
         matches!(self, Source::Tested | Source::TestedWithTestName)
     }
 
-    /// Returns the source by which an execution places a cancel or the end of a short write. Released
-    /// tokens count their points as if `load_test` were test code, so this is frozen.
-    pub(crate) fn in_tokens(self) -> Source {
+    /// Returns the source by which an execution places a cancel or the end of a short write.
+    pub(crate) fn under(self, plan: &FaultPlan) -> Source {
         match self {
-            Source::TestedWithTestName => Source::Test,
+            Source::TestedWithTestName if plan.has_wide_test_code => Source::Test,
+            Source::TestedWithTestName => Source::Tested,
             source => source,
         }
     }
@@ -180,11 +181,12 @@ mod tests {
     }
 
     #[test]
-    fn tokens_keep_their_points_in_such_a_module() {
-        assert_eq!(
-            source("pool", "it", "pool::load_test::run").in_tokens(),
-            Source::Test
-        );
+    fn older_tokens_keep_their_points_in_such_a_module() {
+        let source = source("pool", "it", "pool::load_test::run");
+        let mut plan = FaultPlan::default();
+        assert_eq!(source.under(&plan), Source::Tested);
+        plan.has_wide_test_code = true;
+        assert_eq!(source.under(&plan), Source::Test);
     }
 
     #[test]

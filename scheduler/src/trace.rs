@@ -138,6 +138,11 @@ pub(crate) enum Detail {
     /// The poll of the task whose header has this address, or the start of a blocking one.
     Poll(usize),
     EndBlockingTask,
+    /// The beginning of a poll of the joined future at this address, and the end of that poll.
+    EnterBranch(usize),
+    LeaveBranch {
+        is_pending: bool,
+    },
     /// The return of this thread's `join`.
     Joined(usize),
     Delay {

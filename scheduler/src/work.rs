@@ -1,7 +1,9 @@
-//! The cost of an execution, counted so that it tracks processor time but not the machine's load.
+//! The cost of an execution, counted so that it does not depend on the machine or its load.
 //!
-//! Users know the unit as a *step*. It is about a microsecond, as a step of ordinary code is together
-//! with the calls that lead to it.
+//! Its *work* tracks processor time, at about a microsecond for each unit. Its *charge* is the part that
+//! can race: it leaves out logging, computation and the scheduler's own switches.
+//! Users know the unit of the charge as a *step*, and limit it with `--steps`.
+//! Neither includes the set-up.
 
 use crate::shared::{Outcome, Seen};
 
@@ -20,6 +22,9 @@ const POLLS_PER_UNIT: u64 = 2;
 /// The cost of a millisecond for which another process sleeps. It takes time, but no processor.
 const WAITED_MILLISECOND: u64 = 200;
 
+/// The cost of a timer or yield in the set-up, which ends a loop that polls for ever.
+const IDLE_WAIT: u64 = 10;
+
 /// The events that an execution counts only for their cost.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Usage {
@@ -28,19 +33,88 @@ pub(crate) struct Usage {
     pub(crate) n_io_calls: u64,
     pub(crate) n_polls: u64,
     pub(crate) waited_ms: u64,
+    /// The number of yields, and of jumps to a timer.
+    pub(crate) n_idle_waits: u64,
+    /// The steps and I/O calls of loggers, which the other counts include.
+    pub(crate) n_logging_steps: u64,
+    pub(crate) n_logging_io_calls: u64,
+}
+
+/// The counts at the end of the set-up.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct SetUp {
+    work: u64,
+    charge: u64,
 }
 
 impl Outcome {
-    /// Returns the cost of the execution so far.
-    pub(crate) fn work(&self) -> u64 {
+    pub(crate) fn end_set_up(&mut self) {
+        self.set_up = Some(SetUp {
+            work: self.whole_work() - EXECUTION,
+            charge: self.whole_charge() - EXECUTION,
+        });
+    }
+
+    /// Returns the work so far, with that of the set-up.
+    pub(crate) fn whole_work(&self) -> u64 {
         EXECUTION
-            + THREAD * self.usage.n_threads
+            + self.work_of_system()
+            + self.n_steps / STEPS_PER_UNIT
+            + self.n_calls / CALLS_PER_UNIT
+    }
+
+    pub(crate) fn work(&self) -> u64 {
+        match self.set_up {
+            Some(set_up) => self.whole_work() - set_up.work,
+            None => EXECUTION + IDLE_WAIT * self.usage.n_idle_waits,
+        }
+    }
+
+    pub(crate) fn charge(&self) -> u64 {
+        match self.set_up {
+            Some(set_up) => self.whole_charge() - set_up.charge,
+            None => self.work(),
+        }
+    }
+
+    fn work_of_system(&self) -> u64 {
+        THREAD * self.usage.n_threads
             + SWITCH * self.usage.n_switches
             + IO * self.usage.n_io_calls
             + CHILD_PROCESSES * u64::from(self.seen.has(Seen::PROCESS))
             + WAITED_MILLISECOND * self.usage.waited_ms
-            + self.n_steps / STEPS_PER_UNIT
-            + self.n_calls / CALLS_PER_UNIT
             + self.usage.n_polls / POLLS_PER_UNIT
+    }
+
+    fn whole_charge(&self) -> u64 {
+        EXECUTION
+            + (self.n_steps - self.usage.n_logging_steps) / STEPS_PER_UNIT
+            + self.work_of_system()
+            - SWITCH * self.usage.n_switches
+            - IO * self.usage.n_logging_io_calls
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn set_up_logging_and_computation_are_not_charged() {
+        let mut outcome = Outcome {
+            n_steps: 8_000_000,
+            n_calls: 80_000_000,
+            ..Outcome::default()
+        };
+        assert_eq!(outcome.charge(), EXECUTION);
+        outcome.end_set_up();
+        outcome.n_steps += 800;
+        let charge = outcome.charge();
+        assert_eq!((charge, outcome.work()), (EXECUTION + 100, charge));
+
+        outcome.n_steps += 8_000;
+        outcome.usage.n_logging_steps += 8_000;
+        outcome.n_calls += 80_000;
+        assert_eq!((outcome.charge(), outcome.work()), (charge, charge + 2_000));
     }
 }

@@ -53,6 +53,9 @@ pub(crate) struct ModelBuildArgs {
     /// `true` for `test --explore`.
     #[arg(skip)]
     pub(crate) explores: bool,
+    /// `true` for the replay of a token whose build had no optimised library.
+    #[arg(skip)]
+    pub(crate) optimises_nothing: bool,
     /// The targets of `test --explore`, which sets neither `tests` nor `lib`.
     #[arg(skip)]
     pub(crate) targets: Vec<TargetFilter>,
@@ -98,8 +101,8 @@ pub(crate) struct ModelBuildArgs {
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
 #[group(requires = "overlay")]
 pub(crate) struct OverlaySearchArgs {
-    /// With --overlay: the number of random schedules per test, to which a systematic search adds
-    /// more; by default 1000, or as few as 100 while tests share --suite-budget
+    /// With --overlay: the number of schedules per test; by default 1000, unless the tests share
+    /// --suite-budget
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) schedules: Option<u64>,
     /// With --overlay: do not sample, but run every order of the steps with at most this many
@@ -115,11 +118,16 @@ pub(crate) struct OverlaySearchArgs {
 }
 
 /// Parses a duration that may be zero.
-pub(super) fn delay(text: &str) -> Result<Duration, String> {
+pub(crate) fn delay(text: &str) -> Result<Duration, String> {
     humantime::parse_duration(text).map_err(|error| error.to_string())
 }
 
 impl ModelBuildArgs {
+    /// Returns `true` unless only some packages or targets are built.
+    pub(crate) fn has_all_tests(&self) -> bool {
+        !self.selection.narrows() && self.tests.is_empty() && !self.lib && self.targets.is_empty()
+    }
+
     /// Returns the options with which the analyser reads the workspace at `root`.
     pub(crate) fn load_options(&self, root: &Path) -> LoadOptions {
         let platform = self.target.iter().flat_map(|own| own.cfgs.clone());
@@ -142,6 +150,7 @@ impl ModelBuildArgs {
     /// Returns the flags of every build. The selection must consist of names.
     pub(crate) fn cargo_flags(&self) -> CargoFlags {
         CargoFlags {
+            optimises_nothing: self.optimises_nothing,
             packages: self.selection.packages.clone(),
             all_features: self.cargo.all_features,
             profile: self.cargo.profile.clone(),
@@ -228,8 +237,8 @@ pub(crate) struct ModelOutputArgs {
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ModelLimitArgs {
-    /// Time budget for each model and test, such as 90s or 5m [default: 60s; 10m for a test that an
-    /// audit explores]
+    /// Give up a model or test that has not finished after this long, such as 90s or 5m [default:
+    /// 10m; 60s for a test that an audit runs only once]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     pub(crate) budget: Option<Duration>,
     /// Stop a process that shows no sign of life for this long, as hung
@@ -241,6 +250,7 @@ pub(crate) struct ModelLimitArgs {
 }
 
 impl ModelLimitArgs {
+    /// Returns the limit for a test that runs once, without the scheduler.
     pub(crate) fn budget(&self) -> Duration {
         self.budget.unwrap_or(Duration::from_secs(60))
     }
@@ -343,7 +353,7 @@ fn amount<'a>(text: &'a str, units: &[(&'a str, u64)]) -> Option<u64> {
     number.checked_mul(factor).filter(|amount| *amount > 0)
 }
 
-pub(super) fn duration(text: &str) -> Result<Duration, String> {
+pub(crate) fn duration(text: &str) -> Result<Duration, String> {
     let ms = amount(
         text,
         &[

@@ -246,8 +246,9 @@ fn check_lines_come_before_the_end(scratch: &Scratch) {
         std::thread::scope(|scope| for _ in 0..8 { scope.spawn(|| drop(lock.lock())); });
     }";
     scratch.write("src/main.rs", endless);
+    scratch.write("interlock.toml", "test.second.executions = 100_000_000");
     let mut child = command()
-        .args("test --explore --bins --executions 100000000 -- --test-threads 1".split(' '))
+        .args("test --explore --bins -- --test-threads 1".split(' '))
         .current_dir(&scratch.0)
         .env("CI", "true")
         .stdout(Stdio::piped())

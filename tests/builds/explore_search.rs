@@ -86,11 +86,7 @@ fn long_tests_and_polling_loops_reach_their_end() {
     for test in tests {
         let is_concurrent = test["path"] != "budgets::one_thread";
         assert_eq!(test["concurrent"], is_concurrent);
-        assert_eq!(
-            counts(&test),
-            [if is_concurrent { 6 } else { 1 }, 0],
-            "{test}"
-        );
+        assert_eq!(counts(&test), [6, 0], "{test}");
     }
 }
 

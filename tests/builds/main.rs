@@ -16,6 +16,8 @@ mod connections;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_adopt;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_budget;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_command;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_files;

@@ -41,7 +41,12 @@ pub(super) fn command_with(arguments: &[&str]) -> (i32, String, String) {
 fn lines() -> &'static [Value] {
     static LINES: OnceLock<Vec<Value>> = OnceLock::new();
     LINES.get_or_init(|| {
-        let (code, lines) = run_as_json(&["--locked", "--schedules", "200"]);
+        let (code, lines) = run_as_json(&[
+            "--locked",
+            "--schedules=200",
+            "--skip=work_that_never_ends",
+            "--skip=a_stress_test",
+        ]);
         assert_eq!(code, 1);
         lines
     })
@@ -178,7 +183,10 @@ fn a_notification_of_tokio_is_lost() {
 
 #[test]
 fn a_test_that_returns_an_error_fails_and_a_package_by_path_has_steps() {
-    let last = [["main", "names/src/lib.rs:14", "frees", "#1"]];
+    let last = [
+        ["task 1", "names/src/lib.rs:14", "frees", "#1"],
+        ["main", "tests/stock.rs:43", "goes on", "join"],
+    ];
     check_found(
         "a_name_in_two_holds",
         "returned an error: \"two have one name\"",

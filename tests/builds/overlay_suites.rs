@@ -185,7 +185,8 @@ fn a_shared_budget_goes_where_orders_matter() {
         results,
         [
             once,
-            once,
+            // Three of these try long delays.
+            ("sampled", Some(23)),
             failed,
             ("cut-off", None),
             failed,
@@ -198,14 +199,12 @@ fn a_shared_budget_goes_where_orders_matter() {
 
 #[test]
 fn a_stress_test_runs_whole_and_a_spent_budget_is_no_pass() {
-    let (code, out, _) = run(&["a_stress_test", "--suite-budget=2s"]);
+    let (code, out, _) = run(&["a_stress_test", "--schedules=6"]);
     assert_eq!(
-        (code, out.contains("not explored (ran out of time)")),
-        (4, true),
+        (code, out.contains("sampled 6 schedules")),
+        (0, true),
         "{out}"
     );
-    assert!(!out.contains("reached the limit on steps"), "{out}");
-    assert_eq!(line_of("a_stress_test")["verdict"]["reason"], "steps");
     let (code, out, _) = run(&["work_that_never_ends", "--suite-budget=3s"]);
     assert_eq!(
         (code, out.contains("not explored (ran out of time)")),
@@ -297,7 +296,7 @@ fn a_large_suite_has_a_short_summary_which_an_interrupt_keeps() {
     for text in [
         "29 ok (1 execution)",
         "1 not explored (interrupted): slow",
-        "common object",
+        "nothing in the test is concurrent",
     ] {
         assert_eq!(out.matches(text).count(), 1, "{out}");
     }

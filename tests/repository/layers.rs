@@ -115,6 +115,33 @@ fn each_folder_is_a_layer_that_imports_only_lower_ones() {
     }
 }
 
+/// Control enters the scheduler through the hooks and what they call, so those parts of `sys` are above
+/// `execution`. The rest is below it.
+#[test]
+fn the_scheduler_has_its_search_above_its_execution_and_the_system_below() {
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("scheduler/src");
+    let entrances = [
+        "execution",
+        "sys/hooks",
+        "sys/shims",
+        "sys/io_faults",
+        "sys/running.rs",
+    ];
+    for file in rust_files(&src) {
+        let is_in = |parts: &[&str]| parts.iter().any(|part| file.starts_with(src.join(part)));
+        let higher: &[&str] = if is_in(&["search", "sys/start.rs"]) {
+            &[]
+        } else if is_in(&entrances) {
+            &["search"]
+        } else {
+            &["search", "execution"]
+        };
+        let code = std::fs::read_to_string(&file).unwrap();
+        let found = upward(&code, "crate::", &BTreeMap::new(), higher);
+        assert!(found.is_empty(), "{} imports {found:?}", file.display());
+    }
+}
+
 #[test]
 fn an_upward_import_is_caught_also_through_the_root() {
     let exports = exports(

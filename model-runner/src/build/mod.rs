@@ -85,6 +85,9 @@ pub(crate) struct TestBinary {
     pub(crate) scheduler: PathBuf,
     /// `true` if the user's profile optimises the binary or one of its libraries.
     pub(crate) is_optimised: bool,
+    /// The options `--schedules` and `--preemptions` of an instrumented overlay.
+    pub(crate) schedules: Option<u64>,
+    pub(crate) preemptions: Option<u32>,
 }
 
 impl TestBinary {

@@ -189,15 +189,20 @@ fn check(subject: &Subject<'_>, tokio: Option<&Tokio<'_>>) -> io::Result<()> {
         symbols::list_functions(&executable)?;
         let binary = TestBinary {
             executable: executable.clone(),
+            preemptions: None,
             ..subject.test.clone()
         };
         for (test, part, expected) in probes {
             let options = json!({
-                "schedules": if expected == Expected::Race { 1_000 } else { 10 },
                 "roll_call": (expected == Expected::RollCall).then_some(&parts),
                 "symbolizer": subject.instrumented.tools.symbolizer(),
             });
             let mut model = FoundModel::of_canary(&binary, canary.folder(), test);
+            model.binary.schedules = Some(if expected == Expected::Race {
+                1_000
+            } else {
+                10
+            });
             model
                 .environment
                 .insert(OPTIONS_VARIABLE.to_owned(), options.to_string());

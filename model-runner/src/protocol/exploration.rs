@@ -45,6 +45,8 @@ pub(crate) struct CountedSearch {
     pub(crate) needs_steps: Option<u64>,
     /// `true` if the failing schedule is one that had failed before.
     pub(crate) from_first: bool,
+    /// `true` if a larger budget would go to sites or orders that were not tried.
+    pub(crate) wants_more: bool,
     pub(crate) ended: SearchEnd,
     pub(crate) faults: Option<FaultSearch>,
 }

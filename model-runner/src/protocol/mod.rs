@@ -135,6 +135,7 @@
 pub(crate) mod abridge;
 pub(crate) mod bound;
 pub(crate) mod exploration;
+pub(crate) mod explore_request;
 pub(crate) mod failure;
 pub(crate) mod faults;
 pub(crate) mod note;

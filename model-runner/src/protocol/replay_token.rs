@@ -16,6 +16,16 @@ pub struct ReplayToken {
     pub token: String,
 }
 
+/// Returns `true` if a token of the scheduler comes from a build with optimised libraries
+/// (`scheduler/src/search/token.rs`).
+#[must_use]
+pub fn has_optimised_build(token: &str) -> bool {
+    token
+        .split(':')
+        .nth(2)
+        .is_some_and(|seed| seed.starts_with('o'))
+}
+
 impl ReplayToken {
     /// Parses a replay token. Returns `None` if the text is not one.
     #[must_use]

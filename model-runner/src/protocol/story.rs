@@ -68,6 +68,8 @@ words! {
         Thread = "thread",
         /// A task.
         Task = "task",
+        /// A future that its task has joined with others.
+        Future = "future",
     }
 }
 

@@ -1,14 +1,13 @@
 //! Explores ordinary tests, each with a budget of its own in executions and steps.
 
 use std::collections::{BTreeMap, BTreeSet};
-
-use serde_json::{Map, Value, json};
+use std::time::Duration;
 
 use super::plain::{BuildOrdinary, PlainRuns, n_tried_in_vain};
-use super::{RunEvent, RunOptions, is_wanted, isolation, job};
-use crate::build::instrument::OPTIONS_VARIABLE;
+use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job};
 use crate::discover::{FoundModel, ModelId};
-use crate::protocol::faults::{FaultKinds, has_faults};
+use crate::protocol::explore_request::ExploreRequest;
+use crate::protocol::faults::FaultKinds;
 use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
 use crate::results::model_run::ModelRun;
@@ -24,6 +23,8 @@ pub struct ExploreOptions {
     pub executions: Option<u64>,
     /// The limit on the steps of all executions, if not the scheduler's default.
     pub steps: Option<u64>,
+    /// The limits of single tests, which replace the common ones.
+    pub limits: BTreeMap<ModelId, TestLimits>,
     /// The schedules that once failed, which are tried first.
     pub first: BTreeMap<ModelId, Vec<String>>,
     /// The kinds of fault to inject.
@@ -34,6 +35,19 @@ pub struct ExploreOptions {
     pub variables: BTreeMap<String, String>,
     /// `true` if a test that fails under every schedule is not tried without the scheduler.
     pub skips_plain_runs: bool,
+}
+
+/// The limits of one test's search.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct TestLimits {
+    /// `--executions`.
+    pub executions: Option<u64>,
+    /// `--steps`.
+    pub steps: Option<u64>,
+    /// `--max-delay`.
+    pub max_delay: Option<Duration>,
+    /// `--time-limit`.
+    pub time_limit: Option<Duration>,
 }
 
 /// A progress event of [`explore`].
@@ -79,7 +93,9 @@ pub fn explore(
             continue;
         }
         if is_wanted(test) {
-            searched.push(with_request(test, search));
+            let mut test = test.clone();
+            test.environment.extend(search.variables.clone());
+            searched.push(test);
             continue;
         }
         let mut run = ModelRun::of(test, None, Shard::WHOLE);
@@ -89,9 +105,11 @@ pub fn explore(
         results.insert(test.id.clone(), result);
     }
 
-    let jobs = searched
-        .iter()
-        .map(|test| job(test, &ModelRun::default(), None, Shard::WHOLE));
+    let jobs = searched.iter().map(|test| Job {
+        search: search.request_for(&test.id),
+        time_limit: search.limits_of(&test.id).time_limit,
+        ..job(test, &ModelRun::default(), None, Shard::WHOLE)
+    });
     let mut never_passed = BTreeMap::new();
     isolation::perform(jobs.collect(), options, &mut |event| match event {
         RunEvent::Started { name } => on_event(ExploreEvent::Started { name }),
@@ -108,7 +126,8 @@ pub fn explore(
         }),
         RunEvent::Finished(run) => {
             let id = run.id.clone();
-            let mut result = TestResult::of(std::mem::take(run), options.budget);
+            let time_limit = search.limits_of(&id).time_limit.unwrap_or(options.budget);
+            let mut result = TestResult::of(std::mem::take(run), time_limit);
             if !search.faults.is_empty() && result.has_passed() && result.faults.is_none() {
                 let reason = "the scheduler did not look for faults".to_owned();
                 result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason));
@@ -139,31 +158,39 @@ pub fn explore(
     ordered
 }
 
-/// Returns the test with the request for a counted search among the scheduler's options.
-fn with_request(test: &FoundModel, search: &ExploreOptions) -> FoundModel {
-    let mut test = test.clone();
-    test.environment.extend(search.variables.clone());
-    // A binary without these options has no scheduler, and its test will not count as explored.
-    if let Some(encoded) = test.binary.environment.get_mut(OPTIONS_VARIABLE)
-        && let Ok(mut options) = serde_json::from_str::<Map<String, Value>>(encoded)
-    {
-        let saved = search.first.get(&test.id).into_iter().flatten();
-        let (first_faults, first): (Vec<_>, Vec<_>) = saved.partition(|token| has_faults(token));
-        let mut request = json!({
-            "seed": search.seed.to_string(),
-            "executions": search.executions,
-            "steps": search.steps,
-            "first": first,
-        });
-        if !search.faults.is_empty() {
-            request["faults"] = search.faults.ids().into();
-            request["first_faults"] = json!(first_faults);
-            request["tolerates_faults"] = search.tolerating.contains(&test.id).into();
+impl TestLimits {
+    /// Returns these limits, with those of `other` where they have none.
+    #[must_use]
+    pub fn or(self, other: TestLimits) -> TestLimits {
+        TestLimits {
+            executions: self.executions.or(other.executions),
+            steps: self.steps.or(other.steps),
+            max_delay: self.max_delay.or(other.max_delay),
+            time_limit: self.time_limit.or(other.time_limit),
         }
-        options.insert("explore".to_owned(), request);
-        *encoded = Value::Object(options).to_string();
     }
-    test
+}
+
+impl ExploreOptions {
+    fn limits_of(&self, test: &ModelId) -> TestLimits {
+        self.limits.get(test).copied().unwrap_or_default()
+    }
+
+    fn request_for(&self, test: &ModelId) -> ExploreRequest {
+        let limits = self.limits_of(test);
+        ExploreRequest {
+            seed: self.seed,
+            executions: limits.executions.or(self.executions),
+            steps: limits.steps.or(self.steps),
+            max_delay_ns: limits
+                .max_delay
+                .map(|delay| delay.as_nanos().try_into().unwrap_or(u64::MAX)),
+            first: self.first.get(test).cloned().unwrap_or_default(),
+            faults: self.faults.ids().into_iter().map(str::to_owned).collect(),
+            tolerates_faults: self.tolerating.contains(test),
+            ..ExploreRequest::default()
+        }
+    }
 }
 
 /// Returns the note that says how a result came about, or which option would change it.

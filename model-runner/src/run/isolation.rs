@@ -17,11 +17,11 @@ use crate::suite::ModelKind;
 const CLAIMS_VARIABLE: &str = "INTERLOCK_OVERLAY_CLAIMS";
 
 /// The file through which searches claim ports and paths (`scheduler/src/sys/footprint/claims.rs`).
-pub(super) struct Claims(PathBuf);
+struct Claims(PathBuf);
 
 impl Claims {
     /// Returns the claims of `n_tests` tests, or `None` if these run one at a time.
-    pub(super) fn among(options: &RunOptions, n_tests: usize) -> Option<Claims> {
+    fn among(options: &RunOptions, n_tests: usize) -> Option<Claims> {
         if options.jobs.min(n_tests) <= 1 {
             return None;
         }
@@ -80,7 +80,15 @@ pub(super) fn perform(
         &one_at_a_time(options),
         &|index, report| {
             let at = in_turn[index];
-            let mut run = run_confirmed(at, &jobs[at], options, report);
+            // A search that went wrong must not pass for lack of time to repeat it.
+            let deadline = jobs[at]
+                .deadline
+                .filter(|_| runs[at].exploration.collision.is_some());
+            let job = Job {
+                deadline,
+                ..jobs[at].clone()
+            };
+            let mut run = run_confirmed(at, &job, options, report);
             note_turn(&mut run, &runs[at]);
             run
         },
@@ -93,7 +101,7 @@ pub(super) fn perform(
 }
 
 /// Runs a job: beside others if there are `claims`, and otherwise alone, to its final result.
-pub(super) fn search(
+fn search(
     claims: Option<&Claims>,
     at: usize,
     job: &Job<'_>,
@@ -115,7 +123,7 @@ pub(super) fn search(
 }
 
 /// Returns `true` if another test may have caused the result of a run beside it.
-pub(super) fn is_provisional(run: &ModelRun) -> bool {
+fn is_provisional(run: &ModelRun) -> bool {
     let has_gone_wrong = matches!(
         run.verdict,
         Verdict::Failed | Verdict::Crashed(_) | Verdict::Hung(_) | Verdict::NotDeterministic(_)
@@ -125,7 +133,7 @@ pub(super) fn is_provisional(run: &ModelRun) -> bool {
 
 /// Makes a provisional result final, while no other test runs. Returns `false` if that takes a new
 /// search.
-pub(super) fn settle(at: usize, job: &Job<'_>, run: &mut ModelRun, options: &RunOptions) -> bool {
+fn settle(at: usize, job: &Job<'_>, run: &mut ModelRun, options: &RunOptions) -> bool {
     if recurrence(at, job, run, options) == Recurrence::Recurs {
         check_control(at, job, run, options);
         return true;
@@ -143,7 +151,7 @@ pub(super) fn settle(at: usize, job: &Job<'_>, run: &mut ModelRun, options: &Run
 }
 
 /// Marks a run that has replaced a provisional one.
-pub(super) fn note_turn(run: &mut ModelRun, provisional: &ModelRun) {
+fn note_turn(run: &mut ModelRun, provisional: &ModelRun) {
     run.exploration.cpu_ms += provisional.exploration.cpu_ms;
     let text = match &provisional.exploration.collision {
         Some(resource) => format!("it ran alone, because another test uses {resource} too"),
@@ -156,7 +164,7 @@ pub(super) fn note_turn(run: &mut ModelRun, provisional: &ModelRun) {
     run.notes.push(Note::about("ran-alone", text));
 }
 
-pub(super) fn one_at_a_time(options: &RunOptions) -> RunOptions {
+fn one_at_a_time(options: &RunOptions) -> RunOptions {
     RunOptions {
         jobs: 1,
         ..options.clone()

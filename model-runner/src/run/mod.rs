@@ -8,14 +8,14 @@ pub(crate) mod test_run;
 mod confirm;
 mod isolation;
 mod plain;
-mod turns;
+mod rounds;
 
 use std::io;
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use self::isolation::perform;
 use crate::build::BUILD_VARIABLE;
@@ -25,6 +25,7 @@ use crate::process::child::{self, Limits, Liveness};
 use crate::process::interrupt::is_interrupted;
 use crate::process::journal::Journal;
 use crate::process::notice::FileNotice;
+use crate::protocol::explore_request::{ExploreRequest, SEARCH_VARIABLE};
 use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
 use crate::protocol::verdict::{CutReason, Verdict};
@@ -43,6 +44,10 @@ const TRACE_FILE_VARIABLE: &str = "SHUTTLE_ANNOTATION_FILE";
 
 /// The time beyond its budget that the scheduler takes to examine a failure.
 const REPORT_TIME: Duration = Duration::from_secs(60);
+
+/// The defaults of `--schedules` at the scales `ci` and `full`.
+const N_SCHEDULES: u64 = 1_000;
+const N_SCHEDULES_FULL: u64 = 20_000;
 
 /// The options for running models.
 #[derive(Clone, Debug)]
@@ -118,6 +123,11 @@ struct Job<'a> {
     model: &'a FoundModel,
     run: ModelRun,
     ask: RequestKind,
+    /// The search of a test under the scheduler.
+    search: ExploreRequest,
+    /// The outer limit on this job's time, if not that of all jobs, and the time at which all end.
+    time_limit: Option<Duration>,
+    deadline: Option<Instant>,
 }
 
 /// A way to run jobs.
@@ -133,9 +143,8 @@ pub fn describe_all(
         .iter()
         .filter(|model| describes_itself(model))
         .map(|model| Job {
-            model,
-            run: ModelRun::of(model, None, Shard::WHOLE),
             ask: RequestKind::Describe,
+            ..job(model, &ModelRun::default(), None, Shard::WHOLE)
         });
     let mut described = perform(jobs.collect(), options, on_event).into_iter();
 
@@ -200,17 +209,17 @@ pub fn run_all(
     options: &RunOptions,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Runs {
-    run_some(models, options, |_| true, perform, on_event)
+    run_some(models, options, |_| true, perform_sized, on_event)
 }
 
 /// Runs the tests of an instrumented overlay, which share `options.budget`. A test may be `Started`
 /// several times.
-pub fn run_in_turns(
+pub fn run_in_rounds(
     models: &[FoundModel],
     options: &RunOptions,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Runs {
-    run_some(models, options, |_| false, turns::perform, on_event)
+    run_some(models, options, |_| false, rounds::perform, on_event)
 }
 
 /// Runs each model once, without any of its known bugs.
@@ -219,7 +228,25 @@ pub fn run_without_twins(
     options: &RunOptions,
     on_event: &mut dyn FnMut(RunEvent<'_>),
 ) -> Runs {
-    run_some(models, options, |_| false, perform, on_event)
+    run_some(models, options, |_| false, perform_sized, on_event)
+}
+
+/// Runs the jobs. A test under the scheduler must finish a given number of executions.
+fn perform_sized(
+    mut jobs: Vec<Job<'_>>,
+    options: &RunOptions,
+    on_event: &mut dyn FnMut(RunEvent<'_>),
+) -> Vec<ModelRun> {
+    let by_scale = if options.scale == "full" {
+        N_SCHEDULES_FULL
+    } else {
+        N_SCHEDULES
+    };
+    for job in &mut jobs {
+        job.search.executions = job.model.binary.schedules.or(Some(by_scale));
+        job.search.least = job.search.executions;
+    }
+    perform(jobs, options, on_event)
 }
 
 fn run_some(
@@ -325,6 +352,14 @@ fn job<'a>(
         model,
         run,
         ask: RequestKind::Run,
+        search: ExploreRequest {
+            preemptions: model.binary.preemptions,
+            probes_delays: true,
+            needs_choice: true,
+            ..ExploreRequest::default()
+        },
+        time_limit: None,
+        deadline: None,
     }
 }
 
@@ -384,7 +419,7 @@ fn run_confirmed(
     run
 }
 
-/// Announces a job and runs it, unless the user has interrupted the run.
+/// Announces a job and runs it, unless the user has interrupted the run or its time is up.
 fn start(
     at: usize,
     job: &Job<'_>,
@@ -394,10 +429,18 @@ fn start(
     if is_interrupted() {
         return job.run.clone().cut_off(CutReason::Interrupted);
     }
+    let mut options = options.clone();
+    options.budget = job.time_limit.unwrap_or(options.budget);
+    if let Some(deadline) = job.deadline {
+        let Some(left) = deadline.checked_duration_since(Instant::now()) else {
+            return job.run.clone().cut_off(CutReason::Budget);
+        };
+        options.budget = options.budget.min(left);
+    }
     report(RunEvent::Started {
         name: job.run.full_name(),
     });
-    run_one(at, job, options, report)
+    run_one(at, job, &options, report)
 }
 
 fn run_one(
@@ -429,6 +472,9 @@ fn run_one(
             .env(OUT_VARIABLE, &file)
             .env(REQUEST_VARIABLE, request.encoded());
         command.env(TRACE_FILE_VARIABLE, &trace_file);
+    }
+    if is_scheduled(job.model) {
+        command.env(SEARCH_VARIABLE, job.search.to_string());
     }
 
     let journal = match attach_journal(&mut command, job.model) {

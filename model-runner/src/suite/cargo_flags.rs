@@ -36,6 +36,8 @@ pub struct CargoFlags {
     pub targets: Vec<TargetFilter>,
     /// Arguments that change no code, such as `--jobs`.
     pub passed_on: Vec<String>,
+    /// `true` if an instrumented build optimises no library, as the replay of an older token needs.
+    pub optimises_nothing: bool,
 }
 
 impl CargoFlags {

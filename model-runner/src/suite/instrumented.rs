@@ -33,6 +33,8 @@ pub(crate) struct Instrumented {
     pub(crate) users_wrapper: PathBuf,
     /// The scheduler's options, as JSON.
     pub(crate) options: String,
+    /// `true` if even the libraries that only compute are unoptimised.
+    pub(crate) optimises_nothing: bool,
     /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
     pub(crate) is_mirrored: bool,
     /// The directory for the journals of the tests' changes to files. All builds share it.

@@ -1,6 +1,6 @@
 //! The text that all formats of `test --explore` share.
 
-use interlock_model_runner::internal::{ModelRun, NoteKind, TestOutcome};
+use interlock_model_runner::internal::{ModelRun, NoteKind, TestOutcome, Unexplored};
 
 use crate::explore::faults::{test_notes, totals};
 use crate::explore::report::{ExploreReport, ExploredTest, SuiteStatus, TestStatus};
@@ -12,6 +12,16 @@ use crate::text::visible::{visible, visible_line};
 
 /// The notes on a passing test that may point at a bug. The others describe the search.
 const WARNINGS: [NoteKind; 2] = [NoteKind::LateFailure, NoteKind::LeftCycle];
+
+/// The topics of the notes that a passing test's own line mentions, and their words there.
+const LIMITS_OF_A_PASS: [(&str, &str); 3] = [
+    ("one-thread", " on one thread, which the test needs"),
+    ("one-order", ", in which nothing could vary"),
+    ("timed-loop", ", with few rounds of a timed loop"),
+];
+
+/// The number of cut executions that only try to reach a test's end.
+const N_ATTEMPTS: u64 = 2;
 
 /// The parts of a test's account.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -78,15 +88,25 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
         }
         TestOutcome::Failed | TestOutcome::Ignored => return String::new(),
         TestOutcome::NotExplored(reason) if test.is_accepted => format!("not explored: {reason}"),
+        TestOutcome::NotExplored(Unexplored::NoWholeExecution | Unexplored::TooFewExecutions)
+            if result.n_cut > result.n_whole.max(N_ATTEMPTS) =>
+        {
+            format!(
+                "no failure in {} beginnings, but the test is too long for --steps",
+                result.n_cut
+            )
+        }
         TestOutcome::NotExplored(reason) => reason.to_string(),
         TestOutcome::Unsupported { call } if test.is_accepted => format!("not supported: {call}"),
         TestOutcome::Unsupported { call } => call.clone(),
     };
-    let one_thread = NoteKind::Topic("one-thread".to_owned());
-    if result.outcome == TestOutcome::Passed
-        && result.run.notes.iter().any(|it| it.kind == one_thread)
-    {
-        text += " on one thread, which the test needs";
+    for (topic, limit) in LIMITS_OF_A_PASS {
+        let kind = NoteKind::Topic(topic.to_owned());
+        if result.outcome == TestOutcome::Passed
+            && result.run.notes.iter().any(|it| it.kind == kind)
+        {
+            text += limit;
+        }
     }
     if result.has_passed()
         && let Some(search) = &result.faults
@@ -145,6 +165,9 @@ pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
     notes.extend(totals(report));
     for kind in &WARNINGS {
         notes.extend(warning(report, kind));
+    }
+    for topic in ["timed-loop", "unswept-sites", "few-set-ups"] {
+        notes.extend(warning(report, &NoteKind::Topic(topic.to_owned())));
     }
     let n_in_turn = report
         .tests

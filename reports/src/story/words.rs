@@ -153,7 +153,7 @@ pub(super) fn code(text: &str) -> String {
 pub(super) fn actor(story: &Story, at: usize) -> String {
     match story.actors[at].kind {
         ActorKind::Test => "the test".to_owned(),
-        ActorKind::Thread | ActorKind::Task => code(&story.actors[at].name),
+        ActorKind::Thread | ActorKind::Task | ActorKind::Future => code(&story.actors[at].name),
     }
 }
 

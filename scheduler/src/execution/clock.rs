@@ -133,10 +133,13 @@ impl Clock {
 
 impl Execution {
     /// Returns the earliest deadline.
+    #[inline]
     pub(super) fn next_deadline_ns(&self) -> Option<u64> {
-        let of_threads = (0..self.threads.len()).filter_map(|thread| self.deadline_ns(thread));
+        if self.clock.timers.is_empty() {
+            return self.roster.deadline_ns;
+        }
         let of_timers = self.clock.timers.iter().map(|timer| timer.deadline_ns);
-        of_threads.chain(of_timers).min()
+        of_timers.chain(self.roster.deadline_ns).min()
     }
 
     /// Returns `true` if the only timers are the pauses between two attempts of a call.
@@ -163,9 +166,7 @@ impl Execution {
             return;
         };
         // The idle threads of a library's pool have timeouts too, which the test cannot observe.
-        let is_timed = (0..self.threads.len())
-            .any(|thread| self.deadline_ns(thread).is_some() && self.is_under_test(thread));
-        if is_timed || !self.clock.timers.is_empty() {
+        if self.roster.n_timed > 0 || !self.clock.timers.is_empty() {
             self.saw(Seen::TIME);
         }
         let left_ns = deadline_ns.saturating_sub(self.clock.now_ns);

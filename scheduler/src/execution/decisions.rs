@@ -37,6 +37,7 @@ impl Execution {
             self.saw(Seen::PRUNED);
         }
         if is_systematic || picked != default {
+            self.note_stall();
             let others = options.iter().filter(|option| **option != picked);
             let others = others
                 .filter_map(|option| 1_u64.checked_shl(*option as u32))
@@ -74,8 +75,10 @@ impl Execution {
             .plan
             .max_delay_ns
             .saturating_sub(self.shared.outcome.delay_ns);
-        let mut runnable = (0..self.threads.len()).filter(|thread| self.is_runnable(*thread));
-        let only = runnable.next().filter(|_| runnable.next().is_none());
+        let only = match self.roster.runnable() {
+            [only] => Some(*only),
+            _ => None,
+        };
         let value = given.unwrap_or_else(|| self.sampler.delay_ns(only, next_timer_ns, left_ns));
         if value > 0 {
             self.report(Decision {

@@ -24,6 +24,8 @@ pub(super) struct Details {
     general_call: Option<(usize, usize)>,
     /// The stack pointer of a library's call of a waker, which touches only a runtime's own state.
     wake: Option<usize>,
+    /// The stack pointer of a join that wakes its task only because the scheduler holds a branch back.
+    hidden: Option<usize>,
     /// The last poll of a future that is no `async` block: its function and its callers.
     leaf_poll: Option<(usize, Calls)>,
     /// The running call in a program's `main`, which has no frame: a stack pointer and a return address.
@@ -37,6 +39,7 @@ impl Details {
             call.take_if(|(start, _)| *start <= stack);
         }
         self.general_call.take_if(|(start, _)| *start <= stack);
+        self.hidden.take_if(|start| *start <= stack);
         self.wake.take_if(|start| *start <= stack);
         self.call_in_main.take_if(|(start, _)| *start <= stack);
     }
@@ -149,8 +152,15 @@ impl Execution {
         }
     }
 
+    /// Leaves out the further operations of the running function, or shows them again.
+    pub(super) fn hide_details(&mut self, me: usize, is_hidden: bool) {
+        let thread = &mut self.threads[me];
+        let frame = thread.frames.iter().rfind(|frame| !frame.is_implied());
+        thread.tracer.details.hidden = frame.filter(|_| is_hidden).map(|frame| frame.stack);
+    }
+
     fn begin_operation(&mut self, me: usize, detail: Detail) {
-        let touches = self.top(me).touches;
+        let touches = self.top(me).touches && self.threads[me].tracer.details.hidden.is_none();
         let details = &mut self.threads[me].tracer.details;
         details.operation = touches.then_some(self.shared.trace.n_entries as u32);
         details.wake = None;

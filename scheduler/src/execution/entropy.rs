@@ -19,6 +19,10 @@ pub(super) struct Entropy {
 }
 
 impl Entropy {
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.seeded = Random(mix(seed, 1));
+    }
+
     pub(super) fn new(shared: &Shared) -> Entropy {
         let salt = match shared.plan.numbers {
             Numbers::Salted(salt) => salt,

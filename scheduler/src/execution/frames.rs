@@ -6,12 +6,12 @@ use super::deferred::Code;
 use super::locks::LockContext;
 use super::objects::OUTSIDE;
 use super::threads::{Pause, Wait, step, yield_now};
-use super::{Execution, N_PROCESSORS, block, switch, with};
-use crate::class::{Class, Owner, Role};
+use super::{Execution, block, switch, with};
+use crate::class::{Class, Owner, Purpose, Role};
 use crate::faults::FaultKind;
 use crate::shared::{EventKind, Granularity, Seen, Stop};
+use crate::source::Source;
 use crate::sys::with_stale_frames;
-use crate::trace::Detail;
 use crate::trace_roles::{End, TraceRole, Use};
 
 /// The number of atomic accesses after which an operation is taken to be spinning.
@@ -36,6 +36,12 @@ pub(super) struct Frame {
     pub(super) is_owned: bool,
     /// The return address in the innermost caller that is code under test.
     pub(super) user_call: usize,
+    /// `true` if the function itself is in the workspace.
+    is_in_workspace: bool,
+    /// The position in the code of the innermost call that the workspace makes.
+    pub(super) workspace_call: u32,
+    /// `true` in a dependency that writes a log event, and in the formatter of one.
+    pub(super) is_logging: bool,
     /// `true` if atomic accesses are to the test's objects, and not to a runtime's or a logger's.
     pub(super) touches: bool,
     pub(super) context: LockContext,
@@ -44,8 +50,9 @@ pub(super) struct Frame {
     /// The tokio task that is being polled, or 0.
     pub(super) task: usize,
     pub(super) role: Role,
+    pub(super) purpose: Purpose,
     /// The number of operations that the thread had performed when the function was entered.
-    n_operations: u32,
+    pub(super) n_operations: u32,
 }
 
 impl Frame {
@@ -59,11 +66,15 @@ impl Frame {
         is_in_worker: false,
         is_owned: false,
         user_call: 0,
+        is_in_workspace: false,
+        workspace_call: 0,
+        is_logging: false,
         touches: false,
         context: LockContext::None,
         begins_context: false,
         task: 0,
         role: Role::None,
+        purpose: Purpose::Other,
         n_operations: 0,
     };
 
@@ -85,6 +96,12 @@ impl Frame {
         if self.is_owned {
             self.user_call = caller;
         }
+        if self.is_in_workspace {
+            self.workspace_call = offset as u32;
+        }
+        self.is_in_workspace = callee.source != Source::Other;
+        self.is_logging = callee.purpose == Purpose::LogFormat
+            || (!self.is_in_workspace && (self.is_logging || callee.purpose == Purpose::LogWriter));
         if is_owned {
             self.is_in_test = callee.role == Role::Test && (self.is_in_test || !self.has_user);
             self.is_user = true;
@@ -100,6 +117,7 @@ impl Frame {
         self.is_in_worker |= callee.role == Role::RunsWorker;
         self.is_owned = is_owned;
         self.role = callee.role;
+        self.purpose = callee.purpose;
     }
 
     /// Returns `true` for the closure through which a `Once` runs its initialiser.
@@ -211,7 +229,10 @@ impl Then {
     fn act(self) {
         match self {
             Then::GoOn => {}
-            Then::Step => step(),
+            Then::Step => {
+                with_stale_frames(Execution::update_frames);
+                step();
+            }
             Then::Switch => switch(Pause::Step),
             Then::Settle => _ = block(Wait::Others, None),
             Then::Yield => yield_now(),
@@ -262,7 +283,10 @@ extern "C" fn leave_slow(stack: usize) {
 /// and the values of the atomic.
 #[inline]
 pub(crate) fn access<T>(address: usize, kind: Access, perform: impl FnOnce() -> (T, Values)) -> T {
-    Then::run(with(|execution, me| execution.before_access(me)));
+    match with(Execution::before_access) {
+        Some(Then::Step) => step(),
+        then => Then::run(then),
+    }
     let (result, values) = perform();
     Then::run(with_stale_frames(|execution, me| {
         execution.after_access(me, address, kind, values)
@@ -297,7 +321,7 @@ impl Execution {
     }
 
     #[inline(always)]
-    fn cache_frame(&mut self, me: usize) {
+    pub(super) fn cache_frame(&mut self, me: usize) {
         if self.code == Code::Patched {
             return self.publish_frame(me);
         }
@@ -405,6 +429,7 @@ impl Execution {
         }
         if role == Role::CreatesTask {
             self.note_spawn(me);
+            self.end_set_up(me);
         }
         if owner == Owner::Library && is_called_by_user {
             self.threads[me].operation = Operation {
@@ -452,9 +477,9 @@ impl Execution {
             {
                 self.saw(Seen::SHARING)
             }
-            Role::Elapses => self.saw(Seen::ELAPSED),
+            Role::Elapses => self.note_timeout(me),
             Role::PollsTimeout => self.saw(Seen::SHARING),
-            Role::StartsPoll => self.threads[me].batch.polls_by_hand = parent.is_user,
+            Role::StartsPoll => self.start_poll(me, parent.is_user),
             Role::Test if parent.task == 0 => self.threads[me].batch.settles = false,
             Role::ReadsOutside | Role::UsesOutside
                 if parent.is_user && parent.role != Role::UsesOutside =>
@@ -632,48 +657,13 @@ impl Execution {
         }
     }
 
-    /// Marks the frames of the current poll with the task whose header is at `address`.
-    /// A task is numbered by its first poll, so tasks are in the order in which they were spawned.
-    fn name_task(&mut self, me: usize, address: usize, poll: usize) {
-        let task = *self.tasks.entry(address).or_insert(poll);
-        if self.top(me).is_in_worker
-            && !(0..self.threads.len()).any(|thread| self.is_idle_worker(thread))
-        {
-            self.saw(Seen::QUEUED_TASKS);
-        }
-        for frame in self.threads[me].frames.iter_mut().rev() {
-            frame.task = task;
-            if frame.role == Role::PollsTask {
-                break;
-            }
-        }
-        self.detail(me, Detail::Poll(address));
-        if task == poll {
-            self.trace_start(me, address);
-        }
-    }
-
-    fn is_idle_worker(&self, thread: usize) -> bool {
-        self.top(thread).is_in_worker && !self.is_within(thread, Role::PollsTask)
-    }
-
     pub(super) fn is_within(&self, me: usize, role: Role) -> bool {
         let mut frames = self.threads[me].frames.iter();
         frames.any(|frame| frame.role == role)
     }
 
-    fn runs_test_function(&self, me: usize) -> bool {
+    pub(super) fn runs_test_function(&self, me: usize) -> bool {
         let frame = *self.top(me);
         me == self.shared.outcome.test_thread && frame.task == 0 && frame.is_in_test
-    }
-
-    /// Returns the number of workers for a current-thread runtime that is being built, or 0 to leave
-    /// it as it is. Only the test's own runtime is changed, because a library may rely on its kind.
-    pub(crate) fn workers_for_runtime(&mut self, me: usize) -> usize {
-        if !self.shared.plan.is_parallel || !self.runs_test_function(me) {
-            return 0;
-        }
-        self.saw(Seen::MADE_PARALLEL);
-        N_PROCESSORS
     }
 }

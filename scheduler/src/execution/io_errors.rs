@@ -65,10 +65,12 @@ impl Execution {
     pub(crate) fn write_to_full_file(&mut self, me: usize) -> Option<i32> {
         self.io_errors.full = None;
         let caller = self.caller(me);
-        let mut sources = caller
-            .stack
-            .iter()
-            .map(|call| self.symbols.class(*call).source.in_tokens());
+        let mut sources = caller.stack.iter().map(|call| {
+            self.symbols
+                .class(*call)
+                .source
+                .under(&self.shared.plan.faults)
+        });
         let is_by_test = sources.find(|source| *source != Source::Other) == Some(Source::Test);
         if is_by_test || self.shared.faults.is_paused {
             return None;

@@ -281,9 +281,14 @@ impl Execution {
 
     /// Tells the sampler of an acquisition, since it may hold a thread back before its second lock.
     fn begin_acquisition(&mut self, me: usize) {
+        if self.top(me).is_logging {
+            return;
+        }
         let mut is_aimed = false;
-        for call in self.threads[me].user_calls().take(AIMED_CALLS) {
-            is_aimed |= self.shared.acquisitions.add(call);
+        if self.shared.acquisitions.are_wanted {
+            for call in self.threads[me].user_calls().take(AIMED_CALLS) {
+                is_aimed |= self.shared.acquisitions.add(call);
+            }
         }
         // Most programs take some lock in an initialiser, which is no reason for a longer search.
         if self.held_set(me).any(|(_, hold)| !hold.site.is_once) {
@@ -486,6 +491,8 @@ impl Execution {
     /// Notes that an acquisition has succeeded.
     fn grant(&mut self, me: usize, lock: usize, mode: Mode, method: Method) {
         let actor = self.actor_for(me, method.kind);
+        self.shared.outcome.lock_digest =
+            self.shared.outcome.lock_digest.rotate_left(7) ^ lock as u64;
         if mode == Mode::Permit {
             return self.grant_permit(me, lock);
         }

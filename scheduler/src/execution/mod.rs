@@ -3,6 +3,7 @@
 //! The running thread owns the [`Execution`]. It borrows it only inside [`with`], and never while it
 //! hands its turn to another thread.
 
+mod branches;
 mod cancel;
 mod capacity;
 mod clock;
@@ -16,11 +17,14 @@ mod faults;
 mod frames;
 mod io_errors;
 mod locks;
+mod loops;
 mod objects;
 mod outside;
 mod policy;
 mod ranks;
+mod roster;
 mod sampler;
+mod set_up;
 mod spawners;
 mod stalls;
 mod tasks;
@@ -43,7 +47,7 @@ pub(crate) use threads::{CHOICES_MAX, LONG_CHOICES, Wait, step_if_due, step_outs
 use threads::{Pause, Thread};
 pub(crate) use wall_clock::default_day;
 
-use crate::shared::{Actor, CallName, EventKind, Recording, Seen, Shared, Site, Stop};
+use crate::shared::{Actor, CallName, EventKind, Plan, Recording, Seen, Shared, Site, Stop};
 use crate::symbols::Symbols;
 use crate::sys;
 pub(crate) use crate::sys::with;
@@ -57,7 +61,11 @@ pub(crate) const N_PROCESSORS: usize = 4;
 pub(crate) struct Execution {
     pub(crate) shared: &'static mut Shared,
     pub(crate) symbols: Symbols,
+    /// The plan that takes effect at the fork point.
+    later_plan: Option<Plan>,
     threads: Vec<Thread>,
+    roster: roster::Roster,
+    branches: branches::Branches,
     frame_cache: frames::FrameCache,
     code: deferred::Code,
     /// The thread that the last decision picked.
@@ -90,6 +98,8 @@ pub(crate) struct Execution {
     /// A reusable buffer for the threads among which a decision picks.
     options: Vec<usize>,
     n_waits: u64,
+    /// The step at which the limits on work are checked next.
+    next_check_of_work: u64,
     /// The number of steps that waits for timers count as.
     n_timer_steps: u64,
     watchdog: waits::Watchdog,
@@ -102,7 +112,10 @@ pub(crate) struct Execution {
 
 /// Lets the scheduler pick the next thread. Returns when it is the calling thread's turn again.
 fn switch(pause: Pause) {
-    sys::switch_to(|execution, me| execution.pick(me, pause));
+    sys::switch_to(|execution, me| {
+        execution.update_frames(me);
+        execution.pick(me, pause)
+    });
 }
 
 /// Blocks the calling thread until its wait ends or the clock reaches `deadline_ns`. Returns `false`
@@ -123,7 +136,13 @@ pub(crate) fn end_thread() {
 impl Execution {
     /// Returns an execution with one thread.
     pub(crate) fn new(shared: &'static mut Shared, symbols: Symbols) -> Execution {
+        let later_plan = shared.plan.set_up_seed.map(|_| shared.plan);
+        shared.plan = shared.plan.of_set_up();
         let plan = shared.plan;
+        // A fault can keep even a single thread busy for ever.
+        if !plan.faults.kinds.is_empty() {
+            shared.outcome.end_set_up();
+        }
         let is_traced = matches!(plan.recording, Recording::Traces | Recording::Details);
         if is_traced {
             shared.trace.begin(symbols.start);
@@ -136,7 +155,10 @@ impl Execution {
             entropy: entropy::Entropy::new(shared),
             shared,
             symbols,
+            later_plan,
             threads: Vec::new(),
+            roster: roster::Roster::EMPTY,
+            branches: branches::Branches::new(),
             frame_cache: frames::FrameCache::default(),
             code: deferred::Code::Original,
             last: 0,
@@ -155,6 +177,7 @@ impl Execution {
             settles_since: None,
             options: Vec::new(),
             n_waits: 0,
+            next_check_of_work: 0,
             watchdog: waits::Watchdog::default(),
             clock: Clock::new(plan.seed),
             run_stack: policy::RunStack::new(&plan),

@@ -8,7 +8,7 @@
 //! - Pausing a thread before its second lock: Joshi et al., "A Randomized Dynamic Program Analysis
 //!   Technique for Detecting Real Deadlocks", PLDI 2009.
 
-use super::stalls::{Stalls, Visit};
+use super::stalls::Stalls;
 use crate::random::{Random, mix};
 use crate::shared::{Choice, Plan, Policy, Strategy};
 
@@ -43,8 +43,8 @@ pub(super) struct Sampler {
     n_stalls: usize,
     /// `true` if the task that may yield next holds a lock.
     pub(super) yield_is_promising: bool,
-    /// That task, and the call site at which it may yield.
-    pub(super) yield_visit: Visit,
+    /// The number of times that a joined future was held back.
+    n_held_branches: usize,
     /// The number of times that `Stalls` has changed the order of a run queue.
     n_reorderings: usize,
     /// For each thread that is held back, the number of timers that may still fire.
@@ -76,11 +76,23 @@ impl Sampler {
             yield_period: random.among(&[4, 16, 64, usize::MAX]),
             n_stalls: 0,
             yield_is_promising: false,
-            yield_visit: Visit::default(),
+            n_held_branches: 0,
             n_reorderings: 0,
             held: Vec::new(),
             n_holds: 0,
             random,
+        }
+    }
+
+    /// Starts afresh under another plan, without an allocation.
+    pub(super) fn restart(&mut self, plan: &Plan) {
+        *self = Sampler {
+            priorities: std::mem::take(&mut self.priorities),
+            held: std::mem::take(&mut self.held),
+            ..Sampler::new(plan)
+        };
+        for thread in 0..self.priorities.len() {
+            self.priorities[thread] = self.new_priority();
         }
     }
 
@@ -169,7 +181,9 @@ impl Sampler {
     fn pick_by_site(&mut self, kind: Choice, options: &[usize], default: usize) -> usize {
         match kind {
             Choice::Run => self.stalls.pick(options).unwrap_or(default),
-            Choice::Yield => usize::from(self.stalls.yields(self.yield_visit)),
+            Choice::Yield | Choice::Branch if self.stalls.yields() => options[options.len() - 1],
+            Choice::Yield | Choice::Branch => default,
+            _ if self.stalls.has_one_site() => default,
             // The other decisions have no site. They thin out, so that they last to the test's end.
             _ if self.n_stalls > 0
                 || self
@@ -188,6 +202,7 @@ impl Sampler {
         match kind {
             Choice::Wake => self.random.among(options),
             Choice::Task => self.pick_task(options),
+            Choice::Branch => self.pick_hold(options),
             Choice::Yield if self.yield_is_promising => {
                 let period = if self.holds_threads() {
                     2
@@ -216,6 +231,18 @@ impl Sampler {
 
     fn holds_threads(&self) -> bool {
         matches!(self.strategy, Strategy::Nested | Strategy::Aimed)
+    }
+
+    /// Holds a joined future back ever more rarely, since each hold makes the task poll all of them again.
+    fn pick_hold(&mut self, lengths: &[usize]) -> usize {
+        if !self
+            .random
+            .one_in(self.task_period + self.n_held_branches.pow(2))
+        {
+            return 0;
+        }
+        self.n_held_branches += 1;
+        self.random.among(lengths)
     }
 
     fn pick_task(&mut self, positions: &[usize]) -> usize {

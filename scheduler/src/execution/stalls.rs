@@ -2,11 +2,11 @@
 //!
 //! It picks call sites, and each stall at a site makes the next one there less likely. So a line that
 //! runs once, after a long set-up, has the same chance as the set-up's loop, and so has a new thread
-//! or task that runs the same code.
+//! or task that runs the same code. A *sweep* picks the sites that no earlier execution has picked.
 
 use super::Execution;
 use crate::random::{Random, mix};
-use crate::shared::{StallPlan, Strategy};
+use crate::shared::{Sites, StallPlan, Strategy};
 
 /// The number of counters, which the call sites share by their hashes.
 const N_COUNTERS: usize = 4_096;
@@ -16,7 +16,7 @@ const ACTOR_HALF_LIFE: u8 = 2;
 
 /// A call site, and a hash of the thread or task that has reached it.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Visit {
+struct Visit {
     site: u64,
     actor: u64,
 }
@@ -31,48 +31,73 @@ pub(super) struct Stalls {
     due: Option<(usize, Visit)>,
     /// The thread that stalled last, until it goes on.
     stalled: Option<usize>,
+    /// The visit at which the running task or joined future should yield.
+    due_yield: Option<Visit>,
+    /// The site of the stall that the last decision has made.
+    taken: Option<u64>,
 }
 
 impl Execution {
     /// Decides whether a thread should stall before the step that it is about to take.
     pub(super) fn consider_stall(&mut self, me: usize) {
-        let visit = self.visit(me);
-        let plan = self.shared.plan.stalls;
-        let is_eligible = !plan.needs_meeting || self.is_at_meeting(me);
-        let is_tried = plan.is_exclusive && self.shared.tried_stalls.contains(self.stall_key(me));
-
+        let is_eligible = if self.shared.plan.stalls.needs_meeting {
+            self.is_at_meeting(me)
+        } else {
+            !self.top(me).is_logging
+        };
+        let visit = is_eligible.then(|| self.draw_visit(me, self.site_of_stall(me)));
         let stalls = &mut self.sampler.stalls;
         stalls.stalled.take_if(|stalled| *stalled == me);
-        stalls.due = None;
-        // A site that this execution was the first to try stays open until its end.
-        if is_eligible
-            && stalls.draw(visit)
-            && (!is_tried || stalls.n_stalls[stalls.counters(visit)[0]] > 0)
+        stalls.due = visit.flatten().map(|visit| (me, visit));
+    }
+
+    /// Decides whether a task or joined future should yield at a site.
+    pub(super) fn consider_yield(&mut self, me: usize, site: u64) {
+        if self.shared.plan.strategy == Strategy::Stalls {
+            self.sampler.stalls.due_yield = self.draw_visit(me, !site);
+        }
+    }
+
+    /// Notes the stall that a decision may have made, so that the sweep goes on to other sites.
+    pub(super) fn note_stall(&mut self) {
+        if let Some(site) = self.sampler.stalls.taken.take()
+            && self.shared.plan.stalls.n_new_sites > 0
+            && !self.shared.tried_stalls.contains(site)
         {
-            stalls.due = Some((me, visit));
+            self.shared.tried_stalls.insert(site);
+            self.shared.outcome.n_new_stalls += 1;
         }
     }
 
-    /// Notes that a thread was passed over, so that the next executions try other sites.
-    pub(super) fn note_stall(&mut self, thread: usize) {
-        if self.shared.plan.strategy == Strategy::Stalls && self.shared.plan.stalls.is_exclusive {
-            let key = self.stall_key(thread);
-            self.shared.tried_stalls.insert(key);
-        }
-    }
-
-    pub(super) fn visit(&self, me: usize) -> Visit {
+    pub(super) fn site_of_stall(&self, me: usize) -> u64 {
         let frame = self.top(me);
-        let thread = if frame.task == 0 { me } else { 0 };
-        Visit {
-            site: frame.site,
-            actor: mix(thread as u64, frame.task as u64),
+        match self.shared.plan.stalls.sites {
+            Sites::Stacks => frame.site,
+            Sites::Gaps => {
+                u64::from(self.threads[me].last_workspace_call) << 32
+                    | u64::from(frame.workspace_call)
+            }
         }
     }
 
-    /// Identifies a stall. The threads that can overtake depend on the policy.
-    fn stall_key(&self, thread: usize) -> u64 {
-        mix(self.top(thread).site, self.shared.plan.policy as u64)
+    fn draw_visit(&mut self, me: usize, site: u64) -> Option<Visit> {
+        let task = self.top(me).task;
+        let thread = if task == 0 { me } else { 0 };
+        let visit = Visit {
+            // The threads that can overtake depend on the policy.
+            site: mix(site, self.shared.plan.policy as u64),
+            actor: (task << 16 | thread) as u64,
+        };
+        let stalls = &mut self.sampler.stalls;
+        let is_open = match stalls.plan.n_new_sites {
+            0 => true,
+            // A site that this execution was the first to try stays open until its end.
+            _ if self.shared.tried_stalls.contains(visit.site) => {
+                !stalls.has_one_site() && stalls.n_stalls[stalls.counters(visit)[0]] > 0
+            }
+            n_new_sites => self.shared.outcome.n_new_stalls < n_new_sites,
+        };
+        (is_open && stalls.draw(visit)).then_some(visit)
     }
 }
 
@@ -85,6 +110,8 @@ impl Stalls {
             n_stalls: [0; N_COUNTERS],
             due: None,
             stalled: None,
+            due_yield: None,
+            taken: None,
         }
     }
 
@@ -100,13 +127,18 @@ impl Stalls {
         others.last().copied()
     }
 
-    /// Returns `true` if a task yields at the `await` of this site.
-    pub(super) fn yields(&mut self, visit: Visit) -> bool {
-        let yields = self.draw(visit);
-        if yields {
-            self.count(visit);
-        }
-        yields
+    /// Returns `true` if the running task or joined future yields.
+    pub(super) fn yields(&mut self) -> bool {
+        let Some(visit) = self.due_yield.take() else {
+            return false;
+        };
+        self.count(visit);
+        true
+    }
+
+    /// Returns `true` if one stall is the execution's only deviation from its policy.
+    pub(super) fn has_one_site(&self) -> bool {
+        self.plan.n_new_sites == 1
     }
 
     /// Returns `true` if a thread should rather wait for a timer than run.
@@ -123,6 +155,7 @@ impl Stalls {
     }
 
     fn count(&mut self, visit: Visit) {
+        self.taken = Some(visit.site);
         for counter in self.counters(visit) {
             self.n_stalls[counter] = self.n_stalls[counter].saturating_add(1);
         }

@@ -1,10 +1,11 @@
-//! The order of tokio's tasks on one thread. Each decision's default is tokio's own behaviour.
+//! Tokio's tasks, their workers and their order. Each decision's default is tokio's own behaviour.
 
-use super::Execution;
 use super::cancel::Await;
+use super::{Execution, N_PROCESSORS};
 use crate::class::Role;
 use crate::faults::FaultKind;
 use crate::shared::{Choice, Seen};
+use crate::trace::Detail;
 
 /// The positions in a run queue from which the next task can be taken.
 const POSITIONS: [usize; 8] = [0, 1, 2, 3, 4, 5, 6, 7];
@@ -49,6 +50,9 @@ impl Execution {
             return true;
         }
         let frame = *self.top(me);
+        if frame.has_user && self.delays_branch(me) {
+            return true;
+        }
         let holds_lock = self.may_yield_under_lock(me);
         if !frame.has_user || self.threads[me].batch.settles || (frame.task == 0 && !holds_lock) {
             return false;
@@ -61,11 +65,46 @@ impl Execution {
             self.saw(Seen::NESTING);
         }
         self.sampler.yield_is_promising = holds_lock;
-        self.sampler.yield_visit = self.visit(me);
+        self.consider_yield(me, self.site_of_stall(me));
         self.vary(Choice::Yield, me, 2) == 1
     }
 
-    fn vary(&mut self, kind: Choice, me: usize, n_options: usize) -> usize {
+    /// Marks the frames of the current poll with the task whose header is at `address`.
+    /// A task is numbered by its first poll, so tasks are in the order in which they were spawned.
+    pub(super) fn name_task(&mut self, me: usize, address: usize, poll: usize) {
+        let task = *self.tasks.entry(address).or_insert(poll);
+        if self.top(me).is_in_worker
+            && !(0..self.threads.len()).any(|thread| self.is_idle_worker(thread))
+        {
+            self.saw(Seen::QUEUED_TASKS);
+        }
+        for frame in self.threads[me].frames.iter_mut().rev() {
+            frame.task = task;
+            if frame.role == Role::PollsTask {
+                break;
+            }
+        }
+        self.detail(me, Detail::Poll(address));
+        if task == poll {
+            self.trace_start(me, address);
+        }
+    }
+
+    fn is_idle_worker(&self, thread: usize) -> bool {
+        self.top(thread).is_in_worker && !self.is_within(thread, Role::PollsTask)
+    }
+
+    /// Returns the number of workers for a current-thread runtime that is being built, or 0 to leave
+    /// it as it is. Only the test's own runtime is changed, because a library may rely on its kind.
+    pub(crate) fn workers_for_runtime(&mut self, me: usize) -> usize {
+        if !self.shared.plan.is_parallel || !self.runs_test_function(me) {
+            return 0;
+        }
+        self.saw(Seen::MADE_PARALLEL);
+        N_PROCESSORS
+    }
+
+    pub(super) fn vary(&mut self, kind: Choice, me: usize, n_options: usize) -> usize {
         if n_options < 2 || self.shared.plan.keeps_order {
             return 0;
         }

@@ -1,7 +1,9 @@
 //! The threads of an execution, and the choice of the next one to run.
 
+use super::branches::BranchPolls;
 use super::frames::{Frame, Operation};
 use super::locks::LockState;
+use super::loops::SAMPLE_STEPS;
 use super::objects::OUTSIDE;
 use super::tasks::Batch;
 use super::tracer::Tracer;
@@ -27,6 +29,8 @@ const QUIET_STREAK_MAX: u32 = 48;
 const IDLE_YIELDS: u32 = 32;
 /// The number of steps after which descriptors are checked anyway, for the sake of calls without a hook.
 const POLL_INTERVAL_STEPS: u64 = 64;
+/// The most steps between two checks of the limits on work.
+const CHECK_STEPS: u64 = 64;
 
 /// A thread of the test.
 #[derive(Default)]
@@ -44,7 +48,11 @@ pub(super) struct Thread {
     pub(super) n_decisions: [u32; Choice::COUNT],
     /// The number of the decision at which the thread last lost its rank.
     pub(super) gave_way_at: u64,
+    /// The call site of the thread's last step, and the call in the workspace that led to it.
+    pub(super) last_site: u64,
+    pub(super) last_workspace_call: u32,
     pub(super) batch: Batch,
+    pub(super) branch_polls: BranchPolls,
     pub(super) locks: LockState,
     pub(super) tracer: Tracer,
     pub(super) handle: sys::ThreadHandle,
@@ -53,16 +61,6 @@ pub(super) struct Thread {
 }
 
 impl Thread {
-    fn waits_for_descriptors(&self) -> bool {
-        matches!(
-            self.state,
-            State::Blocked {
-                wait: Wait::Descriptors(_),
-                ..
-            }
-        )
-    }
-
     /// Returns the return addresses in the code under test, from the innermost.
     pub(super) fn user_calls(&self) -> impl Iterator<Item = usize> {
         let runs = self.frames.chunk_by(|a, b| a.user_call == b.user_call);
@@ -102,9 +100,9 @@ pub(super) enum Pause {
     Blocks,
 }
 
-/// Takes the step before an operation, and records the operation.
+/// Takes the step before an operation, and records the operation. The frames must be up to date.
 pub(super) fn step() {
-    let commutes = with(|execution, me| {
+    let commutes = sys::with_stale_frames(|execution, me| {
         execution.note_progress(me);
         if execution.top(me).touches {
             execution.resume(execution.actor(me));
@@ -123,9 +121,9 @@ pub(super) fn step() {
         operation.commutes
     });
     if commutes == Some(false) {
-        switch(Pause::Step);
+        sys::switch_to(|execution, me| execution.pick(me, Pause::Step));
     }
-    with(|execution, me| {
+    sys::with_stale_frames(|execution, me| {
         execution.threads[me].operation.event = execution.record(me, EventKind::Operation, 0)
     });
 }
@@ -155,7 +153,7 @@ pub(crate) fn step_outside() {
         });
         step_if_due();
     } else {
-        with(|execution, _| execution.count_io());
+        with(Execution::count_io);
     }
 }
 
@@ -184,6 +182,7 @@ impl Execution {
             is_eager,
             ..Thread::default()
         });
+        self.set_state(self.threads.len() - 1, State::Runnable);
         self.sampler.add_thread();
         self.shared.outcome.usage.n_threads += 1;
         self.clock.count_thread();
@@ -196,7 +195,7 @@ impl Execution {
         match handle {
             Some(handle) => self.threads[thread].handle = handle,
             None => {
-                self.threads[thread].state = State::Finished;
+                self.set_state(thread, State::Finished);
                 self.shared.outcome.n_running -= 1;
             }
         }
@@ -250,7 +249,8 @@ impl Execution {
                 || outcome.n_steps <= (CHOICES_MAX << plan.limit_shift) / 2)
     }
 
-    pub(super) fn count_io(&mut self) {
+    pub(super) fn count_io(&mut self, me: usize) {
+        self.shared.outcome.usage.n_logging_io_calls += u64::from(self.top(me).is_logging);
         self.shared.outcome.usage.n_io_calls += 1;
         self.clock.count_io();
         self.run_stack.note_io();
@@ -280,25 +280,24 @@ impl Execution {
     fn next_thread(&mut self) -> usize {
         let mut polls = self.expects_readiness();
         loop {
-            if polls {
-                let readers = self
-                    .threads
-                    .iter()
-                    .filter(|thread| thread.waits_for_descriptors());
-                self.shared.outcome.usage.n_polls += readers.count() as u64;
+            if polls && self.roster.n_readers > 0 {
+                self.shared.outcome.usage.n_polls += self.roster.n_readers as u64;
                 self.wake_readers();
             }
             polls = true;
-            let all = 0..self.threads.len();
-            if let Some(eager) = all
-                .clone()
-                .find(|thread| self.threads[*thread].is_eager && self.is_runnable(*thread))
-            {
-                return eager;
+            if self.roster.may_have_eager {
+                let mut runnable = self.roster.runnable().iter();
+                if let Some(eager) = runnable.find(|thread| self.threads[**thread].is_eager) {
+                    return *eager;
+                }
+                self.roster.may_have_eager = false;
             }
             let mut options = std::mem::take(&mut self.options);
             options.clear();
-            options.extend(all.filter(|thread| self.is_runnable(*thread)));
+            // For so few, a loop is quicker than a call of `memcpy`.
+            for thread in self.roster.runnable() {
+                options.push(*thread);
+            }
             let picked = (!options.is_empty()).then(|| self.pick_among(&mut options));
             self.options = options;
             match picked {
@@ -314,9 +313,15 @@ impl Execution {
     }
 
     fn count_step(&mut self, me: usize, pause: Pause) {
-        let site = self.top(me).site;
+        let Frame {
+            site,
+            workspace_call,
+            is_logging,
+            ..
+        } = *self.top(me);
         let outcome = &mut self.shared.outcome;
         outcome.n_steps += 1;
+        outcome.usage.n_logging_steps += u64::from(is_logging);
         outcome.digest = mix(outcome.digest ^ site, me as u64);
         outcome.was_waiting = 2 * (self.n_timer_steps + self.n_quiet_steps) > outcome.n_steps;
         self.stop_at_limit();
@@ -328,6 +333,7 @@ impl Execution {
         if pause == Pause::Yields {
             self.yielding = Some(me);
             self.clock.count_wait();
+            self.shared.outcome.usage.n_idle_waits += 1;
         }
         // Tasks that spin would otherwise keep the waiter from ever going on.
         let n_steps = self.shared.outcome.n_steps;
@@ -345,7 +351,12 @@ impl Execution {
         } else {
             self.sampler.reaches(me, site);
         }
-        if (0..self.threads.len()).any(|thread| self.is_runnable(thread)) {
+        self.threads[me].last_site = site;
+        self.threads[me].last_workspace_call = workspace_call;
+        if n_steps.is_multiple_of(SAMPLE_STEPS) && self.shared.outcome.set_up.is_some() {
+            self.sample_loop(me);
+        }
+        if !self.roster.runnable().is_empty() {
             self.tick(me);
         }
     }
@@ -353,8 +364,13 @@ impl Execution {
     fn stop_at_limit(&mut self) {
         let plan = &self.shared.plan;
         let outcome = &mut self.shared.outcome;
-        outcome.is_cut = (1..outcome.n_steps).contains(&plan.steps_max)
-            || (plan.work_max > 0 && outcome.work() > plan.work_max);
+        outcome.is_cut = (1..outcome.n_steps).contains(&plan.steps_max);
+        if outcome.n_steps >= self.next_check_of_work {
+            self.next_check_of_work =
+                outcome.n_steps + 1 + (outcome.n_steps / CHECK_STEPS).min(CHECK_STEPS);
+            outcome.is_cut |= (1..outcome.work()).contains(&plan.work_max)
+                || (1..outcome.charge()).contains(&plan.charge_max);
+        }
         let is_over = outcome.n_choices > CHOICES_MAX || outcome.n_steps > STEPS_MAX;
         let has_limit = if plan.limit_shift > 0 {
             outcome.n_steps > CHOICES_MAX << plan.limit_shift
@@ -387,9 +403,6 @@ impl Execution {
             let top = options[options.len() - 1];
             picked = self.decide(Choice::Run, last, options, top, goes_on);
             self.shared.outcome.n_preemptions += u32::from(goes_on && picked != last);
-            if picked != top {
-                self.note_stall(top);
-            }
         }
         self.run_stack.run(picked);
         self.last = picked;

@@ -46,13 +46,19 @@ impl Execution {
         if self.is_traced {
             self.trace_block(me, &wait);
         }
-        let thread = &mut self.threads[me];
-        thread.has_timed_out = false;
-        thread.state = State::Blocked {
-            wait,
-            deadline_ns,
-            order: self.n_waits,
-        };
+        self.threads[me].has_timed_out = false;
+        if !self.top(me).touches {
+            self.threads[me].branch_polls.end_poll();
+        }
+        let order = self.n_waits;
+        self.set_state(
+            me,
+            State::Blocked {
+                wait,
+                deadline_ns,
+                order,
+            },
+        );
     }
 
     /// Returns `false` if the wait timed out.
@@ -87,13 +93,13 @@ impl Execution {
     pub(super) fn wake(&mut self, thread: usize) {
         self.unblock(thread);
         self.threads[thread].is_eager = !self.top(thread).has_user;
-        self.threads[thread].state = State::Runnable;
+        self.set_state(thread, State::Runnable);
     }
 
     /// Ends a thread, and wakes those that join it.
     pub(super) fn finish(&mut self, me: usize) {
         self.record(me, EventKind::Ends, 0);
-        self.threads[me].state = State::Finished;
+        self.set_state(me, State::Finished);
         self.shared.outcome.n_running -= 1;
         for joiner in self.waiters(|wait| matches!(wait, Wait::Thread(thread) if *thread == me)) {
             self.wake(joiner);
@@ -244,6 +250,7 @@ impl Execution {
         match deadline_ns.filter(|_| !is_stalled) {
             Some(deadline_ns) => {
                 self.watchdog.n_timers += 1;
+                self.shared.outcome.usage.n_idle_waits += 1;
                 self.shared.outcome.n_steps += TIMER_STEPS;
                 self.n_timer_steps += TIMER_STEPS;
                 self.sleep_until(deadline_ns);

@@ -60,7 +60,7 @@ impl Allowance {
             self.spend(runs.work - work_before);
             return Ok(run);
         }
-        self.spend(run.outcome.work());
+        self.spend(run.outcome.whole_work() - run.outcome.forked_work);
         if run.ending == Ending::Deadlock && !run.has_cycle() && run.outcome.seen.has(Seen::SOCKET)
         {
             self.spend(SOCKET_WAIT_WORK);

@@ -1,64 +1,98 @@
-//! The budget of a counted search, in whole executions and in [work](crate::work).
+//! The budget of a search, in whole executions, [charge and work](crate::work).
 
 use super::judge::LIVELOCK_FACTOR;
-use crate::settings::{Explore, Settings};
+use crate::explore_request::ExploreRequest;
+use crate::settings::Settings;
 
 /// The number of whole executions from which a test counts as explored: the default schedule twice,
 /// three extreme orders of the threads, and one in which they alternate wherever they meet. With
 /// fewer, a whole kind of race has not been tried.
 pub(super) const N_WHOLE_MIN: u64 = 6;
-/// The default limit on a test's work.
+/// The default of `--steps`.
 pub(super) const WORK_MAX: u64 = 10_000_000;
 /// The factor by which a sample of a dear test may cost more than the default schedule.
 const SAMPLE_FACTOR: u64 = 8;
-/// Numbers of whole executions, each with the work from which it is enough. Most races show early,
-/// so further executions are only run while they are cheap.
-const ENOUGH: [(u64, u64); 3] = [(50, 3_000_000), (100, 1_000_000), (1_000, 0)];
 /// The numbers of whole executions at which a search decides whether to go on. Work varies a little
 /// with dates, ports and the names of temporary files, which should not change the result.
-const CHECKPOINTS: [u64; 15] = [
-    N_WHOLE_MIN,
-    8,
-    10,
-    15,
-    20,
-    30,
-    50,
-    70,
-    100,
-    150,
-    200,
-    300,
-    500,
-    700,
-    1_000,
+#[rustfmt::skip]
+const CHECKPOINTS: [u64; 27] = [
+    N_WHOLE_MIN, 8, 10, 12, 15, 20, 25, 30, 40, 50, 60, 70, 85, 100, 125, 150, 200, 250, 300, 400, 500, 700,
+    1_000, 1_250, 1_500, 2_000, 3_000,
 ];
+/// The work without a new order after which a search ends.
+const STALE_WORK: u64 = 80_000;
+
+/// A part of the search. Each later one is less likely to find a bug, and goes on only while it is cheap.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Stage {
+    /// The opening, and the sweep of the workspace's own call sites.
+    OwnSites,
+    /// The sweep of all call stacks, and the systematic search.
+    AllSites,
+    /// The random samples that follow even a sweep which was cut short.
+    FirstSamples,
+    Samples,
+    /// The samples with faults.
+    Faults,
+}
+
+/// The part of a budget that is used.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Spent {
+    pub(super) n_whole: u64,
+    pub(super) charge: u64,
+    pub(super) work: u64,
+}
 
 /// The limits of one test's search.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Budget {
     /// The number of whole executions that the user asked for.
     pub(super) n_executions: Option<u64>,
-    /// The work that [`N_WHOLE_MIN`] executions may take.
-    pub(super) work: u64,
-    /// The work after which no further execution starts.
-    total_work: u64,
+    /// The charge that [`N_WHOLE_MIN`] executions may have.
+    pub(super) steps: u64,
+    /// The charge after which no further execution starts.
+    total_steps: u64,
+}
+
+impl Stage {
+    /// Returns numbers of whole executions, each with the work from which it is enough.
+    fn enough(self) -> &'static [(u64, u64)] {
+        match self {
+            Stage::OwnSites => &[(N_WHOLE_MIN, 5_000_000), (15, 2_500_000), (100, 1_500_000)],
+            Stage::AllSites | Stage::Samples => &[
+                (10, 4_000_000),
+                (15, 1_000_000),
+                (30, 600_000),
+                (100, 350_000),
+            ],
+            Stage::FirstSamples => &[],
+            Stage::Faults => &[(50, 3_000_000), (100, 1_000_000), (1_000, 0)],
+        }
+    }
+}
+
+impl Spent {
+    /// Returns `true` if the executions since `earlier` are a third of all, and have had some work.
+    pub(super) fn is_long_after(&self, earlier: Spent) -> bool {
+        2 * self.n_whole >= 3 * earlier.n_whole && self.work >= earlier.work + STALE_WORK
+    }
 }
 
 impl Budget {
-    pub(super) fn new(explore: &Explore) -> Budget {
-        let n_shares = explore.executions.unwrap_or(1).div_ceil(N_WHOLE_MIN).max(1);
+    pub(super) fn new(request: &ExploreRequest) -> Budget {
+        let n_shares = request.executions.unwrap_or(1).div_ceil(N_WHOLE_MIN).max(1);
         Budget {
-            n_executions: explore.executions,
-            work: explore.steps.unwrap_or(WORK_MAX),
-            total_work: explore.steps.unwrap_or(WORK_MAX.saturating_mul(n_shares)),
+            n_executions: request.executions,
+            steps: request.steps.unwrap_or(WORK_MAX),
+            total_steps: request.steps.unwrap_or(WORK_MAX.saturating_mul(n_shares)),
         }
     }
 
-    /// Returns the budget with a part of its work, unless the user has asked for a number of executions.
+    /// Returns the budget with a part of its steps, unless the user has asked for a number of executions.
     pub(super) fn part(mut self, divisor: u64) -> Budget {
         if self.n_executions.is_none() {
-            self.total_work /= divisor;
+            self.total_steps /= divisor;
         }
         self
     }
@@ -66,77 +100,102 @@ impl Budget {
     /// Returns the work after which an execution is cut, given that of the default schedule. It takes a
     /// long execution to show that a test never ends, which a dear test cannot afford.
     pub(super) fn work_per_execution(&self, work: u64) -> u64 {
-        let spare_work = self.work / 4 * 3;
+        let spare_work = self.steps / 4 * 3;
         if 2 * LIVELOCK_FACTOR * work <= spare_work {
             spare_work
         } else {
-            (SAMPLE_FACTOR * work).min(spare_work)
+            (SAMPLE_FACTOR * work).min(spare_work.max(SAMPLE_FACTOR / 2 * work))
         }
     }
 
-    /// Returns `true` if no further execution starts.
-    pub(super) fn is_spent(&self, n_whole: u64, work: u64) -> bool {
-        if work >= self.total_work {
+    /// Returns `true` if no further execution starts. `novel` is the state at the last new order.
+    pub(super) fn is_spent(&self, stage: Stage, spent: Spent, novel: Spent) -> bool {
+        if spent.charge >= self.total_steps {
             return true;
         }
         if let Some(n_executions) = self.n_executions {
-            return n_whole >= n_executions;
+            return spent.n_whole >= n_executions;
         }
-        let Ok(at) = CHECKPOINTS.binary_search(&n_whole) else {
+        let Ok(at) = CHECKPOINTS.binary_search(&spent.n_whole) else {
             return false;
         };
-        let is_enough = ENOUGH
-            .iter()
-            .any(|&(n, least)| n_whole >= n && work >= least);
-        is_enough || work / n_whole * CHECKPOINTS[at + 1] > self.total_work
+        let mut enough = stage.enough().iter();
+        enough.any(|&(n, work)| spent.n_whole >= n && spent.work >= work)
+            || (stage == Stage::Samples && spent.is_long_after(novel))
+            || CHECKPOINTS
+                .get(at + 1)
+                .is_none_or(|next| spent.charge / spent.n_whole * next > self.total_steps)
     }
 
-    /// Returns a round limit on work under which a test is explored, given the work of one execution.
-    /// Samples switch more often than the default schedule, so it leaves them room.
-    pub(super) fn needed_for(&self, work: u64) -> u64 {
-        let needed = (work * N_WHOLE_MIN).max(self.work).saturating_mul(2);
+    /// Returns a round value of `--steps` with which a test is explored, given the charge of one
+    /// execution. Samples switch more often than the default schedule, so it leaves them room.
+    pub(super) fn needed_for(&self, charge: u64) -> u64 {
+        let needed = (charge * N_WHOLE_MIN).max(self.steps).saturating_mul(2);
         let unit = 10_u64.pow(needed.max(1).ilog10());
         needed.div_ceil(unit).saturating_mul(unit)
     }
 }
 
-/// Returns the work that a test's search may take, and so may the examination of its failure.
+/// Returns the work that the examination of a test's failure may take.
 pub(super) fn work_of(settings: &Settings) -> u64 {
-    let steps = settings.explore.as_ref().and_then(|explore| explore.steps);
-    steps.unwrap_or(WORK_MAX)
+    settings.search.steps.unwrap_or(WORK_MAX)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn n_executions(executions: Option<u64>, steps: Option<u64>, work: u64) -> Option<u64> {
-        let budget = Budget::new(&Explore {
-            executions,
-            steps,
-            ..Explore::default()
-        });
-        (0..10_000).find(|n| budget.is_spent(*n, n * work))
+    /// Returns the number of executions of a test whose first `n_novel` show new orders.
+    fn n_executions(
+        request: &ExploreRequest,
+        stage: Stage,
+        work: u64,
+        n_novel: u64,
+    ) -> Option<u64> {
+        let after = |n_whole| Spent {
+            n_whole,
+            charge: n_whole * work,
+            work: n_whole * work,
+        };
+        let budget = Budget::new(request);
+        (0..10_000).find(|n| budget.is_spent(stage, after(*n), after(n_novel.min(*n))))
     }
 
     #[test]
     fn a_dearer_test_gets_fewer_executions() {
-        let works = [900, 4_000, 4_100, 30_000, 100_000, 900_000, 1_600_000];
+        let request = ExploreRequest::default();
+        let works = [900, 4_000, 4_100, 30_000, 900_000, 1_600_000];
         assert_eq!(
-            works.map(|work| n_executions(None, None, work)),
-            [1_000, 300, 300, 100, 50, 10, 6].map(Some)
+            works.map(|work| n_executions(&request, Stage::Samples, work, u64::MAX)),
+            [400, 100, 100, 30, 10, 6].map(Some)
         );
     }
 
     #[test]
-    fn more_steps_go_only_to_the_tests_that_lack_them() {
-        assert_eq!(n_executions(None, Some(u64::MAX), 4_000), Some(300));
-        assert_eq!(n_executions(None, Some(u64::MAX), 900_000), Some(50));
+    fn a_lack_of_new_orders_ends_the_samples_but_no_sweep() {
+        let request = ExploreRequest::default();
+        assert_eq!(n_executions(&request, Stage::Samples, 1_000, 20), Some(100));
+        assert_eq!(
+            n_executions(&request, Stage::Samples, 1_000, 120),
+            Some(200)
+        );
+        assert_eq!(
+            n_executions(&request, Stage::OwnSites, 1_000, 20),
+            Some(1_500)
+        );
     }
 
     #[test]
     fn a_number_of_executions_yields_only_to_a_given_limit() {
-        assert_eq!(n_executions(Some(5_000), None, 900_000), Some(5_000));
-        assert_eq!(n_executions(Some(5_000), Some(9_000), 900), Some(10));
+        let mut request = ExploreRequest {
+            executions: Some(5_000),
+            ..ExploreRequest::default()
+        };
+        assert_eq!(
+            n_executions(&request, Stage::Samples, 900_000, 0),
+            Some(5_000)
+        );
+        request.steps = Some(9_000);
+        assert_eq!(n_executions(&request, Stage::Samples, 900, 0), Some(10));
     }
 }

@@ -1,12 +1,10 @@
 //! The facts by which the runner tells a failure of a schedule from one of the test's surroundings
 //! (`model-runner/src/protocol/exploration.rs`). The *control* of a failure is a schedule that passes.
 
-use super::budget::Budget;
 use super::runs::{Ending, Run};
 use super::token::Schedule;
 use super::{Search, failure, protocol};
 use crate::json::json;
-use crate::settings::Explore;
 use crate::shared::Seen;
 
 /// The number of samples in which a control is sought, if the search has seen none.
@@ -21,12 +19,9 @@ impl Search<'_> {
         self.runs.deadline = self.runs.deadline.max(deadline);
 
         // A cycle of waits is a bug even if every schedule has it, and a test that never ends has no pass.
-        let n_tried = match &settings.explore {
-            Some(explore) if !failed.has_cycle() && !self.runs.seems_endless => {
-                self.seek_control(explore, failed)
-            }
-            _ => None,
-        };
+        let n_tried = (!failed.has_cycle() && !self.runs.seems_endless)
+            .then(|| self.seek_control(failed))
+            .flatten();
         let line = match (self.runs.control.take(), n_tried) {
             (Some(control), _) => {
                 json!({"line": "control", "token": self.runs.passing_schedule(&control).token()})
@@ -39,15 +34,15 @@ impl Search<'_> {
 
     /// Samples until a schedule passes. Returns the number of schedules, with the failure's own, or
     /// `None` if the time limit strikes.
-    fn seek_control(&mut self, explore: &Explore, failed: &Run) -> Option<u64> {
-        let work_max = self.runs.work.saturating_add(Budget::new(explore).work);
+    fn seek_control(&mut self, failed: &Run) -> Option<u64> {
+        let work_max = self.runs.work.saturating_add(self.budget.steps);
         self.is_parallel &= failed.outcome.seen.has(Seen::RUNTIME);
         self.coverage.n_sampled = 0;
         while self.runs.control.is_none()
             && self.coverage.n_sampled < N_SAMPLES
             && self.runs.work < work_max
         {
-            let mut plan = self.draw_counted_plan(failed);
+            let mut plan = self.draw_plan(failed);
             plan.work_max = work_max - self.runs.work;
             plan.max_delay_ns = 0;
             let run = self.runs.run(&Schedule::of(plan))?;

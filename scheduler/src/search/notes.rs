@@ -28,6 +28,12 @@ pub(super) enum Note {
     MissedAims,
     KeptOrder,
     OneThread,
+    OneOrder,
+    UnsweptSites,
+    FewSetUps(u64),
+    OpenPanic(String),
+    LongLoop(Listing),
+    TimedLoop(Listing, [u64; 2]),
     CutExecutions {
         n_cut: u64,
         n_executions: u64,
@@ -84,6 +90,7 @@ pub(super) enum OrderChange {
     Parallel,
     Yield,
     Polls,
+    Branch,
 }
 
 impl Note {
@@ -109,6 +116,12 @@ impl Note {
             Note::KeptOrder => ("kept-order", "tasks on one thread ran only in tokio's own order, as your settings ask".into()),
             Note::OneThread => ("one-thread", "the tasks stayed on one thread, because the test fails whenever they run on others, as with a thread-local; their order was still varied".into()),
             Note::CutExecutions { n_cut, n_executions } => ("cut-executions", format!("executions that reached the limit on steps before the test ended, and so do not count: {n_cut} of {n_executions}")),
+            Note::OneOrder => ("one-order", "no two threads, tasks or joined futures could ever go on at the same time, so every execution had the same order".into()),
+            Note::UnsweptSites => ("unswept-sites", "the search ended before a thread had been held up at each call; --executions N gives it more".into()),
+            Note::OpenPanic(message) => ("open-panic", format!("a thread panicked, and the test ran on for longer than --steps allows: {message}")),
+            Note::FewSetUps(n) => ("few-set-ups", format!("the set-up is long, so its random numbers and hash keys were drawn only {}; --seed gives others", if *n == 1 { "once".to_owned() } else { format!("{n} times") })),
+            Note::LongLoop(lines) => ("long-loop", format!("to let the test end, shorten the loop around {}", lines.text())),
+            Note::TimedLoop(lines, [usual, most]) => ("timed-loop", format!("a timer ends the loop around {}, which got only about {usual} operations in most executions, and {most} in a few; a fixed number of rounds would run whole", lines.text())),
             Note::NoLines(problem) => ("no-lines", problem.clone()),
             Note::LateFailure(account) => ("late-failure", account.clone()),
             Note::UnknownMethods(methods) => ("unknown-lock-methods", format!("a cycle through an unknown method of a lock may be missed: {} ({})", methods.names.len(), methods.text())),
@@ -132,6 +145,7 @@ impl Note {
             Note::NoStepInSource => ("no-step-in-source", "no step is in the workspace's own source".into()),
             Note::PartialSteps => ("partial-steps", "only some of the steps were recorded; a replay with --trace FILE writes them all".into()),
             Note::FirstExecution => ("first-execution", "the very first execution failed, so plain `cargo test` may fail too".into()),
+            Note::ChangedOrder(OrderChange::Branch) => ("slow-branch", OrderChange::Branch.text().into()),
             Note::ChangedOrder(change) => ("changed-order", change.text().into()),
             Note::Delay { delay, is_limited: true } => ("delay", format!("a thread was held up for {delay:.1?} while timers went on, as on a busy machine; --max-delay limits that")),
             Note::Delay { delay, is_limited: false } => ("delay", format!("a thread was held up for {delay:.1?} in all, to make a timer fire at this point; in a long-running program, that also happens by chance")),
@@ -153,6 +167,9 @@ impl OrderChange {
             OrderChange::Parallel => "the tasks ran in parallel, as on a multi-threaded runtime",
             OrderChange::Yield => {
                 "a task yielded at an `await`, as tokio makes it do after much work"
+            }
+            OrderChange::Branch => {
+                "one of the futures in a join was held back, as if its input were late; if the test may rely on their order, list it in `keep-task-order`"
             }
             OrderChange::Polls => {
                 "the tasks of one thread were polled in another order than tokio's usual one"

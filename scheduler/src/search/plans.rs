@@ -1,23 +1,21 @@
 //! The plans of sampled executions, and their order.
 
-use super::Search;
 use super::budget::N_WHOLE_MIN;
 use super::runs::Run;
+use super::{Search, sweep};
 use crate::execution::{DEVIATIONS_MAX, LONG_CHOICES};
-use crate::shared::{Granularity, Plan, Policy, Seen, StallPlan, Strategy};
+use crate::shared::{Granularity, Plan, Policy, Seen, Sites, StallPlan, Strategy};
 
 /// The time for which threads are held back in the executions that probe beyond `--max-delay`.
 pub(super) const PROBED_DELAYS_NS: [u64; 3] = [50_000_000, 2_000_000_000, 100_000_000_000];
-/// The number of first samples that hold threads back before a second lock, and the time for which
-/// they may: a day.
-pub(super) const N_FIRST_HOLDING: u64 = 6;
+/// The time for which threads may be held back before a second lock: a day.
 const HELD_NS: u64 = 86_400_000_000_000;
 /// The policies that put the threads into an extreme order.
-pub(super) const EXTREME_POLICIES: [Policy; 3] = [Policy::Newest, Policy::Eager, Policy::Oldest];
+const EXTREME_POLICIES: [Policy; 3] = [Policy::Newest, Policy::Eager, Policy::Oldest];
 
-/// The first samples of a counted search, which may be all that a dear test gets. Each aims at a kind
+/// The first samples of a search, which may be all that a dear test gets. Each aims at a kind
 /// of race that those before it miss.
-const OPENING: [Sample; 13] = [
+const OPENING: [Sample; 8] = [
     // Work that nobody waits for.
     Sample::Extreme(Policy::Newest),
     // A signal that is given before the work is done.
@@ -31,21 +29,14 @@ const OPENING: [Sample; 13] = [
     Sample::Exclusive(Policy::Oldest, 1),
     // Locks in two orders.
     Sample::Holding,
-    // Later gaps, and other orders.
-    Sample::Exclusive(Policy::Eager, 1),
-    Sample::Exclusive(Policy::Oldest, 1),
     Sample::Extreme(Policy::Shuffled),
-    Sample::Exclusive(Policy::Eager, 2),
-    Sample::Exclusive(Policy::Oldest, 1),
-    Sample::Holding,
 ];
-/// The number of samples after which stalls are tried again at the same sites.
-const STALL_ROUND: u64 = 64;
+pub(super) const N_OPENING: u64 = OPENING.len() as u64;
 /// The part of the budget beyond which a test's first samples keep its runtime. Workers make an
 /// execution about three times as dear, and the test would not get enough whole ones.
 const PARALLEL_DIVISOR: u64 = 3 * N_WHOLE_MIN;
 
-/// A kind of sample in a counted search.
+/// A kind of sample.
 #[derive(Clone, Copy)]
 enum Sample {
     /// The order of a policy, for tasks too.
@@ -58,44 +49,40 @@ enum Sample {
     Stalls,
     /// Threads are held back before a second lock, if the test takes one.
     Holding,
-    /// A sample as `model run` draws it.
+    /// The same at the lines of a finding.
+    Aimed,
+    /// An execution of the sweep, for a test with this work.
+    Sweep(Sites, Policy, u64),
+    /// A random walk, or random priorities.
     Portfolio,
 }
 
 impl Search<'_> {
     /// Draws the plan of the first execution.
     pub(super) fn default_plan(&mut self) -> Plan {
+        let seed = self.random.next();
         Plan {
-            seed: self.random.next(),
+            seed,
+            set_up_seed: Some(seed),
             granularity: Granularity::Operations,
             keeps_order: self.runs.keeps_order(),
             ..Plan::default()
         }
     }
 
-    /// Returns `true` while delays beyond `--max-delay` are worth trying. They only give a note, on
-    /// which a counted search spends nothing.
+    /// Returns `true` while delays beyond `--max-delay` are worth trying. They only give a note.
     pub(super) fn probes(&self) -> bool {
         self.coverage.seen.has(Seen::TIME)
             && self.coverage.late_failure.is_none()
-            && self.runs.settings.explore.is_none()
+            && self.runs.settings.search.probes_delays
     }
 
     pub(super) fn is_past_opening(&self) -> bool {
-        self.coverage.n_sampled >= OPENING.len() as u64
-    }
-
-    /// Draws the next sample of `model run`.
-    pub(super) fn draw_plan(&mut self) -> Plan {
-        let n_sampled = self.coverage.n_sampled;
-        let holds = self.coverage.seen.has(Seen::NESTING)
-            && (n_sampled < N_FIRST_HOLDING || n_sampled.is_multiple_of(8));
-        let holding = holds.then(|| self.draw_holding_strategy());
-        self.draw_plan_with(holding)
+        self.coverage.n_sampled >= N_OPENING
     }
 
     fn draw_holding_strategy(&mut self) -> Strategy {
-        if self.runs.aim() && (self.coverage.n_sampled < N_FIRST_HOLDING || self.random.one_in(2)) {
+        if self.runs.aim() && self.random.one_in(2) {
             Strategy::Aimed
         } else {
             Strategy::Nested
@@ -105,7 +92,7 @@ impl Search<'_> {
     /// Draws a plan, and its strategy unless one that holds threads back is given.
     fn draw_plan_with(&mut self, holding: Option<Strategy>) -> Plan {
         use Granularity::{Around, Inside, Operations, Reduced};
-        use Strategy::{Pct, Pos, Sites};
+        use Strategy::{Pct, Pos};
         let probes = self.probes();
         let random = &mut self.random;
         let granularity = random.among(&[Reduced, Operations, Operations, Around, Around, Inside]);
@@ -118,7 +105,8 @@ impl Search<'_> {
         };
         Plan {
             seed: random.next(),
-            strategy: holding.unwrap_or_else(|| random.among(&[Strategy::Random, Pct, Pos, Sites])),
+            strategy: holding
+                .unwrap_or_else(|| random.among(&[Strategy::Random, Pct, Pos, Strategy::Sites])),
             keeps_order: self.runs.keeps_order(),
             granularity,
             is_parallel: self.is_parallel && !random.one_in(3),
@@ -128,11 +116,10 @@ impl Search<'_> {
         }
     }
 
-    /// Draws the next sample of a counted search, with the limits and the pace of its first execution.
-    pub(super) fn draw_counted_plan(&mut self, first: &Run) -> Plan {
+    /// Draws the next sample: one of the opening, or else one at random.
+    pub(super) fn draw_plan(&mut self, first: &Run) -> Plan {
         let opening = OPENING.get(self.coverage.n_sampled as usize).copied();
-        let is_long = self.n_choices[Granularity::Operations as usize].max(first.outcome.n_choices)
-            > LONG_CHOICES / 2;
+        let is_long = self.is_long(first);
         let sample = opening.unwrap_or_else(|| match self.coverage.n_sampled % 8 {
             0 => Sample::Holding,
             1 if self.random.one_in(2) => Sample::Extreme(self.draw_policy()),
@@ -142,21 +129,39 @@ impl Search<'_> {
             2 if is_long => Sample::Stalls,
             _ => Sample::Portfolio,
         });
-        let mut plan = self.draw_sample(sample);
+        self.draw_fitted(first, sample)
+    }
 
-        if self.coverage.n_sampled.is_multiple_of(STALL_ROUND) {
-            self.runs.server.shared().tried_stalls.clear();
-        }
-        if opening.is_some() {
-            let is_dear = self
-                .budget
-                .is_some_and(|budget| first.outcome.work() > budget.work / PARALLEL_DIVISOR);
+    pub(super) fn draw_sweep(&mut self, first: &Run, sites: Sites, policy: Policy) -> Plan {
+        self.draw_fitted(first, Sample::Sweep(sites, policy, first.outcome.work()))
+    }
+
+    pub(super) fn draw_aimed(&mut self, first: &Run) -> Plan {
+        self.draw_fitted(first, Sample::Aimed)
+    }
+
+    fn is_long(&self, first: &Run) -> bool {
+        self.n_choices[Granularity::Operations as usize].max(first.outcome.n_choices)
+            > LONG_CHOICES / 2
+    }
+
+    /// Draws a sample, with the limits and the pace of the first execution.
+    fn draw_fitted(&mut self, first: &Run, sample: Sample) -> Plan {
+        let is_long = self.is_long(first);
+        let mut plan = self.draw_sample(sample);
+        plan.set_up_seed = self.draw_set_up_seed(first);
+        if !self.is_past_opening() || matches!(sample, Sample::Sweep(..)) {
+            let is_dear = self.stage.is_some()
+                && first.outcome.charge() > self.budget.steps / PARALLEL_DIVISOR;
             plan.is_parallel =
                 self.is_parallel && (!is_dear || self.runs.totals.n_whole >= N_WHOLE_MIN);
             plan.granularity = Granularity::Operations;
         }
         // A stall before an unlock only makes the others wait.
-        if matches!(sample, Sample::Alternating | Sample::Exclusive(..)) {
+        if matches!(
+            sample,
+            Sample::Alternating | Sample::Exclusive(..) | Sample::Sweep(Sites::Gaps, ..)
+        ) {
             plan.granularity = Granularity::Reduced;
         }
         if is_long && plan.granularity == Granularity::Inside {
@@ -184,6 +189,8 @@ impl Search<'_> {
     fn draw_sample(&mut self, sample: Sample) -> Plan {
         let stalls = match sample {
             Sample::Portfolio => return self.draw_plan_with(None),
+            Sample::Aimed => return self.draw_plan_with(Some(Strategy::Aimed)),
+            Sample::Sweep(sites, _, work) => sweep::stalls(sites, work),
             Sample::Holding if self.coverage.seen.has(Seen::NESTING) => {
                 let strategy = self.draw_holding_strategy();
                 return self.draw_plan_with(Some(strategy));
@@ -199,22 +206,24 @@ impl Search<'_> {
             Sample::Alternating => StallPlan {
                 period: 1,
                 needs_meeting: true,
-                is_exclusive: false,
+                ..StallPlan::default()
             },
             Sample::Exclusive(_, period) => StallPlan {
                 period,
                 needs_meeting: true,
                 is_exclusive: true,
+                ..StallPlan::default()
             },
             Sample::Stalls | Sample::Holding => StallPlan {
                 period: self.random.among(&[1, 2, 3, 4, 6, 8, 16, 32]),
                 needs_meeting: !self.random.one_in(4),
                 is_exclusive: self.random.one_in(2),
+                ..StallPlan::default()
             },
         };
         let policy = match sample {
             Sample::Alternating => Policy::Oldest,
-            Sample::Exclusive(policy, _) => policy,
+            Sample::Exclusive(policy, _) | Sample::Sweep(_, policy, _) => policy,
             _ => self.draw_policy(),
         };
         Plan {

@@ -25,7 +25,7 @@ pub(super) fn write(settings: &Settings, line: &Value) {
 
 /// Writes the description. The verdict answers it if at least `n_schedules` are sampled.
 pub(super) fn describe(settings: &Settings, n_schedules: u64) {
-    let search = match settings.preemptions {
+    let search = match settings.search.preemptions {
         Some(preemptions) => json!({"kind": "bounded", "preemptions": preemptions}),
         None => json!({"kind": "portfolio", "schedules": n_schedules}),
     };
@@ -49,7 +49,7 @@ pub(super) fn end(runs: &Runs<'_>, verdict: &Value, notes: &[Note]) {
         "line": "end", "verdict": verdict, "executions": runs.n_executions, "notes": notes,
         "note_kinds": kinds, "elapsed_ms": elapsed_ms(runs.started),
     });
-    if runs.settings.explore.is_some() && runs.settings.token.is_none() {
+    if runs.settings.token.is_none() {
         line["explore"] = counts(runs);
         if !runs.faults.kinds.is_empty() {
             line["explore"]["faults"] = runs.faults.to_json();
@@ -58,7 +58,7 @@ pub(super) fn end(runs: &Runs<'_>, verdict: &Value, notes: &[Note]) {
     write(runs.settings, &line);
 }
 
-/// Returns the account of a counted search.
+/// Returns the account of a search.
 fn counts(runs: &Runs<'_>) -> Value {
     let totals = runs.totals;
     let (ended, needs_steps) = match totals.ended {
@@ -74,9 +74,9 @@ fn counts(runs: &Runs<'_>) -> Value {
         Ended::Other => ("other", None),
     };
     json!({
-        "whole": totals.n_whole, "cut": totals.n_cut, "steps": totals.work, "least": N_WHOLE_MIN,
+        "whole": totals.n_whole, "cut": totals.n_cut, "steps": totals.charge, "least": N_WHOLE_MIN,
         "concurrent": !matches!(totals.ended, Ended::Sequential), "from_first": runs.is_regression,
-        "ended": ended, "needs_steps": needs_steps,
+        "ended": ended, "needs_steps": needs_steps, "wants_more": totals.wants_more,
     })
 }
 

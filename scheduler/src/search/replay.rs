@@ -31,6 +31,8 @@ pub(super) fn answer(runs: &mut Runs<'_>, token: &str) {
         return run_exactly(runs, &schedule);
     };
 
+    // Only a carrier can share a set-up, without which the failure would be too dear to explain.
+    runs.server.shared().has_carrier = schedule.plan.set_up_seed.is_some();
     let exact = runs.run(&schedule);
     let mut notes = Vec::from_iter(save_output(runs, replay));
     let Some(exact) = exact else {

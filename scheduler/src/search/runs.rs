@@ -15,10 +15,23 @@ use super::verdict::Totals;
 use crate::faults::{FaultPlan, Strike};
 use crate::settings::Settings;
 use crate::shared::{
-    Certainty, DECISIONS_MAX, Decision, Deviation, Imitations, Numbers, Outcome, Plan, REAL_DAY,
-    Recording, Seen, Shared, Stop, Strategy, Tally,
+    Backtraces, Certainty, DECISIONS_MAX, Decision, Deviation, Imitations, Numbers, Outcome, Plan,
+    REAL_DAY, Recording, Seen, Shared, Stop, Strategy, Tally,
 };
 use crate::sys::{ForkServer, Ports, Signal};
+
+/// The work of a shared set-up from which the report of a failure goes without its steps.
+const UNRECORDED_SET_UP_WORK: u64 = 200_000;
+
+/// All that the steps of a set-up depend on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct SetUpKey {
+    seed: Option<u64>,
+    has_basic_imitations: bool,
+    numbers: Numbers,
+    day: u16,
+    backtraces: Backtraces,
+}
 
 /// The executions of one test, with their time budget.
 pub(super) struct Runs<'a> {
@@ -30,8 +43,13 @@ pub(super) struct Runs<'a> {
     /// The number of executions of the search, without those that examine a failure.
     pub(super) n_executions: u64,
     pub(super) totals: Totals,
-    /// The work of all executions so far.
+    /// The work of all executions so far, without the set-ups that they share, and their charge.
     pub(super) work: u64,
+    pub(super) charge: u64,
+    /// The work of those set-ups.
+    pub(super) set_up_work: u64,
+    /// The set-up after which the server forks, and its work.
+    shared_set_up: Option<(SetUpKey, u64)>,
     /// `true` if the failure is that of a schedule which had failed in an earlier run.
     pub(super) is_regression: bool,
     last_progress: Instant,
@@ -93,15 +111,20 @@ impl<'a> Runs<'a> {
         let started = Instant::now();
         server.shared().default_day = crate::execution::default_day();
         server.shared().ports = Ports::reserve(&settings.test).unwrap_or_default();
+        let places = Places::new(settings);
+        server.shared().acquisitions.are_wanted = places.hints.has_aims();
         Runs {
             settings,
             server,
-            places: Places::new(settings),
+            places,
             started,
             deadline: started + settings.budget,
             n_executions: 0,
             totals: Totals::default(),
             work: 0,
+            charge: 0,
+            set_up_work: 0,
+            shared_set_up: None,
             is_regression: false,
             last_progress: started,
             stream: None,
@@ -189,6 +212,16 @@ impl<'a> Runs<'a> {
         if self.server.is_abandoned() || Instant::now() >= self.deadline {
             return None;
         }
+        let key = SetUpKey::of(&schedule.plan, self.server.shared());
+        let shares_set_up = self.shared_set_up.is_some_and(|(known, work)| {
+            known == key
+                && !self.server.refuses_set_ups
+                && schedule.plan.faults.kinds.is_empty()
+                && (recording == Recording::Off || work >= UNRECORDED_SET_UP_WORK)
+        });
+        if !shares_set_up {
+            self.server.drop_set_up()?;
+        }
         let shared = self.server.shared();
         let n_given = schedule.deviations.len().min(DECISIONS_MAX);
         shared.given[..n_given].copy_from_slice(&schedule.deviations[..n_given]);
@@ -217,6 +250,8 @@ impl<'a> Runs<'a> {
             }
             !is_alive || Instant::now() < self.deadline
         })?;
+        let forked_work = self.server.shared().outcome.forked_work;
+        self.shared_set_up = self.server.has_set_up().then_some((key, forked_work));
         let shared = self.server.shared();
         let is_whole = status.success() && shared.outcome.stop == Stop::None;
         let has_passed = ending(&shared.outcome, status) == Ending::Passed;
@@ -231,7 +266,9 @@ impl<'a> Runs<'a> {
         if shared.outcome.starts_again {
             return self.execute(schedule, recording);
         }
-        self.work += shared.outcome.work();
+        self.work += shared.outcome.whole_work() - forked_work;
+        self.set_up_work += if shares_set_up { 0 } else { forked_work };
+        self.charge += shared.outcome.charge();
         if !shared.faults.strikes.is_empty()
             && shared.outcome.stop == Stop::Deadlock
             && shared.outcome.seen.has(Seen::SOCKET)
@@ -242,11 +279,28 @@ impl<'a> Runs<'a> {
             // All further executions have the real date.
             return self.execute(schedule, recording);
         }
-        let run = Run::read(shared, schedule, status);
+        let mut run = Run::read(shared, schedule, status);
+        run.schedule.plan.is_optimised = self.settings.is_optimised;
         if has_passed {
             self.changing.note_pass(&run.schedule, n_changed_files);
         }
         Some(run)
+    }
+}
+
+impl SetUpKey {
+    fn of(plan: &Plan, shared: &Shared) -> SetUpKey {
+        SetUpKey {
+            seed: plan.set_up_seed,
+            has_basic_imitations: plan.imitations == Imitations::Basic,
+            numbers: plan.numbers,
+            day: match plan.day {
+                _ if shared.has_real_date => REAL_DAY,
+                0 => shared.default_day,
+                day => day,
+            },
+            backtraces: shared.backtraces,
+        }
     }
 }
 
@@ -285,6 +339,7 @@ impl Run {
             given: strikes.iter().map(|strike| strike.fault).collect(),
             ..schedule.plan.faults
         };
+        let needs_set_up_seed = shared.outcome.forked_work > 0 || !schedule.plan.continues_set_up();
         // The deviations hold all that the sampler decided, so a replay needs no sampler.
         let plan = Plan {
             imitations,
@@ -297,6 +352,8 @@ impl Run {
             n_choices: 0,
             steps_max: 0,
             work_max: 0,
+            charge_max: 0,
+            set_up_seed: schedule.plan.set_up_seed.filter(|_| needs_set_up_seed),
             ..schedule.plan
         };
         Run {

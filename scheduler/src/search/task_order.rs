@@ -16,7 +16,9 @@ pub(super) fn change(run: &Run) -> Option<OrderChange> {
     let seen = run.outcome.seen;
     let deviations = run.schedule.deviations.iter();
     let mut kinds = deviations.map(|deviation| deviation.key.kind);
-    if seen.has(Seen::MADE_PARALLEL) && seen.has(Seen::TASKS) && seen.has(Seen::THREADS) {
+    if kinds.clone().any(|kind| kind == Choice::Branch) {
+        Some(OrderChange::Branch)
+    } else if seen.has(Seen::MADE_PARALLEL) && seen.has(Seen::TASKS) && seen.has(Seen::THREADS) {
         Some(OrderChange::Parallel)
     } else if kinds.clone().any(|kind| kind == Choice::Yield) {
         Some(OrderChange::Yield)

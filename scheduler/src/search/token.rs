@@ -6,9 +6,11 @@
 //!
 //! The seed may be followed by `x`, for the extended imitations; by `n` for new random numbers, with
 //! their salt if the failure needs it; and by a dot and the day of the date, or `r` for the real one.
+//! Before it, `o` marks a build with optimised libraries, and the seed of a shared set-up ends in `+`.
 //!
-//! A schedule with faults has a fifth field, `<kinds>[t],<fault>,..`. It has a letter for each kind whose
+//! A schedule with faults has a fifth field, `<kinds>[m][t],<fault>,..`. It has a letter for each kind whose
 //! points count, and `t` if the test tolerates faults. A fault is `<kind><index>.<variant>`.
+//! Without `m`, the points are counted as if a module such as `load_test` were test code.
 
 use crate::faults::{Fault, FaultKind, FaultPlan};
 use crate::shared::{
@@ -37,6 +39,7 @@ const KINDS: [(Choice, char); Choice::COUNT] = [
     (Choice::Task, 't'),
     (Choice::Batch, 'b'),
     (Choice::Yield, 'y'),
+    (Choice::Branch, 'j'),
 ];
 const FAULT_KINDS: [(FaultKind, char); FaultKind::ALL.len()] = [
     (FaultKind::Io, 'i'),
@@ -72,10 +75,15 @@ impl Schedule {
         let limit = if self.plan.is_unlimited { "u" } else { "" };
         let pace = if self.plan.has_steady_clock { "c" } else { "" };
         let order = format_policy_and_shift(&self.plan);
+        let set_up = self
+            .plan
+            .set_up_seed
+            .map_or_else(String::new, |seed| format!("{seed:x}+"));
+        let build = if self.plan.is_optimised { "o" } else { "" };
         let system = format_surroundings(&self.plan);
         let faults = format_faults(&self.plan.faults);
         format!(
-            "{VERSION}:{}{runtime}{limit}{pace}{order}:{seed:x}{system}:{}{faults}",
+            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{set_up}{seed:x}{system}:{}{faults}",
             GRANULARITIES[granularity as usize].1,
             deviations.join(",")
         )
@@ -101,8 +109,15 @@ impl Schedule {
         else {
             return None;
         };
+        let (is_optimised, seed) = letter(&[(true, 'o')], seed).unwrap_or((false, seed));
+        let (set_up_seed, seed) = match seed.split_once('+') {
+            Some((set_up, seed)) => (Some(u64::from_str_radix(set_up, 16).ok()?), seed),
+            None => (None, seed),
+        };
         let (seed, imitations, numbers, day) = split_surroundings(seed)?;
         let plan = Plan {
+            set_up_seed,
+            is_optimised,
             imitations,
             numbers,
             day,
@@ -198,6 +213,7 @@ fn format_faults(plan: &FaultPlan) -> String {
     }
     let mut text = ":".to_owned();
     text.extend(plan.kinds.iter().map(|kind| FAULT_KINDS[kind as usize].1));
+    text.extend((!plan.has_wide_test_code).then_some('m'));
     text.extend(plan.is_tolerated.then_some('t'));
     for fault in plan.given.iter() {
         let (_, letter) = FAULT_KINDS[fault.kind as usize];
@@ -214,6 +230,7 @@ fn parse_faults(text: &str) -> Option<FaultPlan> {
         plan.kinds.add(kind);
         flags = rest;
     }
+    (plan.has_wide_test_code, flags) = letter(&[(false, 'm')], flags).unwrap_or((true, flags));
     plan.is_tolerated = flags == "t";
     for part in parts {
         let (kind, numbers) =
@@ -260,6 +277,7 @@ mod tests {
         for _ in 0..random.below(3) {
             let kind = random.among(&FaultKind::ALL);
             plan.kinds.add(kind);
+            plan.has_wide_test_code = random.one_in(2);
             plan.is_tolerated = random.one_in(2);
             plan.given.push(Fault {
                 kind,
@@ -277,10 +295,12 @@ mod tests {
         for _ in 0..2_000 {
             let plan = Plan {
                 seed: random.next(),
+                set_up_seed: random.one_in(2).then(|| random.next()),
                 imitations: random.among(&[Imitations::Basic, Imitations::Extended]),
                 numbers: random.among(&[Numbers::Seeded, Numbers::Fresh, Numbers::Salted(0xa7)]),
                 day: random.among(&[0, 20_817, REAL_DAY]),
                 granularity: random.among(&GRANULARITIES).0,
+                is_optimised: random.one_in(2),
                 is_parallel: random.one_in(2),
                 is_unlimited: random.one_in(2),
                 has_steady_clock: random.one_in(2),

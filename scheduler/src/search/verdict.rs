@@ -8,7 +8,6 @@ use super::runs::Runs;
 use super::systematic::Searched;
 use super::{places, protocol};
 use crate::json::json;
-use crate::settings::N_EXECUTIONS_MIN;
 use crate::shared::{CodeAddresses, Seen};
 
 /// The things that a systematic search does not vary.
@@ -38,8 +37,19 @@ pub(super) struct Coverage {
     /// `true` if an execution has passed although another process had one of its ports.
     pub(super) copes_with_taken_port: bool,
     pub(super) n_sampled: u64,
-    /// The number of those samples that reached the test's end.
-    pub(super) n_whole_samples: u64,
+    /// `true` if any execution had a choice of threads, tasks or futures, random numbers or a delay.
+    pub(super) has_varied: bool,
+    /// `true` if the budget has ended the sweep of the workspace's call sites.
+    pub(super) has_unswept_sites: bool,
+    /// The lines at which a test that is too long spends its steps.
+    pub(super) long_loop: Option<Listing>,
+    /// The same for a loop that a timer ends, with the steps of a usual execution and of a prolonged one.
+    pub(super) timed_loop: Option<(Listing, [u64; 2])>,
+    /// The message of a panic after which the test has not ended within the budget.
+    pub(super) open_panic: Option<String>,
+    /// The number of shared set-ups after the first, and whether more were too dear.
+    pub(super) n_further_set_ups: u64,
+    pub(super) lacks_set_ups: bool,
     pub(super) searched: Searched,
     /// `true` if the systematic search was not offered every choice.
     pub(super) is_pruned: bool,
@@ -58,11 +68,13 @@ pub(super) struct Totals {
     pub(super) n_whole: u64,
     /// The number of executions that a limit ended.
     pub(super) n_cut: u64,
-    pub(super) work: u64,
+    pub(super) charge: u64,
+    /// `true` if the budget has ended a search that still had sites or new orders to try.
+    pub(super) wants_more: bool,
     pub(super) ended: Ended,
 }
 
-/// The way in which a counted search ended.
+/// The way in which a search ended.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) enum Ended {
     #[default]
@@ -86,10 +98,9 @@ pub(super) enum Cut {
     Executions,
     /// An execution reached the limit on steps.
     Steps,
-    /// A counted search needs this limit on work.
+    /// The search needs this value of `--steps`.
     Work(u64),
     Threads,
-    ClockSkew,
     /// Another process or a foreign thread wakes the test's threads.
     Outside,
     TaskOrder,
@@ -100,7 +111,6 @@ pub(super) enum Cut {
     Unsupported(String),
     /// The canary did not enter these known functions.
     Unrecognised(Vec<&'static str>),
-    Unsaved(std::io::Error),
 }
 
 impl Cut {
@@ -111,7 +121,6 @@ impl Cut {
             Cut::Executions => "executions".into(),
             Cut::Steps | Cut::Work(_) => "steps".into(),
             Cut::Threads => "threads".into(),
-            Cut::ClockSkew => "steps: a timer fired during a long computation".into(),
             Cut::Outside => gap(coverage),
             Cut::TaskOrder => "the order of tasks on one thread was not explored".into(),
             Cut::NotInstrumented => "the test was built without instrumentation".into(),
@@ -120,7 +129,6 @@ impl Cut {
             Cut::Unrecognised(names) => {
                 format!("no function is recognised as `{}`", names.join("`, `"))
             }
-            Cut::Unsaved(error) => format!("its progress could not be saved: {error}"),
         }
     }
 
@@ -161,6 +169,9 @@ pub(super) fn passed(runs: &mut Runs<'_>, coverage: &Coverage) {
     if seen.has(Seen::FOREIGN_THREAD) {
         return cut_off(runs, coverage, &Cut::Outside);
     }
+    if coverage.open_panic.is_some() {
+        return cut_off(runs, coverage, &Cut::Steps);
+    }
     if seen.has(Seen::LOCAL_TASKS) && !seen.has(Seen::RUN_QUEUE) && !runs.keeps_order() {
         return cut_off(runs, coverage, &Cut::TaskOrder);
     }
@@ -170,16 +181,14 @@ pub(super) fn passed(runs: &mut Runs<'_>, coverage: &Coverage) {
         Ended::Sampled
     };
     let mut notes = notes(runs, coverage);
-    let verdict = match (runs.settings.preemptions, coverage.searched) {
+    notes.extend((coverage.has_choice && !coverage.has_varied).then_some(Note::OneOrder));
+    let verdict = match (runs.settings.search.preemptions, coverage.searched) {
         _ if !coverage.has_choice => {
             notes.push(Note::NoChoice);
             json!({"kind": "nothing-explored"})
         }
         _ if coverage.is_complete() => json!({"kind": "complete"}),
-        (None, _) if runs.settings.turn.is_some() || runs.settings.explore.is_some() => {
-            json!({"kind": "sampled", "schedules": runs.totals.n_whole})
-        }
-        (None, _) => json!({"kind": "sampled", "schedules": coverage.n_whole_samples}),
+        (None, _) => json!({"kind": "sampled", "schedules": runs.totals.n_whole}),
         (Some(_), _) if coverage.is_nondeterministic => {
             json!({"kind": "not-deterministic", "cause": NONDETERMINISM})
         }
@@ -192,7 +201,7 @@ pub(super) fn passed(runs: &mut Runs<'_>, coverage: &Coverage) {
     protocol::end(runs, &verdict, &notes);
 }
 
-/// Ends a search after its first execution, for a reason.
+/// Ends a search that the test does not need, for a reason.
 pub(super) fn passed_once(runs: &mut Runs<'_>, reason: &'static str) {
     let mut notes = vec![Note::PassedOnce(reason)];
     notes.extend(lock_notes(runs));
@@ -200,25 +209,16 @@ pub(super) fn passed_once(runs: &mut Runs<'_>, reason: &'static str) {
     protocol::describe(runs.settings, 1);
     protocol::end(
         runs,
-        &json!({"kind": "sampled", "schedules": 1_u32}),
+        &json!({"kind": "sampled", "schedules": runs.totals.n_whole}),
         &notes,
     );
-}
-
-/// Ends a search whose budget or turn is over.
-pub(super) fn out_of_time(runs: &mut Runs<'_>, coverage: &Coverage) {
-    if runs.settings.turn.is_some() && runs.totals.n_whole >= N_EXECUTIONS_MIN {
-        passed(runs, coverage);
-    } else {
-        cut_off(runs, coverage, &Cut::Time);
-    }
 }
 
 /// Ends a search that did less than was asked.
 pub(super) fn cut_off(runs: &mut Runs<'_>, coverage: &Coverage, cut: &Cut) {
     let done = match coverage.searched {
         Searched::UpTo(done)
-            if runs.settings.preemptions.is_some() && !coverage.is_nondeterministic =>
+            if runs.settings.search.preemptions.is_some() && !coverage.is_nondeterministic =>
         {
             Some(done)
         }
@@ -249,7 +249,7 @@ pub(super) fn not_repeatable(runs: &Runs<'_>, failure: &str) {
 
 fn notes(runs: &mut Runs<'_>, coverage: &Coverage) -> Vec<Note> {
     let seen = coverage.seen;
-    let is_bounded = runs.settings.preemptions.is_some();
+    let is_bounded = runs.settings.search.preemptions.is_some();
     let max_delay = Duration::from_nanos(runs.settings.max_delay_ns);
     let cut = Note::CutExecutions {
         n_cut: runs.totals.n_cut,
@@ -283,7 +283,12 @@ fn notes(runs: &mut Runs<'_>, coverage: &Coverage) -> Vec<Note> {
             Note::KeptOrder,
         ),
         (coverage.needs_one_thread, Note::OneThread),
-        (runs.totals.n_cut > 0, cut),
+        (
+            coverage.lacks_set_ups,
+            Note::FewSetUps(1 + coverage.n_further_set_ups),
+        ),
+        (coverage.has_unswept_sites, Note::UnsweptSites),
+        (runs.totals.n_cut > 0 && coverage.long_loop.is_none(), cut),
     ];
     let mut notes = Vec::new();
     for (applies, note) in candidates {
@@ -293,6 +298,14 @@ fn notes(runs: &mut Runs<'_>, coverage: &Coverage) -> Vec<Note> {
     }
     notes.extend(lock_notes(runs));
     notes.extend(runs.places.symbolizer.problem().map(Note::NoLines));
+    notes.extend(coverage.open_panic.clone().map(Note::OpenPanic));
+    notes.extend(coverage.long_loop.clone().map(Note::LongLoop));
+    notes.extend(
+        coverage
+            .timed_loop
+            .clone()
+            .map(|(lines, n_steps)| Note::TimedLoop(lines, n_steps)),
+    );
     notes.extend(coverage.late_failure.clone().map(Note::LateFailure));
     notes
 }

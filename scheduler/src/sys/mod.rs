@@ -24,6 +24,15 @@ mod start;
 /// On aarch64 each thread runs on its kernel thread.
 #[cfg(target_arch = "aarch64")]
 mod carrier {
+    pub(super) enum Fork {}
+    impl Fork {
+        pub(super) fn prepare() -> Option<Fork> {
+            None
+        }
+        pub(super) unsafe fn run(&self) -> super::linux::kernel::Result {
+            match *self {}
+        }
+    }
     pub(super) fn begin() {}
     pub(super) fn await_mount() {}
     pub(super) unsafe fn mount(_: usize) {}
@@ -72,6 +81,7 @@ pub(crate) use linux::process::{
 pub(crate) use linux::replay::{
     interlock_deadlock, interlock_fault, interlock_hang, interlock_panic,
 };
+pub(crate) use linux::set_up_server::serve_from_here;
 pub(crate) use linux::tasks::{descendants, has_busy_sibling};
 pub(crate) use patch::{is_code_patched, restore_code};
 pub(crate) use running::{switch_to, with, with_stale_frames};

@@ -5,8 +5,7 @@
 
 use std::arch::global_asm;
 use std::cell::UnsafeCell;
-use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 
 use super::linux::kernel::{self, Turn};
 use super::shadow_stack::ShadowStack;
@@ -22,7 +21,7 @@ unsafe impl Sync for Global {}
 static EXECUTION: Global = Global(UnsafeCell::new(None));
 static TURNS: [Turn; THREADS_MAX] = [const { Turn::new() }; THREADS_MAX];
 /// The ids of the kernel threads.
-static IDS: [OnceLock<i32>; THREADS_MAX] = [const { OnceLock::new() }; THREADS_MAX];
+static IDS: [AtomicI32; THREADS_MAX] = [const { AtomicI32::new(0) }; THREADS_MAX];
 /// `true` for a thread that has ended, and whose kernel thread is to end too.
 static IS_RETIRED: [AtomicBool; THREADS_MAX] = [const { AtomicBool::new(false) }; THREADS_MAX];
 
@@ -46,12 +45,13 @@ global_asm!(
 /// # Safety
 /// The process must have only one thread, and must not be an execution yet.
 pub(super) unsafe fn begin(execution: Execution) {
-    if execution.shared.is_search {
+    if execution.shared.has_carrier {
         carrier::begin();
     }
     // SAFETY: no hook looks at the value before an index is set.
     unsafe { *EXECUTION.0.get() = Some(execution) };
     ShadowStack::current().locate_main_stack();
+    set_id(0, kernel::thread_id());
     take_turn(0);
 }
 
@@ -76,10 +76,11 @@ pub(crate) fn with_stale_frames<T>(action: impl FnOnce(&mut Execution, usize) ->
     Some(result)
 }
 
-/// Gives the turn to the thread that `pick` returns, and blocks until the turn comes back.
+/// Gives the turn to the thread that `pick` returns, and blocks until the turn comes back. As in
+/// [`with_stale_frames`], frames may be missing.
 #[inline(always)]
 pub(crate) fn switch_to(pick: impl FnOnce(&mut Execution, usize) -> usize) {
-    let Some((me, next)) = with(|execution, me| (me, pick(execution, me))) else {
+    let Some((me, next)) = with_stale_frames(|execution, me| (me, pick(execution, me))) else {
         return;
     };
     if next != me {
@@ -99,7 +100,7 @@ pub(crate) fn switch_to(pick: impl FnOnce(&mut Execution, usize) -> usize) {
 /// # Safety
 /// `me` must be the thread's index, and its creator must call `carrier::await_mount` next.
 pub(super) unsafe fn begin_thread(me: usize) {
-    IDS[me].get_or_init(kernel::thread_id);
+    set_id(me, kernel::thread_id());
     if carrier::is_active() {
         // SAFETY: the preconditions are the same.
         unsafe { carrier::mount(me) };
@@ -119,16 +120,25 @@ pub(super) fn use_kernel_threads() {
     }
 }
 
+/// Returns the id of a thread's kernel thread, or 0 if it has not started.
+pub(super) fn id_of(thread: usize) -> i32 {
+    IDS[thread].load(Ordering::Acquire)
+}
+
+pub(super) fn set_id(thread: usize, id: i32) {
+    IDS[thread].store(id, Ordering::Release);
+}
+
 /// Ends the kernel thread of a thread that has ended, and waits until it is gone.
 ///
 /// # Safety
 /// The thread must have ended, and the carrier too.
 pub(super) unsafe fn retire(thread: usize) {
-    if let Some(id) = IDS[thread].get()
+    if let id @ 1.. = id_of(thread)
         && !IS_RETIRED[thread].swap(true, Ordering::AcqRel)
     {
         TURNS[thread].give();
-        while kernel::has_thread(*id) {
+        while kernel::has_thread(id) {
             kernel::yield_processor();
         }
     }
@@ -151,7 +161,7 @@ fn wait_for_turn(me: usize) {
 
 /// Sets the calling thread's index, and tells the search which thread to observe.
 fn take_turn(me: usize) {
-    let id = *IDS[me].get_or_init(kernel::thread_id);
+    let id = id_of(me);
     replace_index(Some(me));
     with_stale_frames(|execution, _| execution.shared.outcome.running_thread = id);
 }

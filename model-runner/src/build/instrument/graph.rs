@@ -8,6 +8,7 @@ use interlock_source::internal::RealPath;
 
 use super::InstrumentError;
 use crate::build::patches::{self, Profile};
+use crate::build::wrapper::computing::only_computes;
 use crate::stand_ins::{is_library, is_macro};
 use crate::suite::folder;
 
@@ -71,6 +72,13 @@ pub(super) fn shown<'a>(
         package.source.is_none() || also.iter().any(|spec| matches_spec(package, spec))
     });
     Ok(shown)
+}
+
+/// Returns `true` if the wrapper would optimise one of the packages.
+pub(super) fn has_computing_library(packages: &[&Package]) -> bool {
+    packages
+        .iter()
+        .any(|package| package.source.is_some() && only_computes(&package.name))
 }
 
 fn matches_spec(package: &Package, spec: &str) -> bool {

@@ -18,6 +18,7 @@ use serde_json::json;
 
 use crate::build::files::digest;
 use crate::build::patches::Profile;
+use crate::build::wrapper::computing::UNOPTIMISED_VARIABLE;
 use crate::build::wrapper::{self, RUSTC};
 use crate::build::{TestBinary, mirror};
 use crate::process::journal;
@@ -99,9 +100,11 @@ pub fn instrument_in(
     let built = graph::built(&metadata, &ids);
     let shown = graph::shown(&built, &request.also)?;
     let native = graph::native_code_notes(&metadata, &built);
+    let has_computing = graph::has_computing_library(&built);
+    let optimises_nothing =
+        (has_computing && flags.optimises_nothing) || graph::has_computing_library(&shown);
     let scheduler_options = json!({
-        "schedules": tools.schedules,
-        "preemptions": tools.preemptions,
+        "optimised": has_computing && !optimises_nothing,
         "max_delay_ns": u64::try_from(tools.max_delay.as_nanos()).unwrap_or(u64::MAX),
         "keep_runtime": tools.keeps_runtime,
         "crates": graph::crate_names(&shown),
@@ -116,7 +119,9 @@ pub fn instrument_in(
     let users_wrapper = RUSTC.users_program(|key| configured_program(&configuration, key));
     let journals = workspace.target.join("undo");
     let name = build_folder_name(&workspace.root, &users_wrapper);
-    workspace.target.push(name);
+    workspace
+        .target
+        .push(name + if optimises_nothing { "-all" } else { "" });
     let lock = stand_ins::lock(&workspace.target, waits)?;
     recover_files(&journals)?;
     let mirrors = workspace.target.join("mirrors");
@@ -136,18 +141,13 @@ pub fn instrument_in(
             .packages;
     }
 
-    for package in &asked {
-        let origin = OverlaidFrom {
-            folder: suite::folder(package),
-            ..OverlaidFrom::default()
-        };
-        workspace.overlaid.insert(package.name.to_string(), origin);
-    }
+    mark_as_overlaid(&mut workspace, &asked);
     workspace.instrumented = Some(Instrumented {
         tools,
         platform,
         users_wrapper,
         options: scheduler_options.to_string(),
+        optimises_nothing,
         is_mirrored: mirrored.is_some(),
         journals,
     });
@@ -164,6 +164,16 @@ pub fn instrument_in(
         notes,
         lock,
     })
+}
+
+fn mark_as_overlaid(workspace: &mut ModelWorkspace, asked: &[Package]) {
+    for package in asked {
+        let origin = OverlaidFrom {
+            folder: suite::folder(package),
+            ..OverlaidFrom::default()
+        };
+        workspace.overlaid.insert(package.name.to_string(), origin);
+    }
 }
 
 /// Puts back the files that a killed command has left changed. They may be source files, so this comes
@@ -226,6 +236,10 @@ impl Instrumented {
             .args(["--target", &self.platform.triple])
             .env(RUSTC.variable, &self.tools.wrapper)
             .env(RUSTC.inner_variable, &self.users_wrapper)
+            .envs(
+                self.optimises_nothing
+                    .then_some((UNOPTIMISED_VARIABLE, "1")),
+            )
             .env(wrapper::FOLDER_VARIABLE, target);
     }
 
@@ -242,6 +256,8 @@ impl Instrumented {
             test.environment.remove(&self.platform.runner_variable());
             test.journals = Some(self.journals.clone());
             test.scheduler = scheduler::library(target, &self.platform);
+            test.schedules = self.tools.schedules;
+            test.preemptions = self.tools.preemptions;
             test.is_optimised = is_optimised;
             // Unoptimised code makes many more copies on the stack.
             if is_optimised {

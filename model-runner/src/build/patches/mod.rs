@@ -5,6 +5,7 @@
 
 mod crossbeam_channel;
 mod dashmap;
+mod joins;
 mod library_copy;
 mod lock_api;
 mod parking_lot;
@@ -26,11 +27,13 @@ use crate::build::files::digest;
 const FILES: &[(&str, &[Patch], &str)] = &[
     ("crossbeam_channel", crossbeam_channel::PATCHES, include_str!("crossbeam_channel.rs")),
     ("dashmap", dashmap::PATCHES, include_str!("dashmap.rs")),
+    ("futures_util", joins::FUTURES, include_str!("joins.rs")),
     ("lock_api", lock_api::PATCHES, include_str!("lock_api.rs")),
     ("parking_lot", parking_lot::PATCHES, include_str!("parking_lot.rs")),
     ("tokio", tokio::record::PATCHES, include_str!("tokio/record.rs")),
     ("tokio", tokio::schedule::PATCHES, include_str!("tokio/schedule.rs")),
     ("tokio", tokio::cancel::PATCHES, include_str!("tokio/cancel.rs")),
+    ("tokio", joins::TOKIO, include_str!("joins.rs")),
 ];
 
 /// The purpose of a build.

@@ -7,6 +7,7 @@
 //! See <https://doc.rust-lang.org/cargo/reference/config.html#buildrustc-wrapper>.
 
 mod blame;
+pub(crate) mod computing;
 mod optimised;
 pub(crate) mod patch_report;
 mod record;
@@ -136,7 +137,11 @@ pub(super) fn fingerprint(profile: Profile, users_wrapper: &Path) -> String {
     ];
     let flags: &[&str] = match profile {
         Profile::Record => &[include_str!("record.rs")],
-        Profile::Schedule => &[include_str!("optimised.rs"), include_str!("schedule.rs")],
+        Profile::Schedule => &[
+            include_str!("computing.rs"),
+            include_str!("optimised.rs"),
+            include_str!("schedule.rs"),
+        ],
     };
     digest((shared, flags, patches::fingerprint(profile), users_wrapper))
 }

@@ -17,7 +17,7 @@ pub(crate) fn unoptimising_flags(given: &[OsString]) -> impl Iterator<Item = &'s
 }
 
 /// Returns the last value of an option of `-C`, in any of its spellings.
-fn codegen_option<'a>(given: &'a [OsString], name: &str) -> Option<&'a str> {
+pub(super) fn codegen_option<'a>(given: &'a [OsString], name: &str) -> Option<&'a str> {
     given.windows(2).rev().find_map(|pair| {
         let option = match (pair[0].to_str(), pair[1].to_str()?) {
             (Some("-C" | "--codegen"), option) => option,

@@ -5,6 +5,7 @@ use std::io;
 use std::path::Path;
 
 use super::Compilation;
+use super::computing::{self, UNOPTIMISED_VARIABLE, only_computes};
 use super::optimised::unoptimising_flags;
 use crate::build::invocation::{Invocation, flag, remap};
 use crate::build::mirror;
@@ -58,7 +59,15 @@ pub(super) fn instrument(folder: &Path, mut rustc: Invocation) -> io::Result<Com
         }
     }
     let mut flags = Vec::from_iter(unoptimising_flags(&rustc.arguments).map(OsString::from));
-    flags.extend(FLAGS.map(OsString::from));
+    let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
+    if rustc.is_dependency
+        && only_computes(&package)
+        && std::env::var_os(UNOPTIMISED_VARIABLE).is_none()
+    {
+        flags.extend(computing::flags(&rustc.arguments).map(OsString::from));
+    } else {
+        flags.extend(FLAGS.map(OsString::from));
+    }
     // A debugger shows the variables of the very binary that failed, so its token always fits. Cargo
     // caps the lints of all packages but those by path.
     if rustc.value_of("--cap-lints").is_none() {

@@ -71,7 +71,7 @@ impl Execution {
             && classes.clone().all(|class| class.role != Role::Manages)
             && classes
                 .find(|class| class.owner == Owner::User)
-                .is_some_and(|class| class.source.in_tokens() == Source::Test)
+                .is_some_and(|class| class.source.under(&self.shared.plan.faults) == Source::Test)
     }
 
     pub(crate) fn is_draining(&self) -> bool {

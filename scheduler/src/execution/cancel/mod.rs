@@ -27,7 +27,10 @@ impl Execution {
     }
 
     fn source_of(&self, call: usize) -> Source {
-        self.symbols.class(call).source.in_tokens()
+        self.symbols
+            .class(call)
+            .source
+            .under(&self.shared.plan.faults)
     }
 
     pub(crate) fn add_task(&mut self, me: usize, header: usize) {

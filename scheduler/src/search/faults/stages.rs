@@ -8,12 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Harm, Verdict};
 use crate::faults::{FAULTS_MAX, Fault, FaultPlan, Reached};
-use crate::search::budget::Budget;
+use crate::search::budget::{Spent, Stage};
 use crate::search::runs::{Ending, Run};
+use crate::search::stages::is_sequential;
 use crate::search::token::Schedule;
 use crate::search::verdict::Cut;
 use crate::search::{Halt, Search};
-use crate::settings::Explore;
 use crate::shared::Seen;
 
 /// The part of a test's budget that each stage after the first has.
@@ -33,44 +33,42 @@ struct Survey {
 
 impl Search<'_> {
     /// Searches with the faults that are asked for. `first` is the test's default execution.
-    pub(in crate::search) fn inject_faults(
-        &mut self,
-        explore: &Explore,
-        first: &Run,
-    ) -> Result<(), Halt> {
-        if explore.faults.kinds.is_empty() {
+    pub(in crate::search) fn inject_faults(&mut self, first: &Run) -> Result<(), Halt> {
+        if self.runs.settings.faults.kinds.is_empty() {
             return Ok(());
         }
-        self.runs.faults.kinds = explore.faults.kinds;
-        let is_concurrent = self.budget.is_some();
-        let budget = Budget::new(explore);
+        self.runs.faults.kinds = self.runs.settings.faults.kinds;
+        let budget = self.budget;
         self.work_max = budget
-            .work_per_execution(first.outcome.work())
-            .max(2 * first.outcome.work());
-        self.try_saved_faults(explore)?;
+            .work_per_execution(first.outcome.whole_work())
+            .max(2 * first.outcome.whole_work());
+        self.try_saved_faults()?;
 
         let mut schedule = first.schedule.clone();
-        schedule.plan.faults = explore.faults;
+        schedule.plan.faults = self.runs.settings.faults;
         let survey = self.survey(schedule)?.ok_or(Halt::CutOff(Cut::NoSurvey))?;
-        let harmless = self.try_each_point(&survey, budget.work)?;
+        let harmless = self.try_each_point(&survey, budget.steps)?;
 
-        let share = budget.work / STAGE_DIVISOR;
+        let share = budget.steps / STAGE_DIVISOR;
         let lasting = self.combine_lasting(&survey, &harmless, share)?;
         self.try_beside_lasting(&survey, &lasting, share)?;
-        if explore.faults.is_tolerated {
-            self.try_further_visits(&survey, u64::MAX, budget.work)?;
+        if self.runs.settings.faults.is_tolerated {
+            self.try_further_visits(&survey, u64::MAX, budget.steps)?;
         } else {
             self.try_further_visits(&survey, N_FURTHER, share)?;
         }
-        if is_concurrent {
-            self.sample_faults(explore, first, &survey, &lasting)?;
+        if !is_sequential(first) {
+            self.sample_faults(first, &survey, &lasting)?;
         }
         Ok(())
     }
 
     /// Runs the schedules with faults that once failed, and judges them by today's settings.
-    fn try_saved_faults(&mut self, explore: &Explore) -> Result<(), Halt> {
-        for mut schedule in explore
+    fn try_saved_faults(&mut self) -> Result<(), Halt> {
+        for mut schedule in self
+            .runs
+            .settings
+            .search
             .first
             .iter()
             .filter_map(|token| Schedule::parse(token))
@@ -80,11 +78,11 @@ impl Search<'_> {
             if given.is_empty()
                 || given
                     .iter()
-                    .any(|fault| !explore.faults.kinds.has(fault.kind))
+                    .any(|fault| !self.runs.settings.faults.kinds.has(fault.kind))
             {
                 continue;
             }
-            plan.faults.is_tolerated = explore.faults.is_tolerated;
+            plan.faults.is_tolerated = self.runs.settings.faults.is_tolerated;
             plan.keeps_order = self.runs.keeps_order();
             plan.is_parallel &= self.is_parallel;
             let run = self.run_counted(schedule.clone())?;
@@ -191,19 +189,27 @@ impl Search<'_> {
     /// Samples schedules, and tries each with its new points and with some known ones.
     fn sample_faults(
         &mut self,
-        explore: &Explore,
         first: &Run,
         default: &Survey,
         lasting: &[Fault],
     ) -> Result<(), Halt> {
-        let budget = Budget::new(explore).part(STAGE_DIVISOR);
+        let budget = self.budget.part(STAGE_DIVISOR);
         let work_before = self.runs.work;
         let mut known = BTreeSet::from_iter(default.points.iter().map(|point| point.id));
         let mut pending = Vec::new();
         let mut n_executions = 0;
         // The opening samples are the most telling ones with faults too.
         self.coverage.n_sampled = 0;
-        while !budget.is_spent(n_executions, self.runs.work - work_before) {
+        loop {
+            let work = self.runs.work - work_before;
+            let spent = Spent {
+                n_whole: n_executions,
+                charge: work,
+                work,
+            };
+            if budget.is_spent(Stage::Faults, spent, spent) {
+                break;
+            }
             n_executions += 1;
             if let Some(schedule) = pending.pop() {
                 self.run_and_judge(schedule)?;
@@ -213,10 +219,10 @@ impl Search<'_> {
                 break;
             }
 
-            let mut plan = self.draw_counted_plan(first);
+            let mut plan = self.draw_plan(first);
             self.coverage.n_sampled += 1;
             plan.max_delay_ns = plan.max_delay_ns.min(self.runs.settings.max_delay_ns);
-            plan.faults = explore.faults;
+            plan.faults = self.runs.settings.faults;
             if self.random.one_in(3) {
                 plan.faults.given = lasting.iter().copied().collect();
             }
@@ -304,10 +310,8 @@ impl Search<'_> {
     fn check_without_faults(&mut self, run: &Run) -> Result<(), Halt> {
         let mut schedule = run.schedule.clone();
         schedule.plan.faults = FaultPlan::default();
-        let budget = self.budget.take();
         let totals = self.runs.totals;
         let result = self.run_and_check(&schedule);
-        self.budget = budget;
         self.runs.totals = totals;
         result.map(drop)
     }
@@ -320,7 +324,7 @@ impl Search<'_> {
         self.runs.n_executions += 1;
         self.runs.faults.n_executions += 1;
         if run.strikes.is_empty() || run.harm() == Some(Harm::Assertion) {
-            run = self.retry_with_steady_clock(run, self.work_max)?;
+            run = self.retry_with_steady_clock(run, &schedule.plan)?;
         }
         let is_unlucky =
             run.outcome.seen.has(Seen::TAKEN_PORT) && !self.coverage.copes_with_taken_port;

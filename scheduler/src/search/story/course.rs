@@ -19,12 +19,14 @@ pub(super) struct Course {
     pub(super) test: usize,
 }
 
-/// A thread, a task, or a task of `spawn_blocking`.
+/// A thread, a task, a task of `spawn_blocking`, or a joined future.
 #[derive(Clone, Default)]
 pub(super) struct Party {
     /// A hash of its place in the tree of spawns, by which another execution knows it.
     pub(super) lineage: u64,
     pub(super) is_task: bool,
+    /// `true` for a future that its task has joined with others. It also counts as a task.
+    pub(super) is_branch: bool,
     /// A task has none before its first poll.
     pub(super) actor: Option<Actor>,
     pub(super) spawned_at: Stack,

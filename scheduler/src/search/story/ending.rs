@@ -123,10 +123,17 @@ fn cut_at_failure(
     // A scope catches the test's panic, and raises it again when its threads have ended.
     let reported = course.steps.iter().rposition(|step| {
         let line = step.stack.first().map(|frame| frame.line);
-        (step.party, step.action) == (course.test, Action::Panic)
+        step.action == Action::Panic
+            && (step.party == course.test || course.parties[step.party].is_branch)
             && line == panicked_at.map(|(_, line)| *line)
     });
-    if let Some(panic) = reported.or(panic).filter(|_| !is_killed) {
+    let in_branch = || {
+        course
+            .steps
+            .iter()
+            .rposition(|step| step.action == Action::Panic && course.parties[step.party].is_branch)
+    };
+    if let Some(panic) = reported.or(panic).or_else(in_branch).filter(|_| !is_killed) {
         course.steps.truncate(first_raise(course, panic) + 1);
     } else {
         // A test that has ended has returned an error. Otherwise its process ends in the last turn.

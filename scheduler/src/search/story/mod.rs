@@ -15,7 +15,7 @@ use self::course::{Action, Course};
 use self::ending::{Finale, Involved};
 use self::frames::{Code, Frames};
 use self::race::{Pair, Race};
-use self::reader::Reading;
+use self::reader::{Branches, Reading};
 use self::writer::Writer;
 use super::allowance::{Allowance, Cut};
 use super::departure::{self, Nearest};
@@ -115,7 +115,7 @@ impl Cause {
             return Ok(None);
         };
         let steps_max = nearest.run.schedule.plan.steps_max;
-        let Some(passing) = read(runs, frames, &nearest.run, steps_max) else {
+        let Some(passing) = read(runs, frames, &nearest.run, steps_max, branches_of(run)) else {
             return Ok(None);
         };
         let pair = race::find(runs, probes, nearest, failing, &passing.course)?;
@@ -177,7 +177,8 @@ impl Cause {
 /// Returns `true` if a failure has, up to its panic, the same steps in the same order as a pass.
 pub(super) fn is_in_order_of(runs: &mut Runs<'_>, failed: &Run, passed: &Run) -> bool {
     let mut frames = Frames::default();
-    let [failed, passed] = [failed, passed].map(|run| read(runs, &mut frames, run, 0));
+    let [failed, passed] =
+        [failed, passed].map(|run| read(runs, &mut frames, run, 0, Branches::WithTask));
     (failed.zip(passed)).is_some_and(|(a, b)| b.course.order().starts_with(&a.course.order()))
 }
 
@@ -193,7 +194,7 @@ fn read_failure(
         Ending::Steps => 2 * run.outcome.n_steps / LIVELOCK_FACTOR,
         _ => 0,
     };
-    let mut reading = read(runs, frames, run, steps_max)?;
+    let mut reading = read(runs, frames, run, steps_max, branches_of(run))?;
     let symptom = Symptom::of(run.ending, &runs.server.output(), &runs.settings.test);
     let (_, panicked_at) = *symptom.causes().first()?;
     let history = History::of(runs.server.shared().trace.entries()?);
@@ -212,8 +213,24 @@ fn read_failure(
     Some((reading.course, finale))
 }
 
+/// Tells joined futures apart if a failure needs a slow one. The waits of a hang are known only by task.
+fn branches_of(failed: &Run) -> Branches {
+    let mut deviations = failed.schedule.deviations.iter();
+    if !failed.ending.is_hang() && deviations.any(|it| it.key.kind == Choice::Branch) {
+        Branches::Apart
+    } else {
+        Branches::WithTask
+    }
+}
+
 /// Repeats an execution with a trace, for at most `steps_max` steps unless that is 0.
-fn read(runs: &mut Runs<'_>, frames: &mut Frames, run: &Run, steps_max: u64) -> Option<Reading> {
+fn read(
+    runs: &mut Runs<'_>,
+    frames: &mut Frames,
+    run: &Run,
+    steps_max: u64,
+    branches: Branches,
+) -> Option<Reading> {
     let mut schedule = run.schedule.clone();
     schedule.plan.steps_max = steps_max;
     let again = runs.execute(&schedule, Recording::Details)?;
@@ -221,5 +238,11 @@ fn read(runs: &mut Runs<'_>, frames: &mut Frames, run: &Run, steps_max: u64) -> 
         return None;
     }
     let trace = &runs.server.shared().trace;
-    reader::read(&mut runs.places, frames, trace, run.outcome.test_thread)
+    reader::read(
+        &mut runs.places,
+        frames,
+        trace,
+        run.outcome.test_thread,
+        branches,
+    )
 }

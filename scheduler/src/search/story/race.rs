@@ -311,7 +311,10 @@ impl Race {
         let panic = later.find(|step| step.action == Action::Panic);
         let is_racing = |party: usize| party == early.party || party == late.party;
         let mut since_spawn = (course.steps.iter().take(self.late))
-            .skip_while(|step| !matches!(step.action, Action::Spawn(child) if is_racing(child)))
+            .skip_while(|step| match step.action {
+                Action::Spawn(child) => !is_racing(child),
+                _ => !(course.parties[step.party].is_branch && is_racing(step.party)),
+            })
             .filter(|step| is_racing(step.party) && !step.is_minor());
         panic.is_some_and(is_test_code)
             && !since_spawn.any(|step| step.stack.iter().any(|it| it.code == Code::Tested))

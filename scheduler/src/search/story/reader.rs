@@ -23,6 +23,13 @@ pub(super) struct Reading {
     pub(super) step_of_entry: Vec<Option<usize>>,
 }
 
+/// The parties to which the steps of joined futures belong.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Branches {
+    WithTask,
+    Apart,
+}
+
 struct Reader<'a, 'p> {
     course: Course,
     step_of_entry: Vec<Option<usize>>,
@@ -35,6 +42,10 @@ struct Reader<'a, 'p> {
     /// The blocking task that each thread runs, and the party for which it has run last.
     blocking: BTreeMap<usize, usize>,
     running: BTreeMap<usize, usize>,
+    branches: Branches,
+    /// The parties of the joined futures by their addresses, and the futures that each task is polling.
+    by_branch: BTreeMap<usize, usize>,
+    polled: BTreeMap<usize, Vec<(usize, usize)>>,
     /// The step in which a party has acquired a lock.
     guards: BTreeMap<(usize, usize), usize>,
 }
@@ -55,6 +66,7 @@ pub(super) fn read(
     frames: &mut Frames,
     trace: &Trace,
     test_thread: usize,
+    branches: Branches,
 ) -> Option<Reading> {
     let (entries, accesses) = (trace.entries()?, trace.accesses.all()?);
     let turns = trace.turns.all()?;
@@ -69,6 +81,9 @@ pub(super) fn read(
         by_header: BTreeMap::new(),
         blocking: BTreeMap::new(),
         running: BTreeMap::new(),
+        branches,
+        by_branch: BTreeMap::new(),
+        polled: BTreeMap::new(),
         guards: BTreeMap::new(),
     };
 
@@ -168,6 +183,7 @@ impl Reader<'_, '_> {
             Some(party) if entry.task == 0 => *party,
             _ => self.party_of(Actor::of(entry.thread, entry.task)),
         };
+        let party = self.follow_branches(entry, party)?;
         self.running.insert(entry.thread, party);
         if entry.kind == EntryKind::Step {
             return None;
@@ -215,6 +231,47 @@ impl Reader<'_, '_> {
             EntryKind::End => self.add_end(party),
             _ => return None,
         })
+    }
+
+    /// Returns the party of a task's entry, or `None` if the entry only says which future is polled.
+    fn follow_branches(&mut self, entry: &Entry, task: usize) -> Option<usize> {
+        let polled = self.polled.entry(task).or_default();
+        let party = polled.last().map_or(task, |(_, party)| *party);
+        match entry.kind {
+            EntryKind::Detail(Detail::EnterBranch(address)) => {
+                if self.branches == Branches::Apart {
+                    let branch = self.branch_at(entry, party, address);
+                    self.polled.entry(task).or_default().push((address, branch));
+                }
+            }
+            EntryKind::Detail(Detail::LeaveBranch { is_pending }) => {
+                if let Some((address, _)) = polled.pop().filter(|_| !is_pending) {
+                    self.by_branch.remove(&address);
+                }
+            }
+            // A panic unwinds through the polls.
+            EntryKind::Panic => {
+                polled.clear();
+                return Some(party);
+            }
+            _ => return Some(party),
+        }
+        None
+    }
+
+    fn branch_at(&mut self, entry: &Entry, parent: usize, address: usize) -> usize {
+        if let Some(known) = self.by_branch.get(&address) {
+            return *known;
+        }
+        let join = Step {
+            party: parent,
+            stack: (self.frames).stack(self.places, self.start_of_code, &entry.calls),
+            ..Step::default()
+        };
+        let branch = self.add_child(&join, true);
+        self.course.parties[branch].is_branch = true;
+        self.by_branch.insert(address, branch);
+        branch
     }
 
     fn add_detail(&mut self, entry: &Entry, detail: Detail, mut step: Step) -> usize {
@@ -271,6 +328,9 @@ impl Reader<'_, '_> {
             Detail::Fault(strike) => {
                 step.action = Action::Fault(strike);
                 self.add_aside(step)
+            }
+            Detail::EnterBranch(_) | Detail::LeaveBranch { .. } => {
+                unreachable!("these are no steps")
             }
             Detail::Io(io) => self.add_io(step, io),
         }
@@ -494,6 +554,7 @@ impl Reader<'_, '_> {
         self.course.parties.push(Party {
             lineage,
             is_task,
+            is_branch: false,
             actor: None,
             header: None,
             spawned_at,

@@ -205,6 +205,7 @@ impl Writer<'_> {
         let given = given.filter(|name| name.contains(char::is_alphabetic));
         let (kind, name) = match party.is_task {
             _ if party_idx == self.course.test => ("test", Some("test")),
+            _ if party.is_branch => ("future", self.function_of(party_idx)),
             true => ("task", self.function_of(party_idx)),
             false => ("thread", given.or(self.function_of(party_idx))),
         };

@@ -29,7 +29,7 @@ pub(crate) mod c {
         SYS_fsync = 82,
         SYS_ftruncate = 46,
         SYS_futex = 98,
-        SYS_getrandom = 278,
+        SYS_getcpu = 168, SYS_getrandom = 278,
         SYS_gettid = 178,
         SYS_io_setup = 0,
         SYS_io_uring_setup = 425,

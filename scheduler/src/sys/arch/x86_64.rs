@@ -30,7 +30,7 @@ pub(crate) mod c {
         SYS_fsync = 74,
         SYS_ftruncate = 77,
         SYS_futex = 202,
-        SYS_getrandom = 318,
+        SYS_getcpu = 309, SYS_getrandom = 318,
         SYS_gettid = 186,
         SYS_io_setup = 206,
         SYS_io_uring_setup = 425,

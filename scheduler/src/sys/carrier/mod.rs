@@ -3,9 +3,10 @@
 //!
 //! Each thread still has a kernel thread, stack and thread-local storage from the C library, but that
 //! kernel thread is parked. Before a call that could tell the difference ([`identity`]), all threads
-//! go back to theirs for the rest of the execution. A replay has no carrier, so a failure that only the
-//! carrier causes is never confirmed.
+//! go back to theirs for the rest of the execution. A failure is confirmed without the carrier, so one
+//! that only the carrier causes never counts.
 
+mod fork;
 mod identity;
 mod switch;
 
@@ -17,10 +18,13 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize};
 use super::linux::c;
 use super::linux::kernel::{self, Turn};
 use crate::shared::THREADS_MAX;
+pub(super) use fork::Fork;
 pub(super) use identity::before_system_call;
 
 /// 1 while the first thread's kernel thread carries the others, which sleep on this futex.
 static IS_ACTIVE: AtomicU32 = AtomicU32::new(0);
+/// The handle of the first thread.
+static FIRST_THREAD: AtomicUsize = AtomicUsize::new(0);
 static IS_ENDING: AtomicBool = AtomicBool::new(false);
 static SUSPENDED: [AtomicUsize; THREADS_MAX] = [const { AtomicUsize::new(0) }; THREADS_MAX];
 /// The number of threads that have not gone back to their kernel threads.
@@ -36,6 +40,8 @@ thread_local! {
 
 /// Makes the calling thread, which is the only one, the carrier if the system allows that.
 pub(super) fn begin() {
+    // SAFETY: `pthread_self` has no preconditions.
+    FIRST_THREAD.store(unsafe { c::pthread_self() } as usize, Release);
     IS_ACTIVE.store(switch::is_supported().into(), Release);
 }
 
@@ -125,6 +131,8 @@ fn go_back(me: usize) {
         };
     } else {
         replace_signal_mask(SIGNAL_MASK.get());
+        // A kernel thread that a fork has started has no traps yet.
+        super::hooks::trap_system_calls();
         if let Some(name) = NAME.get() {
             // SAFETY: the name ends in a null byte, so the call cannot fail.
             let _ = unsafe {

@@ -10,6 +10,8 @@ use crate::sys::linux::kernel::Turn;
 /// The bit of `AT_HWCAP2` by which the kernel allows `wrfsbase`:
 /// <https://docs.kernel.org/arch/x86/x86_64/fsgs.html>.
 const HWCAP2_FSGSBASE: c::c_ulong = 2;
+/// The flags `VM`, `FS`, `FILES`, `SIGHAND`, `THREAD` and `SYSVSEM` of clone(2).
+const THREAD_FLAGS: u32 = 0x5_0f00;
 
 /// The instructions that suspend the caller into the first argument.
 macro_rules! suspend {
@@ -53,14 +55,41 @@ pub(super) unsafe extern "C" fn park(slot: &AtomicUsize, parked: &Turn, flag: &A
         "mov r12, rdi; mov r13, rdx",
         "mov rdi, rsi; mov edx, 1; mov [rdi], edx",
         "mov esi, {wake}; mov eax, {futex}; syscall",
+        "jmp {sleep}",
+        sleep = sym sleep_and_resume,
+        futex = const c::SYS_futex,
+        wake = const c::FUTEX_WAKE | c::FUTEX_PRIVATE_FLAG,
+    )
+}
+
+/// Starts a kernel thread that is as one in [`park`], and returns its id or a negative error.
+///
+/// # Safety
+/// As for [`park`].
+#[unsafe(naked)]
+pub(super) unsafe extern "C" fn start_parked(slot: &AtomicUsize, flag: &AtomicU32) -> i32 {
+    naked_asm!(
+        "push r12; push r13; mov r12, rdi; mov r13, rsi",
+        "mov edi, {flags}; xor esi, esi; mov eax, {clone}; syscall",
+        "test eax, eax; jz {sleep}",
+        "pop r13; pop r12; ret",
+        sleep = sym sleep_and_resume,
+        flags = const THREAD_FLAGS,
+        clone = const super::identity::SYS_clone,
+    )
+}
+
+/// Sleeps while the flag in `r13` is 1, and resumes the thread of the slot in `r12`. It uses no stack.
+#[unsafe(naked)]
+unsafe extern "C" fn sleep_and_resume() {
+    naked_asm!(
         "2:",
-        "mov rdi, r13; xor r10d, r10d",
+        "mov rdi, r13; mov edx, 1; xor r10d, r10d",
         "mov esi, {wait}; mov eax, {futex}; syscall",
         "cmp [r13], edx; je 2b",
         "mov rsp, [r12]",
         resume!(),
         futex = const c::SYS_futex,
-        wake = const c::FUTEX_WAKE | c::FUTEX_PRIVATE_FLAG,
         wait = const c::FUTEX_WAIT | c::FUTEX_PRIVATE_FLAG,
     )
 }

@@ -136,6 +136,17 @@ pub(crate) fn settle(ending: Ending) -> io::Result<Aftermath> {
     Ok(aftermath.unwrap_or_default())
 }
 
+/// Returns a copy of a descriptor, with a number that the test is unlikely to need.
+pub(super) fn copy_out_of_the_way(descriptor: i32) -> Result<usize> {
+    std::mem::ManuallyDrop::new(Descriptor(descriptor as usize)).out_of_the_way()
+}
+
+/// Returns `true` if the running execution has changed a file outside its `TMPDIR`.
+pub(super) fn has_changes() -> io::Result<bool> {
+    let entries = journal().map(|journal| std::fs::metadata(journal.path(Part::Entries)));
+    Ok(entries.transpose()?.is_some_and(|file| file.len() > 0))
+}
+
 /// Makes a system call through `call`, and notes its effect on files and ports.
 ///
 /// # Safety

@@ -2,6 +2,7 @@
 
 mod allocations;
 mod atomics;
+mod branches;
 mod c_library;
 mod calls;
 mod cancel;
@@ -22,13 +23,14 @@ pub(super) use calls::{__sanitizer_cov_trace_pc, __tsan_func_entry, __tsan_func_
 pub(super) use original::bind_common_functions;
 #[cfg(target_arch = "x86_64")]
 pub(super) use original::{Original, c_string};
+pub(super) use traps::trap_system_calls;
 
 /// On aarch64 nothing is trapped: most kernels lack the means. The compiler wrapper makes `rustix`
 /// call the C library instead.
 #[cfg(target_arch = "aarch64")]
 mod traps {
     pub(super) fn install(_end_of_code: usize) {}
-    pub(super) fn trap_system_calls() {}
+    pub(in crate::sys) fn trap_system_calls() {}
     pub(super) fn allow_processor_clock() {}
 }
 

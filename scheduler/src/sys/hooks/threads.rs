@@ -90,6 +90,11 @@ unsafe extern "C" fn pthread_create(
     static ORIGINAL: Original = Original::new(c"pthread_create");
     step_if_due();
     let thread = with(|execution, me| {
+        // The harness starts a thread for the test.
+        if me > 0 || execution.is_under_test(me) {
+            execution.pass_fork_point(me);
+            execution.end_set_up(me);
+        }
         if execution.symbols.starts_rust_thread(function as usize) {
             let child = execution.add_thread();
             execution.spawned(me, child);

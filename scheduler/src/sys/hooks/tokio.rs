@@ -12,7 +12,8 @@ extern "C" fn __interlock_tokio_workers() -> usize {
 /// Returns `true` if a task that another task wakes may run on any worker at once.
 #[unsafe(no_mangle)]
 extern "C" fn __interlock_tokio_is_parallel() -> bool {
-    let is_parallel = with(|execution, _| {
+    let is_parallel = with(|execution, me| {
+        execution.pass_fork_point(me);
         execution.saw(Seen::RUNTIME);
         execution.shared.plan.is_parallel
     });

@@ -39,7 +39,7 @@ pub(super) fn install(end_of_code: usize) {
 
 /// Traps the system calls that the test binary itself makes on the calling thread. On an older
 /// kernel they stay real, and one that blocks gives the verdict `hung`.
-pub(super) fn trap_system_calls() {
+pub(in crate::sys) fn trap_system_calls() {
     if let Some(end) = END_OF_CODE.get() {
         // SAFETY: the only pointer is the optional selector, which is null.
         unsafe { c::prctl(SET_DISPATCH, DISPATCH_ON, *end, usize::MAX - *end, 0_usize) };

@@ -222,7 +222,6 @@ functions! {
     fn pthread_timedjoin_np(thread: pthread_t, result: *mut *mut c_void, time: *const timespec) -> c_int;
     fn putenv(entry: *mut c_char) -> c_int;
     fn raise(signal: c_int) -> c_int;
-    fn sched_getcpu() -> c_int;
     fn sched_setaffinity(process: pid_t, size: usize, set: *const cpu_set_t) -> c_int;
     fn sem_trywait(semaphore: *mut sem_t) -> c_int;
     fn setpgid(process: pid_t, group: pid_t) -> c_int;

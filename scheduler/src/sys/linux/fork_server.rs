@@ -25,6 +25,7 @@ use crate::sys::linux::blocked_call::Observer;
 use crate::sys::linux::c;
 use crate::sys::linux::kernel;
 use crate::sys::linux::replay::{self, EventStream};
+use crate::sys::linux::set_up_server;
 use crate::sys::{hooks, patch};
 use crate::undo::internal::Ending;
 
@@ -47,6 +48,16 @@ pub(crate) enum Role {
     Execution(&'static mut Shared, Symbols),
 }
 
+/// A message of the search to a server.
+#[derive(Clone, Copy)]
+pub(super) enum Command {
+    Execute,
+    /// The execution that has offered to serve goes on as an ordinary one.
+    GoOn,
+    /// The server of a set-up ends, and the first server takes over.
+    Leave,
+}
+
 /// The search's connection to the fork server.
 pub(crate) struct ForkServer {
     process: c::pid_t,
@@ -55,6 +66,10 @@ pub(crate) struct ForkServer {
     /// The standard output and error of the last execution.
     output: File,
     is_abandoned: bool,
+    /// While executions are forked after their set-up, the length of its output.
+    set_up_output: Option<u64>,
+    /// `true` if no execution may serve after its set-up.
+    pub(crate) refuses_set_ups: bool,
     /// The parent, if that is the execution, under a debugger. There is no server then.
     debugged: Option<u32>,
 }
@@ -142,7 +157,7 @@ pub(crate) unsafe fn start() -> Result<Role, String> {
             if debugged.is_some() {
                 await_plan(server_socket, &output).map_err(|_| "the token was refused")?;
             } else {
-                serve(server_socket, &output);
+                serve(server_socket, &output, shared);
             }
             replay::set_backtraces((*shared).backtraces);
             return Ok(Role::Execution(&mut *shared, symbols));
@@ -156,13 +171,15 @@ pub(crate) unsafe fn start() -> Result<Role, String> {
         socket,
         output,
         is_abandoned: false,
+        set_up_output: None,
+        refuses_set_ups: false,
         debugged,
     };
     let settings = Settings::from_environment()?;
     if let Some(temporary) = TEMPORARY.get() {
         footprint::share_temporary(temporary).map_err(|error| format!("the journal: {error}"))?;
     }
-    server.shared().is_search = settings.token.is_none();
+    server.shared().has_carrier = settings.token.is_none();
     server
         .introduce(&settings)
         .map_err(|_| "the fork server has ended")?;
@@ -248,7 +265,7 @@ fn new_directory() -> Option<PathBuf> {
 ///
 /// # Safety
 /// The process must have only one thread.
-unsafe fn serve(mut socket: UnixStream, output: &File) {
+unsafe fn serve(mut socket: UnixStream, output: &File, shared: *const Shared) {
     // SAFETY: these calls take no pointers except to local variables, and there is only one thread.
     unsafe {
         // The whole group ends with the search, even if that is killed (prctl(2)).
@@ -285,6 +302,9 @@ unsafe fn serve(mut socket: UnixStream, output: &File) {
                         c::signal(signal, handler);
                     }
                     c::prctl(c::PR_SET_PDEATHSIG, c::SIGKILL);
+                    if (*shared).plan.set_up_seed.is_some() {
+                        set_up_server::inherit(&socket, allowed);
+                    }
                     return;
                 }
                 child => status = children::wait_for(child),
@@ -352,10 +372,14 @@ fn allowed_processors() -> c::cpu_set_t {
 
 /// Keeps the next execution on the current processor, whose caches have the server's memory. A switch
 /// between its threads is several times as fast there.
-fn stay_on_one_processor() {
+pub(super) fn stay_on_one_processor() {
     // SAFETY: the set is a local variable.
     unsafe {
-        let current = usize::try_from(c::sched_getcpu()).ok();
+        // Under the carrier, `sched_getcpu` would answer for a parked kernel thread.
+        let mut current = 0_u32;
+        let current = kernel::call(c::SYS_getcpu, [(&raw mut current) as usize, 0, 0])
+            .ok()
+            .map(|_| current as usize);
         if let Some(set) = current.and_then(c::cpu_set_t::only) {
             c::sched_setaffinity(0, size_of_val(&set), &raw const set);
         }
@@ -393,6 +417,24 @@ impl ForkServer {
         status
     }
 
+    /// Returns `true` if the next execution would be forked after the set-up of an earlier one.
+    pub(crate) fn has_set_up(&self) -> bool {
+        self.set_up_output.is_some()
+    }
+
+    /// Makes the next execution run its own set-up.
+    pub(crate) fn drop_set_up(&mut self) -> Option<()> {
+        if self.set_up_output.take().is_some() {
+            self.send(Command::Leave)?;
+            self.socket.read_exact(&mut [0; 4]).ok()?;
+        }
+        Some(())
+    }
+
+    fn send(&mut self, command: Command) -> Option<()> {
+        self.socket.write_all(&[command as u8]).ok()
+    }
+
     pub(crate) fn is_abandoned(&self) -> bool {
         self.is_abandoned
     }
@@ -409,8 +451,8 @@ impl ForkServer {
         }
     }
 
-    fn execute(&mut self, mut keeps_waiting: impl FnMut(u64) -> bool) -> Option<ExitStatus> {
-        self.output.set_len(0).ok()?;
+    fn execute(&mut self, keeps_waiting: impl FnMut(u64) -> bool) -> Option<ExitStatus> {
+        self.output.set_len(self.set_up_output.unwrap_or(0)).ok()?;
         for entry in std::fs::read_dir(TEMPORARY.get()?)
             .into_iter()
             .flatten()
@@ -420,12 +462,25 @@ impl ForkServer {
             let _ = std::fs::remove_file(entry.path())
                 .or_else(|_| std::fs::remove_dir_all(entry.path()));
         }
-        self.socket.write_all(&[0]).ok()?;
+        self.send(Command::Execute)?;
         if let Some(execution) = self.debugged {
             replay::copy_output(&self.output, execution);
             clean_up();
             return None;
         }
+        self.await_end(keeps_waiting)
+    }
+
+    fn answer_offer(&mut self, process: c::pid_t) -> Option<()> {
+        let is_safe = set_up_server::is_safe(process, self.process, TEMPORARY.get()?);
+        if self.refuses_set_ups || !is_safe.unwrap_or(false) {
+            return self.send(Command::GoOn);
+        }
+        self.set_up_output = Some(self.output.metadata().ok()?.len());
+        self.send(Command::Execute)
+    }
+
+    fn await_end(&mut self, mut keeps_waiting: impl FnMut(u64) -> bool) -> Option<ExitStatus> {
         let timeout_ms = 500;
         let mut observer = Observer::default();
         let mut stuck_call = None;
@@ -445,12 +500,17 @@ impl ForkServer {
         }
         let mut status = [0; 4];
         self.socket.read_exact(&mut status).ok()?;
+        let status = i32::from_ne_bytes(status);
+        if status < 0 {
+            self.answer_offer(-status)?;
+            return self.await_end(keeps_waiting);
+        }
         if let Some(call) = stuck_call {
             let outcome = &mut self.shared().outcome;
             outcome.stop = Stop::Unsupported;
             outcome.unsupported = call;
         }
-        Some(ExitStatus::from_raw(i32::from_ne_bytes(status)))
+        Some(ExitStatus::from_raw(status))
     }
 
     /// Returns the end of the last execution's output.

@@ -10,4 +10,5 @@ pub(super) mod pages;
 pub(super) mod ports;
 pub(super) mod process;
 pub(super) mod replay;
+pub(super) mod set_up_server;
 pub(super) mod tasks;

@@ -1,0 +1,122 @@
+//! The request for the search of one test. The scheduler includes this file, so it needs only `std`.
+
+use std::fmt::{self, Display};
+use std::str::FromStr;
+
+/// The environment variable that has the request, with a line `NAME VALUE` for each field.
+pub(crate) const SEARCH_VARIABLE: &str = "INTERLOCK_OVERLAY_SEARCH";
+
+/// The budget and the strategy of a search. A field that is `None` has the scheduler's default.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ExploreRequest {
+    pub(crate) seed: u64,
+    /// The number of whole executions to run.
+    pub(crate) executions: Option<u64>,
+    /// The number of whole executions that a pass needs.
+    pub(crate) least: Option<u64>,
+    /// The limit on the steps of all executions.
+    pub(crate) steps: Option<u64>,
+    /// The bound of a systematic search that replaces all other strategies.
+    pub(crate) preemptions: Option<u32>,
+    /// The longest delay of a thread, if not that of the whole build.
+    pub(crate) max_delay_ns: Option<u64>,
+    /// `true` if longer delays are tried too, for a note.
+    pub(crate) probes_delays: bool,
+    /// `true` if a test without any choice is set aside, and is no pass.
+    pub(crate) needs_choice: bool,
+    /// The tokens of the schedules to try first.
+    pub(crate) first: Vec<String>,
+    /// The ids of the kinds of fault to inject.
+    pub(crate) faults: Vec<String>,
+    /// `true` if the test's assertions must hold after a fault too.
+    pub(crate) tolerates_faults: bool,
+}
+
+impl Display for ExploreRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write_field(f, "seed", [self.seed])?;
+        write_field(f, "executions", self.executions)?;
+        write_field(f, "least", self.least)?;
+        write_field(f, "steps", self.steps)?;
+        write_field(f, "preemptions", self.preemptions)?;
+        write_field(f, "max_delay_ns", self.max_delay_ns)?;
+        write_field(f, "probes_delays", [self.probes_delays])?;
+        write_field(f, "needs_choice", [self.needs_choice])?;
+        // Tokens come from the user's files. A sound one has nothing to escape.
+        let tokens = self.first.iter().map(|token| token.trim().escape_default());
+        write_field(f, "first", tokens)?;
+        write_field(f, "faults", &self.faults)?;
+        write_field(f, "tolerates_faults", [self.tolerates_faults])
+    }
+}
+
+impl FromStr for ExploreRequest {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<ExploreRequest, String> {
+        let mut request = ExploreRequest::default();
+        for line in text.lines() {
+            request
+                .read_field(line)
+                .ok_or_else(|| format!("the request has the unknown line `{line}`"))?;
+        }
+        Ok(request)
+    }
+}
+
+impl ExploreRequest {
+    fn read_field(&mut self, line: &str) -> Option<()> {
+        let (name, value) = line.split_once(' ')?;
+        match name {
+            "seed" => self.seed = value.parse().ok()?,
+            "executions" => self.executions = Some(value.parse().ok()?),
+            "least" => self.least = Some(value.parse().ok()?),
+            "steps" => self.steps = Some(value.parse().ok()?),
+            "preemptions" => self.preemptions = Some(value.parse().ok()?),
+            "max_delay_ns" => self.max_delay_ns = Some(value.parse().ok()?),
+            "probes_delays" => self.probes_delays = value.parse().ok()?,
+            "needs_choice" => self.needs_choice = value.parse().ok()?,
+            "first" => self.first.push(value.to_owned()),
+            "faults" => self.faults.push(value.to_owned()),
+            "tolerates_faults" => self.tolerates_faults = value.parse().ok()?,
+            _ => return None,
+        }
+        Some(())
+    }
+}
+
+fn write_field(
+    f: &mut fmt::Formatter<'_>,
+    name: &str,
+    values: impl IntoIterator<Item = impl Display>,
+) -> fmt::Result {
+    let mut values = values.into_iter();
+    values.try_for_each(|value| writeln!(f, "{name} {value}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_field_arrives_and_a_token_sets_no_other() {
+        let mut request = ExploreRequest {
+            seed: u64::MAX,
+            executions: Some(1),
+            least: Some(2),
+            steps: Some(3),
+            preemptions: Some(4),
+            max_delay_ns: Some(5),
+            probes_delays: true,
+            needs_choice: true,
+            first: vec!["is1:ok:1:r0.1.2~p1".to_owned(), String::new()],
+            faults: vec!["io".to_owned()],
+            tolerates_faults: true,
+        };
+        assert_eq!(request.to_string().parse(), Ok(request.clone()));
+
+        request.first = vec!["is1\nsteps 9".to_owned()];
+        let read = request.to_string().parse::<ExploreRequest>();
+        assert_eq!(read.map(|read| read.steps), Ok(Some(3)));
+    }
+}

@@ -1,0 +1,86 @@
+//! The set-up of a test: its part before a second thread, a task or a joined future exists.
+//!
+//! Nothing can race there, so it is not charged. A plan with a `set_up_seed` also runs it in one
+//! fixed way, up to the *fork point*: its end, or else the first runtime. Executions can then share it, and a
+//! replay that runs it again has the same steps.
+
+use super::Execution;
+use super::frames::FrameCache;
+use super::policy::RunStack;
+use crate::class::Role;
+use crate::shared::{Granularity, Plan, Policy, Recording, Seen, Strategy};
+use crate::sys;
+
+/// The work from which a set-up is dearer than a fork of its memory.
+const FORK_WORK: u64 = 20_000;
+
+impl Plan {
+    /// Returns the plan that holds before the fork point.
+    pub(super) fn of_set_up(self) -> Plan {
+        let Some(seed) = self.set_up_seed else {
+            return self;
+        };
+        Plan {
+            seed,
+            has_steady_clock: false,
+            is_unlimited: false,
+            strategy: Strategy::Given,
+            policy: Policy::RoundRobin,
+            granularity: Granularity::Operations,
+            max_delay_ns: 0,
+            ..self
+        }
+    }
+
+    /// Returns `true` if the plan has the same steps without its `set_up_seed`.
+    pub(crate) fn continues_set_up(self) -> bool {
+        self.of_set_up() == self
+    }
+}
+
+impl Execution {
+    /// Notes that a thread starts something that may run beside it. The idle workers of a runtime do not.
+    #[cold]
+    pub(crate) fn end_set_up(&mut self, me: usize) {
+        if self.shared.outcome.set_up.is_none() && !self.is_within(me, Role::StartsWorkers) {
+            self.shared.outcome.end_set_up();
+            self.saw(Seen::CONCURRENCY);
+        }
+    }
+
+    /// Adopts the real plan. After a dear set-up, this returns once in each execution that shares it.
+    pub(crate) fn pass_fork_point(&mut self, me: usize) {
+        let Some(mut plan) = self.later_plan.take() else {
+            return;
+        };
+        let set_up_seed = self.shared.plan.seed;
+        let mut outcome = self.shared.outcome;
+        let is_worth_a_fork = outcome.whole_work() >= FORK_WORK
+            && outcome.n_decisions == 0
+            && outcome.n_panics == 0
+            && !outcome.has_salted_numbers
+            && plan.recording == Recording::Off
+            && plan.faults.kinds.is_empty()
+            && !outcome.seen.has_any(&[Seen::PROCESS, Seen::SOCKET]);
+        self.shared.plan = plan;
+        if is_worth_a_fork && let Some(thread) = sys::serve_from_here(self.shared) {
+            outcome.forked_work = outcome.whole_work();
+            outcome.running_thread = thread;
+            self.shared.outcome = outcome;
+            plan = self.shared.plan;
+            if matches!(plan.recording, Recording::Traces | Recording::Details) {
+                self.shared.trace.begin(self.symbols.start);
+                self.is_traced = true;
+                self.restore_hooks();
+            }
+        }
+
+        if plan.seed != set_up_seed {
+            self.entropy.reseed(plan.seed);
+        }
+        self.run_stack = RunStack::new(&plan);
+        self.sampler.restart(&plan);
+        self.frame_cache = FrameCache::default();
+        self.cache_frame(me);
+    }
+}

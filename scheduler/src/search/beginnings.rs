@@ -1,0 +1,152 @@
+//! The search of a test that is too long to run to its end, and of a loop that a timer ends. Both get
+//! *beginnings*: executions that are cut short.
+
+use super::budget::N_WHOLE_MIN;
+use super::notes::Listing;
+use super::runs::{Ending, Run};
+use super::stages::NO_LIMIT_SHIFT;
+use super::symptom::Symptom;
+use super::token::Schedule;
+use super::verdict::Cut;
+use super::{Halt, Search};
+use crate::shared::{Plan, Seen};
+
+/// The part of the budget that the shortest beginning takes.
+const SHORTEST_DIVISOR: u64 = 3_000;
+/// The factor by which a timed loop runs longer under a steady clock, the least work of such an
+/// execution, and their number.
+const TIMED_FACTOR: u64 = 4;
+const TIMED_WORK_MIN: u64 = 200_000;
+const N_TIMED: u64 = 4;
+/// The number of lines that a note names.
+const N_LINES: usize = 3;
+
+impl Search<'_> {
+    /// Spends the budget on beginnings, and returns the reason why that is no pass.
+    pub(super) fn search_beginnings(&mut self, first: &Run) -> Result<Cut, Halt> {
+        self.coverage.long_loop = self.busy_lines(first);
+        self.runs.totals.wants_more = !first.outcome.was_waiting;
+        // A test may compute for a long time between two steps.
+        let work_per_charge = (first.outcome.work() / first.outcome.charge()).max(1);
+        let shortest = self
+            .budget
+            .steps
+            .div_ceil(SHORTEST_DIVISOR)
+            .saturating_mul(work_per_charge);
+        // The attempt to reach the end was a beginning too.
+        let until = self
+            .runs
+            .work
+            .saturating_add(self.budget.steps / 2)
+            .max(self.budget.steps);
+        let mut n = 0;
+        self.follow_panic(first)?;
+        // A single thread that polls for ever has only one order.
+        let is_concurrent = first
+            .outcome
+            .seen
+            .has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]);
+        while is_concurrent && (n < N_WHOLE_MIN || self.runs.work < until) {
+            n += 1;
+            // Each length gets an equal part of the budget, since the bug may be at any depth.
+            self.work_max = shortest
+                .saturating_mul(1 << n.trailing_zeros().min(8))
+                .min(self.budget.steps.div_ceil(N_WHOLE_MIN));
+            let sweep = self
+                .sweep
+                .next()
+                .filter(|_| self.is_past_opening() && self.random.one_in(2));
+            let mut plan = match sweep {
+                Some((sites, policy)) => self.draw_sweep(first, sites, policy),
+                None => self.draw_plan(first),
+            };
+            if n.is_multiple_of(3) {
+                plan.has_steady_clock = true;
+            }
+            let run = self.run_sample(plan)?;
+            if run.outcome.n_panics > first.outcome.n_panics {
+                self.follow_panic(&run)?;
+            }
+        }
+        Ok(match first.ending {
+            Ending::Threads => Cut::Threads,
+            _ => Cut::Work(self.budget.needed_for(first.outcome.charge())),
+        })
+    }
+
+    /// Lets a beginning in which a thread has panicked run on. The test fails only once it has joined that
+    /// thread, and may expect the panic.
+    fn follow_panic(&mut self, run: &Run) -> Result<(), Halt> {
+        if run.outcome.n_panics == 0
+            || !run.outcome.is_cut
+            || self.is_late(run)
+            || self.coverage.open_panic.is_some()
+        {
+            return Ok(());
+        }
+        let mut schedule = run.schedule.clone();
+        schedule.plan.limit_shift = NO_LIMIT_SHIFT;
+        self.work_max = self.budget.steps;
+        if self.run_and_check(&schedule)?.outcome.is_cut {
+            let output = self.runs.server.output();
+            let symptom = Symptom::of(Ending::Failed(1), &output, &self.runs.settings.test);
+            self.coverage.open_panic = Some(symptom.first_cause());
+        }
+        Ok(())
+    }
+
+    /// Gives more rounds to a loop that has only ended because time was sped up.
+    pub(super) fn prolong_timed_loop(&mut self, first: &Run) -> Result<(), Halt> {
+        let outcome = &first.outcome;
+        if !outcome.seen.has(Seen::SPED_UP)
+            || outcome.was_waiting
+            || outcome.work() > self.budget.steps / N_WHOLE_MIN / TIMED_FACTOR
+        {
+            return Ok(());
+        }
+        let work_max = (TIMED_FACTOR * outcome.work()).max(TIMED_WORK_MIN);
+        let usual_work_max = std::mem::replace(&mut self.work_max, work_max);
+        let totals = self.runs.totals;
+        let mut plan = first.schedule.plan;
+        for _ in 0..N_TIMED {
+            let run = self.run_and_check(&Schedule::of(Plan {
+                has_steady_clock: true,
+                limit_shift: NO_LIMIT_SHIFT,
+                ..plan
+            }))?;
+            if run.outcome.n_panics > outcome.n_panics {
+                self.follow_panic(&run)?;
+                self.work_max = work_max;
+            }
+            if !run.outcome.is_cut || run.outcome.was_waiting {
+                break;
+            }
+            if self.coverage.timed_loop.is_none() {
+                let n_steps = [outcome.n_steps, run.outcome.n_steps];
+                self.coverage.timed_loop = self.busy_lines(&run).map(|lines| (lines, n_steps));
+            }
+            plan = self.draw_plan(first);
+        }
+        // These executions come on top of the number that the user has asked for.
+        self.runs.totals.n_whole = totals.n_whole;
+        self.runs.totals.n_cut = totals.n_cut;
+        self.work_max = usual_work_max;
+        Ok(())
+    }
+
+    /// Returns the lines of test code below which an execution has taken most of its steps.
+    fn busy_lines(&mut self, run: &Run) -> Option<Listing> {
+        let mut places = Vec::new();
+        for call in run.outcome.busy_calls.busiest() {
+            let place = self.runs.places.place(call);
+            places.extend(place.filter(|place| !places.contains(place)));
+        }
+        places.truncate(N_LINES);
+        places.sort();
+        let names = Vec::from_iter(places.iter().map(|(file, line)| format!("{file}:{line}")));
+        (!names.is_empty()).then_some(Listing {
+            names,
+            is_cut: false,
+        })
+    }
+}

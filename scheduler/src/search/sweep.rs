@@ -1,0 +1,52 @@
+//! The progress of the *sweep*, which stalls a thread once at each distinct call site where threads meet.
+//!
+//! Each execution takes the first sites that have had no stall yet, and a pass is over when one finds
+//! none. There are passes for two policies, since a thread is overtaken only by those that have not run.
+
+use crate::shared::{Plan, Policy, Sites, StallPlan};
+
+const PASSES: [(Sites, Policy); 4] = [
+    (Sites::Gaps, Policy::Eager),
+    (Sites::Gaps, Policy::Oldest),
+    (Sites::Stacks, Policy::Eager),
+    (Sites::Stacks, Policy::Oldest),
+];
+/// The work that is spent on a site. A dearer execution has several stalls, one after the other.
+const SITE_WORK: u64 = 3_000;
+
+/// The state of each of the [`PASSES`].
+#[derive(Debug, Default)]
+pub(super) struct Sweep {
+    is_over: [bool; PASSES.len()],
+    n_executions: [u64; PASSES.len()],
+}
+
+impl Sweep {
+    /// Returns the kind of sites and the policy of the next execution. The policies take turns.
+    pub(super) fn next(&self) -> Option<(Sites, Policy)> {
+        let open = (0..PASSES.len()).filter(|pass| !self.is_over[*pass]);
+        Some(PASSES[open.min_by_key(|pass| (pass / 2, self.n_executions[*pass]))?])
+    }
+
+    /// Notes an execution, which may be one of the sweep.
+    pub(super) fn note(&mut self, plan: &Plan, n_new_stalls: u64) {
+        let pass = PASSES
+            .iter()
+            .position(|pass| *pass == (plan.stalls.sites, plan.policy));
+        if let Some(pass) = pass.filter(|_| plan.stalls.n_new_sites > 0) {
+            self.n_executions[pass] += 1;
+            self.is_over[pass] = n_new_stalls == 0;
+        }
+    }
+}
+
+/// Returns the stalls of an execution of the sweep, given its work.
+pub(super) fn stalls(sites: Sites, work: u64) -> StallPlan {
+    StallPlan {
+        period: 1,
+        needs_meeting: true,
+        is_exclusive: true,
+        n_new_sites: 1 + work / SITE_WORK,
+        sites,
+    }
+}
