@@ -1,5 +1,5 @@
 //! Runs programs for every acquiring method of `std`, `lock_api` and tokio under `test` and under
-//! `model run --overlay`, and compares each answer with the right one.
+//! `test --explore`, and compares each answer with the right one.
 //!
 //! `fixtures/lock-table/disagreements.tsv` lists the deadlocks of which a command only names the waits,
 //! for a reason that `docs/recording.md` or `docs/overlays.md` gives. The list may only shrink.
@@ -105,22 +105,22 @@ fn recorded_tests_give_the_right_answers() {
 }
 
 #[test]
-fn overlaid_tests_give_the_right_answers() {
+fn explored_tests_give_the_right_answers() {
     let folder = scratch("lock-table-overlay");
     let tests = write_package(&folder);
     let lines = run(
         &folder,
-        "model run --overlay --locked --test=programs --schedules=2 --quiet --format=json",
+        "test --explore --locked --test=programs --executions=6 --quiet --format=json",
     );
 
     let mut answers = Answers::new();
     for line in lines {
-        let Some(name) = line["name"].as_str() else {
+        let Some(name) = line["path"].as_str() else {
             continue;
         };
         let failure = &line["failure"];
         let message = failure["message"].as_str().unwrap_or_default();
-        let mut output = format!("{} {message} {}", line["verdict"], line["notes"]);
+        let mut output = format!("{} {message} {}", line["words"], line["notes"]);
         let mut stuck_steps = String::new();
         for step in failure["steps"].as_array().into_iter().flatten() {
             if step["what"] == "STUCK" && step["file"] == FILE {
@@ -130,15 +130,14 @@ fn overlaid_tests_give_the_right_answers() {
         output += &stuck_steps;
 
         let test = &tests[name];
-        let answer = match line["verdict"]["kind"].as_str().unwrap() {
+        let answer = match line["outcome"].as_str().unwrap() {
             "failed"
                 if message.starts_with("deadlock") && test.has_stuck_calls_in(&stuck_steps) =>
             {
                 Answer::Deadlock
             }
-            "complete" | "sampled" if test.has_stuck_calls_in(&output) => Answer::NamesWaits,
-            "complete" | "sampled" => Answer::Passes,
-            _ if line["set_aside"] == "no-choice" => Answer::Passes,
+            "ok" if test.has_stuck_calls_in(&output) => Answer::NamesWaits,
+            "ok" => Answer::Passes,
             _ => Answer::Unexplained,
         };
         answers.insert(name.to_owned(), (answer, output));
