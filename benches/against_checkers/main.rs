@@ -13,7 +13,9 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 const N_ROUNDS: usize = 3;
-const N_PLAIN_RUNS: u32 = 300;
+/// The numbers of executions of a short test, and of the long one.
+const N_SHORT: u32 = 500;
+const N_LONG: u32 = 30;
 /// The unit of the times in proc_pid_stat(5).
 const TICKS_PER_SECOND: f64 = 100.0;
 
@@ -40,15 +42,19 @@ fn main() -> Result<()> {
     let shuttle = build("shuttle")?;
 
     println!("| test | plain | `--explore` | loom | shuttle |\n| --- | --- | --- | --- | --- |");
-    for test in ["tiny", "locks", "store"] {
+    for test in ["tiny", "locks", "store", "long"] {
         let mut rounds = Vec::new();
         for _ in 0..N_ROUNDS {
-            rounds.push([
-                plain_rate(&plain, test)?,
-                explore_rate(test)?,
-                checker_rate(&loom, test)?,
-                checker_rate(&shuttle, test)?,
-            ]);
+            let n_executions = if test == "long" { N_LONG } else { N_SHORT };
+            let mut rates = vec![
+                plain_rate(&plain, test, n_executions)?,
+                explore_rate(test, n_executions)?,
+            ];
+            // The long test is beyond loom's limit on steps, and would take shuttle minutes.
+            if test != "long" {
+                rates.extend([checker_rate(&loom, test)?, checker_rate(&shuttle, test)?]);
+            }
+            rounds.push(rates);
         }
         print!("| {test} |");
         for tool_idx in 0..rounds[0].len() {
@@ -75,21 +81,21 @@ fn build(feature: &str) -> Result<PathBuf> {
 }
 
 /// Starts a process for each execution, as a stress loop does.
-fn plain_rate(binary: &Path, test: &str) -> Result<f64> {
+fn plain_rate(binary: &Path, test: &str, n_executions: u32) -> Result<f64> {
     let start = children_seconds()?;
-    for _ in 0..N_PLAIN_RUNS {
+    for _ in 0..n_executions {
         run(Command::new(binary).args([test, "--test-threads=1"]))?;
     }
-    Ok(f64::from(N_PLAIN_RUNS) / (children_seconds()? - start))
+    Ok(f64::from(n_executions) / (children_seconds()? - start))
 }
 
-fn explore_rate(test: &str) -> Result<f64> {
+fn explore_rate(test: &str, n_executions: u32) -> Result<f64> {
     let arguments = [
         "interlock",
         "test",
         "--explore",
         "--format=json",
-        "--executions=500",
+        &format!("--executions={n_executions}"),
         test,
     ];
     let output = run(Command::new(env!("CARGO_BIN_EXE_cargo-interlock")).args(arguments))?;

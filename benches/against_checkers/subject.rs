@@ -30,6 +30,15 @@ fn store() {
     });
 }
 
+#[test]
+fn long() {
+    run(|| {
+        let rows = BTreeMap::from_iter((0..50_000).map(|key: u32| (key, key.to_string())));
+        share(20_000, |count: &mut u32, _| *count += 1);
+        assert_eq!(rows.len(), 50_000);
+    });
+}
+
 /// Has two threads update one value under a lock.
 fn share<T: Default + Send + 'static>(n_rounds: u32, update: fn(&mut T, u32)) {
     let value = std::sync::Arc::new(sync::Mutex::new(T::default()));
