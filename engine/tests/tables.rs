@@ -79,7 +79,7 @@ fn code() -> Files {
 
 /// Reads the pages of the manual and the tables.
 fn documents() -> Files {
-    let mut files = read_files("docs/engine", "md");
+    let mut files = read_files("engine/docs", "md");
     files.extend(read_files(TABLES, "tsv"));
     files
 }

@@ -2,7 +2,8 @@
 //! `test --explore`, and compares each answer with the right one.
 //!
 //! `fixtures/lock-table/disagreements.tsv` lists the deadlocks of which a command only names the waits,
-//! for a reason that `docs/recording.md` or `docs/overlays.md` gives. The list may only shrink.
+//! for a reason that `docs/recording.md` or `model-runner/docs/executions.md` gives.
+//! The list may only shrink.
 //!
 //! Each method runs in its most telling forms, and in all with `INTERLOCK_SCALE=full`.
 //! `INTERLOCK_PROGRAMS=tokio_Mutex,queued` keeps the tests whose names contain one of these texts.

@@ -1,4 +1,4 @@
-//! Tests that no run passes a known bug after a name of `docs/private-names.md` has changed. Only the
+//! Tests that no run passes a known bug after a name of `model-runner/docs/private-names.md` has changed. Only the
 //! scale `full` renames more than the first entry of each table.
 
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ const FOUND: &str = "an update is lost";
 
 /// Returns the names in the first column of a section's table.
 fn listed(section: &str) -> Vec<&'static str> {
-    let page = include_str!("../../docs/private-names.md");
+    let page = include_str!("../../model-runner/docs/private-names.md");
     let text = page
         .split("\n## ")
         .find(|text| text.starts_with(section))

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use super::harness::{Scratch, root};
 
-const PAGE: &str = "docs/example-report.md";
+const PAGE: &str = "examples/audit-report.md";
 const SECONDS: &str = "1798329600";
 const MESSAGE: &str = "Fix the hang when a node joins\n\n\
     After a change of membership the leader stopped ticking, and the cluster froze at 0 % CPU.";

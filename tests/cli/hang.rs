@@ -104,7 +104,7 @@ fn the_manual_shows_the_explanation_of_an_inversion() {
     let hang = Explained::named("bank-debug-gdb");
     assert_eq!(hang.waits(), BANK);
     assert_eq!(hang.json["verdict"], "deadlock");
-    let manual = std::fs::read_to_string(root().join("docs/hang.md")).unwrap();
+    let manual = std::fs::read_to_string(root().join("docs/guide/hung-server.md")).unwrap();
     assert!(manual.contains(&hang.run.out), "{}", hang.run.out);
 }
 

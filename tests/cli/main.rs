@@ -30,6 +30,8 @@ mod install;
 mod levels;
 mod limits;
 mod lock_order;
+#[cfg(unix)]
+mod manual;
 mod model_wording;
 mod orders;
 mod page;

@@ -27,7 +27,7 @@ fn review(name: &str, before: &str, after: &str) -> Run {
 
 #[test]
 fn a_removed_wait_is_named_with_its_siblings_as_in_the_manual() {
-    let page = std::fs::read_to_string(root().join("docs/review.md")).unwrap();
+    let page = std::fs::read_to_string(root().join("docs/check.md")).unwrap();
     let example = page
         .split("```")
         .find_map(|block| block.strip_prefix("markdown\n"));

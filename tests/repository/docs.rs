@@ -1,4 +1,4 @@
-//! Checks that `docs/lints.md` matches the page rendered from the lints' doc comments.
+//! Checks that `docs/lints.md` lists the lints, and that tests check the manual's sample output.
 //!
 //! `INTERLOCK_BLESS=1 cargo test --test repository docs` rewrites the file.
 
@@ -10,14 +10,13 @@ use interlock_lints::{Lint, lints};
 const INTRODUCTION: &str = "\
 # Lints
 
-<!-- Generated from the doc comments in lints/src/rules/. Rewrite with: INTERLOCK_BLESS=1 cargo test --test repository docs -->
+<!-- Generated from lints/src/rules/. Rewrite with: INTERLOCK_BLESS=1 cargo test --test repository docs -->
 
-Each lint's level applies to `derived` findings; an `assumed` finding is at most `warn`. A lint may
-lower a finding, or raise it by one level and show the reason as a step. A level set in
-`interlock.toml` is never raised. `cargo interlock explain <lint>` prints one section of this page.
+`cargo interlock explain LINT` says what a lint finds and why it matters, with examples and limits.
 
-The examples under *Fires* and *Silent* run as tests. A `//^^^` comment marks the code in the line
-above that the finding points at.
+A lint at `allow` is off until you [set its level](check.md#levels). An `assumed` finding is at most
+`warn`. A lint may lower a finding, or raise it by one level and show the reason as a step. A level
+set in `interlock.toml` is never raised.
 ";
 
 fn page() -> PathBuf {
@@ -28,45 +27,14 @@ fn render(lints: &[&Lint]) -> String {
     let mut text = INTRODUCTION.to_owned();
     text.push_str("\n| lint | level | finds |\n| --- | --- | --- |\n");
     for lint in lints {
-        push(
-            &mut text,
-            format_args!(
-                "| [`{}`](#{}) | {} | {} |",
-                lint.id, lint.id, lint.level, lint.summary
-            ),
-        );
+        writeln!(
+            text,
+            "| `{}` | {} | {} |",
+            lint.id, lint.level, lint.summary
+        )
+        .unwrap();
     }
-
-    for lint in lints {
-        push(
-            &mut text,
-            format_args!(
-                "\n## `{}`\n\nLevel: {}. In short: {}.\n",
-                lint.id, lint.level, lint.summary
-            ),
-        );
-        for line in lint.docs {
-            push(
-                &mut text,
-                format_args!("{}", demoted(line.strip_prefix(' ').unwrap_or(line))),
-            );
-        }
-    }
-
     text
-}
-
-fn push(text: &mut String, line: std::fmt::Arguments<'_>) {
-    writeln!(text, "{line}").expect("a String takes every write");
-}
-
-/// Moves a doc comment heading one level down, to fit the page.
-fn demoted(line: &str) -> String {
-    if line.starts_with("## ") {
-        format!("#{line}")
-    } else {
-        line.to_owned()
-    }
 }
 
 #[test]
@@ -101,14 +69,32 @@ fn a_changed_lint_changes_the_page() {
 }
 
 #[test]
-fn every_lint_has_its_section() {
+fn every_lint_has_its_row() {
     let text = render(&lints().collect::<Vec<_>>());
     for lint in lints() {
         assert!(
-            text.contains(&format!("\n## `{}`\n", lint.id)),
+            text.contains(&format!("\n| `{}` |", lint.id)),
             "{}",
             lint.id
         );
     }
-    assert!(!text.contains("\n## What it finds"));
+}
+
+#[test]
+fn a_test_follows_every_page_that_shows_output() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let read = |path: &str| std::fs::read_to_string(root.join(path)).unwrap();
+    let tests = ["builds/guide", "builds/model_failures", "cli/manual"];
+    let tests = tests.map(|name| read(&format!("tests/{name}.rs"))).concat();
+
+    for link in read("docs/SUMMARY.md").split("](").skip(1) {
+        let path = format!("docs/{}", link.split_once(')').unwrap().0);
+        let page = read(&path);
+        if page.contains("```console") || page.contains("```text") {
+            assert!(
+                tests.contains(&format!("(\"{path}\")")),
+                "no test follows {path}"
+            );
+        }
+    }
 }

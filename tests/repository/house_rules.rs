@@ -1,4 +1,4 @@
-//! Checks the mechanical rules of `docs/style.md` on this workspace's own Rust files.
+//! Checks the mechanical rules of `STYLE.md` on this workspace's own Rust files.
 //!
 //! Each rule is a function from text to violations, and has a twin test that shows a violation
 //! being caught.

@@ -9,9 +9,6 @@ use super::house_rules::assert_none;
 
 const SUMMARY: &str = "docs/SUMMARY.md";
 
-/// The pages below `docs` that may link to source files.
-const FOR_CONTRIBUTORS: [&str; 3] = ["docs/design", "docs/engine/testing.md", "docs/style.md"];
-
 /// The pages, by their paths from the repository's root.
 type Pages = BTreeMap<PathBuf, Page>;
 
@@ -116,7 +113,6 @@ fn broken_links(pages: &Pages) -> Vec<String> {
 fn links_into_source(pages: &Pages) -> Vec<String> {
     links_where(pages, |path, link| {
         (path.starts_with("docs") || path == Path::new("README.md"))
-            && !FOR_CONTRIBUTORS.iter().any(|own| path.starts_with(own))
             && link
                 .file
                 .extension()
@@ -140,6 +136,21 @@ fn every_link_leads_somewhere() {
 }
 
 #[test]
+fn every_redirect_leads_somewhere() {
+    let book = std::fs::read_to_string(root().join("book.toml")).unwrap();
+    let (_, redirects) = book.split_once("[output.html.redirect]\n").unwrap();
+    let mut pages = pages_in(Path::new(""));
+    let mut page = Page::default();
+    for line in redirects.replace(".html", ".md").replace('"', "").lines() {
+        let (from, to) = line.trim_start_matches('/').split_once(" = ").unwrap();
+        assert!(!pages.contains_key(Path::new(from)), "{from} exists");
+        page.links.push(resolve(Path::new(from), to));
+    }
+    pages.insert("book.toml".into(), page);
+    assert_none(&broken_links(&pages));
+}
+
+#[test]
 fn no_page_for_users_links_into_source() {
     assert_none(&links_into_source(&pages_in(Path::new(""))));
 }
@@ -157,7 +168,8 @@ fn wrong_links_and_unlisted_pages_are_caught() {
             "docs/a.md",
             "# 1. A `b`\n# 1. A b\n[good](#1-a-b-1) [source](../build.rs)",
         ),
-        ("docs/design/unlisted.md", "[allowed](../../build.rs)"),
+        ("docs/unlisted.md", ""),
+        ("lints/docs/notes.md", "[allowed](../../build.rs)"),
     ];
     let pages = Pages::from(texts.map(|(path, text)| (path.into(), parse(Path::new(path), text))));
     assert_eq!(broken_links(&pages).len(), 2);

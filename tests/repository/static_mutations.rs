@@ -2,7 +2,7 @@
 //! forms in memory, and `.ci/run controls` checks that the analysis reports each one.
 //!
 //! `audits/controls/README.md` lists these bugs, and those that exist only as run-time mutations
-//! (`docs/engine/testing.md`). `INTERLOCK_BLESS=1 cargo test --test repository static_mutations`
+//! (`engine/docs/testing.md`). `INTERLOCK_BLESS=1 cargo test --test repository static_mutations`
 //! rewrites the lists.
 
 use std::collections::BTreeSet;

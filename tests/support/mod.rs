@@ -4,5 +4,6 @@
 pub(crate) mod audit_subject;
 pub(crate) mod harness;
 pub(crate) mod page_subject;
+pub(crate) mod reader;
 pub(crate) mod recipe;
 pub(crate) mod validation;

@@ -1,8 +1,8 @@
-//! Follows `docs/engine/operating.md`, and runs each of its commands as it is printed.
+//! Follows `engine/docs/operating.md`, and runs each of its commands as it is printed.
 
 use crate::site::{ELECTION, N_MESSAGES, Site, assert_has, until, within};
 
-const PAGE: &str = include_str!("../../../docs/engine/operating.md");
+const PAGE: &str = include_str!("../../docs/operating.md");
 const TESTS: &str = include_str!("manual.rs");
 
 /// Returns the lines of a page's shell blocks, and the commands in its text.

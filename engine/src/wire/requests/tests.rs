@@ -283,7 +283,7 @@ fn unknown_flags_are_refused() {
 /// first code block.
 #[test]
 fn the_page_shows_the_bytes_of_a_publication() {
-    let page = include_str!("../../../../docs/engine/protocol.md");
+    let page = include_str!("../../../docs/protocol.md");
     let block = page
         .split("```text\n")
         .nth(1)
