@@ -427,6 +427,8 @@ pub(crate) struct Outcome {
     pub(crate) lock_digest: u64,
     /// `true` if a limit of the plan on steps, work or charge ended the execution.
     pub(crate) is_cut: bool,
+    /// `true` if the execution was ended because no real run could go on as it would have.
+    pub(crate) is_impossible: bool,
     /// The number of function calls, which shows that a long computation is still running.
     pub(crate) n_calls: u64,
     /// The number of steps at which more than one thread could run.

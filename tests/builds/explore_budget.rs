@@ -58,6 +58,14 @@ fn explore(copy: &Scratch, arguments: &[&str]) -> Run {
     )
 }
 
+fn run_as_model(arguments: &[&str]) -> Run {
+    interlock_with(
+        &copy().0,
+        &[("CARGO_TARGET_DIR", &scratch("target"))],
+        &[&["model", "run", "--overlay", "--locked", "-v"], arguments].concat(),
+    )
+}
+
 static RESULTS: LazyLock<Vec<Value>> = LazyLock::new(|| {
     lines(
         &explore(&copy(), &["--format=json"])
@@ -87,7 +95,7 @@ fn place_of(comment: &str) -> String {
 #[test]
 fn each_race_is_found_and_its_twin_passes() {
     let tests = Vec::from_iter(RESULTS.iter().filter(|line| line["reason"] == "test"));
-    assert_eq!(tests.len(), 31);
+    assert_eq!(tests.len(), 33);
     for test in tests {
         let path = test["path"].as_str().unwrap();
         if path.contains("::racy_") {
@@ -236,4 +244,21 @@ fn an_option_overrides_the_settings_of_a_test_and_a_wrong_one_is_named() {
     explore(&copy, &["racy_join"]).assert_exit(0, "1 passed");
     copy.write("interlock.toml", "test.a.time-limit = 'soon'");
     explore(&copy, &[]).assert_exit(2, "`time-limit` of the test `a`");
+}
+
+#[test]
+fn a_timed_loop_is_named_even_if_its_test_takes_much_of_the_budget() {
+    explore(&copy(), &["correct_timed_loop", "--steps=300000", "-v"])
+        .assert_exit(0, &place_of("// the timed loop"));
+}
+
+#[test]
+fn a_model_on_one_thread_gets_the_note_on_a_long_delay() {
+    run_as_model(&["correct_stopwatch", "--schedules=300"])
+        .assert_exit(0, "needs a long delay is not counted: slow");
+}
+
+#[test]
+fn a_bounded_search_is_complete_without_the_orders_that_no_real_timeout_allows() {
+    run_as_model(&["correct_due_timeout", "--preemptions=1"]).assert_exit(0, "1 preemption");
 }

@@ -14,7 +14,7 @@ use crate::build::files::digest;
 use crate::build::instrument::{OPTIONS_VARIABLE, symbols};
 use crate::build::patches::Patch;
 use crate::build::patches::tokio::schedule::{PARALLEL, RUNTIME_ORDER};
-use crate::build::wrapper::patch_report::PatchReport;
+use crate::build::wrapper::patch_report::{PatchProblem, PatchReport};
 use crate::build::{TestBinary, build_in, cargo};
 use crate::discover::FoundModel;
 use crate::protocol::shard::Shard;
@@ -32,6 +32,9 @@ const RACE_MESSAGE: &str = "the known race";
 /// The first release of tokio with every known function. Earlier ones cannot change any more, and
 /// are asked only for the races that their patches allow.
 const FULLY_KNOWN_TOKIO: Version = Version::new(1, 21, 0);
+
+/// The oldest release of `futures-util` that its patch is known to fit.
+const KNOWN_FUTURES: Version = Version::new(0, 3, 21);
 
 /// A test of the canary, the part of the overlay that it tries, and its right result.
 type Probe = (&'static str, &'static str, Expected);
@@ -87,6 +90,20 @@ pub(super) fn misfit(subject: &Subject<'_>) -> Option<String> {
             .filter_map(|artifact| Tokio::of(artifact, &subject.workspace.target, &under_test)),
     );
     let heading = format!("the tool's self-test fails with {}", platform.compiler);
+    let futures = subject
+        .libraries
+        .iter()
+        .filter(|library| library.target.name == "futures_util");
+    let mut reports = futures.filter_map(|library| {
+        PatchReport::of_library(
+            &subject.workspace.target,
+            library.filenames.first()?.as_ref(),
+        )
+        .ok()
+    });
+    if let Some(problem) = reports.find_map(futures_problem) {
+        return Some(format!("{heading} and {problem}"));
+    }
     if builds.is_empty() {
         let error = check(subject, None).err()?;
         return Some(format!("{heading}: {error}"));
@@ -105,6 +122,13 @@ pub(super) fn misfit(subject: &Subject<'_>) -> Option<String> {
         .into_iter()
         .find(|(tokio, _)| !passed.contains(&tokio.artifact.package_id))?;
     Some(format!("{heading} and tokio {}: {error}", tokio.version))
+}
+
+/// Describes why the order of joined futures cannot be varied with this build of `futures-util`.
+fn futures_problem(report: PatchReport) -> Option<String> {
+    let problem = report.problem?;
+    (report.version >= KNOWN_FUTURES && !matches!(problem, PatchProblem::ByPath))
+        .then(|| format!("{} {}: {problem}", report.package, report.version))
 }
 
 impl<'a> Tokio<'a> {

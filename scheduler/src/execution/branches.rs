@@ -159,6 +159,7 @@ impl Execution {
         self.saw(Seen::ELAPSED);
         if self.threads[me].branch_polls.has_held {
             self.shared.outcome.is_cut = true;
+            self.shared.outcome.is_impossible = true;
             self.stop(Stop::Steps);
         }
     }

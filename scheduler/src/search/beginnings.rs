@@ -18,6 +18,8 @@ const SHORTEST_DIVISOR: u64 = 3_000;
 const TIMED_FACTOR: u64 = 4;
 const TIMED_WORK_MIN: u64 = 200_000;
 const N_TIMED: u64 = 4;
+/// The factor for a test that can afford only one such execution.
+const DEAR_TIMED_FACTOR: u64 = 2;
 /// The number of lines that a note names.
 const N_LINES: usize = 3;
 
@@ -98,17 +100,20 @@ impl Search<'_> {
     /// Gives more rounds to a loop that has only ended because time was sped up.
     pub(super) fn prolong_timed_loop(&mut self, first: &Run) -> Result<(), Halt> {
         let outcome = &first.outcome;
-        if !outcome.seen.has(Seen::SPED_UP)
-            || outcome.was_waiting
-            || outcome.work() > self.budget.steps / N_WHOLE_MIN / TIMED_FACTOR
-        {
+        if !outcome.seen.has(Seen::SPED_UP) || outcome.was_waiting {
             return Ok(());
         }
-        let work_max = (TIMED_FACTOR * outcome.work()).max(TIMED_WORK_MIN);
+        let is_dear = TIMED_FACTOR * outcome.work() > self.budget.steps / N_WHOLE_MIN;
+        let (factor, n_executions) = if is_dear {
+            (DEAR_TIMED_FACTOR, 1)
+        } else {
+            (TIMED_FACTOR, N_TIMED)
+        };
+        let work_max = (factor * outcome.work()).max(TIMED_WORK_MIN);
         let usual_work_max = std::mem::replace(&mut self.work_max, work_max);
         let totals = self.runs.totals;
         let mut plan = first.schedule.plan;
-        for _ in 0..N_TIMED {
+        for _ in 0..n_executions {
             let run = self.run_and_check(&Schedule::of(Plan {
                 has_steady_clock: true,
                 limit_shift: NO_LIMIT_SHIFT,

@@ -111,6 +111,7 @@ impl Search<'_> {
             seen: run.outcome.seen,
             n_steps: run.outcome.n_steps,
             is_cut: run.outcome.is_cut,
+            is_impossible: run.outcome.is_impossible,
             has_cycle: run.has_cycle(),
             is_late: self.is_late(&run),
             seeks_cycle: is_holding(plan),

@@ -14,6 +14,8 @@ pub(super) struct Record {
     pub(super) n_steps: u64,
     /// `true` if a limit of the budget has ended the execution.
     pub(super) is_cut: bool,
+    /// `true` if no real run could have gone on in this way.
+    pub(super) is_impossible: bool,
     pub(super) has_cycle: bool,
     /// `true` if the execution needed a longer delay than is allowed.
     pub(super) is_late: bool,
@@ -58,6 +60,7 @@ pub(super) fn judge(record: &Record) -> Judgement {
         Ending::Unsupported => Judgement::Unsupported,
         // A cycle is a deadlock whatever delay it needs.
         _ if record.has_cycle => Judgement::Failed,
+        _ if record.is_impossible => Judgement::Void,
         _ if is_unlucky => Judgement::Cut,
         Ending::Steps if record.is_cut => Judgement::Cut,
         Ending::Steps | Ending::Threads | Ending::WaitsOutside if record.is_late => Judgement::Void,
@@ -81,6 +84,7 @@ mod tests {
         seen: Seen(0),
         n_steps: 100,
         is_cut: false,
+        is_impossible: false,
         has_cycle: false,
         is_late: false,
         seeks_cycle: false,

@@ -25,6 +25,7 @@ mod probe;
 mod protocol;
 mod replay;
 mod runs;
+mod sequential;
 mod set_ups;
 mod signature;
 mod stages;
@@ -140,7 +141,9 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
     }
     match result {
         Ok(()) | Err(Halt::Saturated) => verdict::passed(&mut search.runs, &search.coverage),
-        Err(Halt::PassedOnce(reason)) => verdict::passed_once(&mut search.runs, reason),
+        Err(Halt::PassedOnce(reason)) => {
+            verdict::passed_once(&mut search.runs, &search.coverage, reason)
+        }
         Err(Halt::OutOfTime) => verdict::cut_off(&mut search.runs, &search.coverage, &Cut::Time),
         Err(Halt::CutOff(reason)) => verdict::cut_off(&mut search.runs, &search.coverage, &reason),
         Err(Halt::FailedAgain(run)) => {

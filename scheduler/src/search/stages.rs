@@ -1,23 +1,18 @@
 //! The stages of a test's search. Its budget is counted, and no decision reads the clock, so a seed gives
 //! the same executions on any machine and under any load.
 
-use std::collections::BTreeSet;
-
 use super::budget::{N_WHOLE_MIN, Stage, WORK_MAX};
 use super::checks::limit_shift_for;
 use super::plans::{N_OPENING, PROBED_DELAYS_NS};
 use super::runs::{Ending, Run};
 use super::set_ups::SharedSetUp;
-use super::systematic::{Frontier, Searched};
 use super::token::Schedule;
 use super::verdict::Cut;
 use super::{Halt, Search};
-use crate::shared::{Granularity, Plan, Seen, Sites, Strategy};
+use crate::shared::{Granularity, Plan, Seen, Sites};
 
 /// A `limit_shift` that no execution reaches.
 pub(super) const NO_LIMIT_SHIFT: u8 = 30;
-/// The number of schedules of the coarse systematic search, unless the number of executions is given.
-const N_SYSTEMATIC: u64 = 150;
 /// The number of samples of a test whose threads seem to share nothing. They may still meet in plain
 /// memory, in a call that has no hook, or on a path that only another order takes.
 const N_UNSHARED_SAMPLES: u64 = 18;
@@ -25,11 +20,6 @@ const N_UNSHARED_SAMPLES: u64 = 18;
 const N_AIMED: u64 = 6;
 /// The number of executions of the sweep for each random sample that follows in any case.
 const SWEPT_PER_SAMPLE: u64 = 4;
-/// The most seeds that a test on one thread gets, the most work for them unless it nests locks, and the
-/// number in a row that may lead to the same locks.
-const SEEDS_MAX: u64 = 100;
-const SEEDS_WORK: u64 = 200_000;
-const STALE_SEEDS_MAX: u32 = 3;
 /// The multiple of `--steps` at which an execution's work ends it, however little of that is charged.
 const UNCHARGED_FACTOR: u64 = 3;
 
@@ -190,54 +180,6 @@ impl Search<'_> {
         result
     }
 
-    /// Repeats a test that has only one thread, with other random numbers.
-    fn search_one_thread(&mut self, first: &Run) -> Result<(), Halt> {
-        let request = &self.runs.settings.search;
-        let seen = first.outcome.seen;
-        let has_choice = seen.has_any(&[Seen::TIME, Seen::RANDOM, Seen::SHARING]);
-        self.coverage.has_choice = has_choice || !request.needs_choice;
-        let may_have_shards = seen.has(Seen::NESTING) && seen.has(Seen::HASHER);
-        match request
-            .executions
-            .filter(|_| self.coverage.has_choice || may_have_shards)
-        {
-            Some(n_executions) => self.sample(first, n_executions.saturating_sub(1))?,
-            None if seen.has_any(&[Seen::RANDOM, Seen::HASHER]) => self.try_seeds(first)?,
-            None => {}
-        }
-        self.inject_faults(first)?;
-        if self.coverage.has_choice {
-            return Err(Halt::PassedOnce("nothing in the test is concurrent"));
-        }
-        Ok(())
-    }
-
-    /// Tries seeds while they lead to other nested locks, such as the shards that a hash picks.
-    fn try_seeds(&mut self, first: &Run) -> Result<(), Halt> {
-        let mut known = BTreeSet::from([first.outcome.lock_digest]);
-        let mut n_stale = 0;
-        let work_max = if first.outcome.seen.has(Seen::NESTING) {
-            self.budget.steps
-        } else {
-            SEEDS_WORK
-        };
-        while n_stale < STALE_SEEDS_MAX
-            && self.runs.n_executions < SEEDS_MAX
-            && self.runs.work < work_max
-        {
-            let seed = self.random.next();
-            let run = self.run_and_check(&Schedule::of(Plan {
-                seed,
-                set_up_seed: None,
-                ..first.schedule.plan
-            }))?;
-            let is_new =
-                run.outcome.seen.has(Seen::NESTING) && known.insert(run.outcome.lock_digest);
-            n_stale = if is_new { 0 } else { n_stale + 1 };
-        }
-        Ok(())
-    }
-
     /// Runs the first schedule again. A search relies on its having the same steps each time.
     fn repeat(&mut self, first: &Run) -> Result<(), Halt> {
         if self.budget.n_executions != Some(1) {
@@ -335,69 +277,8 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// Searches a test with few choices systematically. The coarse search gets further, but only the
-    /// fine one can be complete.
-    fn search_small_test(&mut self, first: &Run) -> Result<(), Halt> {
-        let n = self.budget.n_executions.map_or(N_SYSTEMATIC, |n| n / 4);
-        // So few schedules would vary only the last steps of a longer test.
-        if self.n_choices[Granularity::Reduced as usize] > n {
-            return Ok(());
-        }
-        let coarse = self.systematic(first, Granularity::Reduced, u32::MAX, n);
-        let is_small = self.coverage.is_complete();
-        self.coverage.searched = Searched::Part;
-        coarse?;
-        if is_small {
-            let n_whole = self.runs.totals.n_whole;
-            let n_left = self
-                .budget
-                .n_executions
-                .map_or(2 * n, |n| n.saturating_sub(n_whole));
-            self.systematic(first, Granularity::Around, u32::MAX, n_left)?;
-        }
-        Ok(())
-    }
-
-    /// Runs at most `n` schedules with at most `bound` preemptions, those with fewer first.
-    fn systematic(
-        &mut self,
-        first: &Run,
-        granularity: Granularity,
-        bound: u32,
-        n: u64,
-    ) -> Result<(), Halt> {
-        let plan = Plan {
-            strategy: Strategy::Systematic,
-            granularity,
-            is_parallel: self.is_parallel,
-            ..first.schedule.plan
-        };
-        let mut frontier = Frontier::new(bound, n);
-        self.coverage.is_pruned = false;
-        while let Some(deviations) = frontier.next() {
-            let run = self.run_and_check(&Schedule { plan, deviations })?;
-            if plan.is_parallel != self.is_parallel {
-                return self.systematic(first, granularity, bound, n);
-            }
-            self.coverage.is_nondeterministic |=
-                run.outcome.n_applied != run.schedule.deviations.len();
-            self.coverage.is_pruned |=
-                run.outcome.seen.has(Seen::PRUNED) || run.ending != Ending::Passed;
-            if bound < u32::MAX && matches!(run.ending, Ending::Steps | Ending::Threads) {
-                return Err(Halt::CutOff(Cut::Steps));
-            }
-            frontier.extend(&run.decisions);
-            self.coverage.searched = frontier.searched();
-            // The samples cover the fine granularity better than a part of its search would.
-            if granularity == Granularity::Around && frontier.is_overfull() {
-                break;
-            }
-        }
-        Ok(())
-    }
-
     /// Samples schedules until `n` have been sampled in all.
-    fn sample(&mut self, first: &Run, n: u64) -> Result<(), Halt> {
+    pub(super) fn sample(&mut self, first: &Run, n: u64) -> Result<(), Halt> {
         while self.coverage.n_sampled < n {
             let plan = self.draw_plan(first);
             self.run_sample(plan)?;

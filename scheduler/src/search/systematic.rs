@@ -5,8 +5,14 @@
 
 use std::collections::VecDeque;
 
-use crate::shared::{Decision, Deviation};
+use super::runs::{Ending, Run};
+use super::token::Schedule;
+use super::verdict::Cut;
+use super::{Halt, Search};
+use crate::shared::{Decision, Deviation, Granularity, Plan, Seen, Strategy};
 
+/// The number of schedules of the coarse systematic search, unless the number of executions is given.
+const N_SYSTEMATIC: u64 = 150;
 /// The number of schedules that may wait to be run.
 const WAITING_MAX: u64 = 4_000_000;
 
@@ -37,6 +43,71 @@ pub(super) struct Frontier {
     n_left: u64,
     /// The fewest preemptions of any schedule that was dropped.
     dropped: Option<u32>,
+}
+
+impl Search<'_> {
+    /// Searches a test with few choices systematically. The coarse search gets further, but only the
+    /// fine one can be complete.
+    pub(super) fn search_small_test(&mut self, first: &Run) -> Result<(), Halt> {
+        let n = self.budget.n_executions.map_or(N_SYSTEMATIC, |n| n / 4);
+        // So few schedules would vary only the last steps of a longer test.
+        if self.n_choices[Granularity::Reduced as usize] > n {
+            return Ok(());
+        }
+        let coarse = self.systematic(first, Granularity::Reduced, u32::MAX, n);
+        let is_small = self.coverage.is_complete();
+        self.coverage.searched = Searched::Part;
+        coarse?;
+        if is_small {
+            let n_whole = self.runs.totals.n_whole;
+            let n_left = self
+                .budget
+                .n_executions
+                .map_or(2 * n, |n| n.saturating_sub(n_whole));
+            self.systematic(first, Granularity::Around, u32::MAX, n_left)?;
+        }
+        Ok(())
+    }
+
+    /// Runs at most `n` schedules with at most `bound` preemptions, those with fewer first.
+    pub(super) fn systematic(
+        &mut self,
+        first: &Run,
+        granularity: Granularity,
+        bound: u32,
+        n: u64,
+    ) -> Result<(), Halt> {
+        let plan = Plan {
+            strategy: Strategy::Systematic,
+            granularity,
+            is_parallel: self.is_parallel,
+            ..first.schedule.plan
+        };
+        let mut frontier = Frontier::new(bound, n);
+        self.coverage.is_pruned = false;
+        while let Some(deviations) = frontier.next() {
+            let run = self.run_and_check(&Schedule { plan, deviations })?;
+            if plan.is_parallel != self.is_parallel {
+                return self.systematic(first, granularity, bound, n);
+            }
+            self.coverage.is_nondeterministic |=
+                run.outcome.n_applied != run.schedule.deviations.len();
+            self.coverage.is_pruned |=
+                run.outcome.seen.has(Seen::PRUNED) || run.ending != Ending::Passed;
+            let is_too_long =
+                matches!(run.ending, Ending::Steps | Ending::Threads) && !run.outcome.is_impossible;
+            if bound < u32::MAX && is_too_long {
+                return Err(Halt::CutOff(Cut::Steps));
+            }
+            frontier.extend(&run.decisions);
+            self.coverage.searched = frontier.searched();
+            // The samples cover the fine granularity better than a part of its search would.
+            if granularity == Granularity::Around && frontier.is_overfull() {
+                break;
+            }
+        }
+        Ok(())
+    }
 }
 
 impl Frontier {

@@ -202,9 +202,10 @@ pub(super) fn passed(runs: &mut Runs<'_>, coverage: &Coverage) {
 }
 
 /// Ends a search that the test does not need, for a reason.
-pub(super) fn passed_once(runs: &mut Runs<'_>, reason: &'static str) {
+pub(super) fn passed_once(runs: &mut Runs<'_>, coverage: &Coverage, reason: &'static str) {
     let mut notes = vec![Note::PassedOnce(reason)];
     notes.extend(lock_notes(runs));
+    notes.extend(coverage.late_failure.clone().map(Note::LateFailure));
     runs.totals.ended = Ended::Sequential;
     protocol::describe(runs.settings, 1);
     protocol::end(

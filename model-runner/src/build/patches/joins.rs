@@ -8,9 +8,13 @@ use super::library_copy::{EditResult, LibraryCopy, any_of};
 pub(super) const TOKIO: &[Patch] = &[Patch::new("joins", Schedule, tokio).since((1, 20))];
 pub(super) const FUTURES: &[Patch] = &[Patch::new("joins", Schedule, futures).since((0, 3))];
 
+const JOIN: &str = "macros/join.rs";
 const MAYBE_DONE: &str = "future/maybe_done.rs";
 const TRY_MAYBE_DONE: &str = "future/try_maybe_done.rs";
 const UNORDERED: &str = "stream/futures_unordered/mod.rs";
+
+/// The code that picks the first branch at each poll of a biased `join!`.
+const BIASED_ROTATOR: &str = "impl BiasedRotator {";
 
 const HOOKS: &str = r#"extern "C" {
     fn __interlock_adds_branch(address: usize);
@@ -30,11 +34,13 @@ fn tokio(copy: &mut LibraryCopy) -> EditResult {
     copy.append("lib.rs", HOOKS)?;
     // Code may rely on the order of a biased `join!`, so its branches always count as new. Older releases
     // have none.
-    let _ = copy.replace(
-        "macros/join.rs",
-        "impl BiasedRotator {\n    /// Always returns 0.\n    #[inline]\n    pub fn num_skip(&mut self) -> u32 {",
-        ADDS_BRANCH,
-    );
+    if copy.require(JOIN, "biased;").is_ok() {
+        copy.edit(JOIN, BIASED_ROTATOR, |text| {
+            let (before, rotator) = text.split_at(text.find(BIASED_ROTATOR).unwrap_or(text.len()));
+            let head = "fn num_skip(&mut self) -> u32 {";
+            before.to_owned() + &rotator.replacen(head, &ADDS_BRANCH.replace("$0", head), 1)
+        })?;
+    }
     maybe_done(copy, MAYBE_DONE)
 }
 
