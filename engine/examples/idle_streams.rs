@@ -4,7 +4,7 @@
 //! Creates `STREAMS` single-replica streams on a standalone server, then `REPLICATED` three-replica
 //! streams on three servers in one process.
 //!
-//! `docs/engine/figures.md` has the results.
+//! `engine/docs/figures.md` has the results.
 #![allow(clippy::print_stdout, reason = "the figures are the output")]
 
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! Publishes to this engine or to nats-server from one thread that only copies prepared bytes:
 //! `publish_load engine|nats HOST:PORT SUBJECT SIZE WINDOW SECONDS`. A stream must store the subject.
-//! `docs/engine/figures.md` has the results.
+//! `engine/docs/figures.md` has the results.
 #![allow(clippy::print_stdout, reason = "an example prints its result")]
 
 use std::error::Error;

@@ -2,7 +2,7 @@
 //! the cost of idle streams. `cargo run --release -p interlock-engine --example store_recovery --
 //! FOLDER [MESSAGES] [STREAMS]`
 //!
-//! `docs/engine/figures.md` has the results.
+//! `engine/docs/figures.md` has the results.
 #![allow(clippy::print_stdout, reason = "the figures are the output")]
 
 use std::error::Error;

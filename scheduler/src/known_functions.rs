@@ -1,7 +1,7 @@
 //! The functions of `std` and tokio that the scheduler must recognise by their symbols, and the roll
 //! call by which the canary notices that a release has renamed one.
 //!
-//! `docs/private-names.md` lists the names here that are no public interface.
+//! `model-runner/docs/private-names.md` lists the names here that are no public interface.
 
 use crate::class::{Class, Owner, Role};
 use crate::lock_methods::LockRole;

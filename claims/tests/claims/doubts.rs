@@ -1,4 +1,4 @@
-//! Tests each rule of `docs/doubts.md` with code that re-acquires a lock on a hidden path, and a
+//! Tests each rule of `claims/docs/doubts.md` with code that re-acquires a lock on a hidden path, and a
 //! variant that takes a different lock.
 
 use interlock_claims::{

@@ -1,7 +1,7 @@
 //! A server's data directory as a whole: its owner, its lock, the files that hold acknowledged
 //! data, and the data that was set aside.
 //!
-//! `docs/engine/operating.md` lists the contents of the directory.
+//! `engine/docs/operating.md` lists the contents of the directory.
 
 mod aside;
 mod dry_run;

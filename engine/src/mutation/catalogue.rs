@@ -1,5 +1,5 @@
 //! The catalogue of mutations: known bugs that a test can switch on. Each has an id, a list of the
-//! test scenarios that must catch it, and a one-sentence description (`docs/engine/testing.md`).
+//! test scenarios that must catch it, and a one-sentence description (`engine/docs/testing.md`).
 //!
 //! Long because it is a flat list.
 

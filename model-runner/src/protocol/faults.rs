@@ -1,4 +1,4 @@
-//! The faults that a search injects, and its account of them (`docs/faults.md`).
+//! The faults that a search injects, and its account of them (`model-runner/docs/faults.md`).
 //!
 //! A `failure` has the list `faults`, whose entries are a [`Fault`]. The `explore` of `end` has the
 //! field `faults`, which is a [`FaultSearch`], unless the search ended before it came to them.

@@ -1,5 +1,5 @@
 //! Keeps overlaid tests that run side by side from deciding each other's verdicts
-//! (`docs/isolation.md`). Each has its own process, so their static locks exclude nothing.
+//! (`model-runner/docs/isolation.md`). Each has its own process, so their static locks exclude nothing.
 //!
 //! A search stops before it uses a port or path that another one has claimed. Claims do not cover
 //! everything, so a failure beside other tests is provisional too. Both wait until no other test runs.

@@ -1,6 +1,6 @@
 //! Scans a package's source for constructs that the model checker cannot observe or reset. Each
 //! gets a note, and no search then counts as complete. The scan is textual, not semantic;
-//! `docs/overlays.md` lists what it misses.
+//! `model-runner/docs/overlay.md` lists what it misses.
 
 use std::path::{Path, PathBuf};
 

@@ -1,6 +1,6 @@
 //! The `bench` command. It prints one table with a row per benchmark: the disk, raft without I/O, a
 //! raft group in one process, and streams over loopback.
-//! `docs/engine/figures.md` has a run and its targets.
+//! `engine/docs/figures.md` has a run.
 
 mod disk;
 mod groups;

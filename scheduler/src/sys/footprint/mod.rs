@@ -1,4 +1,4 @@
-//! The files, ports and processes that a test uses outside its own process (`docs/isolation.md`).
+//! The files, ports and processes that a test uses outside its own process (`model-runner/docs/isolation.md`).
 //!
 //! An execution [`claims`] each path and port before it uses one, and notes its changes of files in a
 //! [`journal`]. These are undone by the search after each execution, by the fork server if the search

@@ -1,4 +1,4 @@
-//! Tests of the rules of `docs/faults.md`, each with its near miss. This file has the words in which
+//! Tests of the rules of `model-runner/docs/faults.md`, each with its near miss. This file has the words in which
 //! their records are written.
 
 mod cancel;
