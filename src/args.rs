@@ -24,7 +24,7 @@ pub(crate) use self::audit::{
     DecideArgs,
 };
 pub(crate) use self::cargo::{BuildArgs, CargoArgs, PackageArgs, TargetArgs};
-pub(crate) use self::explore::{ExploreArgs, LibtestArgs};
+pub(crate) use self::explore::{CargoTestArgs, ExploreArgs, LibtestArgs, SuiteArgs};
 pub(crate) use self::fix::{FixArgs, WhyArgs};
 pub(crate) use self::graph::GraphArgs;
 pub(crate) use self::hang::HangArgs;
@@ -35,7 +35,9 @@ pub(crate) use self::model::{
 };
 pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs, OverlaySearchArgs};
 pub(crate) use self::prove::ProveArgs;
-pub(crate) use self::record::{RecordedBuildArgs, RunArgs, TestArgs, separate_cargo_arguments};
+pub(crate) use self::record::{
+    ProgramArgs, RecordedBuildArgs, RunArgs, TestArgs, separate_cargo_arguments,
+};
 pub(crate) use self::short_help::with_short_help;
 
 const EXIT_CODES: &str = "\
@@ -77,8 +79,8 @@ pub(crate) enum Command {
     Baseline(BaselineArgs),
     /// Run your tests to find deadlocks; with --explore, run each under many thread schedules
     Test(TestArgs),
-    /// Like plain `test`, for `cargo run`
-    Run(RunArgs),
+    /// Like `test`, for `cargo run`; with --explore, run a program under many thread schedules
+    Run(ProgramArgs),
     /// Build a program that records its locks and explains its hangs on another machine
     Build(RecordedBuildArgs),
     /// Print or draw the lock-order graph, or compare it with that of an earlier revision

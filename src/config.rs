@@ -43,6 +43,8 @@ pub(crate) struct Settings {
     pub(crate) keeps_task_order: Vec<String>,
     /// The tests whose assertions must hold after an injected fault too.
     pub(crate) tolerates_faults: Vec<String>,
+    /// The number of pairs of tests that are explored together, if the budget does not decide.
+    pub(crate) n_pairs: Option<usize>,
     /// The limits of single tests, by their names.
     pub(crate) test_limits: BTreeMap<String, TestLimits>,
     /// The patterns of the features that the second pass leaves off.
@@ -84,6 +86,7 @@ struct RawConfig {
     keeps_task_order: Vec<String>,
     #[serde(default, rename = "tolerate-faults")]
     tolerates_faults: Vec<String>,
+    pairs: Option<usize>,
     #[serde(default, rename = "skip-features")]
     skipped_features: Vec<String>,
     #[serde(rename = "lints-as-of")]
@@ -164,7 +167,7 @@ struct Metadata {
 /// The tables of a manifest whose `metadata.interlock` may hold the configuration.
 const SECTIONS: [&str; 2] = ["workspace", "package"];
 
-const KEYS: [&str; 12] = [
+const KEYS: [&str; 13] = [
     "keep-task-order",
     "lints",
     "fail-on",
@@ -174,6 +177,7 @@ const KEYS: [&str; 12] = [
     "model-suite",
     "order",
     "package",
+    "pairs",
     "skip-features",
     "test",
     "tolerate-faults",
@@ -333,6 +337,7 @@ fn settings_from_raw(mut written: RawConfig, text: &str, file: &Path) -> anyhow:
         suites,
         keeps_task_order: written.keeps_task_order,
         tolerates_faults: written.tolerates_faults,
+        n_pairs: written.pairs,
         test_limits: single_tests::limits(&written.test, file)?,
         skipped_features: written.skipped_features,
     })

@@ -1,4 +1,4 @@
-//! `cargo interlock test --explore`: runs a workspace's ordinary tests under many schedules.
+//! `test --explore` and `run --explore`: run a workspace's ordinary tests, or a program, under many schedules.
 
 mod accepted;
 mod gone;
@@ -7,6 +7,7 @@ pub(crate) mod regressions;
 mod replay;
 mod request;
 mod selection;
+mod since;
 mod symptom;
 mod test_table;
 
@@ -16,7 +17,8 @@ use std::time::Instant;
 
 use anyhow::Context;
 use interlock_model_runner::internal::{
-    ExploreEvent, ExploreOptions, TestLimits, catch_interrupt, explore, has_faults, is_interrupted,
+    ExploreEvent, ExploreOptions, PairSearch, Reach, TestLimits, catch_interrupt, explore,
+    has_faults, is_interrupted,
 };
 use interlock_model_runner::{FoundModel, ModelId};
 use interlock_reports::internal::{
@@ -30,7 +32,8 @@ use self::regressions::Regressions;
 use self::request::Request;
 pub(crate) use self::request::TIME_LIMIT;
 use self::selection::Selection;
-use crate::args::TestArgs;
+use self::since::Scope;
+use crate::args::{ProgramArgs, TestArgs};
 use crate::config::{self, suggestion};
 use crate::ending::{print_next, retry};
 use crate::exit_code::Outcome;
@@ -38,72 +41,88 @@ use crate::model::{Built, build};
 use crate::model_failures::Failures;
 use crate::output::{print, print_stderr};
 
-/// Builds the tests, and lists, explores or replays them.
-pub(crate) fn run(args: &TestArgs) -> anyhow::Result<Outcome> {
-    let request = Request::new(args)?;
+pub(crate) fn tests(args: &TestArgs) -> anyhow::Result<Outcome> {
+    run(&Request::of_tests(args)?)
+}
+
+pub(crate) fn program(args: &ProgramArgs) -> anyhow::Result<Outcome> {
+    run(&Request::of_program(args)?)
+}
+
+/// Builds the tests or the program, and lists, explores or replays them.
+fn run(request: &Request) -> anyhow::Result<Outcome> {
     if let Some(token) = &request.explore.replay {
-        return replay::run(&request, token);
+        return replay::run(request, token);
     }
-    let mut printer = Printer::new(&request)?;
+    let mut printer = Printer::new(request)?;
     let mut accepted = Accepted::read(&request.workspace.root, request.faults())?;
     if request.explore.accept {
         accepted.accept_new();
     }
+    let scope = request
+        .suite
+        .since
+        .as_ref()
+        .map(|revision| Scope::since(request, revision))
+        .transpose()?;
     let built = build(&request.build)?;
     if request.no_run {
-        print_executables(&request, &built);
+        print_executables(request, &built);
         return Ok(Outcome::Clean);
     }
-    let selection = Selection::new(&request, &built.discovery);
+    let mut selection = Selection::new(request, &built.discovery);
+    let start = Instant::now();
+    let mut reach = Reach::default();
+    if let Some(Scope::Code(code)) = &scope {
+        request.build_programs(&selection.unsharded)?;
+        reach = code.reach(
+            &selection.unsharded,
+            &request.run_options(&built),
+            request.build.quiet,
+        )?;
+        selection.keep_reaching(&reach);
+    }
+    let survey_time = start.elapsed();
     if request.libtest.list {
-        return list(&request, &selection);
+        return list(request, &selection);
     }
 
     request.build_programs(&selection.tests)?;
     accepted.check_canary(&built.discovery);
     let regressions = Regressions::read(&request.workspace.root);
     let mut report = search(
-        &request,
+        request,
         &built,
         &selection,
+        &reach,
         &accepted,
         &regressions,
         &mut printer,
     )?;
 
-    let gone = GoneTests::new(&request, &built.discovery);
+    report.elapsed_ms += u64::try_from(survey_time.as_millis()).unwrap_or_default();
+    match scope {
+        Some(Scope::Code(code)) => report.unreached = code.unreached(&reach),
+        Some(Scope::Build(file)) => report.notes.push(format!(
+            "all tests were explored, because {file} has changed"
+        )),
+        None => {}
+    }
+
+    let gone = GoneTests::new(request, &built.discovery);
     let written = accepted.finish(&gone, &mut report);
     let is_accepting = request.explore.accept && !report.is_interrupted;
     regressions.save(is_accepting.then_some(&gone), &mut report);
     // The files of a CI job are gone when its log is read.
     if std::env::var_os("CI").is_none() {
-        offer_names(&request, &selection, &mut report);
+        offer_names(request, &selection, &mut report);
     }
     report.next = if accepted.has_failed_canary {
         Some(retry())
     } else {
-        next_command(&request, &report)
+        next_command(request, &report)
     };
-    if report.status() == SuiteStatus::Failed
-        && let Some(replay) = first_replay(&report)
-    {
-        let failed = report
-            .tests
-            .iter()
-            .filter(|it| it.status() == TestStatus::Failed);
-        let has_several = failed.count() > 1;
-        let purpose = match has_several {
-            true => "to repeat the first failure, with all its output and steps",
-            false => "to repeat it with all its output and steps",
-        };
-        let accept = report.next.replace(NextCommand::new(purpose, replay));
-        let is_offered = (has_several || request.style.verbose) && !accepted.has_failed_canary;
-        if let Some(accept) = accept.filter(|_| is_offered) {
-            report
-                .notes
-                .push(format!("{}: {}", accept.purpose, accept.command));
-        }
-    }
+    offer_replay(request, &accepted, &mut report);
     printer.finish(&report)?;
     written?;
     Ok(match report.status() {
@@ -111,11 +130,14 @@ pub(crate) fn run(args: &TestArgs) -> anyhow::Result<Outcome> {
         SuiteStatus::Failed => Outcome::Findings,
         SuiteStatus::Incomplete => Outcome::Undecided,
         SuiteStatus::Empty => {
-            print_stderr(&format!("error: {}", selection.why_empty(&request)));
-            print_next(&NextCommand::new(
-                "to list the tests",
-                request.list_command(),
-            ));
+            print_stderr(&format!("error: {}", selection.why_empty(request)));
+            print_next(&match request
+                .program_command()
+                .filter(|_| selection.n_filtered_out == 0)
+            {
+                Some(command) => NextCommand::new("to explore the program itself", command),
+                None => NextCommand::new("to list the tests", request.list_command()),
+            });
             Outcome::NothingAnalysed
         }
     })
@@ -126,17 +148,24 @@ fn search(
     request: &Request,
     built: &Built,
     selection: &Selection<'_>,
+    reach: &Reach,
     accepted: &Accepted,
     regressions: &Regressions,
     printer: &mut Printer,
 ) -> anyhow::Result<ExploreReport> {
     let mut notes = notes(request, built);
+    let n_pairs = request.n_pairs()?;
+    let known = BTreeSet::from_iter(accepted.names().chain(regressions.names()).cloned());
+    let mut searched = Vec::from_iter(known.iter().filter_map(|name| built.discovery.pair(name)));
+    searched.extend_from_slice(&selection.tests);
     let search = ExploreOptions {
+        lists_uses: n_pairs != Some(0),
+        reach: reach.clone(),
         seed: request.seed(),
         executions: request.explore.executions,
         steps: request.explore.steps,
         limits: limits_of_tests(request, &built.discovery.models, &mut notes)?,
-        first: regressions.schedules_of(&selection.tests),
+        first: regressions.schedules_of(&searched),
         faults: request.faults(),
         tolerating: tolerating_tests(request, &built.discovery.models, &mut notes)?,
         ..ExploreOptions::default()
@@ -150,6 +179,8 @@ fn search(
         seed: search.seed,
         faults: search.faults,
         shard: request.shard(),
+        is_program: request.is_program(),
+        n_unaffected: selection.unaffected.len(),
         n_filtered_out: selection.n_filtered_out,
         n_in_other_shards: selection.n_in_other_shards,
         notes,
@@ -186,13 +217,27 @@ fn search(
     for result in &selection.unlisted {
         on_event(ExploreEvent::Finished(&mut result.clone()));
     }
-    explore(
+    let options = request.run_options(built);
+    let results = explore(
         &selection.unsharded,
         &search,
-        &request.run_options(built),
+        &options,
         Some(&|test| request.ordinary_build().build(test)),
         &mut on_event,
     );
+    if search.lists_uses && !is_interrupted() {
+        let pairs = PairSearch {
+            tests: &[&selection.unsharded[..], &selection.unaffected].concat(),
+            results: &results,
+            search: &search,
+            options: &options,
+            n_pairs,
+            known: &known,
+        };
+        report.pairs = pairs
+            .run(&mut on_event)
+            .context("failed to read the statics of a test binary")?;
+    }
 
     // The results are worth more than a file of steps.
     report
@@ -311,6 +356,30 @@ fn offer_names(request: &Request, selection: &Selection<'_>, report: &mut Explor
             && let Some(name) = [&test.label, &run.name].into_iter().find(leads_here)
         {
             test.replay_by_name = Some(request.replay_with(found, name));
+        }
+    }
+}
+
+/// Makes the replay of the first failure the next command.
+fn offer_replay(request: &Request, accepted: &Accepted, report: &mut ExploreReport) {
+    if report.status() == SuiteStatus::Failed
+        && let Some(replay) = first_replay(report)
+    {
+        let failed = report
+            .tests
+            .iter()
+            .filter(|it| it.status() == TestStatus::Failed);
+        let has_several = failed.count() > 1;
+        let purpose = match has_several {
+            true => "to repeat the first failure, with all its output and steps",
+            false => "to repeat it with all its output and steps",
+        };
+        let accept = report.next.replace(NextCommand::new(purpose, replay));
+        let is_offered = (has_several || request.style.verbose) && !accepted.has_failed_canary;
+        if let Some(accept) = accept.filter(|_| is_offered) {
+            report
+                .notes
+                .push(format!("{}: {}", accept.purpose, accept.command));
         }
     }
 }

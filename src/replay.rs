@@ -61,7 +61,10 @@ impl<'a> Replay<'a> {
         let found = matching(&built.discovery.models, &token.name);
         let test = match found[..] {
             [test] => test.clone(),
-            [] => return Err(no_model(&built.discovery, &token.name).into()),
+            [] => built
+                .discovery
+                .pair(&token.name)
+                .ok_or_else(|| no_model(&built.discovery, &token.name))?,
             [..] => return Err(several_models(&found, &token.name).into()),
         };
         Ok(Replay {

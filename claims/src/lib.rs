@@ -92,6 +92,9 @@ pub mod internal {
     pub use crate::draft::trials::{TrialError, Trials};
     pub use crate::draft::upgrade::Upgrade;
     pub use crate::events::Role;
+    pub use crate::events::changed_code::{
+        FileVersions, changed_code, concurrent_functions, function_lines,
+    };
     pub use crate::execution::{
         Execution, ExecutionKind, ExecutionResult, Recorder, Recording, SavedSchedules,
     };

@@ -85,6 +85,7 @@ pub mod internal {
     pub use crate::protocol::replay_token::has_optimised_build;
     pub use crate::protocol::shard::ShardGap;
     pub use crate::protocol::step::{FailureStep, HolderAt, ObjectKind, StepKind, mode_name};
+    pub use crate::protocol::subject::{PAIR_SEPARATOR, PROGRAM_PATH, Subject, tests_of_pair};
     pub use crate::protocol::verdict::{CutReason, Verdict};
     pub use crate::results::annotate::{Annotator, AnnotatorOptions, StaticFacts};
     pub use crate::results::merge::merge;
@@ -92,7 +93,9 @@ pub mod internal {
     pub use crate::results::model_run::ModelRun;
     pub use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
     pub use crate::run::explore::{ExploreEvent, ExploreOptions, TestLimits, explore};
+    pub use crate::run::pairs::{PairCounts, PairSearch};
     pub use crate::run::replay::{Debugger, ReplaySteps, Replayed, replay_test};
+    pub use crate::run::survey::{Reach, ReachingTest};
     pub use crate::run::{
         RunEvent, Runs, describe_all, replay, run_all, run_in_rounds, run_without_twins,
     };

@@ -70,7 +70,9 @@ pub mod internal {
     pub use crate::explore::json::explore_json;
     pub use crate::explore::junit::explore_junit;
     pub use crate::explore::markdown::explore_markdown;
-    pub use crate::explore::report::{ExploreReport, ExploredTest, SuiteStatus, TestStatus};
+    pub use crate::explore::report::{
+        ExploreReport, ExploredTest, SuiteStatus, TestStatus, UnreachedFunction,
+    };
     pub use crate::explore::text::{
         ExploreStyle, explore_end, explore_line, explore_start, explore_text,
     };

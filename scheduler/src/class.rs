@@ -6,6 +6,7 @@
 use crate::known_functions::tokio_role;
 use crate::lock_methods::LockRole;
 use crate::source::Source;
+use crate::subject::test_paths;
 use crate::trace_roles::{End, TraceRole, Use};
 
 /// The crates whose operations are single steps, unless they are under test.
@@ -38,6 +39,8 @@ const EXECUTORS: [&str; 5] = [
     "futures_lite::future::block_on",
     "pollster::",
 ];
+/// The modules of other crates than `std` that initialise a value once.
+const ONCE_MODULES: [&str; 3] = ["once_cell::", "spin::once::", "tokio::sync::once_cell::"];
 const STANDARD: [&str; 3] = ["core", "alloc", "std"];
 /// The modules of the standard library that synchronise.
 const STANDARD_SYNC: [&str; 5] = [
@@ -73,6 +76,14 @@ pub(crate) enum Purpose {
     Peek,
     /// The poll of a branch of a join.
     Branch,
+    /// The one-time initialisation of a crate other than `std`.
+    Once,
+    /// The making of a temporary file, whose random name changes no result.
+    TemporaryName,
+    /// The wait of a server for a client.
+    Accept,
+    /// `catch_unwind`.
+    Catch,
 }
 
 /// The hooks that a function needs in patched code.
@@ -143,6 +154,7 @@ pub(crate) enum Role {
     ReadsClock,
     Draws,
     SeedsHasher,
+    HashesInstant,
     /// The start of a runtime's workers, each of which is a blocking task.
     StartsWorkers,
     RunsWorker,
@@ -279,7 +291,10 @@ impl Name {
     pub(crate) fn class(&self, tested: &[String], test: &str) -> Class {
         let owner = self.owner(tested);
         let role = match self.path.split_once("::") {
-            Some((_, rest)) if owner == Owner::User && rest.split("::{").next() == Some(test) => {
+            Some((_, rest))
+                if owner == Owner::User
+                    && test_paths(test).any(|test| rest.split("::{").next() == Some(test)) =>
+            {
                 Role::Test
             }
             Some((name, _)) if owner == Owner::Library && LOGGERS.contains(&name) => Role::Logs,
@@ -315,11 +330,20 @@ impl Name {
             Purpose::LogWriter
         } else if EXECUTORS.iter().any(|path| self.path.starts_with(path)) {
             Purpose::Executor
+        } else if ONCE_MODULES.iter().any(|path| self.path.starts_with(path)) {
+            Purpose::Once
+        } else if name == "tempfile" {
+            Purpose::TemporaryName
         } else {
             match (self.parent(), self.function()) {
                 ("MaybeDone" | "TryMaybeDone", "poll") => Purpose::Branch,
                 ("PollFn" | "PollOnce" | "PollImmediate" | "Select", "poll") => Purpose::Peek,
                 ("FutureExt", "now_or_never") => Purpose::Peek,
+                ("TcpListener" | "UnixListener", "accept" | "poll_accept") => Purpose::Accept,
+                ("UdpSocket" | "UnixDatagram", "recv_from" | "poll_recv_from" | "readable") => {
+                    Purpose::Accept
+                }
+                ("panic" | "panicking", "catch_unwind") if name == "std" => Purpose::Catch,
                 _ => Purpose::Other,
             }
         }
@@ -362,6 +386,7 @@ impl Name {
             (_, "fetch_max" | "fetch_min") if self.path.starts_with("core::sync::atomic") => {
                 Role::Atomic
             }
+            ("Instant", "hash") if self.path.starts_with("std::") => Role::HashesInstant,
             ("RandomState", "new") => Role::SeedsHasher,
             ("env", "var" | "var_os") if self.path.starts_with("std::") => Role::ReadsOutside,
             ("env", "set_var" | "remove_var" | "set_current_dir")

@@ -41,6 +41,8 @@ mod busy_calls;
 #[forbid(unsafe_code)]
 mod cancel;
 #[forbid(unsafe_code)]
+mod changes;
+#[forbid(unsafe_code)]
 mod channels;
 #[forbid(unsafe_code)]
 mod class;
@@ -72,6 +74,8 @@ mod shared;
 #[forbid(unsafe_code)]
 mod source;
 #[forbid(unsafe_code)]
+mod subject;
+#[forbid(unsafe_code)]
 mod symbols;
 #[expect(unsafe_code, reason = "this is the platform layer")]
 mod sys;
@@ -88,6 +92,8 @@ mod trace_roles;
 )]
 #[path = "../../undo/src/lib.rs"]
 mod undo;
+#[forbid(unsafe_code)]
+mod uses;
 #[forbid(unsafe_code)]
 #[allow(
     dead_code,

@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::explore_request::{ExploreRequest, SEARCH_VARIABLE};
+use crate::explore_request::{ExploreRequest, PROGRAM_VARIABLE, SEARCH_VARIABLE};
 use crate::faults::{FaultKind, FaultPlan};
 use crate::json::Value;
 use crate::shared::Backtraces;
+use crate::subject::{MAIN, PAIR_SEPARATOR, Subject};
 
 const OUT: &str = "INTERLOCK_MODEL_OUT";
 const REQUEST: &str = "INTERLOCK_MODEL_REQUEST";
@@ -17,7 +18,8 @@ const REPLAY: &str = "INTERLOCK_OVERLAY_REPLAY";
 
 /// The variables of the environment that every request sets, and all that one may set.
 pub(crate) const REQUIRED_VARIABLES: [&str; 3] = [OUT, REQUEST, OPTIONS];
-pub(crate) const VARIABLES: [&str; 7] = [
+pub(crate) const VARIABLES: [&str; 8] = [
+    PROGRAM_VARIABLE,
     REPLAY,
     OUT,
     REQUEST,
@@ -30,7 +32,8 @@ pub(crate) const VARIABLES: [&str; 7] = [
 /// The settings of one search.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Settings {
-    /// The test's path in its binary.
+    pub(crate) subject: Subject,
+    /// The test's path in its binary, the name of a pair, or `main`.
     pub(crate) test: String,
     /// The file for the protocol's lines.
     pub(crate) out: PathBuf,
@@ -86,9 +89,14 @@ impl Settings {
         }
 
         let search: ExploreRequest = std::env::var(SEARCH_VARIABLE).unwrap_or_default().parse()?;
-        let test = std::env::args().skip_while(|word| word != "--exact").nth(1);
+        let program = std::env::var(PROGRAM_VARIABLE).ok();
+        let (subject, test) = match program {
+            Some(_) => (Subject::Program, MAIN.to_owned()),
+            None => named_tests(),
+        };
         Ok(Settings {
-            test: test.unwrap_or_default(),
+            subject,
+            test,
             out: out.into(),
             token: text(&request["token"]),
             replay: Replay::from_environment(),
@@ -98,7 +106,9 @@ impl Settings {
                 .max_delay_ns
                 .or(options["max_delay_ns"].as_u64())
                 .unwrap_or_default(),
-            keeps_runtime: options["keep_runtime"] == true
+            // The search of each test alone has varied the order of its tasks.
+            keeps_runtime: subject == Subject::Pair
+                || options["keep_runtime"] == true
                 || std::env::var_os(KEEP_ORDER).is_some(),
             hints: std::env::var_os(HINTS).map(PathBuf::from),
             faults: fault_plan(&search)?,
@@ -106,7 +116,9 @@ impl Settings {
             tested_crates: options["crates"]
                 .elements()
                 .filter_map(text)
-                .chain(test_crate())
+                // Like a library, a program is code under test, and no helper of a test.
+                .chain(program.clone())
+                .chain(program.or_else(test_crate))
                 .collect(),
             symbolizer: options["symbolizer"].elements().filter_map(text).collect(),
             roll_call: options["roll_call"].elements().filter_map(text).collect(),
@@ -132,6 +144,18 @@ impl Replay {
                 Some(_) => Backtraces::Short,
             },
         })
+    }
+}
+
+/// Returns the test or the pair that libtest's arguments select.
+fn named_tests() -> (Subject, String) {
+    let mut words = std::env::args()
+        .skip_while(|word| word != "--exact")
+        .skip(1);
+    let first = words.next().unwrap_or_default();
+    match words.next().filter(|word| !word.starts_with('-')) {
+        Some(second) => (Subject::Pair, [first, second].join(PAIR_SEPARATOR)),
+        None => (Subject::Test, first),
     }
 }
 

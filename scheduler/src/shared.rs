@@ -7,10 +7,13 @@ use std::sync::atomic::AtomicBool;
 
 pub(crate) use self::events::{Actor, Event, EventKind, LockEvent, Site, apply_observed};
 use crate::busy_calls::BusyCalls;
+use crate::changes::Changes;
 use crate::faults::{FaultLog, FaultPlan};
 use crate::known_functions::RollCall;
+use crate::subject::Subject;
 use crate::sys::Ports;
 use crate::trace::Trace;
+use crate::uses::Uses;
 use crate::work::{SetUp, Usage};
 
 /// The number of decisions that one execution can be given, and can report.
@@ -74,6 +77,9 @@ pub(crate) struct Shared {
     pub(crate) left_waits: CodeAddresses,
     pub(crate) trace: Trace,
     pub(crate) faults: FaultLog,
+    pub(crate) subject: Subject,
+    pub(crate) uses: Uses,
+    pub(crate) changes: Changes,
 }
 
 impl Shared {
@@ -225,6 +231,10 @@ pub(crate) struct Plan {
     pub(crate) numbers: Numbers,
     /// The day on which the execution starts, counted from 1970, or 0 for the default, or [`REAL_DAY`].
     pub(crate) day: u16,
+    /// `true` if the time of day follows from the seed.
+    pub(crate) varies_date: bool,
+    /// `true` if a program may wait for ever (`execution/program.rs`).
+    pub(crate) may_rest: bool,
     pub(crate) faults: FaultPlan,
 }
 
@@ -445,6 +455,9 @@ pub(crate) struct Outcome {
     pub(crate) delay_ns: u64,
     /// The thread that runs the test's function.
     pub(crate) test_thread: usize,
+    /// The threads of a pair's tests, in the order of their names, or zeros.
+    pub(crate) pair_threads: [usize; 2],
+    pub(crate) rest: Rest,
     /// The start function of a thread that foreign code started.
     pub(crate) foreign_start: usize,
     /// The number of threads that have not ended.
@@ -472,6 +485,17 @@ pub(crate) struct Outcome {
     pub(crate) has_salted_numbers: bool,
     /// `true` if the execution was ended, so that it can run with new random numbers.
     pub(crate) starts_again: bool,
+}
+
+/// The thing for which a program was waiting when its execution was cut.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum Rest {
+    #[default]
+    None,
+    Clients,
+    Timers,
+    Signal,
 }
 
 /// The certainty that only the threads and tasks of a cycle could end its waits.
@@ -580,6 +604,10 @@ impl Seen {
     pub(crate) const ELAPSED: Seen = Seen(1 << 25);
     /// The test started a thread or task, or joined futures.
     pub(crate) const CONCURRENCY: Seen = Seen(1 << 26);
+    /// The test read the date or hashed an `Instant`, either of which may seed random numbers.
+    pub(crate) const CLOCK_SEED: Seen = Seen(1 << 27);
+    /// A socket was asked for its next client.
+    pub(crate) const ACCEPT: Seen = Seen(1 << 28);
     /// The test tried to bind a port that another process has.
     pub(crate) const TAKEN_PORT: Seen = Seen(1 << 30);
     /// The code under test ran on a thread other than the test's.

@@ -3,6 +3,7 @@
 
 use crate::class::{Class, Name, Owner, Role};
 use crate::faults::FaultPlan;
+use crate::subject::test_paths;
 
 /// The words in the names of modules that only tests use.
 const TEST_WORDS: [&str; 7] = [
@@ -61,7 +62,10 @@ impl<'a> Sources<'a> {
         Sources {
             libraries: &tested_crates[..tested_crates.len().saturating_sub(1)],
             test_crate: tested_crates.last().map_or("", String::as_str),
-            test_module: modules(test).filter(|module| has_test_word(module)).last(),
+            test_module: test_paths(test)
+                .flat_map(modules)
+                .filter(|module| has_test_word(module))
+                .last(),
         }
     }
 

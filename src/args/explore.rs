@@ -32,10 +32,10 @@ const REFUSED: [(&str, &str); 5] = [
     ("--unit-graph", "it runs no test"),
 ];
 
-/// The options that `--explore` adds to `test`.
+/// The options that `--explore` adds to `test` and `run`.
 #[derive(Args, Clone, Debug, Default)]
 #[group(requires = "explores")]
-#[command(next_help_heading = "Ordinary tests under many schedules")]
+#[command(next_help_heading = "Under many schedules")]
 pub(crate) struct ExploreArgs {
     /// Also fail writes, cancel futures and shrink queues; KINDS is a list of io, cancel and capacity
     #[arg(long, value_name = "KINDS", require_equals = true)]
@@ -46,7 +46,7 @@ pub(crate) struct ExploreArgs {
     /// The seed of the schedules; the same seed gives the same verdicts [default: 0]
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
-    /// How often each test runs [default: up to 1000, fewer for a long test]
+    /// How often each test runs [default: until nothing new happens, less often for a long test]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     pub(crate) executions: Option<u64>,
     /// The most steps, such as lock and atomic operations, over all runs of a test [default: 10000000]
@@ -67,15 +67,12 @@ pub(crate) struct ExploreArgs {
     /// With --explore: give up a test that uses more memory than this [default: 4GiB]
     #[arg(long, value_name = "SIZE", value_parser = size)]
     pub(crate) memory: Option<u64>,
-    /// Run only the tests of shard I of N, counted from 0
-    #[arg(long, value_name = "I/N")]
-    pub(crate) shard: Option<Shard>,
     /// Accept the tests that fail or are not explored today, so that only new ones fail the command
     #[arg(long)]
     pub(crate) accept: bool,
     /// Repeat a failure with all its output and steps: give its test's name, its token, or a file
     /// that contains the token
-    #[arg(long, value_name = "NAME|TOKEN", conflicts_with_all = ["accept", "shard", "seed", "executions", "steps"])]
+    #[arg(long, value_name = "NAME|TOKEN", conflicts_with_all = ["accept", "seed", "executions", "steps"])]
     pub(crate) replay: Option<String>,
     /// With --replay: start the execution under gdb
     #[arg(long, requires = "replay")]
@@ -83,6 +80,23 @@ pub(crate) struct ExploreArgs {
     /// With --replay: write every step to this file
     #[arg(long, value_name = "FILE", requires = "replay")]
     pub(crate) trace: Option<PathBuf>,
+}
+
+/// The options of `test --explore` that concern several tests.
+#[derive(Args, Clone, Debug, Default)]
+#[group(requires = "explores", conflicts_with = "replay")]
+#[command(next_help_heading = "Under many schedules")]
+pub(crate) struct SuiteArgs {
+    /// Explore only the tests that execute code which your branch has changed since this git revision
+    #[arg(long, value_name = "REV")]
+    pub(crate) since: Option<String>,
+    /// How many pairs of tests that share a static, a variable or a file run together, in each binary; 0 for
+    /// none [default: as many as an eighth of the time allows]
+    #[arg(long, value_name = "N")]
+    pub(crate) pairs: Option<usize>,
+    /// Run only the tests of shard I of N, counted from 0
+    #[arg(long, value_name = "I/N")]
+    pub(crate) shard: Option<Shard>,
 }
 
 /// The arguments of `cargo test`.
@@ -127,7 +141,7 @@ pub(crate) struct CargoTestArgs {
 }
 
 /// The arguments of a test binary, which follow `--`.
-#[derive(Debug, Parser)]
+#[derive(Debug, Default, Parser)]
 #[command(no_binary_name = true, disable_help_flag = true)]
 pub(crate) struct LibtestArgs {
     pub(crate) filters: Vec<String>,
@@ -171,6 +185,30 @@ impl RecordedBuildArgs {
         cargo.cargo.target_dir.clone_from(&self.target_dir);
         libtest.filters.splice(..0, cargo.filters.drain(..));
         Ok((cargo, libtest))
+    }
+
+    /// Parses the arguments of `cargo run`, and returns the program's own too.
+    pub(crate) fn for_exploring_program(
+        &self,
+    ) -> Result<(CargoTestArgs, Vec<OsString>), UsageError> {
+        const HELP: &str = "before `--`, `run --explore` takes the options of `cargo run` and those of `cargo interlock run --help`";
+        let mut parts = self.cargo.splitn(2, |word| word == "--");
+        let before = parts.next().unwrap_or_default();
+        refuse_inapplicable(before)?;
+        let mut cargo =
+            CargoTestArgs::try_parse_from(before).map_err(|error| usage(&error, HELP))?;
+        for filter in cargo.target_filters() {
+            if !matches!(
+                filter,
+                TargetFilter::Named(TargetKind::Bin | TargetKind::Example, _)
+            ) {
+                return Err(UsageError(format!(
+                    "`{filter}` selects no single program\n  help: {HELP}"
+                )));
+            }
+        }
+        cargo.cargo.target_dir.clone_from(&self.target_dir);
+        Ok((cargo, parts.next().unwrap_or_default().to_vec()))
     }
 }
 

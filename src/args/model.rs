@@ -59,6 +59,9 @@ pub(crate) struct ModelBuildArgs {
     /// The targets of `test --explore`, which sets neither `tests` nor `lib`.
     #[arg(skip)]
     pub(crate) targets: Vec<TargetFilter>,
+    /// The arguments of the program of `run --explore`.
+    #[arg(skip)]
+    pub(crate) program: Option<Vec<std::ffi::OsString>>,
     /// Further arguments of cargo, which change no code.
     #[arg(skip)]
     pub(crate) passed_on: Vec<String>,
@@ -151,6 +154,7 @@ impl ModelBuildArgs {
     pub(crate) fn cargo_flags(&self) -> CargoFlags {
         CargoFlags {
             optimises_nothing: self.optimises_nothing,
+            program: self.program.clone(),
             packages: self.selection.packages.clone(),
             all_features: self.cargo.all_features,
             profile: self.cargo.profile.clone(),

@@ -8,7 +8,7 @@ use clap::{Args, Parser};
 use interlock_source::internal::variable_cfg;
 
 use super::model::duration;
-use super::{CargoArgs, CheckArgs, Cli, ExploreArgs, PackageArgs};
+use super::{CargoArgs, CheckArgs, Cli, ExploreArgs, PackageArgs, SuiteArgs};
 
 /// The options of `cargo run` that take a value.
 const RUN_OPTIONS: &str = "-p --package --bin --example -F --features -j --jobs --profile --target \
@@ -22,6 +22,19 @@ pub(crate) struct TestArgs {
     /// Run `cargo nextest run` instead of `cargo test`
     #[arg(long)]
     pub(crate) nextest: bool,
+    #[command(flatten)]
+    pub(crate) run: RunArgs,
+    #[command(flatten)]
+    pub(crate) explore: ExploreArgs,
+    #[command(flatten)]
+    pub(crate) suite: SuiteArgs,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct ProgramArgs {
+    /// Run the program under many schedules, as `test --explore` does with a test, instead of recording one run
+    #[arg(long = "explore", conflicts_with_all = ["held_over", "record", "fail_on", "stats"])]
+    pub(crate) explores: bool,
     #[command(flatten)]
     pub(crate) run: RunArgs,
     #[command(flatten)]
@@ -41,7 +54,7 @@ pub(crate) struct RunArgs {
     /// Add to the records in this directory, instead of replacing the latest run
     #[arg(long, value_name = "DIR")]
     pub(crate) record: Option<PathBuf>,
-    /// A format of `check`, or for `test --explore` human, html, json, junit, markdown or github;
+    /// A format of `check`, or with --explore human, html, json, junit, markdown or github;
     /// `FORMAT=PATH` writes to a file; may be repeated
     #[arg(long, value_name = "FORMAT[=PATH]")]
     pub(crate) format: Vec<String>,

@@ -79,6 +79,7 @@ To find why a test is flaky (needs Linux):
       --explore           Run each test many times, and switch between its
                           threads and tasks at different points each time
       --executions N      Run each test N times
+      --since REV         Only the tests that execute your changes since REV
       --seed N            Try a different set of thread schedules
       --faults            Also fail writes, cancel futures and shrink queues
       --replay TOKEN      Repeat a failure; each failure prints its token

@@ -88,6 +88,14 @@ impl Change {
         })
     }
 
+    /// Returns the files that have changed since a revision, each with its old content unless it is new.
+    pub(crate) fn old_files(&self) -> &[(PathBuf, Option<Vec<u8>>)] {
+        match &self.undo {
+            Undo::Files(files) => files,
+            Undo::Diff(_) => &[],
+        }
+    }
+
     /// Reads a unified diff from a file, or from stdin.
     pub(super) fn of_diff(file: &Path) -> anyhow::Result<Change> {
         let mut bytes = Vec::new();

@@ -45,6 +45,10 @@ impl Accepted {
         })
     }
 
+    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
+        self.tests.keys()
+    }
+
     /// Accepts the coming results too.
     pub(super) fn accept_new(&mut self) {
         self.accepts_new = true;

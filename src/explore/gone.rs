@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use interlock_model_runner::internal::{PROGRAM_PATH, tests_of_pair};
 use interlock_model_runner::{Discovery, Shard};
 
 use super::request::Request;
@@ -20,7 +21,11 @@ pub(super) struct GoneTests {
 impl GoneTests {
     pub(super) fn new(request: &Request, discovery: &Discovery) -> GoneTests {
         let libtest = &request.libtest;
-        if libtest.ignored || !libtest.filters.is_empty() || !libtest.skip.is_empty() {
+        if request.is_program()
+            || libtest.ignored
+            || !libtest.filters.is_empty()
+            || !libtest.skip.is_empty()
+        {
             return GoneTests::default();
         }
 
@@ -33,7 +38,7 @@ impl GoneTests {
             listed_targets.remove(&format!("{}/{}", unlisted.package, unlisted.binary));
         }
         GoneTests {
-            shard: request.explore.shard.unwrap_or_default(),
+            shard: request.shard(),
             listed_tests: discovery
                 .models
                 .iter()
@@ -45,11 +50,17 @@ impl GoneTests {
     }
 
     pub(super) fn contains(&self, name: &str) -> bool {
-        if !self.shard.has(name) || self.listed_tests.contains(name) {
+        if self.listed_tests.contains(name) {
+            return false;
+        }
+        if let Some(tests) = tests_of_pair(name) {
+            return tests.iter().any(|test| self.contains(test));
+        }
+        if !self.shard.has(name) {
             return false;
         }
         let target = name.split_once("::").map_or(name, |(target, _)| target);
-        self.listed_targets.contains(target)
+        (self.listed_targets.contains(target) && !name.ends_with(PROGRAM_PATH))
             || self
                 .all_targets
                 .as_ref()

@@ -25,6 +25,8 @@ pub(super) struct Printer {
     /// The documents other than that text.
     documents: Vec<Target<Format>>,
     uses_stdout: bool,
+    /// The word for the things that run.
+    noun: &'static str,
     /// The root of the workspace.
     root: PathBuf,
     style: ExploreStyle,
@@ -48,6 +50,11 @@ impl Printer {
         Ok(Printer {
             documents,
             uses_stdout,
+            noun: if request.is_program() {
+                "program"
+            } else {
+                "test"
+            },
             root: request.workspace.root.clone(),
             style: ExploreStyle {
                 color: request.style.color && uses_stdout,
@@ -74,7 +81,8 @@ impl Printer {
         if elapsed_ms > SLOW_S * 1000 && self.slow_tests.insert(label.to_owned()) {
             let label = visible_line(label);
             self.show(&format!(
-                "test {label} has been running for over {SLOW_S} seconds\n"
+                "{} {label} has been running for over {SLOW_S} seconds\n",
+                self.noun
             ));
         }
         self.show_status();
@@ -103,7 +111,7 @@ impl Printer {
         if running.is_empty() {
             return self.status.clear();
         }
-        let (n_ended, n_tests) = (self.n_ended, self.n_tests);
+        let (n_ended, n_tests) = (self.n_ended.min(self.n_tests), self.n_tests);
         self.status.show(&format!(
             "{n_ended} of {n_tests} done; exploring {}",
             running.join(", ")

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use interlock_model_runner::internal::{TestOutcome, has_faults};
+use interlock_model_runner::internal::{PROGRAM_PATH, TestOutcome, has_faults};
 use interlock_model_runner::{FoundModel, ModelId};
 use interlock_reports::internal::{ExploreReport, counted};
 
@@ -51,6 +51,10 @@ impl Regressions {
             file: tests.is_ok().then_some(file),
             tests: tests.unwrap_or_default(),
         }
+    }
+
+    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
+        self.tests.keys()
     }
 
     /// Returns the schedules that each test tries first.
@@ -141,13 +145,17 @@ pub(super) fn saved(root: &Path) -> anyhow::Result<TestTable<String>> {
     file_in(root).read()
 }
 
-/// Returns the newest token of the one test whose full name is `name`, or ends with that path.
+/// Returns the newest token of the one test whose full name is `name`, or ends with that path, or of the
+/// program of that name.
 pub(super) fn token_of(saved: &TestTable<String>, name: &str) -> Result<String, UsageError> {
-    let ending = format!("::{name}");
+    let endings = [format!("::{name}"), format!("/{name}::{PROGRAM_PATH}")];
     let newest = saved
         .iter()
         .filter_map(|(test, all)| Some((test.as_str(), all.first()?)));
-    let found = Vec::from_iter(newest.filter(|(test, _)| *test == name || test.ends_with(&ending)));
+    let found =
+        Vec::from_iter(newest.filter(|(test, _)| {
+            *test == name || endings.iter().any(|ending| test.ends_with(ending))
+        }));
     let problem = match found[..] {
         [(test, token)] => return Ok(format!("{test}={token}")),
         [] => {

@@ -9,6 +9,7 @@ use interlock_reports::internal::{ExploreReport, ExploredTest, NextCommand, Suit
 use super::printer::Printer;
 use super::regressions;
 use super::request::Request;
+use super::selection::short_name;
 use crate::exit_code::{Outcome, UsageError};
 use crate::replay::{Replay, ReplayRequest};
 
@@ -37,22 +38,21 @@ pub(super) fn run(request: &Request, argument: &str) -> anyhow::Result<Outcome> 
 
     let mut report = ExploreReport {
         workspace: replay.built.workspace.name(),
+        is_program: request.is_program(),
         elapsed_ms: run.elapsed_ms,
         notes: replay.built.notes.clone(),
         ..ExploreReport::default()
     };
-    let path = interlock_claims::shell_word(&replay.test.id.path);
-    let search = request.target_command(&replay.test, has_faults(&replay.token.token));
     report.next = Some(NextCommand {
         purpose: if run.is_failure() {
             "once you have fixed this"
         } else {
             "to run the search again"
         },
-        command: format!("{search} -- --exact {path}"),
+        command: request.search_command(&replay.test, &run, has_faults(&replay.token.token)),
     });
     report.tests.push(ExploredTest {
-        label: replay.test.id.path.clone(),
+        label: short_name(&replay.test).to_owned(),
         is_accepted: false,
         replay_by_name: None,
         replay: request.replay_command(&replay.test, &run),

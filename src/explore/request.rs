@@ -1,5 +1,6 @@
-//! The checked command line of `test --explore`, and the commands that repeat a part of it.
+//! The checked command line of `test --explore` or `run --explore`, and the commands that repeat a part of it.
 
+use std::ffi::OsString;
 use std::num::NonZero;
 use std::time::Duration;
 
@@ -7,14 +8,15 @@ use anyhow::Context;
 use humantime::format_duration;
 use interlock_claims::shell_word;
 use interlock_model_runner::internal::{
-    FaultKinds, ModelRun, OrdinaryBuild, SCHEDULED_PLATFORMS, TargetFilter,
+    FaultKinds, ModelRun, OrdinaryBuild, PAIR_SEPARATOR, SCHEDULED_PLATFORMS, Subject,
+    TargetFilter, TargetKind,
 };
 use interlock_model_runner::{FoundModel, ModelWorkspace, RunOptions, Shard};
 use interlock_reports::internal::ExploreStyle;
 
 use crate::args::{
-    ExploreArgs, LibtestArgs, ModelBuildArgs, ModelLimitArgs, OverlaySearchArgs, PackageArgs,
-    TestArgs,
+    CargoTestArgs, ExploreArgs, LibtestArgs, ModelBuildArgs, ModelLimitArgs, OverlaySearchArgs,
+    PackageArgs, ProgramArgs, RunArgs, SuiteArgs, TestArgs,
 };
 use crate::exit_code::UsageError;
 use crate::model::{self, Built};
@@ -25,11 +27,10 @@ use crate::output::wants_color;
 /// verdict.
 pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(600);
 
-const COMMAND: &str = "cargo interlock test --explore";
-
 /// All that the command line asks for.
 pub(super) struct Request {
     pub(super) explore: ExploreArgs,
+    pub(super) suite: SuiteArgs,
     /// The build. Its selection has only names, and none if it is the whole workspace.
     pub(super) build: ModelBuildArgs,
     pub(super) libtest: LibtestArgs,
@@ -46,10 +47,39 @@ pub(super) struct Request {
 }
 
 impl Request {
-    pub(super) fn new(args: &TestArgs) -> anyhow::Result<Request> {
+    pub(super) fn of_tests(args: &TestArgs) -> anyhow::Result<Request> {
         let (cargo, libtest) = args.run.build.for_exploring()?;
-        let explore = args.explore.clone();
-        let needs_run = explore.accept || explore.replay.is_some() || !args.run.format.is_empty();
+        Ok(Request {
+            suite: args.suite.clone(),
+            ..Request::new(&args.run, args.explore.clone(), cargo, libtest)?
+        })
+    }
+
+    pub(super) fn of_program(args: &ProgramArgs) -> anyhow::Result<Request> {
+        let (cargo, arguments) = args.run.build.for_exploring_program()?;
+        let mut request = Request::new(
+            &args.run,
+            args.explore.clone(),
+            cargo,
+            LibtestArgs::default(),
+        )?;
+        let (package, target) = only_program(&request.workspace)?;
+        request.build.selection = PackageArgs {
+            packages: vec![package],
+            ..PackageArgs::default()
+        };
+        request.build.targets = vec![target];
+        request.build.program = Some(arguments);
+        Ok(request)
+    }
+
+    fn new(
+        run: &RunArgs,
+        explore: ExploreArgs,
+        cargo: CargoTestArgs,
+        libtest: LibtestArgs,
+    ) -> anyhow::Result<Request> {
+        let needs_run = explore.accept || explore.replay.is_some() || !run.format.is_empty();
         if needs_run && (cargo.no_run || libtest.list) {
             let text =
                 "--no-run and --list run no test, so they take no --accept, --replay or --format";
@@ -100,14 +130,26 @@ impl Request {
             },
             n_threads: test_threads(&libtest)?.map(NonZero::get).or(cargo.jobs),
             explore,
+            suite: SuiteArgs::default(),
             build,
             libtest,
             no_run: cargo.no_run,
-            formats: args.run.format.clone(),
+            formats: run.format.clone(),
             packages: cargo.selection,
             workspace,
-            hang_after: args.run.hang_after,
+            hang_after: run.hang_after,
         })
+    }
+
+    pub(super) fn is_program(&self) -> bool {
+        self.build.program.is_some()
+    }
+
+    /// Returns the number of pairs for each binary, unless the budget decides.
+    pub(super) fn n_pairs(&self) -> anyhow::Result<Option<usize>> {
+        let runs_alone = self.is_program() || test_threads(&self.libtest)? == NonZero::new(1);
+        let configured = crate::config::load(&self.workspace.root)?.n_pairs;
+        Ok(self.suite.pairs.or(runs_alone.then_some(0)).or(configured))
     }
 
     pub(super) fn seed(&self) -> u64 {
@@ -122,7 +164,7 @@ impl Request {
     }
 
     pub(super) fn shard(&self) -> Shard {
-        self.explore.shard.unwrap_or_default()
+        self.suite.shard.unwrap_or_default()
     }
 
     /// Returns `true` if the command line chooses packages or targets.
@@ -168,21 +210,43 @@ impl Request {
     pub(super) fn command(&self, seed: u64, flags: &[&str]) -> String {
         let mut words = self.typed_build().to_shell_words();
         words.extend(self.search_words(seed));
-        words.extend(self.explore.shard.map(|shard| format!("--shard {shard}")));
+        words.extend(self.suite.shard.map(|shard| format!("--shard {shard}")));
+        words.extend(
+            self.suite
+                .since
+                .iter()
+                .map(|revision| format!("--since {}", shell_word(revision))),
+        );
+        words.extend(self.suite.pairs.map(|n| format!("--pairs {n}")));
         words.extend(flags.iter().map(ToString::to_string));
         let libtest = self.libtest_words();
         if !libtest.is_empty() {
             words.push("--".to_owned());
             words.extend(libtest);
         }
-        format!("{COMMAND} {}", words.join(" "))
+        self.command_line(words)
     }
 
     /// Returns the command that lists the tests of the selected targets.
     pub(super) fn list_command(&self) -> String {
         let mut words = self.typed_build().to_shell_words();
         words.push("-- --list".to_owned());
-        format!("{COMMAND} {}", words.join(" "))
+        self.command_line(words)
+    }
+
+    /// Returns the command that explores the only program of the selected packages.
+    pub(super) fn program_command(&self) -> Option<String> {
+        let (_, TargetFilter::Named(TargetKind::Bin | TargetKind::Example, _)) =
+            only_program(&self.workspace).ok()?
+        else {
+            return None;
+        };
+        let words = self.typed_build().to_shell_words();
+        Some(
+            format!("cargo interlock run --explore {}", words.join(" "))
+                .trim_end()
+                .to_owned(),
+        )
     }
 
     /// Returns the command that replays the failure of `run`, if it has a token.
@@ -191,13 +255,46 @@ impl Request {
     }
 
     pub(super) fn replay_with(&self, test: &FoundModel, argument: &str) -> String {
-        let start = self.target_command(test, false);
-        format!("{start} --replay {}", shell_word(argument))
+        let mut words = self.target_words(test, false);
+        words.push(format!("--replay {}", shell_word(argument)));
+        self.command_line(words)
     }
 
-    /// Returns the start of a command that builds no more than `test` needs. It keeps the options
+    /// Returns the command that searches only the test, pair or program of a run.
+    pub(super) fn search_command(
+        &self,
+        test: &FoundModel,
+        run: &ModelRun,
+        needs_faults: bool,
+    ) -> String {
+        let mut words = self.target_words(test, needs_faults);
+        let path = &test.id.path;
+        let paths = match run.subject {
+            Subject::Program => return self.command_line(words),
+            Subject::Pair => Vec::from_iter(path.split(PAIR_SEPARATOR)),
+            Subject::Test => vec![path.as_str()],
+        };
+        words.push("-- --exact".to_owned());
+        words.extend(paths.into_iter().map(shell_word));
+        self.command_line(words)
+    }
+
+    /// Puts the command before its options, and a program's own arguments after them.
+    fn command_line(&self, mut words: Vec<String>) -> String {
+        let arguments: &[OsString] = self.build.program.as_deref().unwrap_or_default();
+        words.extend((!arguments.is_empty()).then(|| "--".to_owned()));
+        words.extend(
+            arguments
+                .iter()
+                .map(|word| shell_word(&word.to_string_lossy())),
+        );
+        let command = if self.is_program() { "run" } else { "test" };
+        format!("cargo interlock {command} --explore {}", words.join(" "))
+    }
+
+    /// Returns the options of a command that builds no more than `test` needs. It keeps the options
     /// that widen a search, because without them the test may pass with its bug.
-    pub(super) fn target_command(&self, test: &FoundModel, needs_faults: bool) -> String {
+    fn target_words(&self, test: &FoundModel, needs_faults: bool) -> Vec<String> {
         let mut build = self.typed_build();
         build.targets = vec![test.target_filter()];
         // The meaning of a feature depends on the selected packages.
@@ -217,7 +314,7 @@ impl Request {
             words.push("--faults".to_owned());
         }
         words.extend(self.delay_option());
-        format!("{COMMAND} {}", words.join(" "))
+        words
     }
 
     fn delay_option(&self) -> Option<String> {
@@ -285,6 +382,22 @@ impl Request {
         }
         words.extend(libtest.filters.iter().map(|filter| shell_word(filter)));
         words
+    }
+}
+
+/// Returns the package and the target that `cargo run` would run.
+fn only_program(workspace: &ModelWorkspace) -> Result<(String, TargetFilter), UsageError> {
+    let programs = workspace.programs();
+    let choices = programs
+        .iter()
+        .map(|(package, target)| match workspace.n_members() {
+            1 => format!("`{target}`"),
+            _ => format!("`-p {package} {target}`"),
+        });
+    match &programs[..] {
+        [program] => Ok(program.clone()),
+        [] => Err(UsageError("the selected packages have no binary\n  help: `--example NAME` explores an example, and `cargo interlock test --explore` the tests".to_owned())),
+        _ => Err(UsageError(format!("there are several programs; choose one of {}", Vec::from_iter(choices).join(", ")))),
     }
 }
 

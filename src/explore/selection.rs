@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use interlock_model_runner::internal::{ModelRun, TestOutcome, TestResult, Unexplored};
+use interlock_model_runner::internal::{
+    ModelRun, PROGRAM_PATH, Reach, TestOutcome, TestResult, Unexplored, tests_of_pair,
+};
 use interlock_model_runner::{Discovery, EmptyBinary, FoundModel, ModelId, ModelKind};
 use interlock_reports::internal::counted;
 
@@ -21,6 +23,8 @@ pub(super) struct Selection<'a> {
     pub(super) unlisted: Vec<TestResult>,
     pub(super) n_filtered_out: usize,
     pub(super) n_in_other_shards: usize,
+    /// The selected tests that do not execute the code of `--since`.
+    pub(super) unaffected: Vec<FoundModel>,
     /// All listed tests, by their full names.
     listed: BTreeMap<&'a str, &'a FoundModel>,
     /// The number of listed tests with each path.
@@ -61,15 +65,30 @@ impl<'a> Selection<'a> {
         selection
     }
 
-    /// Returns the listed test with this full name.
+    /// Leaves out the tests that do not execute the changed code.
+    pub(super) fn keep_reaching(&mut self, reach: &Reach) {
+        let n_unlisted_elsewhere = self.n_in_other_shards + self.tests.len() - self.unsharded.len();
+        self.tests.retain(|test| reach.tests.contains_key(&test.id));
+        self.unaffected = self
+            .unsharded
+            .extract_if(.., |test| !reach.tests.contains_key(&test.id))
+            .collect();
+        self.n_in_other_shards = n_unlisted_elsewhere + self.unsharded.len() - self.tests.len();
+    }
+
+    /// Returns the listed test with this full name, or the first test of such a pair.
     pub(super) fn find(&self, name: &str) -> Option<&'a FoundModel> {
-        self.listed.get(name).copied()
+        let first = || self.listed.get(tests_of_pair(name)?[0].as_str());
+        self.listed.get(name).or_else(first).copied()
     }
 
     /// Shortens a full name to the path that `cargo test` shows, unless that is ambiguous.
     pub(super) fn label<'s>(&'s self, name: &'s str) -> &'s str {
         match self.find(name) {
-            Some(test) if self.n_namesakes[test.id.path.as_str()] == 1 => &test.id.path,
+            Some(test) if test.id.path == PROGRAM_PATH => short_name(test),
+            Some(test) if self.n_namesakes[test.id.path.as_str()] == 1 => {
+                name.split_once("::").map_or(name, |(_, path)| path)
+            }
             _ => name,
         }
     }
@@ -94,6 +113,14 @@ impl<'a> Selection<'a> {
             "the filters leave none of {}",
             counted(self.n_filtered_out, "test")
         )
+    }
+}
+
+/// Returns the path of a test, or the name of a program.
+pub(super) fn short_name(test: &FoundModel) -> &str {
+    match test.id.binary.split_once('/') {
+        Some((_, name)) if test.id.path == PROGRAM_PATH => name,
+        _ => &test.id.path,
     }
 }
 

@@ -1,9 +1,10 @@
 //! Decides whether a fix concerns an error or a cancel, which makes injected faults worth their time.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use interlock_source::internal::Follow;
 use interlock_source::{BodyId, Function, Node, NodeKind, Point, PointKind, Trees, Workspace};
 
-use super::reaching_tests::distances;
 use crate::base::callee::bare_name;
 use crate::events::Role;
 use crate::events::difference::FunctionChange;
@@ -131,4 +132,23 @@ fn is_fault_point(point: &Point) -> bool {
         }
         _ => false,
     }
+}
+
+/// Returns the number of edges from `starts` to each body that `next` leads to. Each is visited once.
+fn distances(
+    workspace: &Workspace,
+    starts: &[BodyId],
+    next: impl Fn(BodyId) -> Vec<BodyId>,
+) -> BTreeMap<BodyId, usize> {
+    let mut unseen = BTreeSet::from_iter(workspace.bodies().iter().map(|body| body.id));
+    let mut distances = BTreeMap::new();
+    let mut level = starts.to_vec();
+    let mut distance = 0;
+    while !level.is_empty() {
+        level.retain(|body| unseen.remove(body));
+        distances.extend(level.iter().map(|body| (*body, distance)));
+        level = level.into_iter().flat_map(&next).collect();
+        distance += 1;
+    }
+    distances
 }

@@ -18,8 +18,9 @@ use super::trials::changes_locks;
 use super::{Draft, DraftControl, FixCommit, bugs, findings, prose, suspects, watches};
 use crate::base::analysis::{Analysis, LintGroup};
 use crate::base::callee::bare_name;
+use crate::events::Role;
+use crate::events::changed_code::synchronises;
 use crate::events::difference::{FunctionChange, differences};
-use crate::events::{Role, Trace};
 use crate::internal::Evidence;
 use crate::{FixOutline, Undo};
 
@@ -218,12 +219,8 @@ impl<'w> Change<'_, 'w> {
     }
 
     fn is_concurrent(&self) -> bool {
-        let trees = self.after.workspace.trees();
-        self.edited().any(|(_, function)| {
-            let trace = Trace::of(&trees, function);
-            let mut events = trace.events().take_while(|event| event.depth() == 0);
-            events.any(|event| event.strength() >= Role::Read || event.role() == Role::Suspend)
-        })
+        self.edited()
+            .any(|(_, function)| synchronises(self.after.workspace, function))
     }
 }
 

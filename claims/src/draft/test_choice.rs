@@ -11,7 +11,6 @@ use interlock_source::internal::{
 };
 
 use super::fix::DraftedFix;
-use super::reaching_tests::reaching_tests;
 use super::test_threads::runs_concurrently;
 use crate::TestCheck;
 use crate::base::callee::bare_name;
@@ -63,7 +62,7 @@ pub struct TestRequest {
 }
 
 /// The tests of a fix that can run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct FixTests {
     pub(super) request: TestRequest,
     /// The tests, the most promising first.
@@ -71,6 +70,8 @@ pub struct FixTests {
     /// The changed uses of macros that may declare tests. Each has the start of their names in place
     /// of a name, because only a built binary knows the rest.
     pub(super) generating: Vec<FoundTest>,
+    /// The unchanged tests, those of the changed packages first. Only a run shows which execute the fix.
+    pub(super) older: Vec<FoundTest>,
     /// `true` if every test is worth a search with faults.
     pub(super) tries_faults: bool,
     changed_files: Vec<TestFile>,
@@ -97,7 +98,7 @@ pub(super) enum Origin {
     Changed,
     /// The test is older, and has a saved schedule.
     Saved,
-    /// The test is older, and may run the changed code.
+    /// The test is older, and executes the changed code.
     Reaching,
 }
 
@@ -156,6 +157,7 @@ impl FixTests {
             found.extend(named_tests((after, tree), name)?);
         }
 
+        let mut older = Vec::new();
         let wants_reaching = tries_faults || is_concurrent;
         if request.explores
             && !changed_files.is_empty()
@@ -175,13 +177,14 @@ impl FixTests {
                     .filter(|test| request.schedules_of(test).next().is_some()),
             );
             if wants_reaching {
-                let reaching = reaching_tests(after, &fix.bodies, &files);
-                let reaching = located((after, tree), &reaching, Origin::Reaching, &mut Vec::new());
-                found.extend(
-                    reaching
-                        .into_iter()
-                        .filter(|test| test.is_concurrent || tries_faults),
-                );
+                let mut tests = Vec::from_iter(files.iter().flat_map(unchanged_tests));
+                tests.sort_by_key(|(file, _)| {
+                    changed_files
+                        .iter()
+                        .all(|changed| changed.package != file.package)
+                });
+                older = located((after, tree), &tests, Origin::Reaching, &mut Vec::new());
+                older.retain(|test| !found.iter().any(|other| other.check == test.check));
             }
         }
 
@@ -189,6 +192,7 @@ impl FixTests {
             request,
             found,
             generating,
+            older,
             tries_faults,
             changed_files,
         };
@@ -199,7 +203,7 @@ impl FixTests {
     /// Returns `true` if no test is worth a build.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.found.is_empty() && self.generating.is_empty()
+        self.found.is_empty() && self.generating.is_empty() && self.older.is_empty()
     }
 
     /// Sorts the tests, and keeps each once and within the limit.
@@ -227,7 +231,7 @@ impl FixTests {
                 < request.limit
             {
                 kept.push(test);
-            } else if test.origin != Origin::Reaching {
+            } else {
                 n_over += 1;
             }
         }
@@ -319,7 +323,8 @@ fn located(
                 file: file.name.clone(),
                 lines: item.map_or(test.line..=test.line, |item| item.lines.clone()),
                 check,
-                is_concurrent: runs_concurrently(after, items, test.line),
+                is_concurrent: origin != Origin::Reaching
+                    && runs_concurrently(after, items, test.line),
                 origin,
             }),
             (Err(why), "") => {
@@ -350,6 +355,18 @@ fn named_tests(
         return Err(format!("the fix has no test `{name}` that can run{why}"));
     }
     Ok(found)
+}
+
+fn unchanged_tests(file: &TestFile) -> Vec<(&TestFile, TestFunction)> {
+    let (old_items, items) = (written_items(&file.old_text), written_items(&file.text));
+    let is_unchanged = |test: &TestFunction| {
+        let item = items.iter().find(|item| *item.lines.end() == test.line);
+        item.is_some_and(|item| old_items.iter().any(|old| old.tokens == item.tokens))
+    };
+    let tests = test_functions(&file.text)
+        .into_iter()
+        .filter(|test| !test.is_ignored && is_unchanged(test));
+    tests.map(|test| (file, test)).collect()
 }
 
 fn tests_called<'f>(files: &'f [TestFile], names: &[&str]) -> Vec<(&'f TestFile, TestFunction)> {

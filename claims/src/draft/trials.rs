@@ -11,6 +11,7 @@ use interlock_source::{PointKind, Workspace};
 use super::added_tests::make_ids_unique;
 use super::fix::DraftedFix;
 use super::history::Commit;
+use super::reaching_tests::N_REACHING_MAX;
 use super::test_choice::{FixTests, FoundTest, Origin};
 use super::test_controls::OLD_BODIES;
 use crate::events::Role;
@@ -20,9 +21,6 @@ use crate::execution::{NoRun, Observed};
 use crate::manifest::SearchOptions;
 use crate::manifest::subject::counted;
 use crate::{ControlMode, Copies, Method, Restoration, Runner, Status};
-
-/// The number of older tests that a stage tries, unless faults were asked for.
-const N_REACHING_MAX: usize = 5;
 
 /// The means for trying the tests of a fix.
 pub struct Trials<'a> {
@@ -63,6 +61,8 @@ pub(super) struct Session<'a> {
     exhausted: BTreeSet<usize>,
     /// The tests that no later stage can use.
     unusable: BTreeSet<usize>,
+    /// `true` if a test does not compile at the fix.
+    has_unbuilt_test: bool,
 }
 
 /// A test that passes at the fix.
@@ -110,9 +110,14 @@ impl DraftedFix {
         }
         tests.rank(self);
 
+        let mut with_older = tests.clone();
         let mut session = Session {
+            has_unbuilt_test: false,
             open_claims: (0..self.draft.claims.len()).collect(),
-            means,
+            means: Trials {
+                copies: &mut *means.copies,
+                ..means
+            },
             fix: self,
             tests,
             witnessed: BTreeSet::new(),
@@ -122,23 +127,32 @@ impl DraftedFix {
             exhausted: BTreeSet::new(),
             unusable: BTreeSet::new(),
         };
-        for stage in [
-            Stage::Explored,
-            Stage::Plain,
-            Stage::Reaching,
-            Stage::Faults,
-            Stage::Recorded,
-        ] {
-            if session.witnessed.is_empty() {
-                session.run(stage)?;
-            }
+        session.run_until_witness(&[Stage::Explored, Stage::Plain])?;
+        if session.witnessed.is_empty() && !session.has_unbuilt_test {
+            let (_, after) = session.means.workspaces;
+            with_older.found.extend(session.tests.reaching(
+                session.means.runner,
+                after,
+                session.fix,
+            ));
         }
+        session.tests = &with_older;
+        session.run_until_witness(&[Stage::Reaching, Stage::Faults, Stage::Recorded])?;
         session.finish();
         Ok(())
     }
 }
 
 impl<'a> Session<'a> {
+    fn run_until_witness(&mut self, stages: &[Stage]) -> Result<(), TrialError> {
+        for stage in stages {
+            if self.witnessed.is_empty() {
+                self.run(*stage)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Tries the tests of a stage, one binary after another.
     fn run(&mut self, stage: Stage) -> Result<(), TrialError> {
         let tests = &self.tests.found;
@@ -240,6 +254,7 @@ impl<'a> Session<'a> {
                     return Err(TrialError(reason(&at_fix)));
                 }
                 // Nobody has asked for the older tests, so the draft goes on without them.
+                self.has_unbuilt_test = true;
                 self.unusable
                     .extend((0..tests.len()).filter(|idx| tests[*idx].origin.is_older()));
             }

@@ -9,6 +9,7 @@
 //! are both made from its result.
 
 mod alignment;
+pub(crate) mod changed_code;
 mod conditions;
 pub(crate) mod difference;
 mod excuses;

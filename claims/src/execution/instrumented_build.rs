@@ -16,7 +16,7 @@ pub(super) fn build(site: &Site, target: &TestTarget) -> Result<(Overlay, Vec<Fo
         return Err(NoRun::Other(why.to_owned()));
     };
     if !can_instrument(&site.workspace.root) {
-        let why = "a test with `overlay = true` needs x86-64 or aarch64 Linux";
+        let why = "an explored test needs x86-64 or aarch64 Linux";
         return Err(NoRun::Other(why.to_owned()));
     }
     let arguments = site.workspace.test_arguments(target).join(" ");

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use interlock_model_runner::internal::{CargoFlags, SharedFolder};
+use interlock_lints::internal::SourceLines;
+use interlock_model_runner::internal::{CargoFlags, Reach, ReachingTest, SharedFolder};
 use interlock_model_runner::{
     BuildOptions, Instrumentation, ModelWorkspace, RunOptions, Shard, Suite, TestTarget,
     can_instrument,
@@ -166,6 +167,42 @@ impl Runner {
         }
         let (_, tests) = instrumented_build::build(site, target)?;
         Ok(tests.into_iter().map(|test| test.id.path).collect())
+    }
+
+    /// Returns `false` if none of this code is in the packages from which a target is built.
+    pub(crate) fn is_built_from(&self, target: &TestTarget, code: &[SourceLines]) -> bool {
+        let (Ok(Site { workspace, .. }), Some(package)) = (&self.site, &target.package) else {
+            return !code.is_empty();
+        };
+        let folders = workspace.source_folders(package);
+        code.iter().any(|code| {
+            folders
+                .iter()
+                .any(|folder| workspace.root.join(&code.file).starts_with(folder))
+        })
+    }
+
+    /// Runs the named tests of a target once, and returns those that execute one of the `changed` functions.
+    pub(crate) fn reaching_tests(
+        &self,
+        target: &TestTarget,
+        names: &[&str],
+        changed: &[SourceLines],
+    ) -> Result<BTreeMap<String, ReachingTest>, NoRun> {
+        let site = self
+            .site
+            .as_ref()
+            .map_err(|why| NoRun::Other(why.clone()))?;
+        let (_overlay, mut tests) = instrumented_build::build(site, target)?;
+        tests.retain(|test| names.contains(&test.id.path.as_str()));
+        site.say("running the older tests once, to see which execute the fix");
+        let reach = Reach::of(&tests, changed, &site.search_options())
+            .map_err(|error| NoRun::Other(error.to_string()))?;
+        let seen = reach
+            .tests
+            .into_iter()
+            .filter(|(_, test)| !test.functions.is_empty());
+        Ok(seen.map(|(id, test)| (id.path, test)).collect())
     }
 
     fn of(site: Result<Site, String>) -> Runner {

@@ -88,9 +88,24 @@ pub(crate) struct TestBinary {
     /// The options `--schedules` and `--preemptions` of an instrumented overlay.
     pub(crate) schedules: Option<u64>,
     pub(crate) preemptions: Option<u32>,
+    /// The longest delay of a thread, unless a test has its own.
+    pub(crate) max_delay: std::time::Duration,
+    /// The arguments, if this is a program and no test.
+    pub(crate) program: Option<Vec<std::ffi::OsString>>,
 }
 
 impl TestBinary {
+    /// Returns `true` unless the list of the binary's functions lacks `Command::new`, in either mangling. The
+    /// harness's own call of it is inlined.
+    pub(crate) fn starts_processes(&self) -> bool {
+        let Ok(functions) = std::fs::read_to_string(self.executable.with_extension("functions"))
+        else {
+            return true;
+        };
+        functions.contains("std::process::Command::new")
+            || functions.contains("<std::process::Command>::new")
+    }
+
     /// Returns the command that starts the binary in its environment.
     pub(crate) fn command(&self) -> Command {
         let mut words = Vec::from_iter(self.runner.iter().map(Path::new));
@@ -139,12 +154,15 @@ pub(crate) fn build(
                     libraries.push(artifact)
                 }
                 Message::CompilerArtifact(artifact) => {
-                    let is_test = artifact.profile.test && artifact.package_id == package.id;
-                    let executable = artifact.executable.filter(|_| is_test);
+                    let program = &workspace.flags.program;
+                    let is_wanted = (artifact.profile.test || program.is_some())
+                        && artifact.package_id == package.id;
+                    let executable = artifact.executable.filter(|_| is_wanted);
                     binaries.extend(executable.map(|path| TestBinary {
                         kind: TargetKind::of(&artifact.target),
                         name: artifact.target.name,
                         executable: path.into(),
+                        program: program.clone(),
                         environment: env_table(&workspace.root),
                         ..TestBinary::default()
                     }));
@@ -156,6 +174,9 @@ pub(crate) fn build(
     }
 
     let status = child.wait()?;
+    if !status.success() && workspace.flags.program.is_some() {
+        return Err(std::io::Error::other(format!("the program did not build ({status})")).into());
+    }
     if !status.success() {
         let label = suite.label();
         let label = if label.is_empty() {
@@ -241,7 +262,14 @@ fn command(
     options: BuildOptions,
 ) -> Command {
     let mut command = cargo(&workspace.root);
-    command.args(["test", "--message-format=json-render-diagnostics"]);
+    if workspace.flags.program.is_some() {
+        // The canary is a test, which cannot link libraries that abort. A panic fails the program anyway.
+        let profile = workspace.flags.profile.as_deref().unwrap_or("dev");
+        command.args(["run", &format!("--config=profile.{profile}.panic='unwind'")]);
+    } else {
+        command.arg("test");
+    }
+    command.arg("--message-format=json-render-diagnostics");
     command
         .arg("--manifest-path")
         .arg(&package.manifest_path)

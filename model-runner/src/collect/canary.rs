@@ -214,6 +214,7 @@ fn check(subject: &Subject<'_>, tokio: Option<&Tokio<'_>>) -> io::Result<()> {
         let binary = TestBinary {
             executable: executable.clone(),
             preemptions: None,
+            program: None,
             ..subject.test.clone()
         };
         for (test, part, expected) in probes {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use cargo_metadata::{Message, Target};
@@ -82,7 +82,7 @@ impl OrdinaryBuild<'_> {
         let package = self.workspace.package(package);
         binary.kind == TargetKind::Test
             && package.is_ok_and(|package| package.targets.iter().any(Target::is_bin))
-            && starts_processes(&binary.executable)
+            && binary.starts_processes()
     }
 
     fn command(&self, test: &FoundModel) -> Command {
@@ -116,14 +116,4 @@ impl OrdinaryBuild<'_> {
             .stdin(Stdio::null());
         command
     }
-}
-
-/// Returns `true` unless the list of a binary's functions lacks `Command::new`, in either mangling. The
-/// harness's own call of it is inlined.
-fn starts_processes(binary: &Path) -> bool {
-    let Ok(functions) = std::fs::read_to_string(binary.with_extension("functions")) else {
-        return true;
-    };
-    functions.contains("std::process::Command::new")
-        || functions.contains("<std::process::Command>::new")
 }

@@ -7,6 +7,7 @@ use crate::protocol::bound::BoundDone;
 use crate::protocol::exploration::Exploration;
 use crate::protocol::failure::Diagnosis;
 use crate::protocol::shard::Shard;
+use crate::protocol::subject::Subject;
 use crate::protocol::verdict::Judgement;
 use crate::protocol::{Description, SearchPlan, Twin, old_wording};
 use crate::results::annotate::{Annotator, AnnotatorOptions as ConcernOptions};
@@ -192,6 +193,7 @@ impl ModelRun {
             .iter()
             .map(|text| old_wording::note(text.clone(), self.verdict.cause()));
         model_run::ModelRun {
+            subject: Subject::Test,
             id: self.id.clone(),
             name: self.name.clone(),
             kind: self.kind,

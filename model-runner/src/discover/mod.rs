@@ -13,6 +13,8 @@ use crate::build::TestBinary;
 use crate::build::instrument::environment::Environment;
 use crate::process::child::{self, Limits, Liveness, Termination};
 use crate::protocol::Description;
+use crate::protocol::explore_request::PROGRAM_VARIABLE;
+use crate::protocol::subject::{PAIR_SEPARATOR, PROGRAM_PATH, Subject, tests_of_pair};
 use crate::suite::target_filter::{TargetFilter, TargetKind};
 use crate::suite::{ModelKind, Suite};
 
@@ -92,6 +94,8 @@ pub struct FoundModel {
     pub(crate) is_included: bool,
     /// The model's description, if it was read from the source.
     pub(crate) declared: Option<Description>,
+    /// `true` for two tests that run together.
+    pub(crate) is_pair: bool,
 }
 
 impl FoundModel {
@@ -113,7 +117,35 @@ impl FoundModel {
             is_ignored: false,
             is_included: false,
             declared: None,
+            is_pair: false,
         }
+    }
+
+    /// Returns the pair of this test and a later one of its binary.
+    pub(crate) fn paired_with(&self, other: &FoundModel) -> FoundModel {
+        let mut pair = self.clone();
+        pair.id.path = format!("{}{PAIR_SEPARATOR}{}", self.id.path, other.id.path);
+        pair.name = pair.id.full_name();
+        pair.is_ignored |= other.is_ignored;
+        pair.is_included = true;
+        pair.is_pair = true;
+        pair
+    }
+
+    pub(crate) fn subject(&self) -> Subject {
+        match self.binary.program {
+            Some(_) => Subject::Program,
+            None if self.is_pair => Subject::Pair,
+            None => Subject::Test,
+        }
+    }
+
+    /// Returns `true` if cargo's configuration makes the tests of this binary run one after the other.
+    pub(crate) fn runs_alone(&self) -> bool {
+        self.binary
+            .environment
+            .get("RUST_TEST_THREADS")
+            .is_some_and(|n_threads| n_threads == "1")
     }
 
     /// Makes the test run even if it is marked `#[ignore]`.
@@ -161,6 +193,15 @@ impl FoundModel {
         }
     }
 
+    /// Returns the package's folder, or for a program that of the user, as in cargo.
+    pub(crate) fn working_directory(&self) -> &Path {
+        if self.binary.program.is_some() {
+            Path::new(".")
+        } else {
+            &self.folder
+        }
+    }
+
     /// Returns the command that runs only this model, as `cargo test` would.
     pub(crate) fn command(&self) -> Command {
         let path = match self.kind {
@@ -168,10 +209,19 @@ impl FoundModel {
             ModelKind::OwnTest | ModelKind::Overlaid => self.id.path.clone(),
         };
         let mut command = self.binary.command();
+        match &self.binary.program {
+            Some(arguments) => command
+                .args(arguments)
+                .env(PROGRAM_VARIABLE, self.binary.name.replace('-', "_")),
+            None if self.is_pair => command
+                .arg("--exact")
+                .args(path.split(PAIR_SEPARATOR))
+                .args(["--nocapture", "--test-threads=2"]),
+            None => command.args(["--exact", &path, "--nocapture", "--test-threads=1"]),
+        };
         command
-            .args(["--exact", &path, "--nocapture", "--test-threads=1"])
             .args(self.is_ignored.then_some("--include-ignored"))
-            .current_dir(&self.folder);
+            .current_dir(self.working_directory());
         command
             .envs(&self.environment)
             .env("CARGO_MANIFEST_DIR", &self.folder)
@@ -230,6 +280,15 @@ pub(crate) struct ListedTest {
 }
 
 impl Discovery {
+    /// Returns the pair with this full name, if both its tests exist.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn pair(&self, name: &str) -> Option<FoundModel> {
+        let [first, second] =
+            tests_of_pair(name)?.map(|name| self.models.iter().find(|test| test.name == name));
+        Some(first?.paired_with(second?))
+    }
+
     /// Adds the models among a target's tests, or the reason why it has none.
     pub(crate) fn add(&mut self, package: &Package, suite: &Suite, listed: Listed) {
         let binary = listed.binary.name.clone();
@@ -277,6 +336,7 @@ impl Discovery {
                 is_ignored: test.is_ignored,
                 is_included: false,
                 declared: test.description,
+                is_pair: false,
             });
         }
     }
@@ -324,6 +384,13 @@ pub(crate) fn list_binary(package: &Package, suite: &Suite, binary: &TestBinary)
 }
 
 fn list_tests(binary: &TestBinary, folder: &Path) -> Result<Vec<ListedTest>, String> {
+    if binary.program.is_some() {
+        return Ok(vec![ListedTest {
+            path: PROGRAM_PATH.to_owned(),
+            is_ignored: false,
+            description: None,
+        }]);
+    }
     let paths = list_paths(binary, folder, &[])?;
     if paths.is_empty() {
         return Ok(Vec::new());
@@ -453,6 +520,7 @@ mod tests {
             is_ignored: false,
             is_included: false,
             declared: None,
+            is_pair: false,
         }
     }
 

@@ -6,6 +6,7 @@
 //! | `unsaved` | `path too_large` | when a file cannot be copied before its change; the process ends likewise |
 //! | `journal` | `error` | when an execution cannot be undone; the process ends likewise |
 //! | `spawning` | | before an execution starts its first process |
+//! | `survey` | those of [`Survey`] | after the first execution, if the request asks for it |
 //! | `control` | `token tried` | after the `end` of a failure: a schedule that passed, or null |
 //!
 //! The `end` of a counted search has the field `explore`, which is a [`CountedSearch`].
@@ -13,6 +14,7 @@
 use serde::Deserialize;
 
 use crate::protocol::faults::FaultSearch;
+use crate::protocol::survey::Survey;
 
 /// The facts about one process of an overlaid test. The results of a shard do not keep them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,6 +25,7 @@ pub struct Exploration {
     /// The port or path at which the search stopped, because another test was using it.
     pub(crate) collision: Option<String>,
     pub(crate) control: Option<Control>,
+    pub(crate) survey: Option<Survey>,
     /// The processor time of the process and its descendants.
     pub(crate) cpu_ms: u64,
     /// `true` if the runner stopped the process at its time limit.
@@ -38,6 +41,8 @@ pub(crate) struct CountedSearch {
     pub(crate) whole: u64,
     pub(crate) cut: u64,
     pub(crate) steps: u64,
+    /// The cost of all executions, with the parts that are not charged.
+    pub(crate) work: u64,
     pub(crate) concurrent: Option<bool>,
     /// The number of whole executions from which a test counts as explored.
     pub(crate) least: u64,

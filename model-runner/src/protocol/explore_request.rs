@@ -6,6 +6,11 @@ use std::str::FromStr;
 /// The environment variable that has the request, with a line `NAME VALUE` for each field.
 pub(crate) const SEARCH_VARIABLE: &str = "INTERLOCK_OVERLAY_SEARCH";
 
+/// The variable that marks a program. It has the name of the program's crate.
+pub(crate) const PROGRAM_VARIABLE: &str = "INTERLOCK_OVERLAY_PROGRAM";
+/// The number of lines that the file of [`ExploreRequest::changes`] may have.
+pub(crate) const CHANGED_FUNCTIONS_MAX: usize = 1 << 14;
+
 /// The budget and the strategy of a search. A field that is `None` has the scheduler's default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ExploreRequest {
@@ -30,6 +35,12 @@ pub(crate) struct ExploreRequest {
     pub(crate) faults: Vec<String>,
     /// `true` if the test's assertions must hold after a fault too.
     pub(crate) tolerates_faults: bool,
+    /// `true` if the first execution lists the statics, variables and files that it uses.
+    pub(crate) lists_uses: bool,
+    /// `true` if that execution is the only one, and notes which changed functions it enters.
+    pub(crate) only_surveys: bool,
+    /// The file with the addresses of the changed functions, at which a search aims.
+    pub(crate) changes: Option<String>,
 }
 
 impl Display for ExploreRequest {
@@ -45,6 +56,9 @@ impl Display for ExploreRequest {
         // Tokens come from the user's files. A sound one has nothing to escape.
         let tokens = self.first.iter().map(|token| token.trim().escape_default());
         write_field(f, "first", tokens)?;
+        write_field(f, "lists_uses", [self.lists_uses])?;
+        write_field(f, "only_surveys", [self.only_surveys])?;
+        write_field(f, "changes", &self.changes)?;
         write_field(f, "faults", &self.faults)?;
         write_field(f, "tolerates_faults", [self.tolerates_faults])
     }
@@ -79,6 +93,9 @@ impl ExploreRequest {
             "first" => self.first.push(value.to_owned()),
             "faults" => self.faults.push(value.to_owned()),
             "tolerates_faults" => self.tolerates_faults = value.parse().ok()?,
+            "lists_uses" => self.lists_uses = value.parse().ok()?,
+            "only_surveys" => self.only_surveys = value.parse().ok()?,
+            "changes" => self.changes = Some(value.to_owned()),
             _ => return None,
         }
         Some(())
@@ -112,6 +129,9 @@ mod tests {
             first: vec!["is1:ok:1:r0.1.2~p1".to_owned(), String::new()],
             faults: vec!["io".to_owned()],
             tolerates_faults: true,
+            lists_uses: true,
+            only_surveys: true,
+            changes: Some("a file".to_owned()),
         };
         assert_eq!(request.to_string().parse(), Ok(request.clone()));
 

@@ -144,6 +144,8 @@ pub(crate) mod replay_token;
 pub(crate) mod shard;
 pub(crate) mod step;
 pub(crate) mod story;
+pub(crate) mod subject;
+pub(crate) mod survey;
 pub(crate) mod verdict;
 
 use serde::{Deserialize, Deserializer};
@@ -201,6 +203,7 @@ pub(crate) enum Line {
     },
     Spawning,
     Control(Control),
+    Survey(survey::Survey),
     #[serde(other)]
     Unknown,
 }

@@ -7,6 +7,7 @@ use interlock_waits::internal::Mode;
 use serde::{Deserialize, Deserializer};
 
 use super::step::{ObjectKind, read_mode};
+use super::subject::Subject;
 
 /// Defines an enum whose variants are words of the protocol.
 macro_rules! words {
@@ -33,6 +34,8 @@ macro_rules! words {
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
 pub struct Story {
+    /// The kind of thing that has failed.
+    pub subject: Subject,
     /// The threads and tasks.
     pub actors: Vec<Actor>,
     /// The locks, atomics, channels and files.

@@ -2,6 +2,7 @@
 
 pub(crate) mod annotate;
 pub(crate) mod deadlock_lints;
+pub(crate) mod meetings;
 pub(crate) mod merge;
 pub(crate) mod model_report;
 pub(crate) mod model_run;

@@ -6,6 +6,7 @@ use crate::protocol::exploration::Exploration;
 use crate::protocol::failure::{Diagnosis, Failure};
 use crate::protocol::note::{Note, NoteKind};
 use crate::protocol::shard::Shard;
+use crate::protocol::subject::Subject;
 use crate::protocol::verdict::{CutReason, Judgement, Verdict};
 use crate::protocol::{Description, SearchPlan, Twin};
 use crate::suite::ModelKind;
@@ -19,6 +20,8 @@ pub struct ModelRun {
     pub name: String,
     /// The kind of test.
     pub kind: ModelKind,
+    /// The thing that an explored run has executed.
+    pub subject: Subject,
     /// The known bug that was switched on for this run, if any.
     pub twin: Option<Twin>,
     /// The model's own description, from its `model` line.
@@ -62,6 +65,7 @@ impl ModelRun {
             id: model.id.clone(),
             name: model.name.clone(),
             kind: model.kind,
+            subject: model.subject(),
             twin: twin.cloned(),
             shard,
             ..ModelRun::default()

@@ -8,6 +8,7 @@ use crate::protocol::bound::BoundDone;
 use crate::protocol::exploration::Exploration;
 use crate::protocol::failure::Diagnosis;
 use crate::protocol::shard::Shard;
+use crate::protocol::subject::Subject;
 use crate::protocol::{Description, FailureObject, NotesObject, Twin, VerdictObject};
 use crate::results::model_run::ModelRun;
 use crate::suite::ModelKind;
@@ -221,6 +222,7 @@ impl RunLine {
         let [index, count] = self.shard;
         let notes = self.notes.notes(&self.verdict);
         ModelRun {
+            subject: Subject::Test,
             id: self.place.id(),
             name: self.name,
             kind: match self.kind.as_str() {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::protocol::exploration::SearchEnd;
 use crate::protocol::faults::{FaultKinds, FaultSearch};
+use crate::protocol::subject::Subject;
 use crate::protocol::verdict::{CutReason, Verdict};
 use crate::results::model_run::ModelRun;
 use crate::results::set_aside::SetAside;
@@ -29,6 +30,8 @@ pub struct TestResult {
     pub is_concurrent: Option<bool>,
     /// The account of the faults, if the search came to them.
     pub faults: Option<FaultSearch>,
+    /// The things that the tests of a failed pair share, in words.
+    pub shared: Vec<String>,
 }
 
 /// The verdict on a test.
@@ -101,6 +104,7 @@ impl TestResult {
             cpu_ms: run.exploration.cpu_ms,
             ran_in_turn: run.exploration.ran_in_turn,
             faults: counted.faults,
+            shared: Vec::new(),
             run,
         }
     }
@@ -216,6 +220,7 @@ fn outcome(run: &ModelRun, time_limit: Duration) -> TestOutcome {
             SearchEnd::TimeLimit => Unexplored::TimeLimit(time_limit),
             SearchEnd::Steps if counted.whole == 0 => Unexplored::NoWholeExecution,
             SearchEnd::Steps | SearchEnd::Executions => Unexplored::TooFewExecutions,
+            SearchEnd::Threads if run.subject == Subject::Program => Unexplored::NoWholeExecution,
             SearchEnd::Threads => Unexplored::Other("it starts too many threads".to_owned()),
             _ => Unexplored::Other(reason.to_string()),
         },

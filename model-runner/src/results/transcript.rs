@@ -68,6 +68,7 @@ impl Transcript {
             Line::Journal { error } => {
                 self.halt = Some(format!("its changes to files cannot be undone: {error}"));
             }
+            Line::Survey(survey) => self.exploration.survey = Some(survey.clone()),
             Line::Control(control) => self.exploration.control = Some(control.clone()),
             Line::Spawning | Line::Unknown => {}
         }

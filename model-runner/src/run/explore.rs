@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::plain::{BuildOrdinary, PlainRuns, n_tried_in_vain};
+use super::survey::Reach;
 use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job};
 use crate::discover::{FoundModel, ModelId};
 use crate::protocol::explore_request::ExploreRequest;
 use crate::protocol::faults::FaultKinds;
 use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
+use crate::protocol::subject::Subject;
 use crate::results::model_run::ModelRun;
 use crate::results::set_aside::SetAside;
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
@@ -35,6 +37,10 @@ pub struct ExploreOptions {
     pub variables: BTreeMap<String, String>,
     /// `true` if a test that fails under every schedule is not tried without the scheduler.
     pub skips_plain_runs: bool,
+    /// `true` if the results are to be searched for pairs.
+    pub lists_uses: bool,
+    /// The changed code at which each search aims.
+    pub reach: Reach,
 }
 
 /// The limits of one test's search.
@@ -172,7 +178,7 @@ impl TestLimits {
 }
 
 impl ExploreOptions {
-    fn limits_of(&self, test: &ModelId) -> TestLimits {
+    pub(super) fn limits_of(&self, test: &ModelId) -> TestLimits {
         self.limits.get(test).copied().unwrap_or_default()
     }
 
@@ -187,6 +193,12 @@ impl ExploreOptions {
                 .map(|delay| delay.as_nanos().try_into().unwrap_or(u64::MAX)),
             first: self.first.get(test).cloned().unwrap_or_default(),
             faults: self.faults.ids().into_iter().map(str::to_owned).collect(),
+            lists_uses: self.lists_uses,
+            changes: self
+                .reach
+                .tests
+                .get(test)
+                .and_then(|test| test.aims.clone()),
             tolerates_faults: self.tolerating.contains(test),
             ..ExploreRequest::default()
         }
@@ -204,24 +216,25 @@ fn advice(result: &TestResult) -> Option<Note> {
         TestOutcome::NotExplored(reason) => reason,
         _ => return None,
     };
-    let least = counted.least;
+    let (least, noun) = (counted.least, result.run.subject.noun());
     let text = match (reason, counted.needs_steps) {
         (Unexplored::TimeLimit(_), _) => {
             "this result depends on the machine's speed; raise --time-limit".to_owned()
         }
+(Unexplored::NoWholeExecution, _) if result.run.subject == Subject::Program => "only a program that ends can pass; --executions N tries more beginnings, and --steps N longer ones".to_owned(),
         (Unexplored::NoWholeExecution, Some(n_steps)) => {
             format!(
-                "to count as passed, the test must run to its end {least} times, which needs at \
+                "to count as passed, the {noun} must run to its end {least} times, which needs at \
              least --steps {n_steps}"
             )
         }
         (Unexplored::TooFewExecutions, Some(n_steps)) => {
             format!(
-                "to count as passed, the test must run to its end {least} times; try --steps {n_steps}"
+                "to count as passed, the {noun} must run to its end {least} times; try --steps {n_steps}"
             )
         }
         (Unexplored::TooFewExecutions, None) => {
-            format!("to count as passed, the test must run to its end {least} times")
+            format!("to count as passed, the {noun} must run to its end {least} times")
         }
         _ => return None,
     };

@@ -2,7 +2,9 @@
 //! known bug switched on).
 
 pub(crate) mod explore;
+pub(crate) mod pairs;
 pub(crate) mod replay;
+pub(crate) mod survey;
 pub(crate) mod test_run;
 
 mod confirm;

@@ -71,12 +71,13 @@ impl<'a> PlainRuns<'a> {
 
     /// Corrects the result of a test that passed under none of `n_tried` schedules.
     pub(super) fn judge(&mut self, test: &FoundModel, result: &mut TestResult, n_tried: u64) {
+        let noun = test.subject().noun();
         let (reason, text) = match self.run_alone(test, result) {
             Plain::Passes => (
                 Some(Unexplored::FailsOnlyWhenScheduled),
                 format!(
-                    "the test passes without the scheduler, but under none of {n_tried} schedules. The cause may be \
-                     the scheduler: its clock is virtual, one thread runs at a time, the test sees four processors, \
+                    "the {noun} passes without the scheduler, but under none of {n_tried} schedules. The cause may be \
+                     the scheduler: its clock is virtual, one thread runs at a time, the {noun} sees four processors, \
                      and its random numbers may be those of an earlier run"
                 ),
             ),
@@ -111,6 +112,7 @@ impl<'a> PlainRuns<'a> {
         n_tried: u64,
     ) -> (Option<Unexplored>, String) {
         let is_optimised = test.binary.is_optimised;
+        let noun = test.subject().noun();
         let ordinary = self.in_ordinary_build(test);
         let text = match (
             ordinary.map(|test| self.run_alone(&test, result)),
@@ -133,9 +135,9 @@ impl<'a> PlainRuns<'a> {
                 "the test fails without the scheduler too, so plain `cargo test` should show it"
                     .to_owned()
             }
-            (_, Plain::Fails) => "the test fails without the scheduler too".to_owned(),
+            (_, Plain::Fails) => format!("the {noun} fails without the scheduler too"),
             _ => format!(
-                "none of {n_tried} schedules passed, and without the scheduler the test did not end within {:?}",
+                "none of {n_tried} schedules passed, and without the scheduler the {noun} did not end within {:?}",
                 self.options.silence
             ),
         };
@@ -144,7 +146,9 @@ impl<'a> PlainRuns<'a> {
 
     /// Returns a test as it is in the user's own build, with the scheduler's library for the journal.
     fn in_ordinary_build(&mut self, test: &FoundModel) -> Option<FoundModel> {
-        let build = self.build_ordinary.filter(|_| !is_interrupted())?;
+        let build = self
+            .build_ordinary
+            .filter(|_| !is_interrupted() && test.binary.program.is_none())?;
         // The library must be loaded first, by a name without spaces. An emulator would load it itself.
         let library = &test.binary.scheduler;
         let name = library

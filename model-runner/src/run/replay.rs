@@ -149,7 +149,7 @@ impl Debugger {
             .args(["-ex", "run", "--args"])
             .arg(plain.get_program())
             .args(plain.get_args())
-            .current_dir(&test.folder);
+            .current_dir(test.working_directory());
         // The scheduler adds these two when it restarts without address randomisation, which gdb has
         // turned off already.
         gdb.env("TMPDIR", std::env::temp_dir())

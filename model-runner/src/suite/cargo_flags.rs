@@ -38,6 +38,8 @@ pub struct CargoFlags {
     pub passed_on: Vec<String>,
     /// `true` if an instrumented build optimises no library, as the replay of an older token needs.
     pub optimises_nothing: bool,
+    /// The arguments of a program, if the only target is built as one and not as a test.
+    pub program: Option<Vec<std::ffi::OsString>>,
 }
 
 impl CargoFlags {

@@ -165,6 +165,41 @@ impl ModelWorkspace {
             .any(|package| self.is_selected(package) && filter.applies_to(package))
     }
 
+    /// Returns the programs that `cargo run` could mean with the flags' targets, each with its package.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn programs(&self) -> Vec<(String, TargetFilter)> {
+        let mut programs = Vec::new();
+        let mut defaults = Vec::new();
+        for package in self
+            .packages
+            .iter()
+            .filter(|package| self.is_selected(package))
+        {
+            for target in &package.targets {
+                let program = (
+                    package.name.to_string(),
+                    TargetFilter::Named(TargetKind::of(target), target.name.clone()),
+                );
+                match &self.flags.targets[..] {
+                    [] if target.is_bin() && package.default_run.as_ref() == Some(&target.name) => {
+                        defaults.push(program)
+                    }
+                    [] if target.is_bin() => programs.push(program),
+                    filters if filters.iter().any(|filter| filter.may_select(target)) => {
+                        programs.push(program)
+                    }
+                    _ => {}
+                }
+            }
+        }
+        if defaults.is_empty() {
+            programs
+        } else {
+            defaults
+        }
+    }
+
     /// Returns `true` if plain `cargo test` would look for doctests in the selected members.
     #[doc(hidden)]
     #[must_use]

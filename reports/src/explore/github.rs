@@ -2,7 +2,7 @@
 
 use crate::explore::faults::line_notes;
 use crate::explore::report::ExploreReport;
-use crate::explore::words::{details, summary, verdict};
+use crate::explore::words::{details, summary, unreached, verdict};
 use crate::text::annotation::{Annotation, RepositoryPath, annotations, first_place};
 
 /// Renders an annotation for each test that fails the run and each note on a fault, and the summary.
@@ -23,11 +23,17 @@ pub fn explore_github(report: &ExploreReport, path: RepositoryPath<'_>) -> Strin
             brief: format!("{}: {}", run.name, verdict(test)),
         });
     }
-    let notices = Vec::from_iter(line_notes(report).iter().map(|found| Annotation {
+    let mut notices = Vec::from_iter(line_notes(report).iter().map(|found| Annotation {
         place: first_place([(&found.note.file, found.note.line)], path),
         title: found.note.kind.clone(),
         message: found.text(),
         brief: found.text(),
+    }));
+    notices.extend(report.unreached.iter().map(|function| Annotation {
+        place: first_place([(&Some(function.file.clone()), Some(function.line))], path),
+        title: "not tested".to_owned(),
+        message: unreached(function),
+        brief: unreached(function),
     }));
     format!(
         "{}{}test result: {}\n",

@@ -3,7 +3,9 @@
 use interlock_model_runner::internal::{Fault, TestOutcome, TestResult};
 use serde::Serialize;
 
-use crate::explore::report::{ExploreReport, ExploredTest, SuiteStatus, TestStatus};
+use crate::explore::report::{
+    ExploreReport, ExploredTest, SuiteStatus, TestStatus, UnreachedFunction,
+};
 use crate::explore::words::{outcome_id, verdict};
 use crate::model::json::{DiagnosisObject, FailureObject, diagnosis_object, failure_object};
 use crate::text::visible::json_text;
@@ -43,6 +45,8 @@ struct TestLine<'a> {
     cpu_ms: u64,
     elapsed_ms: u64,
     ran_in_turn: bool,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    shared: &'a [String],
     failure: Option<FailureObject<'a>>,
     replay: Option<String>,
     replay_command: Option<&'a str>,
@@ -113,6 +117,10 @@ struct EndLine<'a> {
     ignored: usize,
     filtered_out: usize,
     in_other_shards: usize,
+    unaffected: usize,
+    unreached: &'a [UnreachedFunction],
+    explored_pairs: usize,
+    untried_pairs: usize,
     now_passing: &'a [String],
     gone: &'a [String],
     interrupted: bool,
@@ -168,6 +176,7 @@ fn test_line(test: &ExploredTest) -> TestLine<'_> {
         cpu_ms: result.cpu_ms,
         elapsed_ms: run.elapsed_ms,
         ran_in_turn: result.ran_in_turn,
+        shared: &result.shared,
         failure: run.failure.as_ref().map(failure_object),
         replay: run.replay_token(),
         replay_command: test.replay.as_deref(),
@@ -246,6 +255,10 @@ fn end_line(report: &ExploreReport) -> EndLine<'_> {
         ignored: report.count(TestStatus::Ignored),
         filtered_out: report.n_filtered_out,
         in_other_shards: report.n_in_other_shards,
+        unaffected: report.n_unaffected,
+        unreached: &report.unreached,
+        explored_pairs: report.pairs.n_explored,
+        untried_pairs: report.pairs.n_left,
         now_passing: &report.now_passing,
         gone: &report.gone,
         interrupted: report.is_interrupted,

@@ -1,7 +1,9 @@
 //! The results of `test --explore`, as every format gets them.
 
 use interlock_model_runner::Shard;
-use interlock_model_runner::internal::{FaultKinds, TestOutcome, TestResult, Unexplored};
+use interlock_model_runner::internal::{
+    FaultKinds, PairCounts, TestOutcome, TestResult, Unexplored,
+};
 
 use crate::text::next_command::NextCommand;
 
@@ -20,6 +22,14 @@ pub struct ExploreReport {
     pub tests: Vec<ExploredTest>,
     /// The number of tests that the filters left out.
     pub n_filtered_out: usize,
+    /// `true` if a program has run, and no tests.
+    pub is_program: bool,
+    /// The account of the pairs of tests.
+    pub pairs: PairCounts,
+    /// The number of tests that `--since` left out.
+    pub n_unaffected: usize,
+    /// The changed concurrent functions that no test executes.
+    pub unreached: Vec<UnreachedFunction>,
     /// The number of selected tests that belong to other shards.
     pub n_in_other_shards: usize,
     /// The names of the accepted tests that passed.
@@ -36,6 +46,17 @@ pub struct ExploreReport {
     pub elapsed_ms: u64,
     /// The command that the user most likely wants now.
     pub next: Option<NextCommand>,
+}
+
+/// A changed function that no test executes.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+pub struct UnreachedFunction {
+    /// The file, from the workspace's root.
+    pub file: String,
+    /// The first line.
+    pub line: u32,
+    /// The path, from the crate.
+    pub path: String,
 }
 
 /// One test of a run.
@@ -91,7 +112,7 @@ impl ExploreReport {
             SuiteStatus::Failed
         } else if self.is_interrupted || self.tests.iter().any(ExploredTest::needs_attention) {
             SuiteStatus::Incomplete
-        } else if self.tests.is_empty() && self.n_in_other_shards == 0 {
+        } else if self.tests.is_empty() && self.n_in_other_shards + self.n_unaffected == 0 {
             SuiteStatus::Empty
         } else {
             SuiteStatus::Ok

@@ -39,7 +39,11 @@ pub fn explore_text(report: &ExploreReport, style: ExploreStyle) -> String {
 pub fn explore_start(report: &ExploreReport, n_tests: usize) -> String {
     let mut text = format!(
         "\nrunning {} with seed {}",
-        counted(n_tests, "test"),
+        if report.is_program {
+            "the program".to_owned()
+        } else {
+            counted(n_tests, "test")
+        },
         report.seed
     );
     if !report.faults.is_empty() {
@@ -67,7 +71,8 @@ pub fn explore_line(test: &ExploredTest, style: ExploreStyle) -> String {
     }
     let word = painted(status_word(status), color, style);
     format!(
-        "test {} ... {word}{}\n",
+        "{} {} ... {word}{}\n",
+        test.result.run.subject.noun(),
         visible_line(&test.label),
         qualifier(test)
     )
@@ -95,7 +100,7 @@ pub fn explore_end(report: &ExploreReport, style: ExploreStyle) -> String {
     }
     for (heading, status) in sections {
         // A single failure is right above.
-        if status != TestStatus::Failed || report.count(status) > 1 {
+        if !report.is_program && (status != TestStatus::Failed || report.count(status) > 1) {
             push_names(&mut text, heading, report.with_status(status));
         }
     }
@@ -115,7 +120,12 @@ pub fn explore_end(report: &ExploreReport, style: ExploreStyle) -> String {
         SuiteStatus::Incomplete | SuiteStatus::Empty => YELLOW,
     };
     let word = painted(suite_word(report.status()), color, style);
-    text += &format!("\ntest result: {word}. {}\n", counts(report));
+    let heading = if report.is_program {
+        "result"
+    } else {
+        "test result"
+    };
+    text += &format!("\n{heading}: {word}. {}\n", counts(report));
     if let Some(next) = &report.next {
         text += &format!("\n{next}\n");
     }

@@ -1,9 +1,11 @@
 //! The text that all formats of `test --explore` share.
 
-use interlock_model_runner::internal::{ModelRun, NoteKind, TestOutcome, Unexplored};
+use interlock_model_runner::internal::{ModelRun, NoteKind, Subject, TestOutcome, Unexplored};
 
 use crate::explore::faults::{test_notes, totals};
-use crate::explore::report::{ExploreReport, ExploredTest, SuiteStatus, TestStatus};
+use crate::explore::report::{
+    ExploreReport, ExploredTest, SuiteStatus, TestStatus, UnreachedFunction,
+};
 use crate::model::failure::{headline, helpful_remarks, output_lines, table_lines};
 use crate::model::words::{diagnosis_lines, lint_lines, remarks};
 use crate::story::text::story_text;
@@ -83,6 +85,9 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
         }
         TestOutcome::Failed if !faults.is_empty() => format!("after a fault: {faults}"),
         TestOutcome::Failed if test.is_accepted => "fails".to_owned(),
+        TestOutcome::Failed if !result.shared.is_empty() => {
+            format!("they share {}", first_few(result.shared.iter()))
+        }
         TestOutcome::Failed if result.run.assumes_order() => {
             "assumes the order of tasks".to_owned()
         }
@@ -91,10 +96,11 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
         TestOutcome::NotExplored(Unexplored::NoWholeExecution | Unexplored::TooFewExecutions)
             if result.n_cut > result.n_whole.max(N_ATTEMPTS) =>
         {
-            format!(
-                "no failure in {} beginnings, but the test is too long for --steps",
-                result.n_cut
-            )
+            let reason = match result.run.subject {
+                Subject::Program => "the program does not end within --steps",
+                _ => "the test is too long for --steps",
+            };
+            format!("no failure in {} beginnings, but {reason}", result.n_cut)
         }
         TestOutcome::NotExplored(reason) => reason.to_string(),
         TestOutcome::Unsupported { call } if test.is_accepted => format!("not supported: {call}"),
@@ -163,6 +169,15 @@ fn labelled(label: &str, lines: &[String]) -> Vec<String> {
 pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
     let mut notes = report.notes.clone();
     notes.extend(totals(report));
+    notes.extend(untried_pairs(report));
+    for function in &report.unreached {
+        notes.push(format!(
+            "{}:{}: {}",
+            function.file,
+            function.line,
+            unreached(function)
+        ));
+    }
     for kind in &WARNINGS {
         notes.extend(warning(report, kind));
     }
@@ -190,6 +205,34 @@ pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
         notes.push(interruption(report));
     }
     notes
+}
+
+pub(super) fn unreached(function: &UnreachedFunction) -> String {
+    format!(
+        "`{}` is concurrent and has changed, but no test executes it",
+        function.path
+    )
+}
+
+fn untried_pairs(report: &ExploreReport) -> Option<String> {
+    let pairs = &report.pairs;
+    let bound = if pairs.has_more { "at least " } else { "" };
+    (pairs.n_left > 0 && !report.is_interrupted).then(|| {
+        format!(
+            "{bound}{} of tests with {} in common did not run together; --pairs N tries more",
+            counted(pairs.n_left, "pair"),
+            first_few(pairs.left_on.iter())
+        )
+    })
+}
+
+/// Names the first things of a list, and counts the others.
+fn first_few<'a>(mut things: impl Iterator<Item = &'a String>) -> String {
+    let named = Vec::from_iter(things.by_ref().take(2).map(String::as_str));
+    match things.count() {
+        0 => named.join(" and "),
+        n_more => format!("{} and {n_more} more", named.join(", ")),
+    }
 }
 
 /// Says how much was done before Ctrl-C.
@@ -240,6 +283,11 @@ pub(crate) fn summary(report: &ExploreReport) -> String {
 }
 
 pub(super) fn counts(report: &ExploreReport) -> String {
+    let ms = report.elapsed_ms;
+    let time = format!("finished in {}.{:02}s", ms / 1000, ms % 1000 / 10);
+    if report.is_program {
+        return time;
+    }
     let n_passed = report.count(TestStatus::Ok);
     let mut text = format!("{n_passed} passed");
     let n_sequential = n_passed - report.n_explored();
@@ -254,12 +302,12 @@ pub(super) fn counts(report: &ExploreReport) -> String {
         (report.count(TestStatus::Accepted), "accepted"),
         (report.count(TestStatus::Ignored), "ignored"),
         (report.n_filtered_out, "filtered out"),
+        (report.n_unaffected, "not affected by the change"),
         (report.n_in_other_shards, "in other shards"),
     ] {
         if n_tests > 0 {
             text += &format!("; {n_tests} {heading}");
         }
     }
-    let ms = report.elapsed_ms;
-    format!("{text}; finished in {}.{:02}s", ms / 1000, ms % 1000 / 10)
+    format!("{text}; {time}")
 }

@@ -1,5 +1,6 @@
 //! The sentences with which a story begins: its race, and why each of its waits never ends.
 
+use interlock_model_runner::internal::Subject;
 use interlock_model_runner::internal::story::{
     Action, ActorKind, Awaited, Fate, Peer, Race, Site, Story, Stuck,
 };
@@ -74,9 +75,12 @@ fn race(story: &Story, race: Race) -> String {
         deed(story, race.early, &first, race),
         deed(story, race.late, &second, race)
     );
-    text += match race.endless {
-        true => " In the other order, the test gets well past this point.",
-        false => " In the other order, the test passes.",
+    let noun = story.subject.noun();
+    text += &match story.subject {
+        _ if race.endless => format!(" In the other order, the {noun} gets well past this point."),
+        Subject::Test => " In the other order, the test passes.".to_owned(),
+        Subject::Pair => " In the other order, both tests pass.".to_owned(),
+        Subject::Program => " In the other order, the program succeeds.".to_owned(),
     };
     if race.object.is_none() {
         text += " The object on which they meet is not known.";

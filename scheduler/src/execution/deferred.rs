@@ -34,6 +34,12 @@ impl Execution {
             sys::restore_code(&self.symbols);
         } else if sys::is_code_patched() {
             self.code = Code::Patched;
+            let changes = &self.shared.changes;
+            if changes.are_watched
+                && sys::restore_functions(&self.symbols, changes.functions()).is_none()
+            {
+                self.restore_hooks();
+            }
         }
     }
 

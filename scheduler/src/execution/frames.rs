@@ -190,6 +190,8 @@ pub(crate) enum Access {
 pub(crate) struct Values {
     pub(crate) before: u64,
     pub(crate) after: u64,
+    /// `true` if the access adds or subtracts.
+    pub(crate) is_sum: bool,
 }
 
 impl Values {
@@ -197,6 +199,7 @@ impl Values {
     pub(super) const UNKNOWN: Values = Values {
         before: 0,
         after: 1,
+        is_sum: false,
     };
 
     pub(super) fn has_changed(self) -> bool {
@@ -325,8 +328,8 @@ impl Execution {
         if self.code == Code::Patched {
             return self.publish_frame(me);
         }
-        // A trace looks at every call.
-        if self.is_traced {
+        // A trace and a survey look at every call.
+        if self.is_traced || self.shared.changes.are_watched {
             return;
         }
         let frame = self.top(me);
@@ -367,6 +370,9 @@ impl Execution {
         }
         if self.is_traced {
             self.trace_entry(me, caller, address, stack);
+        }
+        if self.shared.changes.are_watched {
+            self.shared.changes.note_entry(address);
         }
         if self.io_errors.injected.is_some() {
             self.follow_error(me, caller, address, stack);
@@ -426,6 +432,9 @@ impl Execution {
         }
         if is_called_by_user && trace == TraceRole::Uses(Use::Transfer(End::Sender)) {
             self.note_send(me);
+        }
+        if class.purpose == Purpose::Accept {
+            self.saw(Seen::ACCEPT);
         }
         if role == Role::CreatesTask {
             self.note_spawn(me);
@@ -548,6 +557,7 @@ impl Execution {
                 self.saw(Seen::RANDOM);
                 self.saw(Seen::SHARING);
             }
+            Role::HashesInstant => self.note_clock_seed(me),
             Role::SeedsHasher if parent.is_user => self.saw(Seen::HASHER),
             _ => {}
         }
@@ -647,6 +657,9 @@ impl Execution {
             self.trace_access(me, address);
             self.detail_access(me, address, kind, values);
         }
+        if self.shared.uses.is_on {
+            self.note_access(me, address, kind, values);
+        }
         self.locate_object(me, address, kind);
         self.touch(me, address, kind);
         self.follow_access(me, address, values);
@@ -664,6 +677,6 @@ impl Execution {
 
     pub(super) fn runs_test_function(&self, me: usize) -> bool {
         let frame = *self.top(me);
-        me == self.shared.outcome.test_thread && frame.task == 0 && frame.is_in_test
+        self.is_test_thread(me) && frame.task == 0 && frame.is_in_test
     }
 }

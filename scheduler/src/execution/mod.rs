@@ -20,7 +20,9 @@ mod locks;
 mod loops;
 mod objects;
 mod outside;
+mod pair;
 mod policy;
+mod program;
 mod ranks;
 mod roster;
 mod sampler;
@@ -30,6 +32,7 @@ mod stalls;
 mod tasks;
 mod threads;
 mod tracer;
+mod uses;
 mod waits;
 mod wall_clock;
 
@@ -81,6 +84,8 @@ pub(crate) struct Execution {
     n_polls: usize,
     /// `true` once a thread has entered the test function.
     has_test_begun: bool,
+    /// `true` once a test of a pair seems to fail.
+    has_failing_test: bool,
     /// `true` in the replay that writes a trace.
     is_traced: bool,
     graph: WaitGraph<Actor, usize, Site>,
@@ -168,6 +173,7 @@ impl Execution {
             tasks: BTreeMap::new(),
             n_polls: 0,
             has_test_begun: false,
+            has_failing_test: false,
             is_traced,
             graph: WaitGraph::default(),
             permits: WaitGraph::default(),
@@ -216,5 +222,7 @@ impl Execution {
         self.shared.outcome.n_panics += 1;
         self.log_panic(me);
         self.record(me, EventKind::Panics, 0);
+        self.note_failing_thread(me);
+        self.end_program_at_panic();
     }
 }

@@ -84,6 +84,10 @@ impl Outside {
             || self.sockets.iter().copied().any(sys::receives_datagrams)
     }
 
+    pub(super) fn has_open_server(&self) -> bool {
+        self.sockets.iter().copied().any(sys::takes_clients)
+    }
+
     /// Returns `true` if unsent data waits for the kernel, and not for its receiver to read.
     fn is_sending(&mut self) -> bool {
         let mut is_sending = false;

@@ -51,6 +51,8 @@ pub(super) struct Thread {
     /// The call site of the thread's last step, and the call in the workspace that led to it.
     pub(super) last_site: u64,
     pub(super) last_workspace_call: u32,
+    /// `true` if the last step that could have stalled was in a changed function.
+    pub(super) was_in_change: bool,
     pub(super) batch: Batch,
     pub(super) branch_polls: BranchPolls,
     pub(super) locks: LockState,
@@ -254,6 +256,9 @@ impl Execution {
         self.shared.outcome.usage.n_io_calls += 1;
         self.clock.count_io();
         self.run_stack.note_io();
+        if !self.is_under_test(me) {
+            self.note_failing_thread(me);
+        }
     }
 
     /// Returns the thread that runs next. Ends the process if there is none.
@@ -353,8 +358,11 @@ impl Execution {
         }
         self.threads[me].last_site = site;
         self.threads[me].last_workspace_call = workspace_call;
-        if n_steps.is_multiple_of(SAMPLE_STEPS) && self.shared.outcome.set_up.is_some() {
-            self.sample_loop(me);
+        if n_steps.is_multiple_of(SAMPLE_STEPS) {
+            match self.shared.outcome.set_up {
+                Some(_) => self.sample_loop(me),
+                None => self.limit_set_up_of_program(),
+            }
         }
         if !self.roster.runnable().is_empty() {
             self.tick(me);

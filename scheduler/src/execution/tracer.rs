@@ -385,6 +385,9 @@ impl Execution {
     /// Notes that the C library has allocated memory for a thread.
     #[inline]
     pub(crate) fn allocated(&mut self, me: usize, start: usize, size: usize) {
+        if self.shared.uses.is_on && size > 0 {
+            self.note_allocation(me, start..start + size);
+        }
         if self.is_traced && size > 0 {
             let origin = self.threads[me].tracer.maker.map(|(_, origin)| origin);
             self.shared.trace.allocate(start..start + size, origin);

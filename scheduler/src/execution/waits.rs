@@ -33,6 +33,8 @@ pub(super) struct Watchdog {
 
 impl Execution {
     pub(super) fn start_wait(&mut self, me: usize, wait: Wait, deadline_ns: Option<u64>) {
+        // The harness only times its tests in order to name slow ones. Its timer would speed time up.
+        let deadline_ns = deadline_ns.filter(|_| me > 0 || !self.is_pair());
         let address = if let Wait::Futex(address) = wait {
             address
         } else {
@@ -82,7 +84,7 @@ impl Execution {
     /// Notes that a thread runs the code under test. Only the test's own function counts, and not a
     /// task that shares its thread.
     pub(super) fn note_progress(&mut self, me: usize) {
-        if me == self.shared.outcome.test_thread && self.top(me).task == 0 {
+        if self.is_test_thread(me) && self.top(me).task == 0 {
             self.watchdog = Watchdog {
                 since_ns: self.clock.now_ns,
                 n_timers: 0,
@@ -101,6 +103,7 @@ impl Execution {
         self.record(me, EventKind::Ends, 0);
         self.set_state(me, State::Finished);
         self.shared.outcome.n_running -= 1;
+        self.note_ended_thread(me);
         for joiner in self.waiters(|wait| matches!(wait, Wait::Thread(thread) if *thread == me)) {
             self.wake(joiner);
         }
@@ -222,6 +225,10 @@ impl Execution {
             .map(|deadline_ns| deadline_ns.saturating_sub(now_ns));
         if self.injects(FaultKind::Cancel) && !is_sending && self.ends_drain(pause_ns, is_open) {
             return;
+        }
+
+        if pause_ns.is_none() && !is_open && !is_sending {
+            self.end_at_rest(is_stalled);
         }
 
         let until_ms = deadline_ns.map_or(u64::MAX, |deadline_ns| {

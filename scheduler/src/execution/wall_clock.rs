@@ -2,11 +2,14 @@
 //!
 //! Code seeds its random numbers from the date, so every execution of a day starts at the same time:
 //! shortly after noon of the next day, which is later than any file or certificate. A test that deals
-//! with other processes must agree with them, and gets the real date.
+//! with other processes must agree with them, and gets the real date. A plan may move the start by some
+//! minutes, seconds and milliseconds, so that such a seed varies.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Execution;
+use crate::class::Purpose;
+use crate::random::Random;
 use crate::shared::{REAL_DAY, Seen, Shared};
 use crate::sys::{self, FileId};
 
@@ -46,13 +49,26 @@ pub(crate) fn default_day() -> u16 {
     (sys::real_date_ns() / DAY_NS + 1) as u16
 }
 
+/// Returns a time by which the start may move while the next second, minute and hour stay far away.
+fn shift_ns(seed: u64) -> u64 {
+    let mut random = Random(seed);
+    let seconds = 60 * random.below(20) + random.below(20);
+    (1_000 * seconds + random.below(500)) as u64 * 1_000_000
+}
+
 impl WallClock {
     pub(super) fn new(shared: &Shared) -> WallClock {
         let is_real = shared.has_real_date || shared.plan.day == REAL_DAY;
+        let start_ns = START_NS
+            + if shared.plan.varies_date {
+                shift_ns(shared.plan.seed)
+            } else {
+                0
+            };
         let epoch_ns = match shared.plan.day {
             _ if is_real => 0,
-            0 => u64::from(shared.default_day) * DAY_NS + START_NS,
-            day => u64::from(day) * DAY_NS + START_NS,
+            0 => u64::from(shared.default_day) * DAY_NS + start_ns,
+            day => u64::from(day) * DAY_NS + start_ns,
         };
         WallClock {
             epoch_ns,
@@ -90,6 +106,18 @@ impl Execution {
     pub(crate) fn reveal_date(&mut self, me: usize) {
         if !self.wall_clock.is_real && self.is_under_test(me) {
             self.shared.outcome.day = (self.wall_clock.epoch_ns / DAY_NS) as u16;
+            self.note_clock_seed(me);
+        }
+    }
+
+    /// Notes a use of the clock from which the code under test may make random numbers.
+    pub(super) fn note_clock_seed(&mut self, me: usize) {
+        let frames = &self.threads[me].frames;
+        let is_idle = frames
+            .iter()
+            .any(|frame| frame.is_logging || frame.purpose == Purpose::TemporaryName);
+        if self.is_in_user_code(me) && !is_idle {
+            self.saw(Seen::CLOCK_SEED);
         }
     }
 

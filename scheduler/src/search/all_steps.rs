@@ -19,7 +19,7 @@ pub(super) fn write(runs: &mut Runs<'_>, run: &Run, names: Option<Names<'_>>) ->
         Ok(rows) => rows,
         Err(reason) => return Some(Note::NoTrace(reason.to_owned())),
     };
-    let threads = table::thread_names(runs.server.shared(), run);
+    let threads = table::thread_names(runs.server.shared(), run, &runs.settings.test);
     let mut names = names.unwrap_or_else(|| Names::new(&threads, &[], None));
     for row in &rows {
         names.add_actor(row.actor);

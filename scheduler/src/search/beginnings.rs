@@ -9,7 +9,8 @@ use super::symptom::Symptom;
 use super::token::Schedule;
 use super::verdict::Cut;
 use super::{Halt, Search};
-use crate::shared::{Plan, Seen};
+use crate::shared::{Plan, Rest, Seen};
+use crate::subject::Subject;
 
 /// The part of the budget that the shortest beginning takes.
 const SHORTEST_DIVISOR: u64 = 3_000;
@@ -20,13 +21,16 @@ const TIMED_WORK_MIN: u64 = 200_000;
 const N_TIMED: u64 = 4;
 /// The factor for a test that can afford only one such execution.
 const DEAR_TIMED_FACTOR: u64 = 2;
+/// The number of executions of a program that comes to rest.
+const N_RESTS_MAX: u64 = 300;
 /// The number of lines that a note names.
 const N_LINES: usize = 3;
 
 impl Search<'_> {
     /// Spends the budget on beginnings, and returns the reason why that is no pass.
     pub(super) fn search_beginnings(&mut self, first: &Run) -> Result<Cut, Halt> {
-        self.coverage.long_loop = self.busy_lines(first);
+        let rest = first.outcome.rest;
+        self.coverage.long_loop = self.busy_lines(first).filter(|_| rest == Rest::None);
         self.runs.totals.wants_more = !first.outcome.was_waiting;
         // A test may compute for a long time between two steps.
         let work_per_charge = (first.outcome.work() / first.outcome.charge()).max(1);
@@ -48,12 +52,15 @@ impl Search<'_> {
             .outcome
             .seen
             .has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]);
-        while is_concurrent && (n < N_WHOLE_MIN || self.runs.work < until) {
+        while is_concurrent && self.wants_beginning(n, until, rest) {
             n += 1;
             // Each length gets an equal part of the budget, since the bug may be at any depth.
             self.work_max = shortest
                 .saturating_mul(1 << n.trailing_zeros().min(8))
                 .min(self.budget.steps.div_ceil(N_WHOLE_MIN));
+            if rest != Rest::None {
+                self.work_max = self.budget.work_per_execution(first.outcome.work());
+            }
             let sweep = self
                 .sweep
                 .next()
@@ -66,14 +73,34 @@ impl Search<'_> {
                 plan.has_steady_clock = true;
             }
             let run = self.run_sample(plan)?;
+            // A program that can end is no server, so its rest was a hang.
+            if rest != Rest::None && run.ending == Ending::Passed && run.outcome.delay_ns == 0 {
+                let mut hanging = first.schedule.clone();
+                hanging.plan.may_rest = false;
+                self.run_and_check(&hanging)?;
+            }
             if run.outcome.n_panics > first.outcome.n_panics {
                 self.follow_panic(&run)?;
             }
         }
         Ok(match first.ending {
+            _ if rest != Rest::None => Cut::Rest(rest, self.runs.totals.n_cut),
             Ending::Threads => Cut::Threads,
             _ => Cut::Work(self.budget.needed_for(first.outcome.charge())),
         })
+    }
+
+    /// Returns `true` if another beginning follows the first `n`. By default, they end at the work `until`.
+    fn wants_beginning(&self, n: u64, until: u64, rest: Rest) -> bool {
+        match self
+            .budget
+            .n_executions
+            .filter(|_| self.runs.settings.subject == Subject::Program)
+        {
+            Some(n_executions) => self.runs.n_executions < n_executions,
+            None if rest != Rest::None && self.runs.n_executions >= N_RESTS_MAX => false,
+            None => n < N_WHOLE_MIN || self.runs.work < until,
+        }
     }
 
     /// Lets a beginning in which a thread has panicked run on. The test fails only once it has joined that

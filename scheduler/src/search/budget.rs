@@ -53,6 +53,8 @@ pub(super) struct Budget {
     pub(super) steps: u64,
     /// The charge after which no further execution starts.
     total_steps: u64,
+    /// `true` if the sweep aims at changed functions.
+    is_aimed: bool,
 }
 
 impl Stage {
@@ -83,6 +85,7 @@ impl Budget {
     pub(super) fn new(request: &ExploreRequest) -> Budget {
         let n_shares = request.executions.unwrap_or(1).div_ceil(N_WHOLE_MIN).max(1);
         Budget {
+            is_aimed: request.changes.is_some(),
             n_executions: request.executions,
             steps: request.steps.unwrap_or(WORK_MAX),
             total_steps: request.steps.unwrap_or(WORK_MAX.saturating_mul(n_shares)),
@@ -119,6 +122,9 @@ impl Budget {
         let Ok(at) = CHECKPOINTS.binary_search(&spent.n_whole) else {
             return false;
         };
+        if self.is_aimed && stage == Stage::Samples {
+            return true;
+        }
         let mut enough = stage.enough().iter();
         enough.any(|&(n, work)| spent.n_whole >= n && spent.work >= work)
             || (stage == Stage::Samples && spent.is_long_after(novel))

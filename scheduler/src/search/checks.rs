@@ -7,7 +7,7 @@ use super::token::Schedule;
 use super::verdict::Cut;
 use super::{Halt, Search, failure};
 use crate::execution::CHOICES_MAX;
-use crate::shared::{Plan, Seen, Strategy};
+use crate::shared::{Plan, Rest, Seen, Strategy};
 
 /// The part of the budget that a sample may take which holds threads back while timers fire.
 const HOLDING_DIVISOR: u64 = N_WHOLE_MIN;
@@ -96,12 +96,16 @@ impl Search<'_> {
         }
         let coverage = &mut self.coverage;
         coverage.seen.add(run.outcome.seen);
+        coverage.has_rested |= run.outcome.rest != Rest::None;
         coverage.foreign_start = coverage.foreign_start.max(run.outcome.foreign_start);
         coverage.copes_with_taken_port |=
             run.ending == Ending::Passed && run.outcome.seen.has(Seen::TAKEN_PORT);
         // The order of idle workers is no choice of the test.
         coverage.has_varied |= (run.outcome.n_choices > 0 && run.outcome.seen.has(Seen::THREADS))
-            || run.outcome.seen.has_any(&[Seen::TASK_CHOICE, Seen::RANDOM])
+            || run
+                .outcome
+                .seen
+                .has_any(&[Seen::TASK_CHOICE, Seen::RANDOM, Seen::CLOCK_SEED])
             || (run.outcome.delay_ns > 0 && run.outcome.seen.has(Seen::TIME));
     }
 

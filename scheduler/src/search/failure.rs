@@ -63,7 +63,7 @@ pub(super) fn begin_report(runs: &mut Runs<'_>, run: &Run) {
     runs.seems_endless = runs.totals.n_cut > 0
         || runs
             .run(&default)
-            .is_some_and(|it| it.ending == Ending::Steps);
+            .is_some_and(|it| matches!(it.ending, Ending::Steps | Ending::Threads));
 }
 
 /// Reports the failure of the last execution under its own schedule.
@@ -250,7 +250,7 @@ pub(super) fn examine(runs: &mut Runs<'_>, run: &Run) -> Result<(String, Table),
     let rows = Rows::of_last_execution(runs).ending_in(runs.server.shared(), run);
     let shared = runs.server.shared();
     let is_partial = shared.outcome.n_events < shared.tally.all;
-    let threads = table::thread_names(shared, run);
+    let threads = table::thread_names(shared, run, &runs.settings.test);
 
     let departure = nearest.and_then(|nearest| departure::compare(runs, nearest, &rows));
     let names = Names::new(&threads, &rows, departure.as_ref());

@@ -31,6 +31,7 @@ mod signature;
 mod stages;
 mod steps;
 mod story;
+mod survey;
 mod sweep;
 mod symbolizer;
 mod symptom;
@@ -47,6 +48,7 @@ use verdict::{Coverage, Cut};
 
 use crate::random::{Random, mix};
 use crate::settings::Settings;
+use crate::subject::Subject;
 use crate::sys::ForkServer;
 
 /// The reason why a search ends early.
@@ -130,13 +132,17 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
         work_max: 0,
         needs_steady_clock: false,
     };
-    let result = if settings.roll_call.is_empty() {
+    let result = if settings.search.only_surveys {
+        search.only_survey()
+    } else if settings.roll_call.is_empty() {
         search.explore()
     } else {
         search.call_roll()
     };
     search.runs.totals.charge = search.runs.charge;
-    if matches!(result, Ok(()) | Err(Halt::Saturated | Halt::PassedOnce(_))) {
+    // Only a test's own search leaves its files as `cargo test` would.
+    let is_own_search = settings.subject != Subject::Pair;
+    if is_own_search && matches!(result, Ok(()) | Err(Halt::Saturated | Halt::PassedOnce(_))) {
         search.runs.leave_changes();
     }
     match result {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::allowance::Cut;
+use crate::subject::Subject;
 
 /// The text for a test whose executions differ under one schedule.
 pub(super) const NONDETERMINISM: &str = "one schedule gave two different executions, so the test depends on something outside, such as files";
@@ -29,6 +30,7 @@ pub(super) enum Note {
     KeptOrder,
     OneThread,
     OneOrder,
+    NoClients,
     UnsweptSites,
     FewSetUps(u64),
     OpenPanic(String),
@@ -96,7 +98,9 @@ pub(super) enum OrderChange {
 impl Note {
     /// Returns the protocol's id of the note, and its text.
     #[rustfmt::skip]
-    pub(super) fn id_and_text(&self) -> (&'static str, String) {
+    pub(super) fn id_and_text(&self, subject: Subject) -> (&'static str, String) {
+        let noun = subject.id();
+        let command = if subject == Subject::Program { "cargo run" } else { "cargo test" };
         match self {
             Note::NoChoice => ("no-choice", "there was no step at which two tasks could go on, and nothing was chosen".into()),
             Note::PassedOnce(reason) => ("passed-once", (*reason).into()),
@@ -115,12 +119,13 @@ impl Note {
             Note::MissedAims => ("missed-aims", "the search may miss a finding's lines: the test takes locks through too many calls".into()),
             Note::KeptOrder => ("kept-order", "tasks on one thread ran only in tokio's own order, as your settings ask".into()),
             Note::OneThread => ("one-thread", "the tasks stayed on one thread, because the test fails whenever they run on others, as with a thread-local; their order was still varied".into()),
-            Note::CutExecutions { n_cut, n_executions } => ("cut-executions", format!("executions that reached the limit on steps before the test ended, and so do not count: {n_cut} of {n_executions}")),
+            Note::CutExecutions { n_cut, n_executions } => ("cut-executions", format!("executions that reached the limit on steps before the {noun} ended, and so do not count: {n_cut} of {n_executions}")),
+            Note::NoClients => ("no-clients", "to explore requests too, send some from a thread of an example or a test that starts the server".into()),
             Note::OneOrder => ("one-order", "no two threads, tasks or joined futures could ever go on at the same time, so every execution had the same order".into()),
             Note::UnsweptSites => ("unswept-sites", "the search ended before a thread had been held up at each call; --executions N gives it more".into()),
-            Note::OpenPanic(message) => ("open-panic", format!("a thread panicked, and the test ran on for longer than --steps allows: {message}")),
+            Note::OpenPanic(message) => ("open-panic", format!("a thread panicked, and the {noun} ran on for longer than --steps allows: {message}")),
             Note::FewSetUps(n) => ("few-set-ups", format!("the set-up is long, so its random numbers and hash keys were drawn only {}; --seed gives others", if *n == 1 { "once".to_owned() } else { format!("{n} times") })),
-            Note::LongLoop(lines) => ("long-loop", format!("to let the test end, shorten the loop around {}", lines.text())),
+            Note::LongLoop(lines) => ("long-loop", format!("to let the {noun} end, shorten the loop around {}", lines.text())),
             Note::TimedLoop(lines, [usual, most]) => ("timed-loop", format!("a timer ends the loop around {}, which got only about {usual} operations in most executions, and {most} in a few; a fixed number of rounds would run whole", lines.text())),
             Note::NoLines(problem) => ("no-lines", problem.clone()),
             Note::LateFailure(account) => ("late-failure", account.clone()),
@@ -132,7 +137,7 @@ impl Note {
             Note::NotRepeated => ("not-repeated", "there are no steps, because the schedule ended in another way when it was repeated".into()),
             Note::NotSimplified(cut) => ("not-simplified", format!("the schedule may have needless switches: its simplification {cut}")),
             Note::NoLastChance(cut) => ("no-last-chance", format!("no race is named, because the search for it {cut}; {} gives it more", cut.option())),
-            Note::NoPair => ("no-pair", "the test passes in another order, but no two steps were confirmed as the cause".into()),
+            Note::NoPair => ("no-pair", format!("the {noun} passes in another order, but no two steps were confirmed as the cause")),
             Note::OrderUndecided(cut) => ("order-undecided", format!("the test may or may not fail in tokio's own order of tasks: that search {cut}")),
             Note::FoundNearby { is_same: true } => ("found-nearby", "the token no longer fits, as after logging or an edit; a schedule nearby has the same failure, and the replay command has its new token".into()),
             Note::FoundNearby { is_same: false } => ("found-nearby", "the token no longer fits, and does not say how the test failed; a schedule nearby has this failure, and the replay command has its new token".into()),
@@ -144,12 +149,12 @@ impl Note {
             Note::NoTrace(reason) => ("no-trace", format!("the trace could not be written: {reason}")),
             Note::NoStepInSource => ("no-step-in-source", "no step is in the workspace's own source".into()),
             Note::PartialSteps => ("partial-steps", "only some of the steps were recorded; a replay with --trace FILE writes them all".into()),
-            Note::FirstExecution => ("first-execution", "the very first execution failed, so plain `cargo test` may fail too".into()),
+            Note::FirstExecution => ("first-execution", format!("the very first execution failed, so plain `{command}` may fail too")),
             Note::ChangedOrder(OrderChange::Branch) => ("slow-branch", OrderChange::Branch.text().into()),
             Note::ChangedOrder(change) => ("changed-order", change.text().into()),
             Note::Delay { delay, is_limited: true } => ("delay", format!("a thread was held up for {delay:.1?} while timers went on, as on a busy machine; --max-delay limits that")),
             Note::Delay { delay, is_limited: false } => ("delay", format!("a thread was held up for {delay:.1?} in all, to make a timer fire at this point; in a long-running program, that also happens by chance")),
-            Note::VirtualClock => ("virtual-clock", "the test's clock is virtual, but other processes keep real time".into()),
+            Note::VirtualClock => ("virtual-clock", format!("the {noun}'s clock is virtual, but other processes keep real time")),
         }
     }
 }

@@ -10,6 +10,15 @@ const N_PANICS_TOLD: usize = 3;
 
 /// Returns all that a test has printed, without colours and without the lines of libtest.
 pub(super) fn whole(output: &str, test: &str) -> String {
+    if let Some(output) = output.trim_start().strip_prefix("running 2 tests\n") {
+        let end = output
+            .rfind("\nfailures:\n\nfailures:\n")
+            .or(output.rfind("\ntest result: "));
+        let lines = output[..end.unwrap_or(output.len())]
+            .lines()
+            .filter(|line| !is_result_line(line));
+        return without_colours(Vec::from_iter(lines).join("\n").trim_matches('\n'));
+    }
     let output = output.trim_start().trim_start_matches("running 1 test\n");
     let output = output
         .strip_prefix(&format!("test {test} "))
@@ -22,7 +31,12 @@ pub(super) fn whole(output: &str, test: &str) -> String {
     without_colours(output[..end.unwrap_or(output.len())].trim_matches('\n'))
 }
 
-/// Returns the last lines of that, unless they would only repeat the failure's message.
+/// Returns `true` for the line that libtest prints when one of several parallel tests has ended.
+pub(super) fn is_result_line(line: &str) -> bool {
+    line.starts_with("test ") && (line.ends_with(" ... ok") || line.ends_with(" ... FAILED"))
+}
+
+/// Returns the last lines of a test's output, unless they would only repeat the failure's message.
 pub(super) fn end(output: &str, test: &str) -> Option<String> {
     let output = whole(output, test);
     let is_one_panic = output.starts_with("thread '")

@@ -179,6 +179,9 @@ impl Search<'_> {
             _ => {}
         }
         Plan {
+            may_rest: first.schedule.plan.may_rest,
+            // A shared set-up has one date.
+            varies_date: first.outcome.seen.has(Seen::CLOCK_SEED) && plan.set_up_seed.is_none(),
             is_unlimited: first.schedule.plan.is_unlimited,
             has_steady_clock: first.schedule.plan.has_steady_clock,
             limit_shift: first.schedule.plan.limit_shift,

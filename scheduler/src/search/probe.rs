@@ -7,7 +7,7 @@ use super::runs::{Ending, Run, Runs};
 use super::story::panics::has_panic_at;
 use super::token::Schedule;
 use crate::random::mix;
-use crate::shared::{Ranking, Strategy};
+use crate::shared::{Ranking, Rest, Strategy};
 
 /// The ways in which a beginning is continued. If none passes, the failure counts as certain.
 const CONTINUATIONS: [Strategy; 12] = [
@@ -139,7 +139,7 @@ impl Probes {
         let outcome = &run.outcome;
         let is_well_past = self.is_endless
             && run.ending == Ending::Steps
-            && outcome.n_steps > self.steps_max
+            && (outcome.n_steps > self.steps_max || outcome.rest != Rest::None)
             && outcome.n_panics <= self.n_panics_max;
         run.ending == Ending::Passed || is_well_past
     }

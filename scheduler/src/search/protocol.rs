@@ -44,7 +44,10 @@ pub(super) fn progress(settings: &Settings, n_executions: u64, started: Instant)
 }
 
 pub(super) fn end(runs: &Runs<'_>, verdict: &Value, notes: &[Note]) {
-    let (kinds, notes): (Vec<_>, Vec<_>) = notes.iter().map(Note::id_and_text).unzip();
+    let (kinds, notes): (Vec<_>, Vec<_>) = notes
+        .iter()
+        .map(|note| note.id_and_text(runs.settings.subject))
+        .unzip();
     let mut line = json!({
         "line": "end", "verdict": verdict, "executions": runs.n_executions, "notes": notes,
         "note_kinds": kinds, "elapsed_ms": elapsed_ms(runs.started),
@@ -76,7 +79,7 @@ fn counts(runs: &Runs<'_>) -> Value {
     json!({
         "whole": totals.n_whole, "cut": totals.n_cut, "steps": totals.charge, "least": N_WHOLE_MIN,
         "concurrent": !matches!(totals.ended, Ended::Sequential), "from_first": runs.is_regression,
-        "ended": ended, "needs_steps": needs_steps, "wants_more": totals.wants_more,
+        "ended": ended, "needs_steps": needs_steps, "wants_more": totals.wants_more, "work": runs.work,
     })
 }
 

@@ -111,6 +111,7 @@ impl<'a> Runs<'a> {
         let started = Instant::now();
         server.shared().default_day = crate::execution::default_day();
         server.shared().ports = Ports::reserve(&settings.test).unwrap_or_default();
+        server.shared().subject = settings.subject;
         let places = Places::new(settings);
         server.shared().acquisitions.are_wanted = places.hints.has_aims();
         Runs {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::budget::N_WHOLE_MIN;
 use super::runs::Run;
 use super::token::Schedule;
 use super::{Halt, Search};
@@ -12,6 +13,9 @@ use crate::shared::{Plan, Seen};
 const SEEDS_MAX: u64 = 100;
 const SEEDS_WORK: u64 = 200_000;
 const STALE_SEEDS_MAX: u32 = 3;
+/// The numbers of executions of a test that reads the date, and the work for them.
+const N_TIMES: [u64; 5] = [200, 100, 50, 20, N_WHOLE_MIN];
+const TIMES_WORK: u64 = 200_000;
 
 impl Search<'_> {
     /// Repeats a test that has only one thread, with other random numbers.
@@ -26,14 +30,43 @@ impl Search<'_> {
             .filter(|_| self.coverage.has_choice || may_have_shards)
         {
             Some(n_executions) => self.sample(first, n_executions.saturating_sub(1))?,
+            None if seen.has(Seen::CLOCK_SEED) => self.try_times(first)?,
             None if seen.has_any(&[Seen::RANDOM, Seen::HASHER]) => self.try_seeds(first)?,
             None => {}
         }
         self.inject_faults(first)?;
-        if self.coverage.has_choice {
+        if self.coverage.has_choice
+            && !(seen.has(Seen::CLOCK_SEED) && self.runs.totals.n_whole >= N_WHOLE_MIN)
+        {
             return Err(Halt::PassedOnce("nothing in the test is concurrent"));
         }
         Ok(())
+    }
+
+    /// Repeats a test that may seed its random numbers from the clock, at other times of day.
+    fn try_times(&mut self, first: &Run) -> Result<(), Halt> {
+        let n_affordable = TIMES_WORK / first.outcome.whole_work();
+        let n_executions = N_TIMES
+            .into_iter()
+            .find(|n| *n <= n_affordable)
+            .unwrap_or(1);
+        while self.runs.n_executions < n_executions {
+            self.run_with_new_seed(first)?;
+        }
+        if first.outcome.seen.has(Seen::NESTING) && first.outcome.seen.has(Seen::HASHER) {
+            self.try_seeds(first)?;
+        }
+        Ok(())
+    }
+
+    fn run_with_new_seed(&mut self, first: &Run) -> Result<Run, Halt> {
+        let seed = self.random.next();
+        self.run_and_check(&Schedule::of(Plan {
+            seed,
+            set_up_seed: None,
+            varies_date: first.outcome.seen.has(Seen::CLOCK_SEED),
+            ..first.schedule.plan
+        }))
     }
 
     /// Tries seeds while they lead to other nested locks, such as the shards that a hash picks.
@@ -49,12 +82,7 @@ impl Search<'_> {
             && self.runs.n_executions < SEEDS_MAX
             && self.runs.work < work_max
         {
-            let seed = self.random.next();
-            let run = self.run_and_check(&Schedule::of(Plan {
-                seed,
-                set_up_seed: None,
-                ..first.schedule.plan
-            }))?;
+            let run = self.run_with_new_seed(first)?;
             let is_new =
                 run.outcome.seen.has(Seen::NESTING) && known.insert(run.outcome.lock_digest);
             n_stale = if is_new { 0 } else { n_stale + 1 };

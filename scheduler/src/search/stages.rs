@@ -9,7 +9,8 @@ use super::set_ups::SharedSetUp;
 use super::token::Schedule;
 use super::verdict::Cut;
 use super::{Halt, Search};
-use crate::shared::{Granularity, Plan, Seen, Sites};
+use crate::shared::{Granularity, Plan, Rest, Seen, Sites};
+use crate::subject::Subject;
 
 /// A `limit_shift` that no execution reaches.
 pub(super) const NO_LIMIT_SHIFT: u8 = 30;
@@ -28,7 +29,9 @@ impl Search<'_> {
         let request = &self.runs.settings.search;
         self.try_regressions(&request.first)?;
 
+        self.begin_survey()?;
         let first = self.measure()?;
+        self.end_survey(&first);
         if self.runs.places.hints.only_aimed && first.ending == Ending::Passed && !self.runs.aim() {
             return Err(Halt::PassedOnce(
                 "the test takes no lock in the lines of the finding",
@@ -131,10 +134,11 @@ impl Search<'_> {
 
     /// Runs the default schedule, at a pace of time that lets the test end. Ever faster time soon ends
     /// a loop that runs for some seconds, but drowns a fixed amount of work in periodic timers.
-    fn measure(&mut self) -> Result<Run, Halt> {
+    pub(super) fn measure(&mut self) -> Result<Run, Halt> {
         let mut plan = Plan {
             limit_shift: NO_LIMIT_SHIFT,
             charge_max: (self.budget.steps / N_WHOLE_MIN).max(1),
+            may_rest: self.runs.settings.subject == Subject::Program,
             ..self.default_plan()
         };
         self.work_max = self
@@ -145,6 +149,7 @@ impl Search<'_> {
         let mut run = self.run_default(plan)?;
         let is_concurrent = run.outcome.seen.has(Seen::CONCURRENCY);
         if !matches!(run.ending, Ending::Passed | Ending::Threads)
+            && run.outcome.rest == Rest::None
             && (run.outcome.seen.has(Seen::SPED_UP) || !is_concurrent)
         {
             // A sequential test needs only this execution.
@@ -161,6 +166,9 @@ impl Search<'_> {
             });
         }
         run.schedule.plan.has_steady_clock = self.needs_steady_clock;
+        // A program that has ended must always end, and one that was still at work is no server without a socket.
+        run.schedule.plan.may_rest &= run.outcome.rest != Rest::None
+            || (run.ending != Ending::Passed && run.outcome.seen.has(Seen::SOCKET));
         Ok(run)
     }
 
@@ -208,7 +216,7 @@ impl Search<'_> {
             .sweep_sites(first)
             .and_then(|()| self.search_small_test(first))
         {
-            Ok(()) if self.coverage.is_complete() => return Ok(()),
+            Ok(()) if self.coverage.is_complete() && !self.has_exact_count() => return Ok(()),
             Ok(()) | Err(Halt::Saturated) => {}
             halt => return halt,
         }
@@ -220,6 +228,11 @@ impl Search<'_> {
         )?;
         self.stage = Some(Stage::Samples);
         self.sample(first, u64::MAX)
+    }
+
+    /// Returns `true` if the user has asked for a number of executions, which a complete search does not replace.
+    fn has_exact_count(&self) -> bool {
+        self.budget.n_executions.is_some() && self.runs.settings.search.least.is_none()
     }
 
     fn sweep_sites(&mut self, first: &Run) -> Result<(), Halt> {
@@ -241,7 +254,11 @@ impl Search<'_> {
 
     fn seems_independent(&self, first: &Run) -> bool {
         !self.coverage.has_varied
-            || (shares_nothing(first) && !self.coverage.seen.has(Seen::SHARING))
+            || (shares_nothing(first)
+                && !self
+                    .coverage
+                    .seen
+                    .has_any(&[Seen::SHARING, Seen::CLOCK_SEED]))
     }
 
     /// Holds threads back at the lines of the analyser's findings. These executions are not counted as

@@ -2,8 +2,10 @@
 //! messages and the signatures of tokens, and no verdict.
 
 use super::faults::{Harm, Victim};
+use super::output::is_result_line;
 use super::places::Place;
 use super::runs::{Ending, Run};
+use crate::subject::{MAIN, test_paths};
 use crate::sys::Signal;
 
 /// The number of characters of a message.
@@ -22,6 +24,8 @@ const AFTER_PANIC: [&str; 5] = [
 /// A failure without its steps.
 pub(super) struct Symptom {
     kind: Kind,
+    /// The words for the test or program.
+    subject: &'static str,
     /// The last panic other than the failure itself, and the first, which has often caused the rest.
     earlier_panics: Vec<Panic>,
 }
@@ -74,6 +78,7 @@ impl Symptom {
         earlier_panics.dedup_by(|a, b| a.place == b.place);
         Symptom {
             kind,
+            subject: if test == MAIN { "`main`" } else { "the test" },
             earlier_panics,
         }
     }
@@ -135,20 +140,22 @@ impl Symptom {
 
     /// Describes the failure. `stuck` has the names of the tasks that never end.
     pub(super) fn message(&self, stuck: &[String]) -> String {
+        let subject = self.subject;
         let mut message = match &self.kind {
             Kind::Deadlock if stuck.is_empty() => "deadlock!".to_owned(),
             Kind::Deadlock => format!("deadlock! blocked tasks: [{}]", stuck.join(", ")),
-            Kind::OnlyTimers => "the test never ends: it waits while only timers fire".to_owned(),
+            Kind::OnlyTimers => format!("{subject} never ends: it waits while only timers fire"),
             Kind::Livelock => {
-                "the test never ends: threads keep running, though other schedules end early"
-                    .to_owned()
+                format!(
+                    "{subject} never ends: threads keep running, though other schedules end early"
+                )
             }
             Kind::Killed(signal, None) => format!("the process died of {}", signal_name(*signal)),
             Kind::Killed(signal, Some(last)) => {
                 format!("the process died of {}: {last}", signal_name(*signal))
             }
             Kind::MissingPanic => "the test did not panic as expected".to_owned(),
-            Kind::Error(error) => format!("the test returned an error: {error}"),
+            Kind::Error(error) => format!("{subject} returned an error: {error}"),
             Kind::Panic(panic) => panic.to_string(),
             Kind::Exit(code) => format!("the process exited with code {code}"),
             Kind::Victim(Victim { text, place, .. }) => match place {
@@ -184,7 +191,7 @@ fn signal_name(signal: Signal) -> String {
 /// Returns the error that `Termination::report` has printed for the test function.
 fn returned_error(output: &str) -> Option<&str> {
     let (before, rest) = output.rsplit_once("Error: ")?;
-    let begins_line = before.ends_with('\n') || before.ends_with("... ");
+    let begins_line = before.is_empty() || before.ends_with('\n') || before.ends_with("... ");
     rest.lines()
         .next()
         .filter(|_| begins_line && !rest.contains(PANIC))
@@ -193,7 +200,9 @@ fn returned_error(output: &str) -> Option<&str> {
 /// Returns the message of each panic in a test's output, with its location. Panics after the last
 /// one of the thread called `test` are left out, because they only follow from it.
 fn panics(output: &str, test: &str) -> Vec<Panic> {
-    let last_of_test = output.rfind(&format!("thread '{test}' "));
+    let last_of_test = test_paths(test)
+        .filter_map(|test| output.rfind(&format!("thread '{test}' ")))
+        .min();
     let n_panics = last_of_test.map_or(usize::MAX, |at| output[..at].matches(PANIC).count() + 1);
     output
         .split(PANIC)
@@ -209,7 +218,9 @@ fn parse_panic(report: &str) -> Option<Panic> {
     let (file, line) = place.rsplit_once(':')?;
     let text: Vec<&str> = rest
         .lines()
-        .take_while(|line| !AFTER_PANIC.iter().any(|start| line.starts_with(start)))
+        .take_while(|line| {
+            !is_result_line(line) && !AFTER_PANIC.iter().any(|start| line.starts_with(start))
+        })
         .collect();
     Some(Panic {
         message: text.join("\n").trim_end().to_owned(),

@@ -10,6 +10,7 @@ use super::signature::Signature;
 use super::steps::{Row, StepKind};
 use crate::json::{Value, json};
 use crate::shared::{Actor, Shared};
+use crate::subject::{Subject, test_paths};
 use crate::waits::internal::Mode;
 
 /// The number of steps of the longest period that is folded.
@@ -61,7 +62,7 @@ impl Table {
 }
 
 /// Returns the name that each thread of the last execution has given itself, or nothing.
-pub(super) fn thread_names(shared: &Shared, run: &Run) -> Vec<String> {
+pub(super) fn thread_names(shared: &Shared, run: &Run, test: &str) -> Vec<String> {
     let mut names = Vec::new();
     for bytes in &shared.names {
         names.push(
@@ -71,6 +72,21 @@ pub(super) fn thread_names(shared: &Shared, run: &Run) -> Vec<String> {
         );
     }
     names[run.outcome.test_thread] = "main".to_owned();
+    if shared.subject == Subject::Pair {
+        // The system keeps only the first bytes of a thread's name, which tests often share.
+        let functions =
+            Vec::from_iter(test_paths(test).filter_map(|path| path.rsplit("::").next()));
+        for ((thread, path), function) in run
+            .outcome
+            .pair_threads
+            .into_iter()
+            .zip(test_paths(test))
+            .zip(&functions)
+        {
+            let are_namesakes = functions.iter().all(|other| other == function);
+            names[thread] = if are_namesakes { path } else { function }.to_owned();
+        }
+    }
     names
 }
 

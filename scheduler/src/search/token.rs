@@ -7,6 +7,7 @@
 //! The seed may be followed by `x`, for the extended imitations; by `n` for new random numbers, with
 //! their salt if the failure needs it; and by a dot and the day of the date, or `r` for the real one.
 //! Before it, `o` marks a build with optimised libraries, and the seed of a shared set-up ends in `+`.
+//! After the `o`, `t` varies the time of day, and `w` lets a program wait for ever.
 //!
 //! A schedule with faults has a fifth field, `<kinds>[m][t],<fault>,..`. It has a letter for each kind whose
 //! points count, and `t` if the test tolerates faults. A fault is `<kind><index>.<variant>`.
@@ -80,10 +81,12 @@ impl Schedule {
             .set_up_seed
             .map_or_else(String::new, |seed| format!("{seed:x}+"));
         let build = if self.plan.is_optimised { "o" } else { "" };
+        let date = if self.plan.varies_date { "t" } else { "" };
+        let rest = if self.plan.may_rest { "w" } else { "" };
         let system = format_surroundings(&self.plan);
         let faults = format_faults(&self.plan.faults);
         format!(
-            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{set_up}{seed:x}{system}:{}{faults}",
+            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{date}{rest}{set_up}{seed:x}{system}:{}{faults}",
             GRANULARITIES[granularity as usize].1,
             deviations.join(",")
         )
@@ -110,6 +113,8 @@ impl Schedule {
             return None;
         };
         let (is_optimised, seed) = letter(&[(true, 'o')], seed).unwrap_or((false, seed));
+        let (varies_date, seed) = letter(&[(true, 't')], seed).unwrap_or((false, seed));
+        let (may_rest, seed) = letter(&[(true, 'w')], seed).unwrap_or((false, seed));
         let (set_up_seed, seed) = match seed.split_once('+') {
             Some((set_up, seed)) => (Some(u64::from_str_radix(set_up, 16).ok()?), seed),
             None => (None, seed),
@@ -118,6 +123,8 @@ impl Schedule {
         let plan = Plan {
             set_up_seed,
             is_optimised,
+            varies_date,
+            may_rest,
             imitations,
             numbers,
             day,

@@ -8,7 +8,7 @@ use super::runs::Runs;
 use super::systematic::Searched;
 use super::{places, protocol};
 use crate::json::json;
-use crate::shared::{CodeAddresses, Seen};
+use crate::shared::{CodeAddresses, Rest, Seen};
 
 /// The things that a systematic search does not vary.
 const NOT_VARIED: [Seen; 12] = [
@@ -36,6 +36,8 @@ pub(super) struct Coverage {
     pub(super) needs_one_thread: bool,
     /// `true` if an execution has passed although another process had one of its ports.
     pub(super) copes_with_taken_port: bool,
+    /// `true` if a program has come to rest.
+    pub(super) has_rested: bool,
     pub(super) n_sampled: u64,
     /// `true` if any execution had a choice of threads, tasks or futures, random numbers or a delay.
     pub(super) has_varied: bool,
@@ -105,6 +107,10 @@ pub(super) enum Cut {
     Outside,
     TaskOrder,
     NotInstrumented,
+    /// The file of changed functions cannot be read.
+    LostChanges,
+    /// A program has come to rest, in this many executions.
+    Rest(Rest, u64),
     /// The default schedule does not pass while its fault points are listed.
     NoSurvey,
     /// The scheduler cannot imitate this call.
@@ -124,6 +130,16 @@ impl Cut {
             Cut::Outside => gap(coverage),
             Cut::TaskOrder => "the order of tasks on one thread was not explored".into(),
             Cut::NotInstrumented => "the test was built without instrumentation".into(),
+            Cut::LostChanges => "the list of changed functions could not be read".into(),
+            Cut::Rest(rest, n_executions) => {
+                let state = match rest {
+                    Rest::Clients => "only waits for clients",
+                    Rest::Signal => "only waits for a signal",
+                    Rest::Timers | Rest::None => "only runs its timers",
+                };
+                let plural = if *n_executions == 1 { "" } else { "s" };
+                format!("no failure in {n_executions} start{plural}, after which it {state}")
+            }
             Cut::NoSurvey => "no fault was tried: the test did not pass again".into(),
             Cut::Unsupported(call) => format!("not supported: {call}"),
             Cut::Unrecognised(names) => {
@@ -288,8 +304,15 @@ fn notes(runs: &mut Runs<'_>, coverage: &Coverage) -> Vec<Note> {
             coverage.lacks_set_ups,
             Note::FewSetUps(1 + coverage.n_further_set_ups),
         ),
+        (
+            coverage.has_rested && seen.has(Seen::SOCKET),
+            Note::NoClients,
+        ),
         (coverage.has_unswept_sites, Note::UnsweptSites),
-        (runs.totals.n_cut > 0 && coverage.long_loop.is_none(), cut),
+        (
+            runs.totals.n_cut > 0 && coverage.long_loop.is_none() && !coverage.has_rested,
+            cut,
+        ),
     ];
     let mut notes = Vec::new();
     for (applies, note) in candidates {

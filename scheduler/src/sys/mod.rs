@@ -55,6 +55,9 @@ mod patch {
     pub(super) const COUNTER_MAPPING: i32 = 0;
     pub(super) unsafe fn apply(_: &Symbols, _: &[std::ops::Range<usize>], _: *mut u64) {}
     pub(crate) fn restore_code(_: &Symbols) {}
+    pub(crate) fn restore_functions(_: &Symbols, _: &[std::ops::Range<usize>]) -> Option<()> {
+        None
+    }
     pub(crate) fn is_code_patched() -> bool {
         false
     }
@@ -70,19 +73,20 @@ pub(crate) use linux::kernel::{
     take_descriptor_activity, writable,
 };
 pub(crate) use linux::network::{
-    acknowledge, drain_loopback, ends, expects_input, has_open_window, has_unsent_data, push,
-    receives_datagrams,
+    acknowledge, drain_loopback, ends, expects_input, has_open_window, has_unsent_data, is_stream,
+    push, receives_datagrams, takes_clients,
 };
 pub(crate) use linux::pages::new_table;
 pub(crate) use linux::ports::Ports;
 pub(crate) use linux::process::{
-    Signal, backtrace, dynamic_symbol_at, entry_point, exit, ignore_broken_pipes,
+    Signal, backtrace, dynamic_symbol_at, entry_point, exit, handles_ending_signal,
+    ignore_broken_pipes, writable_data,
 };
 pub(crate) use linux::replay::{
     interlock_deadlock, interlock_fault, interlock_hang, interlock_panic,
 };
 pub(crate) use linux::set_up_server::serve_from_here;
 pub(crate) use linux::tasks::{descendants, has_busy_sibling};
-pub(crate) use patch::{is_code_patched, restore_code};
+pub(crate) use patch::{is_code_patched, restore_code, restore_functions};
 pub(crate) use running::{switch_to, with, with_stale_frames};
 pub(crate) use shadow_stack::{FastPath, ShadowStack};

@@ -5,6 +5,7 @@
 mod demangle;
 pub(crate) mod environment;
 mod graph;
+pub(crate) mod image;
 mod scheduler;
 pub(crate) mod symbols;
 
@@ -128,7 +129,9 @@ pub fn instrument_in(
     let folder = mirrors.join(digest(&workspace.root));
     let mut mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
     // A mirror lacks the dependencies of examples and benchmarks.
-    mirrored.take_if(|_| flags.targets.iter().any(TargetFilter::goes_beyond_tests));
+    mirrored.take_if(|_| {
+        flags.program.is_some() || flags.targets.iter().any(TargetFilter::goes_beyond_tests)
+    });
     // A mirror that only saves time is given up if cargo rejects it, as it does for absolute paths.
     let unlocked = BuildOptions {
         locked: false,
@@ -256,6 +259,7 @@ impl Instrumented {
             test.environment.remove(&self.platform.runner_variable());
             test.journals = Some(self.journals.clone());
             test.scheduler = scheduler::library(target, &self.platform);
+            test.max_delay = self.tools.max_delay;
             test.schedules = self.tools.schedules;
             test.preemptions = self.tools.preemptions;
             test.is_optimised = is_optimised;
@@ -336,10 +340,11 @@ fn asked(
                 "{} is a proc-macro crate, so its tests are not explored",
                 package.name
             ));
-        } else if package
-            .targets
-            .iter()
-            .any(|target| target.test || stand_ins::is_library(target))
+        } else if workspace.flags.program.is_some()
+            || package
+                .targets
+                .iter()
+                .any(|target| target.test || stand_ins::is_library(target))
         {
             asked.push(package.clone());
         }

@@ -133,7 +133,18 @@ fn cut_at_failure(
             .iter()
             .rposition(|step| step.action == Action::Panic && course.parties[step.party].is_branch)
     };
-    if let Some(panic) = reported.or(panic).or_else(in_branch).filter(|_| !is_killed) {
+    // A program ends at the panic of any thread.
+    let last = course
+        .steps
+        .len()
+        .checked_sub(1)
+        .filter(|at| course.steps[*at].action == Action::Panic);
+    if let Some(panic) = reported
+        .or(panic)
+        .or_else(in_branch)
+        .or(last)
+        .filter(|_| !is_killed)
+    {
         course.steps.truncate(first_raise(course, panic) + 1);
     } else {
         // A test that has ended has returned an error. Otherwise its process ends in the last turn.

@@ -158,6 +158,7 @@ impl Cause {
             std::mem::swap(failure, missing);
         }
         let writer = Writer {
+            subject: runs.settings.subject,
             course,
             finale,
             race: self.race.as_ref(),

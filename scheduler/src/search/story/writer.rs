@@ -16,6 +16,7 @@ use crate::search::faults;
 use crate::search::hints::Hints;
 use crate::search::places::Effect;
 use crate::search::table::{Names, mode_id, object_kind_id};
+use crate::subject::Subject;
 use crate::trace::{Awaited, IoVerb, Object};
 use crate::trace_roles::{End, Use};
 use crate::waits::internal::{ActorStatus, Ending, Mode};
@@ -27,6 +28,7 @@ const DECIMAL_MAX: u64 = 99_999;
 
 /// All that a story is written from.
 pub(super) struct Writer<'a> {
+    pub(super) subject: Subject,
     pub(super) course: &'a Course,
     pub(super) finale: &'a Finale,
     pub(super) race: Option<&'a Race>,
@@ -65,7 +67,7 @@ impl Writer<'_> {
         json!({
             "actors": Vec::from_iter(cast.parties.iter().map(|party| self.actor(*party))),
             "objects": Vec::from_iter(cast.objects.iter().map(|object| self.object(*object))),
-            "steps": rows, "race": race, "stuck": stuck,
+            "steps": rows, "race": race, "stuck": stuck, "subject": self.subject.id(),
         })
     }
 
@@ -204,7 +206,9 @@ impl Writer<'_> {
         // An address or a number says less than a function.
         let given = given.filter(|name| name.contains(char::is_alphabetic));
         let (kind, name) = match party.is_task {
-            _ if party_idx == self.course.test => ("test", Some("test")),
+            _ if party_idx == self.course.test && self.subject == Subject::Test => {
+                ("test", Some("test"))
+            }
             _ if party.is_branch => ("future", self.function_of(party_idx)),
             true => ("task", self.function_of(party_idx)),
             false => ("thread", given.or(self.function_of(party_idx))),

@@ -78,9 +78,7 @@ pub(crate) mod c {
     // The declarations for `patch`.
     constants! { c_int: MAP_32BIT = 0x40, MREMAP_MAYMOVE = 1, MREMAP_FIXED = 2, PROT_EXEC = 4 }
     constants! { c_long: SYS_mremap = 25 }
-    constants! { c_ulong: AT_PHDR = 3, AT_PHNUM = 5 }
-    constants! { u32: PF_R = 4, PT_LOAD = 1, PT_PHDR = 6, PT_GNU_RELRO = 0x6474_e552 }
-    structure! { Elf64_Phdr { p_type: u32, p_flags: u32, p_offset: u64, p_vaddr: u64, p_paddr: u64, p_filesz: u64, p_memsz: u64, ..u64 } }
+    constants! { u32: PF_R = 4, PT_GNU_RELRO = 0x6474_e552 }
     functions! { fn mprotect(start: *mut c_void, size: usize, access: c_int) -> c_int; }
 
     // The declarations for `hooks/traps.rs`.

@@ -17,6 +17,7 @@ pub(super) mod paths;
 mod sockets;
 pub(super) mod system_calls;
 pub(super) mod traced;
+pub(super) mod used;
 
 use std::ffi::{CStr, OsStr, c_long};
 use std::io;

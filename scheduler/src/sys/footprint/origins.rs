@@ -125,8 +125,12 @@ fn slot_of(status: &Status) -> Option<u64> {
 
 /// Returns `true` for a path in the private `TMPDIR`.
 pub(super) fn is_temporary(path: &AbsolutePath) -> bool {
-    let temporary = TEMPORARY.get();
-    temporary.is_some_and(|temporary| path.as_path().starts_with(temporary.as_path()))
+    within_temporary(path).is_some()
+}
+
+/// Returns the rest of a path in the private `TMPDIR`.
+pub(super) fn within_temporary(path: &AbsolutePath) -> Option<&std::path::Path> {
+    path.as_path().strip_prefix(TEMPORARY.get()?.as_path()).ok()
 }
 
 fn slots(key: u64) -> impl Iterator<Item = &'static AtomicU64> {

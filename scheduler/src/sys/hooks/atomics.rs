@@ -18,7 +18,8 @@ macro_rules! hook {
                     let before = $atomic.load(SeqCst);
                     let result = $perform;
                     let after = $atomic.load(SeqCst);
-                    (result, Values { before: before.into(), after: after.into() })
+                    let is_sum = matches!($name, "fetch_add" | "fetch_sub");
+                    (result, Values { before: before.into(), after: after.into(), is_sum })
                 })
             }
         };

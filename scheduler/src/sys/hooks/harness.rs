@@ -2,10 +2,12 @@
 
 use std::ffi::{CStr, c_char, c_int};
 
+use super::environment::note_variable;
 use super::original::Original;
 use crate::execution::{Execution, reads_variable, with};
 use crate::sys::linux::c::{self, pthread_attr_t, pthread_t};
 use crate::sys::shims::HASH_KEY_BYTES;
+use crate::uses::Effect;
 
 /// Hides the terminal from the harness. It would read its description into hash maps, whose seeds would
 /// shift the test's random numbers: a token from a machine without a terminal would not fit.
@@ -16,6 +18,7 @@ unsafe extern "C" fn getenv(name: *const c_char) -> *mut c_char {
     // SAFETY: the original has this signature, and the caller passes a C string.
     unsafe {
         reads_variable(CStr::from_ptr(name));
+        note_variable(name, Effect::Reads);
         if CStr::from_ptr(name) == c"TERM" && with(hide_terminal) == Some(true) {
             return std::ptr::null_mut();
         }

@@ -6,6 +6,7 @@ mod branches;
 mod c_library;
 mod calls;
 mod cancel;
+mod environment;
 mod files;
 mod harness;
 mod io_faults;

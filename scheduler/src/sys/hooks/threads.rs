@@ -91,12 +91,16 @@ unsafe extern "C" fn pthread_create(
     step_if_due();
     let thread = with(|execution, me| {
         // The harness starts a thread for the test.
-        if me > 0 || execution.is_under_test(me) {
+        let is_by_harness = me == 0 && !execution.is_under_test(me);
+        if !is_by_harness || execution.is_pair() {
             execution.pass_fork_point(me);
             execution.end_set_up(me);
         }
         if execution.symbols.starts_rust_thread(function as usize) {
             let child = execution.add_thread();
+            if is_by_harness && execution.is_pair() {
+                execution.add_test_thread(child);
+            }
             execution.spawned(me, child);
             execution.note_thread_spawner(me, child);
             return Some(child);

@@ -175,7 +175,9 @@ constants! { c_uint:
     S_IFMT = 0o170_000, S_IFIFO = 0o10_000, S_IFDIR = 0o40_000, S_IFREG = 0o100_000, S_IFSOCK = 0o140_000,
 }
 constants! { c_uint: MFD_CLOEXEC = 1, RLIMIT_CORE = 4 }
-constants! { c_ulong: AT_ENTRY = 9, AT_RANDOM = 25, SIOCOUTQNSD = 0x894b }
+structure! { Elf64_Phdr { p_type: u32, p_flags: u32, p_offset: u64, p_vaddr: u64, p_paddr: u64, p_filesz: u64, p_memsz: u64, ..u64 } }
+constants! { u32: PF_W = 2, PT_LOAD = 1, PT_PHDR = 6 }
+constants! { c_ulong: AT_PHDR = 3, AT_PHNUM = 5, AT_ENTRY = 9, AT_RANDOM = 25, SIOCOUTQNSD = 0x894b }
 constants! { usize: SIG_DFL = 0, SIG_IGN = 1 }
 pub(crate) const MAP_FAILED: *mut c_void = usize::MAX as *mut c_void;
 pub(crate) const RTLD_NEXT: *mut c_void = usize::MAX as *mut c_void;

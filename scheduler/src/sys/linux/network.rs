@@ -116,6 +116,12 @@ pub(crate) fn receives_datagrams(socket: c_int) -> bool {
     kernel::socket_option(socket, c::SO_TYPE).is_some_and(|kind| kind != c::SOCK_STREAM)
 }
 
+/// Returns `true` if a socket listens, or takes datagrams from anyone.
+pub(crate) fn takes_clients(socket: c_int) -> bool {
+    kernel::socket_option(socket, c::SO_ACCEPTCONN) == Some(1)
+        || (receives_datagrams(socket) && ends(socket).is_none())
+}
+
 /// Sets `SO_REUSEADDR` on a stream socket. Datagram sockets with that option would share a port.
 pub(crate) fn allow_reuse(socket: c_int) {
     let errno = Errno::last();

@@ -38,6 +38,45 @@ pub(crate) fn entry_point() -> usize {
     unsafe { c::getauxval(c::AT_ENTRY) as usize }
 }
 
+/// Returns the amount by which the program's addresses exceed those in its file, and its segments (elf(5)).
+pub(in crate::sys) fn segments() -> Option<(usize, &'static [c::Elf64_Phdr])> {
+    // SAFETY: the kernel passes the address and number of the program headers (getauxval(3)).
+    let headers: &[c::Elf64_Phdr] = unsafe {
+        let first = c::getauxval(c::AT_PHDR) as *const _;
+        std::slice::from_raw_parts(first, c::getauxval(c::AT_PHNUM) as usize)
+    };
+    let table = headers.iter().find(|header| header.p_type == c::PT_PHDR)?;
+    Some((
+        (headers.as_ptr() as usize).checked_sub(table.p_vaddr as usize)?,
+        headers,
+    ))
+}
+
+/// Returns that amount, and the addresses of the program's statics.
+pub(crate) fn writable_data() -> Option<(usize, std::ops::Range<usize>)> {
+    let (base, headers) = segments()?;
+    let mut writable = headers
+        .iter()
+        .filter(|header| header.p_type == c::PT_LOAD && header.p_flags & c::PF_W != 0);
+    let first = writable.next()?;
+    let last = writable.next_back().unwrap_or(first);
+    Some((
+        base,
+        base + first.p_vaddr as usize..base + (last.p_vaddr + last.p_memsz) as usize,
+    ))
+}
+
+/// Returns `true` if this process has a handler for Ctrl-C or `SIGTERM` (proc_pid_status(5)).
+pub(crate) fn handles_ending_signal() -> bool {
+    const INTERRUPT_BIT: u64 = 1 << 1;
+    const TERMINATE_BIT: u64 = 1 << 14;
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let caught = status
+        .lines()
+        .find_map(|line| u64::from_str_radix(line.strip_prefix("SigCgt:")?.trim(), 16).ok());
+    caught.is_some_and(|signals| signals & (INTERRUPT_BIT | TERMINATE_BIT) != 0)
+}
+
 /// Gives the free pages of the heap back to the system.
 pub(crate) fn trim_heap() {
     // SAFETY: `malloc_trim` has no preconditions.

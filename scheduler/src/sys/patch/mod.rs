@@ -127,6 +127,28 @@ pub(crate) fn restore_code(symbols: &Symbols) {
     }
 }
 
+/// Puts back the original code of some functions, before any of the test's code has run.
+pub(crate) fn restore_functions(symbols: &Symbols, functions: &[Range<usize>]) -> Option<()> {
+    let aside = ORIGINAL.load(Ordering::Acquire);
+    let code = code_pages(symbols);
+    let is_code =
+        |function: &Range<usize>| code.start <= function.start && function.end <= code.end;
+    if aside == 0 || !functions.iter().all(is_code) {
+        return None;
+    }
+    // SAFETY: both mappings have the size of `code`, and nothing runs or borrows either.
+    unsafe {
+        let protect =
+            |access| c::mprotect(code.start as *mut _, code.len(), c::PROT_READ | access) == 0;
+        protect(c::PROT_WRITE).then_some(())?;
+        for function in functions {
+            let original = (aside + (function.start - code.start)) as *const u8;
+            original.copy_to_nonoverlapping(function.start as *mut u8, function.len());
+        }
+        protect(c::PROT_EXEC).then_some(())
+    }
+}
+
 fn code_pages(symbols: &Symbols) -> Range<usize> {
     symbols.start / PAGE_BYTES * PAGE_BYTES..symbols.end().next_multiple_of(PAGE_BYTES)
 }
@@ -242,13 +264,7 @@ impl Patcher<'_> {
 
 impl Image {
     fn of_executable() -> Option<Image> {
-        // SAFETY: the kernel passes the address and number of the program headers (getauxval(3)).
-        let headers: &[c::Elf64_Phdr] = unsafe {
-            let first = c::getauxval(c::AT_PHDR) as *const _;
-            std::slice::from_raw_parts(first, c::getauxval(c::AT_PHNUM) as usize)
-        };
-        let table = headers.iter().find(|header| header.p_type == c::PT_PHDR)?;
-        let base = (headers.as_ptr() as usize).checked_sub(table.p_vaddr as usize)?;
+        let (base, headers) = super::linux::process::segments()?;
         Some(Image { base, headers })
     }
 

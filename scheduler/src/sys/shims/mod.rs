@@ -33,9 +33,13 @@ pub(super) unsafe fn system_call(number: c_long, arguments: Arguments) -> Result
 }
 
 unsafe fn make_or_imitate(number: c_long, arguments: Arguments) -> Result {
-    let Some((may_fail, is_detailed)) =
-        with(|execution, _| (execution.injects(FaultKind::Io), execution.is_detailed()))
-    else {
+    let Some((may_fail, is_detailed, notes_uses)) = with(|execution, me| {
+        (
+            execution.injects(FaultKind::Io),
+            execution.is_detailed(),
+            execution.notes_uses(me),
+        )
+    }) else {
         // SAFETY: the caller vouches for the call.
         return unsafe { kernel::call(number, arguments) };
     };
@@ -43,6 +47,9 @@ unsafe fn make_or_imitate(number: c_long, arguments: Arguments) -> Result {
     let errno = Errno::last();
     // SAFETY: the caller vouches for the call.
     let result = unsafe {
+        if notes_uses {
+            footprint::used::note_paths(number, arguments);
+        }
         if may_fail {
             io_faults::around(number, arguments, || dispatch(number, arguments))
         } else {

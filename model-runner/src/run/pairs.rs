@@ -1,0 +1,372 @@
+//! Explores two tests at a time in one process, as `cargo test` would run them, where they share something.
+//!
+//! The pairs of a binary have a counted budget. They are tried in *waves*, with one pair for each resource.
+//! A resource gets no more after its first failure, since one careless test would fail with every partner.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use super::explore::{ExploreEvent, ExploreOptions, TestLimits, explore};
+use super::survey::survey;
+use super::{RunOptions, is_wanted};
+use crate::build::instrument::image::statics_at;
+use crate::discover::{FoundModel, ModelId};
+use crate::process::interrupt::is_interrupted;
+use crate::protocol::note::Note;
+use crate::protocol::shard::Shard;
+use crate::protocol::subject::tests_of_pair;
+use crate::protocol::survey::{Resource, Survey};
+use crate::results::meetings::{Footprint, Meeting, PAIRS_MAX, Pair, meetings};
+use crate::results::test_result::{TestOutcome, TestResult};
+
+/// The part of the work of a binary's single tests that its pairs get, and the least that they get.
+const SHARE_DIVISOR: u64 = 8;
+const WORK_MIN: u64 = 1_500_000;
+/// The work of starting a search, and that of a cheap pair's executions.
+const START_WORK: u64 = 20_000;
+const PAIR_WORK: u64 = 80_000;
+/// The numbers of executions that a pair may get. The last is the opening of a search.
+const N_EXECUTIONS: [u64; 3] = [40, 20, 10];
+/// The number of unlikely pairs that a binary gets.
+const N_UNLIKELY: usize = 3;
+
+const ADVICE: &str = "each test passes alone, but `cargo test` runs them as threads of one process; let both \
+    take one lock first, or write `pairs = 0` in interlock.toml if your tests never run side by side";
+
+/// The request for the pairs of a run.
+pub struct PairSearch<'a> {
+    /// The tests that `cargo test` would run with the same filters.
+    pub tests: &'a [FoundModel],
+    /// The results of those that were explored alone. Each pair has one of them.
+    pub results: &'a [TestResult],
+    /// The options of that search.
+    pub search: &'a ExploreOptions,
+    /// The limits of each process.
+    pub options: &'a RunOptions,
+    /// The number of pairs for each binary, if not as many as the budget allows.
+    pub n_pairs: Option<usize>,
+    /// The full names of the pairs that have failed before. They are always tried and reported.
+    pub known: &'a BTreeSet<String>,
+}
+
+/// The account of the pairs of a run.
+#[derive(Clone, Debug, Default)]
+pub struct PairCounts {
+    /// The number of pairs that passed or failed.
+    pub n_explored: usize,
+    /// The number of pairs that were worth trying and have no verdict.
+    pub n_left: usize,
+    /// `true` if there may be more of those.
+    pub has_more: bool,
+    /// The things that those pairs share.
+    pub left_on: BTreeSet<String>,
+}
+
+/// The search among the tests of one binary that pass alone.
+struct BinarySearch<'a> {
+    request: &'a PairSearch<'a>,
+    tests: Vec<&'a FoundModel>,
+    footprints: Vec<Footprint>,
+    /// For each test, `true` if it has been explored alone.
+    is_explored: Vec<bool>,
+    meetings: Vec<Meeting>,
+    chosen: BTreeSet<Pair>,
+    decided: BTreeSet<Pair>,
+    work_left: u64,
+}
+
+impl PairSearch<'_> {
+    /// Explores the pairs. Only those that fail or are known get the event `Finished`.
+    ///
+    /// # Errors
+    /// A test binary cannot be read.
+    pub fn run(&self, on_event: &mut dyn FnMut(ExploreEvent<'_>)) -> io::Result<PairCounts> {
+        let results =
+            BTreeMap::from_iter(self.results.iter().map(|result| (&result.run.id, result)));
+        let mut binaries = BTreeMap::<_, Vec<&FoundModel>>::new();
+        for test in self
+            .tests
+            .iter()
+            .filter(|test| is_wanted(test) && !test.runs_alone())
+        {
+            if results
+                .get(&test.id)
+                .is_none_or(|result| result.has_passed())
+            {
+                binaries.entry(test.executable()).or_default().push(test);
+            }
+        }
+        let mut counts = PairCounts::default();
+        for tests in binaries.into_values().filter(|tests| tests.len() > 1) {
+            let surveys = self.surveys(&tests, &results)?;
+            counts.has_more |= surveys.iter().any(|(_, survey)| survey.has_more_uses);
+            let mut search = BinarySearch::new(self, &surveys, &results)?;
+            search.run(on_event);
+            search.count(&mut counts);
+        }
+        Ok(counts)
+    }
+
+    /// Returns the surveys of one binary's tests. Those of other shards are run only if they may be needed.
+    fn surveys<'t>(
+        &self,
+        tests: &[&'t FoundModel],
+        results: &BTreeMap<&ModelId, &TestResult>,
+    ) -> io::Result<Vec<(&'t FoundModel, Survey)>> {
+        let (mut surveys, mut unknown) = (Vec::new(), Vec::new());
+        for test in tests {
+            let own = results
+                .get(&test.id)
+                .and_then(|result| result.run.exploration.survey.as_ref());
+            match own.or(self.search.reach.surveys.get(&test.id)) {
+                Some(survey) => surveys.push((*test, survey.clone())),
+                None => unknown.push(*test),
+            }
+        }
+        if !unknown.is_empty() && footprints(&surveys)?.iter().any(Footprint::may_disturb) {
+            let mut further = survey(&unknown, &|_| None, self.options);
+            surveys.extend(
+                unknown
+                    .iter()
+                    .filter_map(|test| Some((*test, further.remove(&test.id)?))),
+            );
+        }
+        surveys.retain(|(_, survey)| survey.passed);
+        surveys.sort_by_key(|(test, _)| &test.id);
+        Ok(surveys)
+    }
+}
+
+fn footprints(surveys: &[(&FoundModel, Survey)]) -> io::Result<Vec<Footprint>> {
+    let uses = surveys.iter().flat_map(|(_, survey)| &survey.uses);
+    let addresses = BTreeSet::from_iter(uses.filter_map(|used| match used.resource {
+        Resource::Address(address) => Some(address),
+        _ => None,
+    }));
+    let statics = match surveys.first() {
+        Some((test, _)) if !addresses.is_empty() => statics_at(test.executable(), &addresses)?,
+        _ => BTreeMap::new(),
+    };
+    Ok(surveys
+        .iter()
+        .map(|(_, survey)| Footprint::new(survey, &statics))
+        .collect())
+}
+
+impl<'a> BinarySearch<'a> {
+    fn new(
+        request: &'a PairSearch<'a>,
+        surveys: &[(&'a FoundModel, Survey)],
+        results: &BTreeMap<&ModelId, &TestResult>,
+    ) -> io::Result<BinarySearch<'a>> {
+        let tests = Vec::from_iter(surveys.iter().map(|(test, _)| *test));
+        let footprints = footprints(surveys)?;
+        let is_explored = Vec::from_iter(tests.iter().map(|test| results.contains_key(&test.id)));
+        let searches = tests
+            .iter()
+            .filter_map(|test| results.get(&test.id)?.run.exploration.counted.as_ref());
+        let work: u64 = searches.map(|search| START_WORK + search.work).sum();
+        Ok(BinarySearch {
+            request,
+            meetings: meetings(&footprints, |[a, b]| is_explored[a] || is_explored[b]),
+            tests,
+            footprints,
+            is_explored,
+            chosen: BTreeSet::new(),
+            decided: BTreeSet::new(),
+            work_left: (work / SHARE_DIVISOR).max(WORK_MIN),
+        })
+    }
+
+    fn run(&mut self, on_event: &mut dyn FnMut(ExploreEvent<'_>)) {
+        let known = self.known_pairs();
+        self.chosen.extend(&known);
+        self.explore_wave(&known, on_event);
+        while !is_interrupted() {
+            let wave = self.next_wave();
+            if wave.is_empty() {
+                break;
+            }
+            self.explore_wave(&wave, on_event);
+        }
+        let unlikely = self.unlikely_wave();
+        self.explore_wave(&unlikely, on_event);
+    }
+
+    fn known_pairs(&self) -> Vec<Pair> {
+        let position = |name: String| self.tests.iter().position(|test| test.name == name);
+        let pairs = self.request.known.iter().filter_map(|name| {
+            let [a, b] = tests_of_pair(name)?.map(position);
+            Some([a?, b?])
+        });
+        pairs
+            .filter(|&[a, b]| a < b && (self.is_explored[a] || self.is_explored[b]))
+            .collect()
+    }
+
+    fn next_wave(&mut self) -> Vec<Pair> {
+        let meetings = std::mem::take(&mut self.meetings);
+        let next = meetings.iter().filter_map(|meeting| {
+            // The first pair is tried at any price, so that two named tests always meet.
+            meeting
+                .pairs
+                .iter()
+                .copied()
+                .find(|pair| self.choose(*pair, self.chosen.is_empty()))
+        });
+        let wave = next.collect();
+        self.meetings = meetings;
+        wave
+    }
+
+    fn unlikely_wave(&mut self) -> Vec<Pair> {
+        let all = self
+            .meetings
+            .iter()
+            .flat_map(|meeting| meeting.unlikely_pairs.iter().copied().enumerate());
+        let mut all = Vec::from_iter(all.filter(|(_, pair)| {
+            self.request.n_pairs.is_some() || self.cost(*pair) <= START_WORK + PAIR_WORK
+        }));
+        all.sort_unstable();
+        let n_pairs = self.request.n_pairs.unwrap_or(N_UNLIKELY);
+        all.into_iter()
+            .map(|(_, pair)| pair)
+            .filter(|pair| self.choose(*pair, false))
+            .take(n_pairs)
+            .collect()
+    }
+
+    /// Pays for a pair, if it is new and can be afforded.
+    fn choose(&mut self, pair: Pair, at_any_price: bool) -> bool {
+        let cost = self.cost(pair);
+        let is_affordable = match self.request.n_pairs {
+            Some(n_pairs) => self.chosen.len() < n_pairs,
+            None => at_any_price || cost <= self.work_left,
+        };
+        let is_chosen = is_affordable && self.chosen.insert(pair);
+        if is_chosen {
+            self.work_left = self.work_left.saturating_sub(cost);
+        }
+        is_chosen
+    }
+
+    fn work_per_execution(&self, [a, b]: Pair) -> u64 {
+        self.footprints[a].work + self.footprints[b].work
+    }
+
+    fn n_executions(&self, pair: Pair) -> u64 {
+        let [.., least] = N_EXECUTIONS;
+        N_EXECUTIONS
+            .into_iter()
+            .find(|n| n * self.work_per_execution(pair) <= PAIR_WORK)
+            .unwrap_or(least)
+    }
+
+    fn cost(&self, pair: Pair) -> u64 {
+        START_WORK + self.n_executions(pair) * self.work_per_execution(pair)
+    }
+
+    fn explore_wave(&mut self, pairs: &[Pair], on_event: &mut dyn FnMut(ExploreEvent<'_>)) {
+        let models = Vec::from_iter(
+            pairs
+                .iter()
+                .map(|[a, b]| self.tests[*a].paired_with(self.tests[*b])),
+        );
+        let limits = (models.iter().zip(pairs))
+            .map(|(model, pair)| (model.id.clone(), self.limits_of(*pair)));
+        let results = self.explore_quietly(&models, limits.collect(), on_event);
+        for (pair, mut result) in pairs.iter().zip(results) {
+            let has_failed =
+                result.outcome == TestOutcome::Failed && self.pass_alone(*pair, on_event);
+            if has_failed {
+                let shared = self.footprints[pair[0]].shared_with(&self.footprints[pair[1]]);
+                self.meetings
+                    .retain(|meeting| !shared.contains(&meeting.resource));
+                result.shared = shared
+                    .iter()
+                    .map(|it| it.describe(&self.request.options.root))
+                    .collect();
+                result.run.notes.insert(0, Note::about("pair", ADVICE));
+            }
+            if has_failed || result.has_passed() {
+                self.decided.insert(*pair);
+            }
+            if has_failed || (result.has_passed() && self.request.known.contains(&result.run.name))
+            {
+                on_event(ExploreEvent::Finished(&mut result));
+            }
+        }
+    }
+
+    fn limits_of(&self, pair: Pair) -> TestLimits {
+        let search = self.request.search;
+        let [first, second] = pair.map(|at| search.limits_of(&self.tests[at].id));
+        let usual_delay = self.tests[pair[0]].binary.max_delay;
+        TestLimits {
+            executions: search.executions.or(Some(self.n_executions(pair))),
+            steps: first.steps.max(second.steps),
+            // A delay that only one test allows could fail the other.
+            max_delay: [first, second]
+                .iter()
+                .map(|it| it.max_delay.unwrap_or(usual_delay))
+                .min(),
+            time_limit: first.time_limit.max(second.time_limit),
+        }
+    }
+
+    /// Returns `false` if a test that has had only one execution alone turns out to fail by itself.
+    fn pass_alone(&self, pair: Pair, on_event: &mut dyn FnMut(ExploreEvent<'_>)) -> bool {
+        let unexplored = pair.into_iter().filter(|at| !self.is_explored[*at]);
+        let tests = Vec::from_iter(unexplored.map(|at| self.tests[at].clone()));
+        let results = self.explore_quietly(&tests, self.request.search.limits.clone(), on_event);
+        results.iter().all(TestResult::has_passed)
+    }
+
+    /// Explores without faults, and reports only the progress.
+    fn explore_quietly(
+        &self,
+        models: &[FoundModel],
+        limits: BTreeMap<ModelId, TestLimits>,
+        on_event: &mut dyn FnMut(ExploreEvent<'_>),
+    ) -> Vec<TestResult> {
+        let alone = self.request.search;
+        let search = ExploreOptions {
+            seed: alone.seed,
+            steps: alone.steps,
+            limits,
+            first: alone.first.clone(),
+            skips_plain_runs: true,
+            ..ExploreOptions::default()
+        };
+        let options = RunOptions {
+            shard: Shard::WHOLE,
+            ..self.request.options.clone()
+        };
+        explore(models, &search, &options, None, &mut |event| match event {
+            ExploreEvent::Finished(result) => on_event(ExploreEvent::Paused {
+                name: result.run.name.clone(),
+            }),
+            event => on_event(event),
+        })
+    }
+
+    fn count(&self, counts: &mut PairCounts) {
+        let mut left = BTreeSet::<&Pair>::new();
+        for meeting in &self.meetings {
+            let mut undecided = meeting
+                .pairs
+                .iter()
+                .filter(|pair| !self.decided.contains(*pair))
+                .peekable();
+            if undecided.peek().is_some() {
+                counts
+                    .left_on
+                    .insert(meeting.resource.describe(&self.request.options.root));
+            }
+            left.extend(undecided);
+            counts.has_more |= meeting.pairs.len() == PAIRS_MAX;
+        }
+        counts.n_explored += self.decided.len();
+        counts.n_left += left.len();
+    }
+}

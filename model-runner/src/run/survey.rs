@@ -1,0 +1,124 @@
+//! Runs each test once, to learn which changed functions it executes and which resources it uses.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use interlock_lints::internal::SourceLines;
+
+use super::{Job, RunOptions, is_wanted, isolation, job};
+use crate::build::instrument::image::{CompiledFunction, functions_from};
+use crate::discover::{FoundModel, ModelId};
+use crate::protocol::explore_request::{CHANGED_FUNCTIONS_MAX, ExploreRequest};
+use crate::protocol::shard::Shard;
+use crate::protocol::survey::Survey;
+use crate::results::model_run::ModelRun;
+
+/// The tests that execute changed code.
+#[derive(Clone, Debug, Default)]
+pub struct Reach {
+    /// The tests that do, or that may.
+    pub tests: BTreeMap<ModelId, ReachingTest>,
+    pub(super) surveys: BTreeMap<ModelId, Survey>,
+}
+
+/// A test that executes changed code.
+#[derive(Clone, Debug, Default)]
+pub struct ReachingTest {
+    /// The indices of the changed functions that it was seen to execute. There are none if the test is
+    /// taken only because it did not pass, or has run code in other processes.
+    pub functions: BTreeSet<usize>,
+    /// `true` if it started a thread or task, or joined futures.
+    pub is_concurrent: bool,
+    /// The cost of one execution.
+    pub work: u64,
+    /// The file with the addresses at which its search aims.
+    pub(super) aims: Option<String>,
+}
+
+impl Reach {
+    /// Finds the tests that execute one of the `changed` functions.
+    ///
+    /// # Errors
+    /// A binary cannot be read, or a file beside it cannot be written.
+    pub fn of(
+        tests: &[FoundModel],
+        changed: &[SourceLines],
+        options: &RunOptions,
+    ) -> io::Result<Reach> {
+        let mut tests = Vec::from_iter(
+            tests
+                .iter()
+                .filter(|test| is_wanted(test) && !changed.is_empty()),
+        );
+        let mut compiled = BTreeMap::new();
+        for binary in BTreeSet::from_iter(tests.iter().map(|test| test.executable())) {
+            let functions = functions_from(binary, &options.root, changed)?;
+            write_addresses(binary, &functions)?;
+            compiled.insert(binary, functions);
+        }
+        tests.retain(|test| {
+            !compiled[test.executable()].is_empty() || test.binary.starts_processes()
+        });
+
+        let file_of = |test: &FoundModel| addresses_file(test.executable()).display().to_string();
+        let mut reach = Reach {
+            surveys: survey(&tests, &|test| Some(file_of(test)), options),
+            ..Reach::default()
+        };
+        for test in tests {
+            let survey = reach.surveys.get(&test.id).cloned().unwrap_or_default();
+            let compiled = &compiled[test.executable()];
+            let entered = survey.entered.iter().filter_map(|at| compiled.get(*at));
+            let functions =
+                BTreeSet::from_iter(entered.flat_map(|function| &function.sources).copied());
+            let is_all_seen =
+                survey.passed && !survey.has_processes && compiled.len() <= CHANGED_FUNCTIONS_MAX;
+            if !functions.is_empty() || !is_all_seen {
+                let reaching = ReachingTest {
+                    functions,
+                    is_concurrent: survey.concurrent,
+                    work: survey.work,
+                    aims: is_all_seen.then(|| file_of(test)),
+                };
+                reach.tests.insert(test.id.clone(), reaching);
+            }
+        }
+        Ok(reach)
+    }
+}
+
+fn addresses_file(binary: &Path) -> PathBuf {
+    binary.with_extension("changes")
+}
+
+/// Writes the file that `scheduler/src/changes.rs` reads.
+fn write_addresses(binary: &Path, functions: &[CompiledFunction]) -> io::Result<()> {
+    let ranges = functions
+        .iter()
+        .take(CHANGED_FUNCTIONS_MAX)
+        .map(|function| &function.addresses);
+    let lines = ranges.map(|range| format!("{} {}\n", range.start, range.end));
+    std::fs::write(addresses_file(binary), String::from_iter(lines))
+}
+
+/// Runs the first execution of each test. One that could not be run has no survey.
+pub(super) fn survey(
+    tests: &[&FoundModel],
+    changes: &dyn Fn(&FoundModel) -> Option<String>,
+    options: &RunOptions,
+) -> BTreeMap<ModelId, Survey> {
+    let jobs = tests.iter().map(|test| Job {
+        search: ExploreRequest {
+            only_surveys: true,
+            lists_uses: true,
+            changes: changes(test),
+            ..ExploreRequest::default()
+        },
+        ..job(test, &ModelRun::default(), None, Shard::WHOLE)
+    });
+    let runs = isolation::perform(jobs.collect(), options, &mut |_| ());
+    runs.into_iter()
+        .filter_map(|run| Some((run.id, run.exploration.survey?)))
+        .collect()
+}

@@ -1,0 +1,81 @@
+//! The facts of a test's first execution by which the runner chooses tests and pairs
+//! (`model-runner/src/protocol/survey.rs`).
+
+use super::runs::{Ending, Run};
+use super::verdict::Cut;
+use super::{Halt, Search, protocol};
+use crate::json::{Value, json};
+use crate::shared::Seen;
+use crate::sys;
+use crate::uses::{ResourceKind, Used};
+
+impl Search<'_> {
+    /// Runs only the first execution. A failure is left for the test's own search to tell.
+    pub(super) fn only_survey(&mut self) -> Result<(), Halt> {
+        self.begin_survey()?;
+        let first = match self.measure() {
+            Err(Halt::Failed(run)) => *run,
+            result => result?,
+        };
+        self.end_survey(&first);
+        Err(Halt::CutOff(Cut::Executions))
+    }
+
+    /// Prepares the shared memory for the first execution.
+    pub(super) fn begin_survey(&mut self) -> Result<(), Halt> {
+        let request = &self.runs.settings.search;
+        let shared = self.runs.server.shared();
+        let (base, data) = sys::writable_data().unwrap_or_default();
+        (shared.uses.base, shared.uses.data) = (base, data);
+        shared.uses.is_on = request.lists_uses;
+        if let Some(file) = &request.changes {
+            let text = std::fs::read_to_string(file).ok();
+            text.and_then(|text| shared.changes.read(&text, base))
+                .ok_or(Halt::CutOff(Cut::LostChanges))?;
+            shared.changes.are_watched = request.only_surveys;
+        }
+        Ok(())
+    }
+
+    /// Writes the line `survey`, if the request asks for it.
+    pub(super) fn end_survey(&mut self, first: &Run) {
+        let settings = self.runs.settings;
+        let shared = self.runs.server.shared();
+        shared.uses.is_on = false;
+        if !settings.search.lists_uses && !settings.search.only_surveys {
+            return;
+        }
+        let uses = &shared.uses;
+        // Only libtest is known to give each test a thread.
+        let used = if first.outcome.test_thread > 0 {
+            uses.all()
+        } else {
+            &[]
+        };
+        let line = json!({
+            "line": "survey", "passed": first.ending == Ending::Passed, "work": first.outcome.whole_work(),
+            "concurrent": first.outcome.seen.has(Seen::CONCURRENCY),
+            "has_processes": first.outcome.seen.has(Seen::PROCESS),
+            "entered": shared.changes.entered(), "crates": settings.tested_crates,
+            "uses": Vec::from_iter(used.iter().map(|used| entry(used, uses.process))),
+            "has_more_uses": uses.is_cut,
+        });
+        protocol::write(settings, &line);
+    }
+}
+
+fn entry(used: &Used, process: u32) -> Value {
+    // A name that has the id of the process is the same for all tests of one `cargo test`.
+    let path = used.name().replace(&process.to_string(), "{pid}");
+    let resource = match used.kind {
+        ResourceKind::Static => json!({"address": used.key}),
+        ResourceKind::Variable => json!({"variable": used.name()}),
+        ResourceKind::Directory => json!("directory"),
+        ResourceKind::File => json!({"file": path}),
+        ResourceKind::TemporaryFile => json!({"file": format!("$TMPDIR/{path}")}),
+    };
+    json!({
+        "resource": resource, "reads": used.is_read, "counts": used.is_counted,
+        "writes": used.is_written, "unlocks": used.n_unlocks,
+    })
+}
