@@ -22,6 +22,9 @@ inputs:
     description: With `true`, run the tests under many schedules, as `cargo interlock test --explore` does
   explore-args:
     description: More arguments of `test --explore`, split like `args`
+  explore-since:
+    description: Explore only the tests that execute the change since this git revision, which is read like `since`; by default a pull request's base, and with '' all tests
+    default: ${{ github.event.pull_request.base.sha }}
   faults:
     description: With `true`, or a list of io, cancel and capacity, `explore` injects faults, as `--faults` does
   shard:
@@ -47,6 +50,8 @@ runs:
       env:
         INPUT_SINCE: ${{ inputs.since }}
         INPUT_AUDIT_SINCE: ${{ inputs.audit-since }}
+        INPUT_EXPLORE: ${{ inputs.explore }}
+        INPUT_EXPLORE_SINCE: ${{ inputs.explore-since }}
         PR_BASE: ${{ github.event.pull_request.base.sha }}
         PR_HEAD: ${{ github.event.pull_request.head.sha }}
         PR_BASE_BRANCH: ${{ github.event.pull_request.base.ref }}
@@ -55,6 +60,10 @@ runs:
         since=$(bash "$GITHUB_ACTION_PATH/.github/scripts/base" "$INPUT_SINCE")
         audit_since=$(bash "$GITHUB_ACTION_PATH/.github/scripts/base" "$INPUT_AUDIT_SINCE")
         printf '%s\n' "since=$since" "audit-since=$audit_since" >> "$GITHUB_OUTPUT"
+        # Without a base, all tests are explored.
+        if [ "$INPUT_EXPLORE" = true ] && base=$(bash "$GITHUB_ACTION_PATH/.github/scripts/base" "$INPUT_EXPLORE_SINCE" 2> /dev/null); then
+          echo "explore-since=$base" >> "$GITHUB_OUTPUT"
+        fi
 
     - name: Download the tool
       id: download
@@ -150,6 +159,7 @@ runs:
         INPUT_TEST_ARGS: ${{ inputs.test-args }}
         INPUT_EXPLORE: ${{ inputs.explore }}
         INPUT_EXPLORE_ARGS: ${{ inputs.explore-args }}
+        INPUT_EXPLORE_SINCE: ${{ steps.base.outputs.explore-since }}
         INPUT_FAULTS: ${{ inputs.faults }}
         INPUT_SHARD: ${{ inputs.shard }}
         INPUT_JUNIT: ${{ inputs.junit }}

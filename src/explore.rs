@@ -103,8 +103,8 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
     report.elapsed_ms += u64::try_from(survey_time.as_millis()).unwrap_or_default();
     match scope {
         Some(Scope::Code(code)) => report.unreached = code.unreached(&reach),
-        Some(Scope::Build(file)) => report.notes.push(format!(
-            "all tests were explored, because {file} has changed"
+        Some(Scope::All(file)) => report.notes.push(format!(
+            "all tests were explored, because the change of {file} could concern any"
         )),
         None => {}
     }

@@ -61,6 +61,13 @@ impl<'a> Replay<'a> {
         let found = matching(&built.discovery.models, &token.name);
         let test = match found[..] {
             [test] => test.clone(),
+            [] if args.program.is_some() => {
+                let text = format!(
+                    "this is a failure of `{}`; select that program, and give the same arguments after `--`",
+                    token.name
+                );
+                return Err(UsageError(text).into());
+            }
             [] => built
                 .discovery
                 .pair(&token.name)

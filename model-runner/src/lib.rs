@@ -85,7 +85,7 @@ pub mod internal {
     pub use crate::protocol::replay_token::has_optimised_build;
     pub use crate::protocol::shard::ShardGap;
     pub use crate::protocol::step::{FailureStep, HolderAt, ObjectKind, StepKind, mode_name};
-    pub use crate::protocol::subject::{PAIR_SEPARATOR, PROGRAM_PATH, Subject, tests_of_pair};
+    pub use crate::protocol::subject::{PAIR_SEPARATOR, PROGRAM_PREFIX, Subject, tests_of_pair};
     pub use crate::protocol::verdict::{CutReason, Verdict};
     pub use crate::results::annotate::{Annotator, AnnotatorOptions, StaticFacts};
     pub use crate::results::merge::merge;

@@ -84,6 +84,8 @@ pub(crate) enum Purpose {
     Accept,
     /// `catch_unwind`.
     Catch,
+    /// A call that fails if its cell has been initialised.
+    SetOnce,
 }
 
 /// The hooks that a function needs in patched code.
@@ -330,6 +332,11 @@ impl Name {
             Purpose::LogWriter
         } else if EXECUTORS.iter().any(|path| self.path.starts_with(path)) {
             Purpose::Executor
+        } else if matches!(
+            (self.parent(), self.function()),
+            ("OnceLock" | "OnceCell", "set")
+        ) {
+            Purpose::SetOnce
         } else if ONCE_MODULES.iter().any(|path| self.path.starts_with(path)) {
             Purpose::Once
         } else if name == "tempfile" {

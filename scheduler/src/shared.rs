@@ -458,6 +458,8 @@ pub(crate) struct Outcome {
     /// The threads of a pair's tests, in the order of their names, or zeros.
     pub(crate) pair_threads: [usize; 2],
     pub(crate) rest: Rest,
+    /// `true` if a program was ended at a panic outside `main`.
+    pub(crate) has_stray_panic: bool,
     /// The start function of a thread that foreign code started.
     pub(crate) foreign_start: usize,
     /// The number of threads that have not ended.
@@ -608,6 +610,8 @@ impl Seen {
     pub(crate) const CLOCK_SEED: Seen = Seen(1 << 27);
     /// A socket was asked for its next client.
     pub(crate) const ACCEPT: Seen = Seen(1 << 28);
+    /// A program read its standard input.
+    pub(crate) const INPUT: Seen = Seen(1 << 29);
     /// The test tried to bind a port that another process has.
     pub(crate) const TAKEN_PORT: Seen = Seen(1 << 30);
     /// The code under test ran on a thread other than the test's.

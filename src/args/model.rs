@@ -22,7 +22,7 @@ pub(crate) struct ModelArgs {
 pub(crate) enum ModelCommand {
     /// Print each model's question and search strategy, from its source where possible
     List(ModelListArgs),
-    /// Run the models, and run them again with each known bug (twin) switched on
+    /// Run the models, and run them again with each known bug switched on
     Run(ModelRunArgs),
     /// Run the single execution that a failure's replay token describes, and print its steps
     Replay(ModelReplayArgs),

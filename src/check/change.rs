@@ -24,6 +24,8 @@ pub(crate) struct Change {
     /// A description of the earlier state, for messages.
     pub(crate) before: String,
     undo: Undo,
+    /// The other files that have changed since a revision, by their paths in the repository.
+    pub(crate) data_files: BTreeSet<String>,
 }
 
 enum Undo {
@@ -49,7 +51,7 @@ impl Change {
             let listed = output(command(top).args(args))?;
             Ok(String::from_utf8_lossy(&listed)
                 .split('\0')
-                .filter(|name| ends.iter().any(|end| name.ends_with(end)))
+                .filter(|name| !name.is_empty())
                 .map(str::to_owned)
                 .collect())
         };
@@ -71,6 +73,10 @@ impl Change {
             "--exclude-standard",
         ])?);
 
+        let (changed, data_files): (BTreeSet<_>, _) = changed
+            .into_iter()
+            .partition(|name| ends.iter().any(|end| name.ends_with(end)));
+
         let file = |name: &String| {
             ensure!(
                 is_below(Path::new(name)),
@@ -84,6 +90,7 @@ impl Change {
         let undo = Undo::Files(changed.iter().map(file).collect::<anyhow::Result<_>>()?);
         Ok(Change {
             before: format!("commit {base:.10}"),
+            data_files,
             undo,
         })
     }
@@ -113,6 +120,7 @@ impl Change {
         };
         Ok(Change {
             before: "the tree before the diff".to_owned(),
+            data_files: BTreeSet::new(),
             undo,
         })
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use interlock_model_runner::internal::{PROGRAM_PATH, tests_of_pair};
+use interlock_model_runner::internal::{PROGRAM_PREFIX, tests_of_pair};
 use interlock_model_runner::{Discovery, Shard};
 
 use super::request::Request;
@@ -59,8 +59,8 @@ impl GoneTests {
         if !self.shard.has(name) {
             return false;
         }
-        let target = name.split_once("::").map_or(name, |(target, _)| target);
-        (self.listed_targets.contains(target) && !name.ends_with(PROGRAM_PATH))
+        let (target, path) = name.split_once("::").unwrap_or((name, ""));
+        (self.listed_targets.contains(target) && !path.starts_with(PROGRAM_PREFIX))
             || self
                 .all_targets
                 .as_ref()

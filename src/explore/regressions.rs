@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use interlock_model_runner::internal::{PROGRAM_PATH, TestOutcome, has_faults};
+use interlock_model_runner::internal::{PROGRAM_PREFIX, TestOutcome, has_faults};
 use interlock_model_runner::{FoundModel, ModelId};
 use interlock_reports::internal::{ExploreReport, counted};
 
@@ -148,13 +148,13 @@ pub(super) fn saved(root: &Path) -> anyhow::Result<TestTable<String>> {
 /// Returns the newest token of the one test whose full name is `name`, or ends with that path, or of the
 /// program of that name.
 pub(super) fn token_of(saved: &TestTable<String>, name: &str) -> Result<String, UsageError> {
-    let endings = [format!("::{name}"), format!("/{name}::{PROGRAM_PATH}")];
+    let (ending, program) = (format!("::{name}"), format!("/{name}::{PROGRAM_PREFIX}"));
     let newest = saved
         .iter()
         .filter_map(|(test, all)| Some((test.as_str(), all.first()?)));
     let found =
         Vec::from_iter(newest.filter(|(test, _)| {
-            *test == name || endings.iter().any(|ending| test.ends_with(ending))
+            *test == name || test.ends_with(&ending) || test.contains(&program)
         }));
     let problem = match found[..] {
         [(test, token)] => return Ok(format!("{test}={token}")),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use interlock_model_runner::internal::{
-    ModelRun, PROGRAM_PATH, Reach, TestOutcome, TestResult, Unexplored, tests_of_pair,
+    ModelRun, PROGRAM_PREFIX, Reach, TestOutcome, TestResult, Unexplored, tests_of_pair,
 };
 use interlock_model_runner::{Discovery, EmptyBinary, FoundModel, ModelId, ModelKind};
 use interlock_reports::internal::counted;
@@ -85,7 +85,7 @@ impl<'a> Selection<'a> {
     /// Shortens a full name to the path that `cargo test` shows, unless that is ambiguous.
     pub(super) fn label<'s>(&'s self, name: &'s str) -> &'s str {
         match self.find(name) {
-            Some(test) if test.id.path == PROGRAM_PATH => short_name(test),
+            Some(test) if test.id.path.starts_with(PROGRAM_PREFIX) => short_name(test),
             Some(test) if self.n_namesakes[test.id.path.as_str()] == 1 => {
                 name.split_once("::").map_or(name, |(_, path)| path)
             }
@@ -119,7 +119,7 @@ impl<'a> Selection<'a> {
 /// Returns the path of a test, or the name of a program.
 pub(super) fn short_name(test: &FoundModel) -> &str {
     match test.id.binary.split_once('/') {
-        Some((_, name)) if test.id.path == PROGRAM_PATH => name,
+        Some((_, name)) if test.id.path.starts_with(PROGRAM_PREFIX) => name,
         _ => &test.id.path,
     }
 }

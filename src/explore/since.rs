@@ -1,6 +1,6 @@
 //! `test --explore --since`: chooses the tests that execute the code of a change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::Context;
@@ -24,8 +24,8 @@ const BUILD_FILES: [&str; 3] = ["Cargo.lock", "Cargo.toml", "build.rs"];
 
 /// The part of the workspace that a change concerns.
 pub(super) enum Scope {
-    /// This file has changed, so all tests are explored.
-    Build(String),
+    /// This file has a change that could concern any code, so all tests are explored.
+    All(String),
     Code(Box<ChangedCode>),
 }
 
@@ -55,11 +55,14 @@ impl Scope {
         };
 
         let mut texts = BTreeMap::new();
-        for (file, old) in Change::since(&sources, revision)?.old_files() {
+        let change = Change::since(&sources, revision)?;
+        for (file, old) in change.old_files() {
             let file = file.real_path().unwrap_or(file.clone());
             // Cargo writes a lock file that the repository lacks.
-            if old.is_some() && is_build_file(&file, &sources) {
-                return Ok(Scope::Build(name_of(&file)));
+            if (old.is_some() && is_build_file(&file, &sources))
+                || request.workspace.is_in_macro_crate(&file)
+            {
+                return Ok(Scope::All(name_of(&file)));
             }
             if !file.ends_with("Cargo.lock") && !file.ends_with("Cargo.toml") {
                 let old = String::from_utf8_lossy(old.as_deref().unwrap_or_default()).into_owned();
@@ -76,7 +79,17 @@ impl Scope {
             old_text: old.as_ref().unwrap_or(text),
             text,
         });
-        let functions = changed_code(&Vec::from_iter(files));
+        let data_files = change
+            .data_files
+            .iter()
+            .filter_map(|path| Some(path.rsplit('/').next()?.to_owned()));
+        let functions = match changed_code(
+            &Vec::from_iter(files),
+            &Vec::from_iter(BTreeSet::from_iter(data_files)),
+        ) {
+            Ok(functions) => functions,
+            Err(file) => return Ok(Scope::All(file)),
+        };
         Ok(Scope::Code(Box::new(ChangedCode {
             functions,
             sources,

@@ -24,9 +24,13 @@ mod explore_files;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_isolation;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_programs;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_replay;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_search;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_since;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod explore_speed;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]

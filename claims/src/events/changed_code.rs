@@ -20,34 +20,56 @@ pub struct FileVersions<'a> {
     pub text: &'a str,
 }
 
-/// Returns the lines of the changed items, and of the items that name a changed constant, static, type or macro.
-#[must_use]
-pub fn changed_code(files: &[FileVersions<'_>]) -> Vec<SourceLines> {
+/// Returns the lines of the changed items, and of those whose meaning follows from them. `data_files` has
+/// the names of the other changed files, which concern the items that have them in a string.
+///
+/// # Errors
+/// The file with this path has a change that could concern any code, such as that of a glob import.
+pub fn changed_code(
+    files: &[FileVersions<'_>],
+    data_files: &[String],
+) -> Result<Vec<SourceLines>, String> {
     let mut changed = Vec::new();
-    let mut names = BTreeSet::new();
+    let mut names = BTreeSet::from_iter(data_files.iter().cloned());
     for file in files.iter().filter(|file| file.text != file.old_text) {
         let (old_items, items) = (written_items(file.old_text), written_items(file.text));
-        for item in items.iter().filter(|item| !has_like(&old_items, item)) {
+        for item in items
+            .iter()
+            .filter(|item| !has_like(&old_items, item) && head(item).0 != "use")
+        {
             changed.push(lines_of(file, item));
-            names.extend(defined_name(item).map(str::to_owned));
+            names.extend(defined_names(item).into_iter().map(str::to_owned));
         }
         for gone in old_items.iter().filter(|old| !has_like(&items, old)) {
-            match head(gone) {
-                // A name that is imported from elsewhere now changes its users in this file.
-                ("use", _) => {
-                    let users = items.iter().filter(|item| {
-                        lost_imports(gone, &items).any(|name| item.tokens.contains(&name))
-                    });
-                    changed.extend(users.map(|item| lines_of(file, item)));
+            let mut siblings = items.iter().filter(|item| item.owners == gone.owners);
+            let has_namesake = siblings.clone().any(|item| head(item) == head(gone));
+            match head(gone).0 {
+                // The module has another `cfg` or `path`.
+                "mod"
+                    if siblings.any(|item| {
+                        head(item) == head(gone) && item.attributes != gone.attributes
+                    }) =>
+                {
+                    return Err(file.path.to_owned());
+                }
+                "use" if siblings.clone().next().is_some() => {
+                    let kept = BTreeSet::from_iter(
+                        siblings
+                            .filter(|item| item.attributes == gone.attributes)
+                            .flat_map(imports),
+                    );
+                    for name in imports(gone)
+                        .difference(&kept)
+                        .filter_map(|path| path.last())
+                    {
+                        match *name {
+                            "*" | "_" => return Err(file.path.to_owned()),
+                            name => names.insert(name.to_owned()),
+                        };
+                    }
                 }
                 // Without a method of a trait, such as `drop`, its type behaves in another way.
-                ("fn", _)
-                    if !items
-                        .iter()
-                        .any(|item| item.owners == gone.owners && head(item) == head(gone)) =>
-                {
-                    names.extend(implementing_type(gone).map(str::to_owned));
-                }
+                "fn" if !has_namesake => names.extend(implementing_type(gone).map(str::to_owned)),
                 _ => {}
             }
         }
@@ -55,7 +77,7 @@ pub fn changed_code(files: &[FileVersions<'_>]) -> Vec<SourceLines> {
     changed.extend(users_of(names, files));
     changed.sort_by_key(|code| (code.file.clone(), *code.lines.start()));
     changed.dedup();
-    changed
+    Ok(changed)
 }
 
 /// Returns the functions outside test code that lie in `code`, and that lock, wait or signal themselves.
@@ -111,30 +133,72 @@ fn lines_of(file: &FileVersions<'_>, item: &WrittenItem<'_>) -> SourceLines {
     }
 }
 
-/// Returns the name of an item whose effect is in the code of its users.
-fn defined_name<'t>(item: &WrittenItem<'t>) -> Option<&'t str> {
-    match head(item) {
-        ("const" | "enum" | "macro_rules" | "static" | "struct" | "type", name) if name != "_" => {
-            Some(name)
-        }
-        _ => None,
-    }
+/// Returns the names through which an item has its effect in the code of others.
+fn defined_names<'t>(item: &WrittenItem<'t>) -> Vec<&'t str> {
+    let after = |words: &[&str]| {
+        Vec::from_iter(
+            item.tokens
+                .windows(2)
+                .filter(|pair| words.contains(&pair[0]))
+                .map(|pair| pair[1]),
+        )
+    };
+    let is_const = item
+        .tokens
+        .iter()
+        .take_while(|word| **word != "fn")
+        .any(|word| *word == "const");
+    let mut names = match head(item) {
+        ("const" | "enum" | "macro_rules" | "static" | "struct" | "type", name) => vec![name],
+        // Such a function may leave no code of its own.
+        ("fn", name) if is_const || item.attributes.contains(&"inline(always)") => vec![name],
+        // The code of a macro's items has the lines of its definition.
+        ("!", name) => [vec![name], after(&["const", "ref", "static"])].concat(),
+        ("use", _) => after(&["as"]),
+        _ => Vec::new(),
+    };
+    names.retain(|name| {
+        name.starts_with(char::is_alphabetic) && !matches!(*name, "fn" | "mut" | "ref")
+    });
+    names
 }
 
-/// Returns the names in an old `use` that no `use` with the same first module has now.
-fn lost_imports<'t>(
-    old: &WrittenItem<'t>,
-    items: &[WrittenItem<'_>],
-) -> impl Iterator<Item = &'t str> {
-    let names = old.tokens.windows(2).filter(|pair| {
-        matches!(pair[1], "," | ";" | "}")
-            && pair[0].starts_with(char::is_alphabetic)
-            && pair[0] != "self"
-    });
-    names.map(|pair| pair[0]).filter(move |name| {
-        !items
-            .iter()
-            .any(|item| head(item) == head(old) && item.tokens.contains(name))
+/// Returns the paths that an item imports. Each ends in the name that it introduces.
+fn imports<'t>(item: &WrittenItem<'t>) -> BTreeSet<Vec<&'t str>> {
+    let mut paths = BTreeSet::new();
+    let (mut path, mut group_starts) = (Vec::new(), Vec::new());
+    let mut is_at_leaf = false;
+    for word in item
+        .tokens
+        .iter()
+        .skip_while(|word| **word != "use")
+        .skip(1)
+        .filter(|_| head(item).0 == "use")
+    {
+        match *word {
+            "{" => group_starts.push(path.len()),
+            "," | "}" | ";" => {
+                paths.extend(is_at_leaf.then(|| path.clone()));
+                path.truncate(group_starts.last().copied().unwrap_or(0));
+                group_starts.pop_if(|_| *word == "}");
+            }
+            ":" | "self" => {}
+            segment => path.push(segment),
+        }
+        is_at_leaf = !matches!(*word, "{" | "," | "}");
+    }
+    paths
+}
+
+/// Returns `true` if a token is a name, or a string that captures it or ends in it as a path does.
+fn mentions(token: &str, name: &str) -> bool {
+    let Some((_, text)) = token.split_once('"') else {
+        return token == name;
+    };
+    text.match_indices(name).any(|(at, _)| {
+        let (before, after) = (&text[..at], &text[at + name.len()..]);
+        (before.ends_with('{') && after.starts_with(['}', ':']))
+            || ((at == 0 || before.ends_with('/')) && after.starts_with('"'))
     })
 }
 
@@ -150,7 +214,7 @@ fn users_of(mut names: BTreeSet<String>, files: &[FileVersions<'_>]) -> Vec<Sour
     let mut open = Vec::from_iter(names.clone());
     while !open.is_empty() {
         let sought = std::mem::take(&mut open);
-        let is_sought = |word: &str| sought.iter().any(|name| name == word);
+        let is_sought = |word: &str| sought.iter().any(|name| mentions(word, name));
         for file in files
             .iter()
             .filter(|file| sought.iter().any(|name| file.text.contains(name)))
@@ -161,12 +225,10 @@ fn users_of(mut names: BTreeSet<String>, files: &[FileVersions<'_>]) -> Vec<Sour
                     continue;
                 }
                 users.push(lines_of(file, &item));
-                let name =
-                    defined_name(&item).filter(|_| !matches!(head(&item).0, "enum" | "struct"));
-                open.extend(
-                    name.map(str::to_owned)
-                        .filter(|name| names.insert(name.clone())),
-                );
+                if !matches!(head(&item).0, "enum" | "struct") {
+                    let defined = defined_names(&item).into_iter().map(str::to_owned);
+                    open.extend(defined.filter(|name| names.insert(name.clone())));
+                }
             }
         }
     }
@@ -187,12 +249,76 @@ fn share() { Arc::new(1); }";
 
     fn changed_lines(old: &str, new: &str) -> Vec<u32> {
         let text = &OLD.replace(old, new);
-        let changed = changed_code(&[FileVersions {
-            path: "a.rs",
-            old_text: OLD,
-            text,
-        }]);
-        changed.iter().map(|code| *code.lines.start()).collect()
+        let changed = changed_code(
+            &[FileVersions {
+                path: "a.rs",
+                old_text: OLD,
+                text,
+            }],
+            &[],
+        );
+        changed
+            .unwrap()
+            .iter()
+            .map(|code| *code.lines.start())
+            .collect()
+    }
+
+    #[test]
+    fn a_user_in_another_file_is_found_however_it_gets_the_value() {
+        for (old_text, user) in [
+            ("pub use crate::{one::{self, limit}};", "fn f() { limit() }"),
+            (
+                "thread_local! { static N: u8 = one(); }",
+                "fn f() { N.get() }",
+            ),
+            (
+                "const fn limit() -> u8 { one } const N: u8 = limit();",
+                "fn f() { N }",
+            ),
+            (
+                "const K: u8 = one; use K as N;",
+                r#"fn f() { print!("{N:3}") }"#,
+            ),
+            (
+                r#"const N: &str = include_str!("../n.txt");"#,
+                "fn f() { N }",
+            ),
+        ] {
+            let text = &old_text.replace("one", "two");
+            let files = [
+                FileVersions {
+                    path: "a.rs",
+                    old_text,
+                    text,
+                },
+                FileVersions {
+                    path: "b.rs",
+                    old_text: user,
+                    text: user,
+                },
+            ];
+            let changed = changed_code(&files, &["n.txt".to_owned()]).unwrap();
+            assert!(changed.iter().any(|code| code.file == "b.rs"), "{old_text}");
+        }
+    }
+
+    #[test]
+    fn another_glob_or_path_of_a_module_may_change_anything() {
+        for old_text in ["use one::*;", r#"#[path = "one.rs"] mod imp;"#] {
+            let text = &old_text.replace("one", "two");
+            assert_eq!(
+                changed_code(
+                    &[FileVersions {
+                        path: "a.rs",
+                        old_text,
+                        text
+                    }],
+                    &[]
+                ),
+                Err("a.rs".to_owned())
+            );
+        }
     }
 
     #[test]

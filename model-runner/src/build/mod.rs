@@ -130,10 +130,36 @@ pub(crate) fn build(
     options: BuildOptions,
 ) -> Result<BuiltSuite, BuildError> {
     let package = workspace.package(&suite.package)?;
-    let mut command = command(workspace, package, suite, options);
-    if let Some(instrumented) = &workspace.instrumented {
-        instrumented.prepare(&mut command, workspace, options)?;
-    }
+    let prepared = |words: &[&str], options| {
+        let mut command = command(words, workspace, package, suite, options);
+        if let Some(instrumented) = &workspace.instrumented {
+            instrumented.prepare(&mut command, workspace, options)?;
+        }
+        std::io::Result::Ok(command)
+    };
+    let mut command = if workspace.flags.program.is_some() {
+        let status = prepared(&["build"], options)?
+            .stdin(Stdio::null())
+            .status()?;
+        if !status.success() {
+            return Err(
+                std::io::Error::other(format!("the program did not build ({status})")).into(),
+            );
+        }
+        // Only `run` tells the program's environment. It would print the command line of the runner.
+        prepared(
+            &["run", "--message-format=json"],
+            BuildOptions {
+                quiet: true,
+                ..options
+            },
+        )?
+    } else {
+        prepared(
+            &["test", "--message-format=json-render-diagnostics"],
+            options,
+        )?
+    };
     let mut child = command
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
@@ -174,9 +200,6 @@ pub(crate) fn build(
     }
 
     let status = child.wait()?;
-    if !status.success() && workspace.flags.program.is_some() {
-        return Err(std::io::Error::other(format!("the program did not build ({status})")).into());
-    }
     if !status.success() {
         let label = suite.label();
         let label = if label.is_empty() {
@@ -256,20 +279,19 @@ fn add_environment(binaries: &mut [TestBinary], line: &str) {
 }
 
 fn command(
+    words: &[&str],
     workspace: &ModelWorkspace,
     package: &Package,
     suite: &Suite,
     options: BuildOptions,
 ) -> Command {
     let mut command = cargo(&workspace.root);
+    command.args(words);
     if workspace.flags.program.is_some() {
         // The canary is a test, which cannot link libraries that abort. A panic fails the program anyway.
         let profile = workspace.flags.profile.as_deref().unwrap_or("dev");
-        command.args(["run", &format!("--config=profile.{profile}.panic='unwind'")]);
-    } else {
-        command.arg("test");
+        command.arg(format!("--config=profile.{profile}.panic='unwind'"));
     }
-    command.arg("--message-format=json-render-diagnostics");
     command
         .arg("--manifest-path")
         .arg(&package.manifest_path)

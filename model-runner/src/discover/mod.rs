@@ -14,7 +14,7 @@ use crate::build::instrument::environment::Environment;
 use crate::process::child::{self, Limits, Liveness, Termination};
 use crate::protocol::Description;
 use crate::protocol::explore_request::PROGRAM_VARIABLE;
-use crate::protocol::subject::{PAIR_SEPARATOR, PROGRAM_PATH, Subject, tests_of_pair};
+use crate::protocol::subject::{PAIR_SEPARATOR, PROGRAM_PREFIX, Subject, tests_of_pair};
 use crate::suite::target_filter::{TargetFilter, TargetKind};
 use crate::suite::{ModelKind, Suite};
 
@@ -384,9 +384,11 @@ pub(crate) fn list_binary(package: &Package, suite: &Suite, binary: &TestBinary)
 }
 
 fn list_tests(binary: &TestBinary, folder: &Path) -> Result<Vec<ListedTest>, String> {
-    if binary.program.is_some() {
+    if let Some(arguments) = &binary.program {
+        // Other arguments have other results, so they share no accepted result or saved schedule.
+        let arguments = arguments.join(" ".as_ref());
         return Ok(vec![ListedTest {
-            path: PROGRAM_PATH.to_owned(),
+            path: format!("{PROGRAM_PREFIX}{})", arguments.to_string_lossy()),
             is_ignored: false,
             description: None,
         }]);

@@ -4,8 +4,8 @@ use serde::Deserialize;
 
 /// The text between the paths of two tests in that of their pair.
 pub const PAIR_SEPARATOR: &str = " + ";
-/// The path of a program, which no function of a test can have.
-pub const PROGRAM_PATH: &str = "main()";
+/// The start of a program's path, which no function of a test has. Its arguments and a `)` follow.
+pub const PROGRAM_PREFIX: &str = "main(";
 
 /// The thing that each execution of a search runs.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
@@ -36,6 +36,8 @@ impl Subject {
 #[must_use]
 pub fn tests_of_pair(name: &str) -> Option<[String; 2]> {
     let (target, paths) = name.split_once("::")?;
-    let (first, second) = paths.split_once(PAIR_SEPARATOR)?;
+    let (first, second) = paths
+        .split_once(PAIR_SEPARATOR)
+        .filter(|_| !paths.starts_with(PROGRAM_PREFIX))?;
     Some([first, second].map(|path| format!("{target}::{path}")))
 }

@@ -22,15 +22,15 @@ use crate::results::test_result::{TestOutcome, TestResult};
 /// The part of the work of a binary's single tests that its pairs get, and the least that they get.
 const SHARE_DIVISOR: u64 = 8;
 const WORK_MIN: u64 = 1_500_000;
-/// The work of starting a search, and that of a cheap pair's executions.
+/// The work of starting a search, and the least that a pair's executions get.
 const START_WORK: u64 = 20_000;
 const PAIR_WORK: u64 = 80_000;
 /// The numbers of executions that a pair may get. The last is the opening of a search.
-const N_EXECUTIONS: [u64; 3] = [40, 20, 10];
+const N_EXECUTIONS: [u64; 5] = [300, 100, 40, 20, 10];
 /// The number of unlikely pairs that a binary gets.
 const N_UNLIKELY: usize = 3;
 
-const ADVICE: &str = "each test passes alone, but `cargo test` runs them as threads of one process; let both \
+const ADVICE: &str = "`cargo test` runs tests as threads of one process; let both \
     take one lock first, or write `pairs = 0` in interlock.toml if your tests never run side by side";
 
 /// The request for the pairs of a run.
@@ -73,6 +73,8 @@ struct BinarySearch<'a> {
     chosen: BTreeSet<Pair>,
     decided: BTreeSet<Pair>,
     work_left: u64,
+    /// The work for one pair's executions. Many bugs of pairs need two switches, which take some luck.
+    pair_work: u64,
 }
 
 impl PairSearch<'_> {
@@ -166,15 +168,22 @@ impl<'a> BinarySearch<'a> {
             .iter()
             .filter_map(|test| results.get(&test.id)?.run.exploration.counted.as_ref());
         let work: u64 = searches.map(|search| START_WORK + search.work).sum();
+        let work_left = (work / SHARE_DIVISOR).max(WORK_MIN);
+        let meetings = meetings(&footprints, |[a, b]| is_explored[a] || is_explored[b]);
+        let n_pairs =
+            BTreeSet::from_iter(meetings.iter().flat_map(|meeting| &meeting.pairs)).len() as u64;
         Ok(BinarySearch {
+            pair_work: (work_left / n_pairs.max(1))
+                .saturating_sub(START_WORK)
+                .max(PAIR_WORK),
             request,
-            meetings: meetings(&footprints, |[a, b]| is_explored[a] || is_explored[b]),
+            meetings,
             tests,
             footprints,
             is_explored,
             chosen: BTreeSet::new(),
             decided: BTreeSet::new(),
-            work_left: (work / SHARE_DIVISOR).max(WORK_MIN),
+            work_left,
         })
     }
 
@@ -189,6 +198,7 @@ impl<'a> BinarySearch<'a> {
             }
             self.explore_wave(&wave, on_event);
         }
+        self.pair_work = PAIR_WORK;
         let unlikely = self.unlikely_wave();
         self.explore_wave(&unlikely, on_event);
     }
@@ -258,7 +268,7 @@ impl<'a> BinarySearch<'a> {
         let [.., least] = N_EXECUTIONS;
         N_EXECUTIONS
             .into_iter()
-            .find(|n| n * self.work_per_execution(pair) <= PAIR_WORK)
+            .find(|n| n * self.work_per_execution(pair) <= self.pair_work)
             .unwrap_or(least)
     }
 

@@ -165,6 +165,17 @@ impl ModelWorkspace {
             .any(|package| self.is_selected(package) && filter.applies_to(package))
     }
 
+    /// Returns `true` for a source file of a proc-macro crate, whose code is in no test binary.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_in_macro_crate(&self, file: &std::path::Path) -> bool {
+        let targets = self.packages.iter().flat_map(|package| &package.targets);
+        let mut folders = targets
+            .filter(|target| target.is_proc_macro())
+            .filter_map(|target| target.src_path.parent()?.canonicalize().ok());
+        folders.any(|folder| file.starts_with(folder))
+    }
+
     /// Returns the programs that `cargo run` could mean with the flags' targets, each with its package.
     #[doc(hidden)]
     #[must_use]

@@ -136,6 +136,13 @@ pub(super) fn account(test: &ExploredTest, extent: Extent, replay: Option<&Strin
             paragraphs.push(vec![headline(failure)]);
             paragraphs.push(Vec::from_iter(failure.story.as_ref().map(story_text)));
         }
+        if !test.result.shared.is_empty() {
+            let shared = first_few(test.result.shared.iter());
+            paragraphs.insert(
+                paragraphs.len().min(1),
+                vec![format!("Each test passes alone. They share {shared}.")],
+            );
+        }
         if extent == Extent::All || failure.story.is_none() {
             paragraphs.push(table_lines(failure));
         }
@@ -209,7 +216,7 @@ pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
 
 pub(super) fn unreached(function: &UnreachedFunction) -> String {
     format!(
-        "`{}` is concurrent and has changed, but no test executes it",
+        "`{}` is concurrent and has changed, but no test was seen to execute it",
         function.path
     )
 }
@@ -308,6 +315,9 @@ pub(super) fn counts(report: &ExploreReport) -> String {
         if n_tests > 0 {
             text += &format!("; {n_tests} {heading}");
         }
+    }
+    if report.pairs.n_explored > 0 {
+        text += &format!("; {} tried", counted(report.pairs.n_explored, "pair"));
     }
     format!("{text}; {time}")
 }

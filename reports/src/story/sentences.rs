@@ -82,7 +82,8 @@ fn race(story: &Story, race: Race) -> String {
         Subject::Pair => " In the other order, both tests pass.".to_owned(),
         Subject::Program => " In the other order, the program succeeds.".to_owned(),
     };
-    if race.object.is_none() {
+    // The report of a pair says what its tests share.
+    if race.object.is_none() && story.subject != Subject::Pair {
         text += " The object on which they meet is not known.";
     }
     capitalised(&text)

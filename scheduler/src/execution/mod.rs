@@ -84,8 +84,6 @@ pub(crate) struct Execution {
     n_polls: usize,
     /// `true` once a thread has entered the test function.
     has_test_begun: bool,
-    /// `true` once a test of a pair seems to fail.
-    has_failing_test: bool,
     /// `true` in the replay that writes a trace.
     is_traced: bool,
     graph: WaitGraph<Actor, usize, Site>,
@@ -173,7 +171,6 @@ impl Execution {
             tasks: BTreeMap::new(),
             n_polls: 0,
             has_test_begun: false,
-            has_failing_test: false,
             is_traced,
             graph: WaitGraph::default(),
             permits: WaitGraph::default(),
@@ -222,7 +219,6 @@ impl Execution {
         self.shared.outcome.n_panics += 1;
         self.log_panic(me);
         self.record(me, EventKind::Panics, 0);
-        self.note_failing_thread(me);
-        self.end_program_at_panic();
+        self.end_program_at_panic(me);
     }
 }

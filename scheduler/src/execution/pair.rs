@@ -1,5 +1,5 @@
-//! The threads of the tests. In a pair, the outcome's `test_thread` is that of the test which has failed
-//! first, or else of one that still runs, because a failure is told from there.
+//! The threads of the tests. In a pair, the outcome's `test_thread` is that of a test which still runs,
+//! because a hang is told from there.
 
 use super::Execution;
 use crate::subject::Subject;
@@ -22,15 +22,8 @@ impl Execution {
         thread == self.shared.outcome.test_thread || self.partner_of(thread).is_some()
     }
 
-    /// Notes that a thread panics, or prints the error that its test has returned.
-    pub(super) fn note_failing_thread(&mut self, me: usize) {
-        if self.partner_of(me).is_some() && !std::mem::replace(&mut self.has_failing_test, true) {
-            self.shared.outcome.test_thread = me;
-        }
-    }
-
     pub(super) fn note_ended_thread(&mut self, me: usize) {
-        if let Some(partner) = self.partner_of(me).filter(|_| !self.has_failing_test) {
+        if let Some(partner) = self.partner_of(me) {
             self.shared.outcome.test_thread = partner;
         }
     }

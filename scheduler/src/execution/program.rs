@@ -16,7 +16,7 @@ const SET_UP_WORK_MAX: u64 = 5_000_000;
 
 impl Execution {
     /// Fails a program at a panic that it does not catch itself. Many never join their threads.
-    pub(super) fn end_program_at_panic(&mut self) {
+    pub(super) fn end_program_at_panic(&mut self, me: usize) {
         // After a fault, the search decides which panics count.
         if self.shared.subject != Subject::Program || !self.shared.faults.strikes.is_empty() {
             return;
@@ -30,6 +30,7 @@ impl Execution {
             .skip_while(|class| class.purpose != Purpose::Catch)
             .find(|class| class.purpose != Purpose::Catch);
         if catcher.is_none_or(|class| class.source == Source::Other) {
+            self.shared.outcome.has_stray_panic = me > 0 || self.top(me).task > 0;
             sys::exit(PANIC_CODE);
         }
     }
@@ -43,7 +44,10 @@ impl Execution {
 
     /// Ends an execution in which `main` would wait for ever, if that is a rest and no hang.
     pub(super) fn end_at_rest(&mut self, has_timers: bool) {
-        if !self.shared.plan.may_rest || self.shared.outcome.cycle != Certainty::None {
+        if !self.shared.plan.may_rest
+            || self.shared.outcome.cycle != Certainty::None
+            || self.main_awaits_reply()
+        {
             return;
         }
         self.shared.outcome.rest = if self.waits_for_clients() {
@@ -57,6 +61,12 @@ impl Execution {
         };
         self.shared.outcome.is_cut = true;
         self.stop(Stop::Steps)
+    }
+
+    /// Returns `true` if `main` is blocked on a connection, whose other end is the program's own.
+    fn main_awaits_reply(&self) -> bool {
+        matches!(&self.threads[0].state, State::Blocked { wait: Wait::Descriptors(requests), .. }
+            if matches!(requests[..], [request] if sys::ends(request.fd).is_some()))
     }
 
     /// Returns `true` if a new client would wake the program.

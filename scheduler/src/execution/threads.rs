@@ -256,9 +256,6 @@ impl Execution {
         self.shared.outcome.usage.n_io_calls += 1;
         self.clock.count_io();
         self.run_stack.note_io();
-        if !self.is_under_test(me) {
-            self.note_failing_thread(me);
-        }
     }
 
     /// Returns the thread that runs next. Ends the process if there is none.

@@ -1,5 +1,5 @@
 //! The noting of an execution's [uses](crate::uses) of statics, variables and files. One-time
-//! initialisation is left out, since it has the same result whichever test comes first.
+//! initialisation only counts as a read of its cell, unless it is a `set`, which fails the second time.
 
 use std::ops::Range;
 
@@ -12,7 +12,8 @@ use crate::waits::internal::{Action, Mode};
 
 impl Frame {
     fn is_of_once(&self) -> bool {
-        self.context == LockContext::Once || self.purpose == Purpose::Once
+        self.context == LockContext::Once
+            || matches!(self.purpose, Purpose::Once | Purpose::SetOnce)
     }
 }
 
@@ -28,6 +29,13 @@ impl Execution {
         if self.is_initialising(me) {
             if frame.is_of_once() || self.symbols.class(frame.user_call).purpose == Purpose::Once {
                 self.shared.uses.last_once = owner;
+                let sets = self.threads[me]
+                    .frames
+                    .iter()
+                    .any(|frame| frame.purpose == Purpose::SetOnce);
+                self.shared
+                    .uses
+                    .add_static(owner, if sets { Effect::Writes } else { Effect::Reads });
             }
             return;
         }

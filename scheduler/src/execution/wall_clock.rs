@@ -49,11 +49,11 @@ pub(crate) fn default_day() -> u16 {
     (sys::real_date_ns() / DAY_NS + 1) as u16
 }
 
-/// Returns a time by which the start may move while the next second, minute and hour stay far away.
+/// Returns a time by which the start may move. No second ends within the usual delay of a thread.
 fn shift_ns(seed: u64) -> u64 {
     let mut random = Random(seed);
-    let seconds = 60 * random.below(20) + random.below(20);
-    (1_000 * seconds + random.below(500)) as u64 * 1_000_000
+    let seconds = random.below(3_600);
+    (1_000 * seconds + random.below(980)) as u64 * 1_000_000
 }
 
 impl WallClock {

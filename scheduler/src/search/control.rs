@@ -19,9 +19,11 @@ impl Search<'_> {
         self.runs.deadline = self.runs.deadline.max(deadline);
 
         // A cycle of waits is a bug even if every schedule has it, and a test that never ends has no pass.
-        let n_tried = (!failed.has_cycle() && !self.runs.seems_endless)
-            .then(|| self.seek_control(failed))
-            .flatten();
+        // The exit code of a plain run would not show a stray panic.
+        let n_tried =
+            (!failed.has_cycle() && !failed.outcome.has_stray_panic && !self.runs.seems_endless)
+                .then(|| self.seek_control(failed))
+                .flatten();
         let line = match (self.runs.control.take(), n_tried) {
             (Some(control), _) => {
                 json!({"line": "control", "token": self.runs.passing_schedule(&control).token()})

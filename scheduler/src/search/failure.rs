@@ -342,6 +342,11 @@ pub(super) fn write(runs: &mut Runs<'_>, run: &Run, output: &str, table: Table) 
     if runs.n_executions == 1 && !runs.is_regression && runs.settings.token.is_none() {
         notes.push(Note::FirstExecution);
     }
+    if run.schedule.plan.varies_date && !seen.has(Seen::CONCURRENCY) && run.strikes.is_empty() {
+        notes.push(Note::ClockSeed);
+    }
+    notes.extend(run.outcome.has_stray_panic.then_some(Note::StrayPanic));
+    notes.extend(seen.has(Seen::INPUT).then_some(Note::EmptyInput));
     notes.extend(task_order::change(run).map(Note::ChangedOrder));
     if run.outcome.delay_ns > 0 {
         notes.push(Note::Delay {

@@ -70,6 +70,9 @@ pub(super) enum Note {
     NoStepInSource,
     PartialSteps,
     FirstExecution,
+    ClockSeed,
+    StrayPanic,
+    EmptyInput,
     ChangedOrder(OrderChange),
     /// Time ran ahead. A cycle counts whatever delay it needs, so no option limits that one.
     Delay {
@@ -149,6 +152,9 @@ impl Note {
             Note::NoTrace(reason) => ("no-trace", format!("the trace could not be written: {reason}")),
             Note::NoStepInSource => ("no-step-in-source", "no step is in the workspace's own source".into()),
             Note::PartialSteps => ("partial-steps", "only some of the steps were recorded; a replay with --trace FILE writes them all".into()),
+            Note::ClockSeed => ("clock-seed", "no other thread takes part: the result depends on the time, or on random numbers that are seeded from the clock; a replay gets the same time".into()),
+            Note::StrayPanic => ("stray-panic", "a panic in any thread or task counts as a failure, even if `main` would go on; one inside your own `catch_unwind` does not".into()),
+            Note::EmptyInput => ("empty-input", format!("the {noun} read its standard input, which is empty in every execution")),
             Note::FirstExecution => ("first-execution", format!("the very first execution failed, so plain `{command}` may fail too")),
             Note::ChangedOrder(OrderChange::Branch) => ("slow-branch", OrderChange::Branch.text().into()),
             Note::ChangedOrder(change) => ("changed-order", change.text().into()),

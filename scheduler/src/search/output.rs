@@ -1,6 +1,7 @@
 //! The output of an execution, as a report shows it.
 
 use super::symptom::PANIC;
+use crate::subject::test_paths;
 
 /// The number of lines that a search shows of a failing test's output, and the length of each.
 const LINES_MAX: usize = 30;
@@ -29,6 +30,13 @@ pub(super) fn whole(output: &str, test: &str) -> String {
         .rfind("FAILED\n\nfailures:\n")
         .max(output.rfind("ok\n\ntest result: "));
     without_colours(output[..end.unwrap_or(output.len())].trim_matches('\n'))
+}
+
+/// Returns the position in its pair of the test that libtest has failed first. The story is told from there.
+pub(super) fn failed_test(output: &str, pair: &str) -> Option<usize> {
+    let mut failures = output.lines().filter(|line| line.ends_with(" ... FAILED"));
+    failures
+        .find_map(|line| test_paths(pair).position(|path| line.contains(&format!("test {path} "))))
 }
 
 /// Returns `true` for the line that libtest prints when one of several parallel tests has ended.

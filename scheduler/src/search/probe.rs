@@ -137,10 +137,11 @@ impl Probes {
 
     fn has_passed(&self, run: &Run) -> bool {
         let outcome = &run.outcome;
-        let is_well_past = self.is_endless
-            && run.ending == Ending::Steps
-            && (outcome.n_steps > self.steps_max || outcome.rest != Rest::None)
-            && outcome.n_panics <= self.n_panics_max;
+        let has_run_on = match run.ending {
+            Ending::Steps => outcome.n_steps > self.steps_max || outcome.rest != Rest::None,
+            ending => ending == Ending::Threads,
+        };
+        let is_well_past = self.is_endless && has_run_on && outcome.n_panics <= self.n_panics_max;
         run.ending == Ending::Passed || is_well_past
     }
 }

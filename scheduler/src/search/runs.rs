@@ -5,19 +5,20 @@ use std::time::{Duration, Instant};
 use super::allowance::SOCKET_WAIT_WORK;
 use super::faults::{self, Account, Verdict};
 use super::files::Changing;
-use super::numbers;
 use super::one_thread::Outline;
 use super::places::Places;
 use super::protocol;
 use super::steps::Rows;
 use super::token::Schedule;
 use super::verdict::Totals;
+use super::{numbers, output};
 use crate::faults::{FaultPlan, Strike};
 use crate::settings::Settings;
 use crate::shared::{
     Backtraces, Certainty, DECISIONS_MAX, Decision, Deviation, Imitations, Numbers, Outcome, Plan,
     REAL_DAY, Recording, Seen, Shared, Stop, Strategy, Tally,
 };
+use crate::subject::Subject;
 use crate::sys::{ForkServer, Ports, Signal};
 
 /// The work of a shared set-up from which the report of a failure goes without its steps.
@@ -281,6 +282,12 @@ impl<'a> Runs<'a> {
             return self.execute(schedule, recording);
         }
         let mut run = Run::read(shared, schedule, status);
+        if self.settings.subject == Subject::Pair
+            && matches!(run.ending, Ending::Failed(_))
+            && let Some(at) = output::failed_test(&self.server.output(), &self.settings.test)
+        {
+            run.outcome.test_thread = run.outcome.pair_threads[at];
+        }
         run.schedule.plan.is_optimised = self.settings.is_optimised;
         if has_passed {
             self.changing.note_pass(&run.schedule, n_changed_files);

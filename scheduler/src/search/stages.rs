@@ -88,6 +88,8 @@ impl Search<'_> {
                 continue;
             }
             schedule.plan.keeps_order = self.runs.keeps_order();
+            // The program may have become a server since. If not, the search finds its hang again.
+            schedule.plan.may_rest = self.runs.settings.subject == Subject::Program;
             schedule.plan.is_parallel &= self.is_parallel;
             schedule.plan.charge_max = self.budget.steps.max(1);
             let run = self.runs.run(&schedule).ok_or(Halt::OutOfTime)?;

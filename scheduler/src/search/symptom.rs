@@ -2,7 +2,7 @@
 //! messages and the signatures of tokens, and no verdict.
 
 use super::faults::{Harm, Victim};
-use super::output::is_result_line;
+use super::output::{failed_test, is_result_line};
 use super::places::Place;
 use super::runs::{Ending, Run};
 use crate::subject::{MAIN, test_paths};
@@ -200,9 +200,10 @@ fn returned_error(output: &str) -> Option<&str> {
 /// Returns the message of each panic in a test's output, with its location. Panics after the last
 /// one of the thread called `test` are left out, because they only follow from it.
 fn panics(output: &str, test: &str) -> Vec<Panic> {
-    let last_of_test = test_paths(test)
-        .filter_map(|test| output.rfind(&format!("thread '{test}' ")))
-        .min();
+    let test = failed_test(output, test)
+        .and_then(|at| test_paths(test).nth(at))
+        .unwrap_or(test);
+    let last_of_test = output.rfind(&format!("thread '{test}' "));
     let n_panics = last_of_test.map_or(usize::MAX, |at| output[..at].matches(PANIC).count() + 1);
     output
         .split(PANIC)

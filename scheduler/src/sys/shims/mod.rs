@@ -21,6 +21,7 @@ use super::linux::kernel::{self, Arguments, Errno, Result};
 use super::{carrier, footprint, io_faults};
 use crate::execution::with;
 use crate::faults::FaultKind;
+use crate::shared::Seen;
 pub(super) use process::HASH_KEY_BYTES;
 
 /// Makes a system call, or imitates it if the calling thread is scheduled.
@@ -68,6 +69,9 @@ unsafe fn dispatch(number: c_long, arguments: Arguments) -> Result {
     // SAFETY: each shim uses the arguments as the kernel would.
     unsafe {
         carrier::before_system_call(number, arguments);
+        if number == c::SYS_read && arguments[0] == 0 {
+            with(|execution, _| execution.saw(Seen::INPUT));
+        }
         match number {
             c::SYS_futex => futex::futex(arguments),
 

@@ -1,0 +1,197 @@
+//! Tests on `fixtures/programs` of `run --explore`, of pairs of tests, and of seeds from the clock.
+
+use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
+
+use serde_json::Value;
+
+use super::harness::{Run, Scratch, interlock_with, root};
+use super::model_command::{lines, scratch};
+
+const FILES: &str = "Cargo.toml Cargo.lock examples/endings.rs src/apart.rs src/bin/book-seats.rs \
+    src/bin/server.rs src/chance.rs src/lib.rs src/meet.rs";
+
+fn copy() -> MutexGuard<'static, Scratch> {
+    static COPY: LazyLock<Mutex<Scratch>> = LazyLock::new(|| {
+        let copy = Scratch(scratch("explore-programs"));
+        for file in FILES.split(' ') {
+            copy.write(
+                file,
+                std::fs::read(root().join("fixtures/programs").join(file)).unwrap(),
+            );
+        }
+        Mutex::new(copy)
+    });
+    let copy = COPY.lock().unwrap_or_else(PoisonError::into_inner);
+    for file in [
+        "interlock.toml",
+        "interlock-accepted.toml",
+        "interlock-regressions.toml",
+    ] {
+        let _ = std::fs::remove_file(copy.0.join(file));
+    }
+    copy
+}
+
+fn explore(copy: &Scratch, command: &str, arguments: &[&str]) -> Run {
+    let words = [&[command, "--explore", "--locked"], arguments].concat();
+    interlock_with(&copy.0, &[("CARGO_TARGET_DIR", &scratch("target"))], &words)
+}
+
+fn test(copy: &Scratch, arguments: &[&str]) -> Run {
+    explore(copy, "test", &[&["--lib"], arguments].concat())
+}
+
+fn program(line: &str) -> Run {
+    explore(&copy(), "run", &Vec::from_iter(line.split_whitespace()))
+}
+
+fn failures(run: &Run) -> Vec<Value> {
+    lines(&run.out)
+        .into_iter()
+        .filter(|line| line["outcome"] == "failed")
+        .collect()
+}
+
+#[test]
+fn a_program_gets_its_arguments_a_story_and_a_replay() {
+    program("--executions=777 2").assert_exit(0, "program book-seats ... ok (777 executions)");
+    let copy = copy();
+    explore(&copy, "run", &["1"])
+        .assert_exit(1, "too early")
+        .assert_exit(1, " -- 1\n");
+    explore(&copy, "run", &["--replay", "book-seats", "--", "1"])
+        .assert_exit(1, "subtract with overflow");
+    explore(&copy, "run", &["--replay", "book-seats", "--", "2"])
+        .assert_exit(2, "give the same arguments");
+}
+
+#[test]
+fn each_ending_of_a_program_is_told_with_its_race() {
+    for (ending, message) in [
+        ("error", "`main` returned an error: \"lost\""),
+        ("exit", "exited with code 3"),
+        ("abort", "died of an abort"),
+        ("worker", "lost (examples/endings.rs"),
+        ("loop", "lost (examples/endings.rs"),
+    ] {
+        program(&format!("--example endings {ending} racy"))
+            .assert_exit(1, message)
+            .assert_exit(1, "too early");
+    }
+    program("--example endings caught racy").assert_exit(0, "ok (");
+    program("--example endings --executions 20 loop").assert_exit(4, "no failure in 20 beginnings");
+}
+
+#[test]
+fn a_server_that_waits_is_told_from_one_that_hangs() {
+    for (kind, state) in [
+        ("threads", "waits for clients"),
+        ("tasks", "waits for clients"),
+        ("timers", "runs its timers"),
+    ] {
+        program(&format!("--bin server --executions 40 {kind}")).assert_exit(4, state);
+        program(&format!("--bin server {kind} racy")).assert_exit(1, "a notification on `WARMED`");
+    }
+}
+
+#[test]
+fn a_program_runs_in_the_current_directory_whose_files_come_back() {
+    let copy = copy();
+    copy.write("examples/notes.txt", "mine");
+    let words = ["run", "--explore", "--example=endings", "file", "racy"];
+    interlock_with(
+        &copy.0.join("examples"),
+        &[("CARGO_TARGET_DIR", &scratch("target"))],
+        &words,
+    )
+    .assert_exit(1, "lost (");
+    assert_eq!(copy.read("examples/notes.txt"), "mine");
+}
+
+#[test]
+fn a_wrong_command_names_the_right_one() {
+    explore(&copy(), "test", &["--bin=book-seats"])
+        .assert_exit(5, "cargo interlock run --explore --bin=book-seats");
+    program("--bin *").assert_exit(2, "choose one of `--bin=book-seats`, `--bin=server`");
+}
+
+#[test]
+fn a_pair_fails_with_what_it_shares_and_replays() {
+    let copy = copy();
+    let failed = failures(&test(&copy, &["meet::", "--format=json"]));
+    let told = failed.iter().map(|pair| {
+        let story = &pair["failure"]["story"];
+        let last = story["steps"].as_array().unwrap().last().unwrap();
+        let victim = &story["actors"][last["actor"].as_u64().unwrap() as usize]["name"];
+        (
+            victim.as_str().unwrap(),
+            pair["shared"][0].as_str().unwrap(),
+        )
+    });
+    assert_eq!(
+        Vec::from_iter(told),
+        [
+            ("directory_has_manifest", "the current directory"),
+            ("events_are_counted", "the static `EVENTS`"),
+            ("file_of_second_sale", "the file `$TMPDIR/receipt-{pid}`"),
+            ("lazy_limit_is_zero", "the static `LIMIT`"),
+            ("name_is_set_twice", "the static `NAME`"),
+            ("variable_is_unset", "the environment variable `SHOP_MODE`"),
+        ]
+    );
+    let token = failed[1]["replay"].as_str().unwrap();
+    test(&copy, &["--replay", token])
+        .assert_exit(1, token)
+        .assert_exit(
+            1,
+            "-- --exact meet::events_are_cleared meet::events_are_counted",
+        );
+}
+
+#[test]
+fn tests_that_take_turns_pass_and_a_common_set_up_makes_no_pair() {
+    for (filter, n_pairs) in [("own_lock", 1), ("serial", 1), ("set_up", 0)] {
+        test(&copy(), &[filter, "--format=json"]).assert_exit(
+            0,
+            &format!(r#""explored_pairs":{n_pairs},"untried_pairs":0"#),
+        );
+    }
+}
+
+#[test]
+fn pairs_can_be_limited_turned_off_and_accepted() {
+    test(&copy(), &["meet::", "--pairs=1"]).assert_exit(1, "5 pairs of tests with");
+    let copy = copy();
+    test(&copy, &["events", "--", "--test-threads=1"]).assert_exit(0, "2 passed");
+    copy.write("interlock.toml", "pairs = 0");
+    test(&copy, &["events"]).assert_exit(0, "2 passed");
+    copy.write("interlock.toml", "");
+    test(&copy, &["events", "--accept"]).assert_exit(0, "1 accepted");
+    test(&copy, &["events", "--seed=1"]).assert_exit(0, "1 accepted");
+}
+
+#[test]
+fn no_pair_is_lost_between_shards() {
+    let runs = ["--shard=0/3", "--shard=1/3", "--shard=2/3"]
+        .map(|shard| test(&copy(), &["meet::", shard, "--format=json"]));
+    let names = runs
+        .iter()
+        .flat_map(failures)
+        .map(|pair| pair["path"].to_string());
+    assert_eq!(std::collections::BTreeSet::from_iter(names).len(), 6);
+}
+
+#[test]
+fn a_seed_from_the_clock_varies_and_replays() {
+    let copy = copy();
+    let run = test(&copy, &["chance::", "--format=json"]);
+    run.assert_exit(1, "correct_seed ... ok (200 executions)")
+        .assert_exit(1, "correct_stopwatch ... ok (not concurrent)");
+    let failed = failures(&run);
+    assert_eq!(failed.len(), 2);
+    for token in failed.iter().map(|line| line["replay"].as_str().unwrap()) {
+        test(&copy, &["--replay", token])
+            .assert_exit(1, token)
+            .assert_exit(1, "from the clock");
+    }
+}
