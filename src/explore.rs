@@ -156,24 +156,11 @@ fn search(
     let mut notes = notes(request, built);
     let n_pairs = request.n_pairs()?;
     let known = BTreeSet::from_iter(accepted.names().chain(regressions.names()).cloned());
-    let mut searched = Vec::from_iter(known.iter().filter_map(|name| built.discovery.pair(name)));
-    searched.extend_from_slice(&selection.tests);
     let search = ExploreOptions {
         lists_uses: n_pairs != Some(0),
         reach: reach.clone(),
-        seed: request.seed(),
-        executions: request.explore.executions,
-        steps: request.explore.steps,
-        limits: limits_of_tests(request, &built.discovery.models, &mut notes)?,
-        first: regressions.schedules_of(&searched),
-        faults: request.faults(),
-        tolerating: tolerating_tests(request, &built.discovery.models, &mut notes)?,
-        ..ExploreOptions::default()
+        ..search_options(request, built, selection, regressions, &mut notes)?
     };
-    let mut saved = search.first.values().flatten();
-    if search.faults.is_empty() && saved.any(|token| has_faults(token)) {
-        notes.push("saved failures that need a fault are retried only with --faults".to_owned());
-    }
     let mut report = ExploreReport {
         workspace: built.workspace.name(),
         seed: search.seed,
@@ -251,6 +238,36 @@ fn search(
     note_limits_of_a_pass(request, built, &mut report);
     report.elapsed_ms = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
     Ok(report)
+}
+
+fn search_options(
+    request: &Request,
+    built: &Built,
+    selection: &Selection<'_>,
+    regressions: &Regressions,
+    notes: &mut Vec<String>,
+) -> anyhow::Result<ExploreOptions> {
+    let mut searched = Vec::from_iter(
+        regressions
+            .names()
+            .filter_map(|name| built.discovery.pair(name)),
+    );
+    searched.extend_from_slice(&selection.tests);
+    let search = ExploreOptions {
+        seed: request.seed(),
+        executions: request.explore.executions,
+        steps: request.explore.steps,
+        limits: limits_of_tests(request, &built.discovery.models, notes)?,
+        first: regressions.schedules_of(&searched),
+        faults: request.faults(),
+        tolerating: tolerating_tests(request, &built.discovery.models, notes)?,
+        ..ExploreOptions::default()
+    };
+    let mut saved = search.first.values().flatten();
+    if search.faults.is_empty() && saved.any(|token| has_faults(token)) {
+        notes.push("saved failures that need a fault are retried only with --faults".to_owned());
+    }
+    Ok(search)
 }
 
 /// Keeps the notes that say what a pass is worth only where they help.

@@ -48,7 +48,7 @@ fn only_its_schedule_makes_a_test_fail() {
 fn check_collisions(scratch: &Scratch) {
     let alone = explore(scratch, "shared::", 1);
     let together = explore(scratch, "shared::", 6);
-    assert_eq!(together.len(), 6);
+    assert_eq!(together.len(), 6, "{together:?}");
     for (path, result) in &together {
         check(&together, path, "ok", "");
         assert_eq!(result["whole_executions"], alone[path]["whole_executions"]);

@@ -217,14 +217,23 @@ impl<'a> BinarySearch<'a> {
     fn next_wave(&mut self) -> Vec<Pair> {
         let meetings = std::mem::take(&mut self.meetings);
         let next = meetings.iter().filter_map(|meeting| {
-            // The first pair is tried at any price, so that two named tests always meet.
             meeting
                 .pairs
                 .iter()
                 .copied()
-                .find(|pair| self.choose(*pair, self.chosen.is_empty()))
+                .find(|pair| self.choose(*pair))
         });
-        let wave = next.collect();
+        let mut wave = Vec::from_iter(next);
+        // One pair is tried at any price, so that two named tests always meet.
+        if self.chosen.is_empty() {
+            wave.extend(
+                meetings
+                    .iter()
+                    .flat_map(|meeting| &meeting.pairs)
+                    .min_by_key(|pair| self.cost(**pair)),
+            );
+            self.chosen.extend(&wave);
+        }
         self.meetings = meetings;
         wave
     }
@@ -241,17 +250,17 @@ impl<'a> BinarySearch<'a> {
         let n_pairs = self.request.n_pairs.unwrap_or(N_UNLIKELY);
         all.into_iter()
             .map(|(_, pair)| pair)
-            .filter(|pair| self.choose(*pair, false))
+            .filter(|pair| self.choose(*pair))
             .take(n_pairs)
             .collect()
     }
 
     /// Pays for a pair, if it is new and can be afforded.
-    fn choose(&mut self, pair: Pair, at_any_price: bool) -> bool {
+    fn choose(&mut self, pair: Pair) -> bool {
         let cost = self.cost(pair);
         let is_affordable = match self.request.n_pairs {
             Some(n_pairs) => self.chosen.len() < n_pairs,
-            None => at_any_price || cost <= self.work_left,
+            None => cost <= self.work_left,
         };
         let is_chosen = is_affordable && self.chosen.insert(pair);
         if is_chosen {
@@ -324,8 +333,17 @@ impl<'a> BinarySearch<'a> {
         }
     }
 
-    /// Returns `false` if a test that has had only one execution alone turns out to fail by itself.
+    /// Returns `false` if a test fails by itself: over something that earlier executions have left, or under
+    /// a schedule that it has not had yet.
     fn pass_alone(&self, pair: Pair, on_event: &mut dyn FnMut(ExploreEvent<'_>)) -> bool {
+        let again = survey(
+            &pair.map(|at| self.tests[at]),
+            &|_| None,
+            self.request.options,
+        );
+        if again.values().any(|survey| !survey.passed) {
+            return false;
+        }
         let unexplored = pair.into_iter().filter(|at| !self.is_explored[*at]);
         let tests = Vec::from_iter(unexplored.map(|at| self.tests[at].clone()));
         let results = self.explore_quietly(&tests, self.request.search.limits.clone(), on_event);

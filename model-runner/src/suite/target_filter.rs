@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use cargo_metadata::{Package, Target};
+use interlock_source::internal::RealPath;
 
 use crate::suite::ModelWorkspace;
 
@@ -172,7 +173,7 @@ impl ModelWorkspace {
         let targets = self.packages.iter().flat_map(|package| &package.targets);
         let mut folders = targets
             .filter(|target| target.is_proc_macro())
-            .filter_map(|target| target.src_path.parent()?.canonicalize().ok());
+            .filter_map(|target| target.src_path.parent()?.as_std_path().real_path().ok());
         folders.any(|folder| file.starts_with(folder))
     }
 

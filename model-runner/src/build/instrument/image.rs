@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use interlock_lints::internal::SourceLines;
+use interlock_source::internal::RealPath;
 use object::read::elf::ElfFile64;
 use object::{Endianness, Object, ObjectSymbol, ReadCache, SymbolKind};
 
@@ -56,10 +57,10 @@ pub(crate) fn functions_from(
     let files = Vec::from_iter(
         sources
             .iter()
-            .map(|it| root.join(&it.file).canonicalize().ok()),
+            .map(|it| root.join(&it.file).real_path().ok()),
     );
     let sources_in = |name: &str| {
-        let file = Path::new(name).canonicalize().ok();
+        let file = Path::new(name).real_path().ok();
         Vec::from_iter((0..files.len()).filter(|at| file.is_some() && files[*at] == file))
     };
 

@@ -129,9 +129,8 @@ pub fn instrument_in(
     let folder = mirrors.join(digest(&workspace.root));
     let mut mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
     // A mirror lacks the dependencies of examples and benchmarks.
-    mirrored.take_if(|_| {
-        flags.program.is_some() || flags.targets.iter().any(TargetFilter::goes_beyond_tests)
-    });
+    let goes_beyond_tests = flags.targets.iter().any(TargetFilter::goes_beyond_tests);
+    mirrored.take_if(|_| goes_beyond_tests || flags.program.is_some());
     // A mirror that only saves time is given up if cargo rejects it, as it does for absolute paths.
     let unlocked = BuildOptions {
         locked: false,

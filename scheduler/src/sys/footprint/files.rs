@@ -137,7 +137,10 @@ fn before_creating(at: At, mut file: Subject) -> Option<Sequel> {
     // Tests with folders of their own all call `create_dir_all` on the common parent.
     if file.status.is_some_and(|status| status.file.is_directory()) {
         claims::share(file.path.as_bytes());
-        return None;
+        // Another test may have removed the directory before it gave up its claim.
+        if at.status().is_ok() {
+            return None;
+        }
     }
     claims::take(file.path.as_bytes());
     // The last holder of the claim may have removed the file meanwhile.

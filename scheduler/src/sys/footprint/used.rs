@@ -5,19 +5,22 @@ use std::os::unix::ffi::OsStrExt;
 
 use super::paths::At;
 use super::{c, files, origins, system_calls};
-use crate::execution::with;
 use crate::sys::linux::kernel::{Arguments, Errno};
 use crate::uses::{Effect, ResourceKind};
+
+/// A function that notes the use of a resource with this name.
+pub(in crate::sys) type NoteUse = fn(ResourceKind, &[u8], Effect);
 
 /// Notes the paths of a system call.
 ///
 /// # Safety
 /// The call must be sound.
 #[inline(never)]
-pub(in crate::sys) unsafe fn note_paths(number: c_long, arguments: Arguments) {
+pub(in crate::sys) unsafe fn note_paths(number: c_long, arguments: Arguments, note_use: NoteUse) {
     let at = At::new(arguments[0], arguments[1]);
     // SAFETY: the caller vouches for the paths.
     unsafe {
+        let note = |at, effect| note_path(at, effect, note_use);
         match (number, system_calls::effect_of(number, arguments)) {
             // Tests with folders of their own all call `create_dir_all` on the common parent.
             (c::SYS_mkdirat | c::SYS_statx, _) | (c::SYS_openat, files::Effect::None) => {
@@ -37,7 +40,7 @@ pub(in crate::sys) unsafe fn note_paths(number: c_long, arguments: Arguments) {
 }
 
 #[inline(never)]
-unsafe fn note(at: At, effect: Effect) {
+unsafe fn note_path(at: At, effect: Effect, note_use: NoteUse) {
     if at.address == 0 || !matches!(at.status(), Ok(_) | Err(Errno(c::ENOENT))) {
         return;
     }
@@ -48,11 +51,8 @@ unsafe fn note(at: At, effect: Effect) {
         None if origins::is_private(&path) => return,
         None => (ResourceKind::File, path.as_bytes()),
     };
-    with(|execution, me| {
-        execution.shared.uses.process = std::process::id();
-        execution.note_use(me, kind, name, effect);
-        if at.directory == c::AT_FDCWD && first_byte != b'/' {
-            execution.note_use(me, ResourceKind::Directory, b"", Effect::Reads);
-        }
-    });
+    note_use(kind, name, effect);
+    if at.directory == c::AT_FDCWD && first_byte != b'/' {
+        note_use(ResourceKind::Directory, b"", Effect::Reads);
+    }
 }

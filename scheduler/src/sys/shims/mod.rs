@@ -49,7 +49,12 @@ unsafe fn make_or_imitate(number: c_long, arguments: Arguments) -> Result {
     // SAFETY: the caller vouches for the call.
     let result = unsafe {
         if notes_uses {
-            footprint::used::note_paths(number, arguments);
+            footprint::used::note_paths(number, arguments, |kind, name, effect| {
+                with(|execution, me| {
+                    execution.shared.uses.process = std::process::id();
+                    execution.note_use(me, kind, name, effect);
+                });
+            });
         }
         if may_fail {
             io_faults::around(number, arguments, || dispatch(number, arguments))
