@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::harness::{Run, Scratch, interlock_with, root};
 use super::model_command::{lines, scratch};
 
-const FILES: &str = "Cargo.toml Cargo.lock examples/endings.rs src/apart.rs src/bin/book-seats.rs \
+const FILES: &str = "Cargo.lock examples/endings.rs src/apart.rs src/bin/book-seats.rs \
     src/bin/server.rs src/chance.rs src/lib.rs src/meet.rs";
 
 fn copy() -> MutexGuard<'static, Scratch> {
@@ -19,6 +19,10 @@ fn copy() -> MutexGuard<'static, Scratch> {
                 std::fs::read(root().join("fixtures/programs").join(file)).unwrap(),
             );
         }
+        copy.write(
+            "Cargo.toml",
+            include_str!("../../fixtures/programs/manifest.toml"),
+        );
         Mutex::new(copy)
     });
     let copy = COPY.lock().unwrap_or_else(PoisonError::into_inner);
