@@ -28,7 +28,7 @@ pub(super) fn whole(output: &str, test: &str) -> String {
     // A test may pass beside a deadlock.
     let end = output
         .rfind("FAILED\n\nfailures:\n")
-        .max(output.rfind("ok\n\ntest result: "));
+        .max(output.rfind("ok\n\ntest result: ok"));
     without_colours(output[..end.unwrap_or(output.len())].trim_matches('\n'))
 }
 
@@ -129,5 +129,11 @@ mod tests {
             Some("INFO up\x1b[2J\n\nthread 'it' panicked at a.rs:1:2:\nlost")
         );
         assert_eq!(end_after(""), None);
+    }
+
+    #[test]
+    fn a_name_that_ends_in_ok_is_no_result() {
+        let output = "\nrunning 1 test\ntest is_ok ... up\nFAILED\n\nfailures:\n\nfailures:\n    is_ok\n\ntest result: FAILED.";
+        assert_eq!(whole(output, "is_ok"), "up");
     }
 }
