@@ -79,6 +79,8 @@ pub(crate) struct Shared {
     pub(crate) unknown_methods: CodeAddresses,
     /// The calls that waited in a doubtful cycle at the end of some execution.
     pub(crate) left_waits: CodeAddresses,
+    /// The hashes of the calls whose guards some execution has held while it joined a thread or task.
+    pub(crate) guards_across_joins: HashBits,
     pub(crate) trace: Trace,
     pub(crate) faults: FaultLog,
     pub(crate) subject: Subject,
@@ -93,6 +95,7 @@ impl Shared {
     pub(crate) fn forget_executions(&mut self) {
         self.orders.clear();
         self.meetings.clear();
+        self.guards_across_joins.clear();
         self.acquisitions.n_calls = 0;
     }
 }
@@ -338,7 +341,8 @@ pub(crate) enum Strategy {
     Pos,
     /// Priorities that change at a few random call sites, however rarely these run.
     Sites,
-    /// Threads that hold a lock are held back before another, at some call sites, while timers fire.
+    /// Threads that hold a lock are held back before another, at some call sites, while timers fire. So
+    /// are those that have taken a lock under which they will join.
     Nested,
     /// Like `Nested`, at the lines of the analyser's findings.
     Aimed,

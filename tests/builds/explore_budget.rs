@@ -95,7 +95,7 @@ fn place_of(comment: &str) -> String {
 #[test]
 fn each_race_is_found_and_its_twin_passes() {
     let tests = Vec::from_iter(RESULTS.iter().filter(|line| line["reason"] == "test"));
-    assert_eq!(tests.len(), 33);
+    assert_eq!(tests.len(), 35);
     for test in tests {
         let path = test["path"].as_str().unwrap();
         if path.contains("::racy_") {
@@ -104,6 +104,8 @@ fn each_race_is_found_and_its_twin_passes() {
                 test["failure"]["message"].to_string().contains("raced"),
                 "{test}"
             );
+        } else if path.contains("::stuck_") {
+            assert_eq!(test["failure"]["kind"], "deadlock", "{test}");
         } else if path != "long::tests::correct_first_round" {
             assert_eq!(test["outcome"], "ok", "{test}");
         }

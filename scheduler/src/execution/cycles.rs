@@ -60,6 +60,9 @@ impl Execution {
 
     fn add_wait(&mut self, me: usize, actor: Actor, target: Target<Actor, usize>, site: Site) {
         self.resume(actor);
+        if matches!(target, Target::Join(_) | Target::Scope(_)) {
+            self.begin_join(me);
+        }
         let call = self.top(me).user_call;
         let event = Event::Request(target, Site { call, ..site });
         self.graph.apply(actor, event);

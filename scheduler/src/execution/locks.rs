@@ -13,9 +13,6 @@ use crate::shared::{Actor, Certainty, Seen, Site};
 use crate::trace::EntryKind;
 use crate::waits::internal::{Action, Event, Hold, LockKind, Mode, Target, WaitGraph};
 
-/// The number of nested calls through which an acquisition can be aimed at.
-const AIMED_CALLS: usize = 8;
-
 /// The call of the code under test that a frame is part of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 // Each call of the test copies it, which is quickest as one word.
@@ -158,7 +155,7 @@ impl Execution {
     }
 
     /// Returns the guards of a thread, and of the task that it polls.
-    fn held_set(&self, me: usize) -> impl Iterator<Item = (usize, &Hold<Actor, Site>)> {
+    pub(super) fn held_set(&self, me: usize) -> impl Iterator<Item = (usize, &Hold<Actor, Site>)> {
         let actors = [self.actor(me), self.blocked_actor(me)];
         self.graph
             .holds()
@@ -276,24 +273,6 @@ impl Execution {
                 self.threads[me].locks.held_before_wait = mutexes;
             }
             LockRole::None | LockRole::PermitWrapper | LockRole::Neutral => {}
-        }
-    }
-
-    /// Tells the sampler of an acquisition, since it may hold a thread back before its second lock.
-    fn begin_acquisition(&mut self, me: usize) {
-        if self.top(me).is_logging {
-            return;
-        }
-        let mut is_aimed = false;
-        if self.shared.acquisitions.are_wanted {
-            for call in self.threads[me].user_calls().take(AIMED_CALLS) {
-                is_aimed |= self.shared.acquisitions.add(call);
-            }
-        }
-        // Most programs take some lock in an initialiser, which is no reason for a longer search.
-        if self.held_set(me).any(|(_, hold)| !hold.site.is_once) {
-            self.saw(Seen::NESTING);
-            self.sampler.nests(me, self.top(me).site, is_aimed);
         }
     }
 
@@ -522,6 +501,7 @@ impl Execution {
             }
         }
         self.acquire(me, lock, mode, site);
+        self.end_acquisition(me, site.call);
     }
 
     /// Notes that an actor has permits. Those that one call takes in a row count as one.

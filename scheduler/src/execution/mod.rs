@@ -15,6 +15,7 @@ mod entropy;
 mod events;
 mod faults;
 mod frames;
+mod holding;
 mod io_errors;
 mod locks;
 mod loops;

@@ -50,6 +50,8 @@ pub(super) struct Sampler {
     /// For each thread that is held back, the number of timers that may still fire.
     held: Vec<Option<u32>>,
     n_holds: u32,
+    /// The holds before a join are counted apart. They come last in a test, which may nest many locks.
+    n_holds_before_joins: u32,
 }
 
 impl Sampler {
@@ -80,6 +82,7 @@ impl Sampler {
             n_reorderings: 0,
             held: Vec::new(),
             n_holds: 0,
+            n_holds_before_joins: 0,
             random,
         }
     }
@@ -117,6 +120,15 @@ impl Sampler {
                 &NESTED_TIMERS
             };
             self.held[thread] = Some(self.random.among(limits).div_ceil(self.n_holds));
+        }
+    }
+
+    /// Notes that a thread has taken a lock under which it may join another.
+    pub(super) fn locks_before_join(&mut self, thread: usize) {
+        if self.n_holds_before_joins < HOLDS_MAX {
+            self.n_holds_before_joins += 1;
+            let n_timers = self.random.among(&NESTED_TIMERS);
+            self.held[thread] = Some(n_timers.div_ceil(self.n_holds_before_joins));
         }
     }
 
@@ -241,7 +253,7 @@ impl Sampler {
             .max_by_key(|&thread| (self.held[thread].is_none(), self.priorities[thread]))
     }
 
-    fn holds_threads(&self) -> bool {
+    pub(super) fn holds_threads(&self) -> bool {
         matches!(self.strategy, Strategy::Nested | Strategy::Aimed)
     }
 

@@ -47,7 +47,7 @@ enum Sample {
     Exclusive(Policy, u64),
     /// Threads stall at sites that are drawn in any way.
     Stalls,
-    /// Threads are held back before a second lock, if the test takes one.
+    /// Threads are held back before a second lock or a join under a lock, if the test has one.
     Holding,
     /// The same at the lines of a finding.
     Aimed,

@@ -41,7 +41,7 @@ impl Seen {
     pub(crate) const RUN_QUEUE: Seen = Seen(1 << 20);
     /// A task could have yielded or been overtaken.
     pub(crate) const TASK_CHOICE: Seen = Seen(1 << 21);
-    /// The holder of a lock took another, or reached an `await`.
+    /// The holder of a lock took another, joined, or reached an `await`.
     pub(crate) const NESTING: Seen = Seen(1 << 22);
     /// Two threads had an object in common, or there were tasks or branches of a `select!`.
     pub(crate) const SHARING: Seen = Seen(1 << 23);
