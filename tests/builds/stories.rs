@@ -304,10 +304,24 @@ fn a_bug_in_a_dependency_is_shown_there() {
             "`producer` is in `numbers.send(0u8).wait()`",
             "╭─[futures-0.1.6/src/sync/mpsc/mod.rs:",
             "called from `Sender::",
-            "lib.rs:14 main: spawns producer",
-            "lib.rs:20 main: waits for producer to end",
+            "lib.rs:15 main: spawns producer",
+            "lib.rs:21 main: waits for producer to end",
         ],
     );
+}
+
+#[test]
+fn a_wrapped_lock_is_shown_where_it_is_used() {
+    for (name, fact) in [
+        (
+            "wrapped::lost_growth",
+            "20 │ let n_idle = *self.idle.lock();",
+        ),
+        ("wrapped::two_orders", "26 │ let _busy = self.busy.lock();"),
+    ] {
+        let report = check(name, &[fact, "locks idle"]);
+        assert!(!report.contains("self.0.lock()"), "{report}");
+    }
 }
 
 #[test]

@@ -141,18 +141,21 @@ impl Step {
     }
 
     /// Returns the number of inner frames that only pass the call on, as a dependency's own
-    /// `Atomic::load` does. Their callers have the better name for the object.
+    /// `Atomic::load` or the workspace's own `Mutex::lock` does. Their callers have the better name for
+    /// the object.
     pub(super) fn n_wrappers(&self) -> usize {
-        let passes_on = |frame: &&Frame| {
-            frame.code == Code::Dependency
-                && match self.action {
-                    Action::Atomic { .. } => frame.method().starts_with(&self.callee.method),
-                    Action::Lock(_) => frame.method() == self.callee.method,
-                    _ => false,
-                }
+        let passes_on = |(frame, caller): &(&Frame, &Frame)| match (self.action, frame.code) {
+            (Action::Atomic { .. }, Code::Dependency) => {
+                frame.method().starts_with(&self.callee.method)
+            }
+            (Action::Lock(_), Code::Dependency) => frame.method() == self.callee.method,
+            (Action::Lock(_) | Action::Wait(Awaited::Lock(..)), Code::Test | Code::Tested) => {
+                frame.method() == self.callee.method && caller.names_lock
+            }
+            _ => false,
         };
-        let inner = &self.stack[..self.stack.len().saturating_sub(1)];
-        inner.iter().take_while(passes_on).count()
+        let with_callers = self.stack.iter().zip(self.stack.iter().skip(1));
+        with_callers.take_while(passes_on).count()
     }
 
     /// Returns a location that both steps use and one changes.

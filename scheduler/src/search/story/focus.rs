@@ -59,7 +59,8 @@ impl<'a> Focus<'a> {
             frame.code != Code::Dependency || self.open.iter().any(|it| it.is_in_function_of(frame))
         };
         let outermost = step.stack.len().saturating_sub(1);
-        step.stack.iter().position(is_open).unwrap_or(outermost)
+        let n_closed = step.stack.iter().position(is_open).unwrap_or(outermost);
+        n_closed.max(step.n_wrappers())
     }
 }
 
