@@ -49,7 +49,7 @@ const TOKIO: [KnownFunction; 17] = [
     known("rt-multi-thread", &["tokio::*::worker::run"], Role::RunsWorker),
     known("macros", &["tokio::macros::*thread_rng_n"], Role::Draws),
     known("macros", &["tokio::*::maybe_done"], Role::JoinsFutures),
-    known("test-util", &["tokio::time::clock::pause"], Role::PausesTime),
+    known("test-util", &["tokio::time::clock::pause", "tokio::time::clock::resume", "tokio::time::clock::advance"], Role::PausesTime),
     known("time", &["tokio::*::Elapsed::new"], Role::Elapses),
     known("time", &["tokio::*::Timeout::poll"], Role::PollsTimeout),
     known("time", &["tokio::time*::sleep::*", "tokio::time*::Sleep::*"], Role::Sleeps),

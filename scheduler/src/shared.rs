@@ -206,6 +206,8 @@ pub(crate) struct Plan {
     pub(crate) granularity: Granularity,
     /// `true` if tokio's tasks run in parallel, even on a current-thread runtime.
     pub(crate) is_parallel: bool,
+    /// `true` if that holds for a runtime with `start_paused` too (`execution/clock.rs`).
+    pub(crate) may_pause_clock: bool,
     /// `true` if the tasks of one thread run in tokio's own order, and yield only where they must.
     pub(crate) keeps_order: bool,
     /// The number of steps after which the execution is cut, or 0 for the general limit.
@@ -491,6 +493,8 @@ pub(crate) struct Outcome {
     /// The system's number of the thread that took the turn last.
     pub(crate) running_thread: i32,
     pub(crate) has_extended_imitations: bool,
+    /// `true` if virtual time stands in for the paused clock of a runtime.
+    pub(crate) is_clock_paused: bool,
     /// The day of the virtual date if the test has read that, or else 0.
     pub(crate) day: u16,
     /// `true` if the test used the virtual date, and then met a process that has the real one.

@@ -28,8 +28,10 @@ const SETTINGS: &str = r#"
 fn copy() -> MutexGuard<'static, Scratch> {
     static COPY: LazyLock<Mutex<Scratch>> = LazyLock::new(|| {
         let copy = Scratch(scratch("explore-budget"));
-        let sources = ["cheap", "joined", "lib", "long", "set_up", "sites"]
-            .map(|name| format!("src/{name}.rs"));
+        let sources = [
+            "cheap", "joined", "lib", "long", "paused", "set_up", "sites",
+        ]
+        .map(|name| format!("src/{name}.rs"));
         for file in sources
             .iter()
             .map(String::as_str)
@@ -95,7 +97,7 @@ fn place_of(comment: &str) -> String {
 #[test]
 fn each_race_is_found_and_its_twin_passes() {
     let tests = Vec::from_iter(RESULTS.iter().filter(|line| line["reason"] == "test"));
-    assert_eq!(tests.len(), 35);
+    assert_eq!(tests.len(), 41);
     for test in tests {
         let path = test["path"].as_str().unwrap();
         if path.contains("::racy_") {
@@ -121,6 +123,21 @@ fn a_test_on_one_thread_runs_once_or_with_a_few_seeds() {
         check_says(path, "ok (not concurrent)");
         assert_eq!(result(path)["whole_executions"], n_executions);
     }
+}
+
+#[test]
+fn a_paused_clock_has_workers_unless_the_test_could_tell() {
+    check_says("paused::correct_count", " executions)");
+    for name in ["advance", "real_time", "real_sleep", "year"] {
+        let path = format!("paused::correct_{name}");
+        check_says(&path, "executions on one thread");
+        check_says(&path, "tokio's paused clock");
+    }
+    let token = result("paused::racy_count")["failure"]["token"]
+        .as_str()
+        .unwrap();
+    let replay = explore(&copy(), &["--replay", token]);
+    replay.assert_exit(1, "raced");
 }
 
 #[test]

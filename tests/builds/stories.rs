@@ -335,6 +335,10 @@ fn only_an_assumption_in_test_code_is_blamed_on_the_test() {
             1,
             "tasks::done_too_soon ... FAILED (only in another order of tasks)",
         )
+        .assert_exit(
+            1,
+            "tasks::restart_stays_up ... FAILED (only in another order of tasks)",
+        )
         .assert_exit(1, "keep-task-order = [\"tasks::first_come\"]");
     assert_eq!(SEARCH.out.matches("keep-task-order").count(), 1);
 }

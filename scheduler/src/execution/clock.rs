@@ -1,10 +1,13 @@
 //! Virtual time. It jumps to the next timer when no thread can run, creeps forward at each step, and
 //! runs ahead where a decision holds the threads back.
+//!
+//! Tokio can pause its clock only on one thread. A runtime with `start_paused` therefore gets its workers
+//! with an ordinary clock, and virtual time is *paused* instead: it only jumps.
 
 use super::Execution;
 use super::threads::State;
 use crate::random::mix;
-use crate::shared::{EventKind, Seen};
+use crate::shared::{EventKind, Seen, Stop};
 use crate::sys;
 
 /// The time that each step takes.
@@ -158,8 +161,18 @@ impl Execution {
         }
     }
 
+    /// Gives up the workers of a paused runtime, because the test could tell that all time is paused.
+    pub(super) fn require_running_clock(&mut self) {
+        if self.shared.outcome.is_clock_paused {
+            self.stop(Stop::NeedsCurrentThread);
+        }
+    }
+
     /// Lets the time of one step pass.
     pub(super) fn tick(&mut self, me: usize) {
+        if self.shared.outcome.is_clock_paused {
+            return;
+        }
         self.clock.lag_ns += REAL_STEP_NS;
         let Some(deadline_ns) = self.next_deadline_ns() else {
             self.clock.now_ns += STEP_NS;
@@ -177,6 +190,12 @@ impl Execution {
     /// Returns the time, and `true` if the reader polls the clock and should yield.
     pub(crate) fn read_clock(&mut self, me: usize) -> (u64, bool) {
         let frame = *self.top(me);
+        if frame.is_user && !frame.is_logging {
+            self.require_running_clock();
+        }
+        if self.shared.outcome.is_clock_paused {
+            return (self.clock.now_ns, false);
+        }
         let mut passes_ns = STEP_NS;
         if frame.has_user {
             self.clock.count_wait();

@@ -100,10 +100,16 @@ impl Execution {
 
     /// Returns the number of workers for a current-thread runtime that is being built, or 0 to leave
     /// it as it is. Only the test's own runtime is changed, because a library may rely on its kind.
-    pub(crate) fn workers_for_runtime(&mut self, me: usize) -> usize {
-        if !self.shared.plan.is_parallel || !self.runs_test_function(me) {
+    pub(crate) fn workers_for_runtime(&mut self, me: usize, starts_paused: bool) -> usize {
+        // A second runtime has a clock of its own.
+        self.require_running_clock();
+        let plan = &self.shared.plan;
+        // A cancel needs a slow future, and so a clock that runs on.
+        let may_pause = plan.may_pause_clock && plan.faults.kinds.is_empty();
+        if !plan.is_parallel || !self.runs_test_function(me) || (starts_paused && !may_pause) {
             return 0;
         }
+        self.shared.outcome.is_clock_paused = starts_paused;
         self.saw(Seen::MADE_PARALLEL);
         N_PROCESSORS
     }

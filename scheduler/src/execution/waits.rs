@@ -35,6 +35,9 @@ impl Execution {
     pub(super) fn start_wait(&mut self, me: usize, wait: Wait, deadline_ns: Option<u64>) {
         // The harness only times its tests in order to name slow ones. Its timer would speed time up.
         let deadline_ns = deadline_ns.filter(|_| me > 0 || !self.is_pair());
+        if deadline_ns.is_some() && self.is_under_test(me) {
+            self.require_running_clock();
+        }
         let address = if let Wait::Futex(address) = wait {
             address
         } else {
@@ -215,6 +218,13 @@ impl Execution {
         let deadline_ns = self
             .next_deadline_ns()
             .filter(|deadline_ns| !is_futile && deadline_ns.saturating_sub(now_ns) <= NEVER_NS);
+        // Tokio's paused clock jumps to any deadline, however far. It waits for a blocking task, even one
+        // that is blocked, and for nothing outside.
+        if self.next_deadline_ns().is_some()
+            && (deadline_ns.is_none() || is_open || self.has_seen(Seen::BLOCKING_TASKS))
+        {
+            self.require_running_clock();
+        }
         if self.director.is_running
             && self.direct_at_rest(deadline_ns.is_some() || is_open || is_sending)
         {

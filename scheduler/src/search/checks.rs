@@ -134,7 +134,10 @@ impl Search<'_> {
                 self.coverage.late_failure = Some(failure::late(&mut self.runs, &run));
             }
             Judgement::Void => {}
-            Judgement::NeedsCurrentThread => self.is_parallel = false,
+            Judgement::NeedsCurrentThread => {
+                self.is_parallel = false;
+                self.coverage.needs_own_clock = true;
+            }
             Judgement::Unsupported => {
                 let call = run.outcome.unsupported.name();
                 return Err(Halt::CutOff(Cut::Unsupported(call)));

@@ -198,6 +198,7 @@ impl Search<'_> {
         }
         Plan {
             may_rest: first.schedule.plan.may_rest,
+            may_pause_clock: true,
             // A shared set-up has one date.
             varies_date: first.outcome.seen.has(Seen::CLOCK_SEED) && plan.set_up_seed.is_none(),
             is_unlimited: first.schedule.plan.is_unlimited,

@@ -371,6 +371,7 @@ impl Run {
             faults,
             strategy: Strategy::Given,
             first_free: None,
+            may_pause_clock: shared.outcome.is_clock_paused,
             max_delay_ns: 0,
             n_choices: 0,
             steps_max: 0,

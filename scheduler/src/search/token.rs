@@ -1,5 +1,6 @@
 //! Schedules, and their text: `is1:<granularity><runtime>[u][c][<policy>][<shift>]:<seed>:<deviation>,..`.
 //!
+//! The runtime is kept (`k`), gets workers (`p`), or gets them even with a paused clock (`z`).
 //! A deviation is a letter for its kind, then its thread, index and value, separated by dots.
 //! `u` lifts the limit on steps, and `c` keeps time from speeding up. A further letter names a
 //! policy other than round robin, and a number is the plan's `limit_shift`.
@@ -74,7 +75,11 @@ impl Schedule {
             ..
         } = self.plan;
         let deviations: Vec<String> = self.deviations.iter().map(format_deviation).collect();
-        let runtime = if is_parallel { 'p' } else { 'k' };
+        let runtime = match (is_parallel, self.plan.may_pause_clock) {
+            (true, true) => 'z',
+            (true, false) => 'p',
+            (false, _) => 'k',
+        };
         let limit = if self.plan.is_unlimited { "u" } else { "" };
         let pace = if self.plan.has_steady_clock { "c" } else { "" };
         let order = format_policy_and_shift(&self.plan);
@@ -111,7 +116,7 @@ impl Schedule {
         let (mode, policy, limit_shift) = split_policy_and_shift(mode)?;
         let (granularity, runtime) = letter(&GRANULARITIES, mode)?;
         let (is_parallel, flags @ ("" | "u" | "c" | "uc")) =
-            letter(&[(true, 'p'), (false, 'k')], runtime)?
+            letter(&[(true, 'p'), (true, 'z'), (false, 'k')], runtime)?
         else {
             return None;
         };
@@ -141,6 +146,7 @@ impl Schedule {
             limit_shift,
             granularity,
             is_parallel,
+            may_pause_clock: runtime.starts_with('z'),
             ..Plan::default()
         };
         let deviations = deviations
@@ -325,6 +331,7 @@ mod tests {
     fn a_token_gives_its_schedule_back_and_a_damaged_one_another_or_none() {
         let mut random = Random(7);
         for _ in 0..2_000 {
+            let is_parallel = random.one_in(2);
             let plan = Plan {
                 seed: random.next(),
                 set_up_seed: random.one_in(2).then(|| random.next()),
@@ -333,7 +340,8 @@ mod tests {
                 day: random.among(&[0, 20_817, REAL_DAY]),
                 granularity: random.among(&GRANULARITIES).0,
                 is_optimised: random.one_in(2),
-                is_parallel: random.one_in(2),
+                is_parallel,
+                may_pause_clock: is_parallel && random.one_in(2),
                 is_unlimited: random.one_in(2),
                 has_steady_clock: random.one_in(2),
                 policy: POLICIES

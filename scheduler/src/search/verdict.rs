@@ -34,6 +34,8 @@ pub(super) struct Coverage {
     pub(super) has_choice: bool,
     /// `true` if the test fails whenever its tasks run on other threads.
     pub(super) needs_one_thread: bool,
+    /// `true` if the test uses a paused clock in a way that rules out workers.
+    pub(super) needs_own_clock: bool,
     /// `true` if an execution has passed although another process had one of its ports.
     pub(super) copes_with_taken_port: bool,
     /// `true` if a program has come to rest.
@@ -314,6 +316,10 @@ fn notes(runs: &mut Runs<'_>, coverage: &Coverage) -> Vec<Note> {
             Note::KeptOrder,
         ),
         (coverage.needs_one_thread, Note::OneThread),
+        (
+            coverage.needs_own_clock && seen.has(Seen::TASKS),
+            Note::PausedClock,
+        ),
         (
             coverage.lacks_set_ups,
             Note::FewSetUps(1 + coverage.n_further_set_ups),

@@ -5,8 +5,8 @@ use crate::shared::Seen;
 
 /// Returns the number of workers to give to a current-thread runtime, or 0.
 #[unsafe(no_mangle)]
-extern "C" fn __interlock_tokio_workers() -> usize {
-    with(Execution::workers_for_runtime).unwrap_or(0)
+extern "C" fn __interlock_tokio_workers(starts_paused: bool) -> usize {
+    with(|execution, me| execution.workers_for_runtime(me, starts_paused)).unwrap_or(0)
 }
 
 /// Returns `true` if a task that another task wakes may run on any worker at once.

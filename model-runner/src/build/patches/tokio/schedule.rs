@@ -56,7 +56,7 @@ const ENDS_BATCH: &str = "$0 if unsafe { crate::__interlock_tokio_ends_batch() }
 
 /// The text that is appended to `lib.rs`. The functions are in `scheduler/src/sys/hooks/tokio.rs`.
 const HOOKS: &str = r#"extern "C" {
-    fn __interlock_tokio_workers() -> usize;
+    fn __interlock_tokio_workers(starts_paused: bool) -> usize;
     fn __interlock_tokio_is_parallel() -> bool;
     fn __interlock_tokio_next_task(n_queued: usize) -> usize;
     fn __interlock_tokio_ends_batch() -> bool;
@@ -85,9 +85,9 @@ fn parallel(copy: &mut LibraryCopy) -> EditResult {
         BUILDER,
         "pub fn build(&mut self) -> io::Result<Runtime> {",
         "$0 let is_parallel = unsafe { crate::__interlock_tokio_is_parallel() }; \
-         if is_parallel && matches!(self.kind, Kind::CurrentThread) && !self.start_paused { \
-             let n = unsafe { crate::__interlock_tokio_workers() }; \
-             if n > 0 { self.kind = Kind::MultiThread; self.worker_threads = Some(n); } \
+         if is_parallel && matches!(self.kind, Kind::CurrentThread) { \
+             let n = unsafe { crate::__interlock_tokio_workers(self.start_paused) }; \
+             if n > 0 { self.kind = Kind::MultiThread; self.worker_threads = Some(n); self.start_paused = false; } \
          }",
     )
 }
