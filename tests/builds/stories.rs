@@ -322,6 +322,10 @@ fn a_wrapped_lock_is_shown_where_it_is_used() {
         let report = check(name, &[fact, "locks idle"]);
         assert!(!report.contains("self.0.lock()"), "{report}");
     }
+    check(
+        "wrapped::bug_in_the_wrapper",
+        &["│ let n_writes = *self.n_writes"],
+    );
 }
 
 #[test]

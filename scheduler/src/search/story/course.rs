@@ -1,8 +1,10 @@
 //! The *course* of an execution: all that its threads and tasks did, in order.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::frames::{Callee, Code, Frame, Stack, ValueType};
+use crate::search::hints::Hints;
 use crate::search::places::{Effect, ObjectKind};
 use crate::shared::Actor;
 use crate::trace::{Awaited, Io, Object};
@@ -52,6 +54,8 @@ pub(super) struct Step {
     /// The object that the source names here.
     pub(super) object: Option<Object>,
     pub(super) touches: Vec<Touch>,
+    /// `true` if the innermost frame is a method of the workspace's own lock, which does nothing else.
+    pub(super) is_in_lock_wrapper: bool,
 }
 
 /// A step's use of a location, such as one of a channel's atomics.
@@ -141,21 +145,21 @@ impl Step {
     }
 
     /// Returns the number of inner frames that only pass the call on, as a dependency's own
-    /// `Atomic::load` or the workspace's own `Mutex::lock` does. Their callers have the better name for
-    /// the object.
+    /// `Atomic::load` does. Their callers have the better name for the object.
     pub(super) fn n_wrappers(&self) -> usize {
-        let passes_on = |(frame, caller): &(&Frame, &Frame)| match (self.action, frame.code) {
-            (Action::Atomic { .. }, Code::Dependency) => {
-                frame.method().starts_with(&self.callee.method)
-            }
-            (Action::Lock(_), Code::Dependency) => frame.method() == self.callee.method,
-            (Action::Lock(_) | Action::Wait(Awaited::Lock(..)), Code::Test | Code::Tested) => {
-                frame.method() == self.callee.method && caller.names_lock
-            }
-            _ => false,
+        if self.is_in_lock_wrapper {
+            return 1;
+        }
+        let passes_on = |frame: &&Frame| {
+            frame.code == Code::Dependency
+                && match self.action {
+                    Action::Atomic { .. } => frame.method().starts_with(&self.callee.method),
+                    Action::Lock(_) => frame.method() == self.callee.method,
+                    _ => false,
+                }
         };
-        let with_callers = self.stack.iter().zip(self.stack.iter().skip(1));
-        with_callers.take_while(passes_on).count()
+        let inner = &self.stack[..self.stack.len().saturating_sub(1)];
+        inner.iter().take_while(passes_on).count()
     }
 
     /// Returns a location that both steps use and one changes.
@@ -192,6 +196,27 @@ impl Step {
 }
 
 impl Course {
+    /// Marks the acquisitions in a function that passes its call on, and has no step at another place.
+    pub(super) fn mark_lock_wrappers(&mut self, hints: &Hints) {
+        let told = self.steps.iter().filter(|step| !step.is_minor());
+        // Equal stacks share their memory.
+        let stacks =
+            BTreeMap::from_iter(told.map(|step| (step.stack.as_ptr(), step.stack.clone())));
+        let frames = BTreeSet::from_iter(stacks.values().flat_map(|stack| stack.iter()));
+        for step in &mut self.steps {
+            if let Action::Lock(_) | Action::Wait(Awaited::Lock(..)) = step.action
+                && let [frame, caller, ..] = &step.stack[..]
+            {
+                step.is_in_lock_wrapper = frame.code != Code::Dependency
+                    && frame.method() == step.callee.method
+                    && hints.lock_at(&(caller.file.clone(), caller.line)).is_some()
+                    && frames
+                        .iter()
+                        .all(|it| *it == frame || !it.is_in_function_of(frame));
+            }
+        }
+    }
+
     /// Returns the first turn that follows a decision, which may be the one that picked its thread.
     pub(super) fn turn_after(&self, decision: u64) -> usize {
         self.turns.partition_point(|turn| turn.n_decided < decision)

@@ -21,8 +21,6 @@ pub(super) struct Frame {
     pub(super) file: String,
     pub(super) path: PathBuf,
     pub(super) code: Code,
-    /// `true` if the analyser knows which lock this line takes.
-    pub(super) names_lock: bool,
 }
 
 /// The part of the build that a frame belongs to.
@@ -176,7 +174,6 @@ fn frames_at(places: &mut Places<'_>, call: usize) -> Vec<Frame> {
             } else {
                 short_name(&name)
             },
-            names_lock: places.hints.lock_at(&(file.clone(), line.line)).is_some(),
             file,
             path: line.file.clone(),
             code,

@@ -254,6 +254,7 @@ fn read(
         run.outcome.test_thread,
         branches,
     )?;
+    reading.course.mark_lock_wrappers(&runs.places.hints);
     if let Some(played) = &run.played {
         hide_harness(&mut reading.course, played);
     }
