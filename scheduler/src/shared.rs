@@ -108,6 +108,10 @@ impl HashBits {
         self.0[hash as usize / 64 % HASH_WORDS] & (1 << (hash % 64)) != 0
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.iter().all(|word| *word == 0)
+    }
+
     pub(crate) fn insert(&mut self, hash: u64) {
         self.0[hash as usize / 64 % HASH_WORDS] |= 1 << (hash % 64);
     }
@@ -348,6 +352,9 @@ pub(crate) enum Strategy {
     Nested,
     /// Like `Nested`, at the lines of the analyser's findings.
     Aimed,
+    /// Timers fire until a thread other than the test's is about to take a lock. It is held back there,
+    /// past its check for a stop, while the test goes on to join it under that lock.
+    Lurking,
     /// Like `Given`, but the tasks of one thread follow the policy too.
     Extreme,
     /// Threads are passed over at some call sites (`execution/stalls.rs`).
@@ -493,6 +500,8 @@ pub(crate) struct Outcome {
     /// The system's number of the thread that took the turn last.
     pub(crate) running_thread: i32,
     pub(crate) has_extended_imitations: bool,
+    /// `true` if the runtime that should get workers has `start_paused`.
+    pub(crate) starts_paused: bool,
     /// `true` if virtual time stands in for the paused clock of a runtime.
     pub(crate) is_clock_paused: bool,
     /// The day of the virtual date if the test has read that, or else 0.

@@ -17,6 +17,7 @@ const SETTINGS: &str = r#"
 "cheap::correct_logging".steps = 10_000
 "long::tests::correct_first_round".steps = 300_000
 "long::tests::racy_first_round".steps = 300_000
+"paused::correct_long_ticking".executions = 6
 "set_up::correct_lasting_file".executions = 6
 "set_up::correct_one_thread".steps = 10_000
 "set_up::correct_open_file".executions = 6
@@ -97,7 +98,7 @@ fn place_of(comment: &str) -> String {
 #[test]
 fn each_race_is_found_and_its_twin_passes() {
     let tests = Vec::from_iter(RESULTS.iter().filter(|line| line["reason"] == "test"));
-    assert_eq!(tests.len(), 41);
+    assert_eq!(tests.len(), 44);
     for test in tests {
         let path = test["path"].as_str().unwrap();
         if path.contains("::racy_") {
@@ -128,14 +129,12 @@ fn a_test_on_one_thread_runs_once_or_with_a_few_seeds() {
 #[test]
 fn a_paused_clock_has_workers_unless_the_test_could_tell() {
     check_says("paused::correct_count", " executions)");
-    for name in ["advance", "real_time", "real_sleep", "year"] {
+    for name in ["advance", "real_time", "real_sleep", "year", "long_ticking"] {
         let path = format!("paused::correct_{name}");
         check_says(&path, "executions on one thread");
         check_says(&path, "tokio's paused clock");
     }
-    let token = result("paused::racy_count")["failure"]["token"]
-        .as_str()
-        .unwrap();
+    let token = result("paused::racy_count")["replay"].as_str().unwrap();
     let replay = explore(&copy(), &["--replay", token]);
     replay.assert_exit(1, "raced");
 }

@@ -1,4 +1,4 @@
-//! The places at which a sampler may hold the owner of a lock back, so that others can close a cycle.
+//! The places at which a sampler may hold a thread back near a lock, so that others can close a cycle.
 
 use super::Execution;
 use crate::random::mix;
@@ -12,6 +12,9 @@ impl Execution {
     pub(super) fn begin_acquisition(&mut self, me: usize) {
         if self.top(me).is_logging {
             return;
+        }
+        if !self.is_test_thread(me) {
+            self.sampler.locks_in_background(me);
         }
         let mut is_aimed = false;
         if self.shared.acquisitions.are_wanted {
@@ -35,7 +38,7 @@ impl Execution {
                 .guards_across_joins
                 .contains(self.hash_of_call(call))
         {
-            self.sampler.locks_before_join(me);
+            self.sampler.locks_before_join(me, self.top(me).site);
         }
     }
 

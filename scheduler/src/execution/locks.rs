@@ -9,7 +9,7 @@ use super::threads::Wait;
 use super::{Execution, Values};
 use crate::class::{Class, Role};
 use crate::lock_methods::{LockRole, Method};
-use crate::shared::{Actor, Certainty, Seen, Site};
+use crate::shared::{Actor, Certainty, Site};
 use crate::trace::EntryKind;
 use crate::waits::internal::{Action, Event, Hold, LockKind, Mode, Target, WaitGraph};
 

@@ -16,10 +16,15 @@ use crate::shared::{Choice, Plan, Policy, Strategy};
 const BASE_PRIORITY: u64 = 1 << 32;
 /// The number of times that threads are held back before a lock.
 const HOLDS_MAX: u32 = 32;
+/// The same for one call stack that may lead to a join, and the number of stacks that are told apart.
+const JOIN_HOLDS_MAX: u8 = 4;
+const N_JOIN_COUNTERS: usize = 32;
 /// The numbers of timers that may fire during the first hold: at a finding, and elsewhere. Each later
 /// hold gets less.
 const AIMED_TIMERS: [u32; 3] = [16, 128, 512];
 const NESTED_TIMERS: [u32; 3] = [8, 8, 64];
+/// The number of timers that [`Strategy::Lurking`] fires early.
+const LURKING_TIMERS: u32 = 512;
 /// The number of changes to the order of a run queue after which `Stalls` makes them half as often.
 const DENSE_REORDERINGS: usize = 32;
 
@@ -50,8 +55,10 @@ pub(super) struct Sampler {
     /// For each thread that is held back, the number of timers that may still fire.
     held: Vec<Option<u32>>,
     n_holds: u32,
-    /// The holds before a join are counted apart. They come last in a test, which may nest many locks.
-    n_holds_before_joins: u32,
+    n_early_timers: u32,
+    /// The number of holds before a join, by a hash of the call stack. One count for all would be used up
+    /// by the other callers of a helper that returns the guard.
+    n_holds_before_joins: [u8; N_JOIN_COUNTERS],
 }
 
 impl Sampler {
@@ -82,7 +89,8 @@ impl Sampler {
             n_reorderings: 0,
             held: Vec::new(),
             n_holds: 0,
-            n_holds_before_joins: 0,
+            n_early_timers: 0,
+            n_holds_before_joins: [0; N_JOIN_COUNTERS],
             random,
         }
     }
@@ -123,12 +131,21 @@ impl Sampler {
         }
     }
 
+    /// Notes that a thread other than the test's is about to take a lock.
+    pub(super) fn locks_in_background(&mut self, thread: usize) {
+        if self.strategy == Strategy::Lurking && self.n_early_timers > 0 {
+            self.held[thread] = Some(0);
+        }
+    }
+
     /// Notes that a thread has taken a lock under which it may join another.
-    pub(super) fn locks_before_join(&mut self, thread: usize) {
-        if self.n_holds_before_joins < HOLDS_MAX {
-            self.n_holds_before_joins += 1;
+    pub(super) fn locks_before_join(&mut self, thread: usize, site: u64) {
+        let n_holds =
+            &mut self.n_holds_before_joins[mix(self.salt, site) as usize % N_JOIN_COUNTERS];
+        if *n_holds < JOIN_HOLDS_MAX {
+            *n_holds += 1;
             let n_timers = self.random.among(&NESTED_TIMERS);
-            self.held[thread] = Some(n_timers.div_ceil(self.n_holds_before_joins));
+            self.held[thread] = Some(n_timers.div_ceil(u32::from(*n_holds)));
         }
     }
 
@@ -281,6 +298,19 @@ impl Sampler {
         self.random.among(positions)
     }
 
+    /// Fires the next timer, and lets its thread go first, while no thread is held back.
+    fn delay_until_held(&mut self, only: Option<usize>, next_timer_ns: Option<u64>) -> u64 {
+        let (Some(thread), Some(delay_ns)) = (only, next_timer_ns) else {
+            return 0;
+        };
+        if self.n_early_timers == LURKING_TIMERS || self.held.iter().any(Option::is_some) {
+            return 0;
+        }
+        self.n_early_timers += 1;
+        self.demote(thread);
+        delay_ns
+    }
+
     /// Returns a delay of at most `left_ns`, which is usually 0. A step is delayed until the next
     /// timer, and a reading of the clock by any amount. `only` is the thread that can run, if only one can.
     pub(super) fn delay_ns(
@@ -289,6 +319,9 @@ impl Sampler {
         next_timer_ns: Option<u64>,
         left_ns: u64,
     ) -> u64 {
+        if self.strategy == Strategy::Lurking {
+            return self.delay_until_held(only, next_timer_ns.filter(|it| *it <= left_ns));
+        }
         if self.holds_threads() {
             match only.map(|thread| &mut self.held[thread]) {
                 Some(Some(n_timers @ 1..)) => *n_timers -= 1,

@@ -103,15 +103,29 @@ impl Execution {
     pub(crate) fn workers_for_runtime(&mut self, me: usize, starts_paused: bool) -> usize {
         // A second runtime has a clock of its own.
         self.require_running_clock();
-        let plan = &self.shared.plan;
-        // A cancel needs a slow future, and so a clock that runs on.
-        let may_pause = plan.may_pause_clock && plan.faults.kinds.is_empty();
-        if !plan.is_parallel || !self.runs_test_function(me) || (starts_paused && !may_pause) {
+        if !self.shared.plan.is_parallel || !self.runs_test_function(me) {
+            return 0;
+        }
+        self.shared.outcome.starts_paused |= starts_paused;
+        if starts_paused && !self.shared.plan.may_pause_clock {
             return 0;
         }
         self.shared.outcome.is_clock_paused = starts_paused;
         self.saw(Seen::MADE_PARALLEL);
         N_PROCESSORS
+    }
+
+    /// Returns `true` if the test's function goes on, although workers could run. A test pauses the clock
+    /// to be exact, and relies on no task getting in between two of its `await`s.
+    pub(super) fn keeps_head_start(&self, runnable: &[usize]) -> bool {
+        let test = self.shared.outcome.test_thread;
+        self.shared.outcome.is_clock_paused
+            && self.last == test
+            && self.is_runnable(test)
+            && self.yielding.is_none()
+            && runnable
+                .iter()
+                .all(|thread| *thread == test || self.top(*thread).is_in_worker)
     }
 
     pub(super) fn vary(&mut self, kind: Choice, me: usize, n_options: usize) -> usize {

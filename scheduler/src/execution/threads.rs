@@ -427,6 +427,9 @@ impl Execution {
     /// Decides among the runnable threads. By default, the last one goes on; if it cannot or has
     /// yielded, the next one in round-robin order does.
     fn pick_among(&mut self, options: &mut Vec<usize>) -> usize {
+        if self.keeps_head_start(options) {
+            return self.last;
+        }
         self.ranks.has_yielded = self.yielding.is_some();
         if self.follows_policy() {
             return self.pick_from_stack(options);

@@ -96,6 +96,7 @@ impl Search<'_> {
         }
         let coverage = &mut self.coverage;
         coverage.seen.add(run.outcome.seen);
+        coverage.starts_paused |= run.outcome.starts_paused;
         coverage.has_rested |= run.outcome.rest != Rest::None;
         coverage.foreign_start = coverage.foreign_start.max(run.outcome.foreign_start);
         coverage.copes_with_taken_port |=
@@ -156,5 +157,8 @@ pub(super) fn limit_shift_for(n_steps: u64) -> u8 {
 }
 
 fn is_holding(plan: &Plan) -> bool {
-    matches!(plan.strategy, Strategy::Aimed | Strategy::Nested)
+    matches!(
+        plan.strategy,
+        Strategy::Aimed | Strategy::Nested | Strategy::Lurking
+    )
 }

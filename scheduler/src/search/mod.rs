@@ -19,6 +19,7 @@ mod notes;
 mod numbers;
 mod one_thread;
 mod output;
+mod paused;
 mod places;
 mod plans;
 mod probe;

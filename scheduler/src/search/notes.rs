@@ -130,7 +130,7 @@ impl Note {
             Note::NotAllFailures => ("not-all-failures", "the search for further failures was cut short; raise --time-limit, --steps or --executions".into()),
             Note::KeptOrder => ("kept-order", "tasks on one thread ran only in tokio's own order, as your settings ask".into()),
             Note::OneThread => ("one-thread", "the tasks stayed on one thread, because the test fails whenever they run on others, as with a thread-local; their order was still varied".into()),
-            Note::PausedClock => ("one-thread", "the tasks stayed on one thread, because the test steers tokio's paused clock, or uses real time or blocking tasks beside it; their order was still varied".into()),
+            Note::PausedClock => ("one-thread", "the tasks stayed on one thread, because the test steers tokio's paused clock, uses real time or blocking tasks beside it, or runs very long on it; their order was still varied".into()),
             Note::CutExecutions { n_cut, n_executions } => ("cut-executions", format!("executions that reached the limit on steps before the {noun} ended, and so do not count: {n_cut} of {n_executions}")),
             Note::NoClients => ("no-clients", "to explore requests too, send some from a thread of an example or a test that starts the server".into()),
             Note::OneOrder => ("one-order", "no two threads, tasks or joined futures could ever go on at the same time, so every execution had the same order".into()),

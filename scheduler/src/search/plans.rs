@@ -82,7 +82,10 @@ impl Search<'_> {
     }
 
     fn draw_holding_strategy(&mut self) -> Strategy {
-        if self.runs.aim() && self.random.one_in(2) {
+        let joins_under_lock = !self.runs.server.shared().guards_across_joins.is_empty();
+        if joins_under_lock && self.is_past_opening() && self.random.one_in(2) {
+            Strategy::Lurking
+        } else if self.runs.aim() && self.random.one_in(2) {
             Strategy::Aimed
         } else {
             Strategy::Nested
@@ -198,7 +201,6 @@ impl Search<'_> {
         }
         Plan {
             may_rest: first.schedule.plan.may_rest,
-            may_pause_clock: true,
             // A shared set-up has one date.
             varies_date: first.outcome.seen.has(Seen::CLOCK_SEED) && plan.set_up_seed.is_none(),
             is_unlimited: first.schedule.plan.is_unlimited,

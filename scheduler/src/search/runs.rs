@@ -428,6 +428,10 @@ fn ending(outcome: &Outcome, status: std::process::ExitStatus) -> Ending {
         (Stop::None, Some(code)) => Ending::Failed(code),
         (Stop::None, None) => Ending::Killed(Signal::of(status)),
         (Stop::Deadlock | Stop::Cycle, _) => Ending::Deadlock,
+        // Tokio's own clock would go on beside a busy thread, and through any number of timers.
+        (Stop::OnlyTimers | Stop::Steps, _) if outcome.is_clock_paused && !outcome.is_cut => {
+            Ending::NeedsCurrentThread
+        }
         (Stop::OnlyTimers, _) => Ending::OnlyTimers,
         (Stop::WaitsOutside, _) => Ending::WaitsOutside,
         (Stop::Steps, _) => Ending::Steps,

@@ -70,6 +70,7 @@ impl Search<'_> {
         }
         self.stage = None;
         self.prolong_timed_loop(&first)?;
+        self.search_paused_with_workers(&first)?;
         self.inject_faults(&first)
     }
 

@@ -34,6 +34,8 @@ pub(super) struct Coverage {
     pub(super) has_choice: bool,
     /// `true` if the test fails whenever its tasks run on other threads.
     pub(super) needs_one_thread: bool,
+    /// `true` if the test's runtime has `start_paused`.
+    pub(super) starts_paused: bool,
     /// `true` if the test uses a paused clock in a way that rules out workers.
     pub(super) needs_own_clock: bool,
     /// `true` if an execution has passed although another process had one of its ports.
