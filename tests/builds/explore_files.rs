@@ -110,9 +110,11 @@ impl Subject {
     /// A signal at any moment ends all the command's processes, and the folder is as it was.
     fn check_signals(&self, random: &mut SmallRng, n_rounds: usize) {
         let folder = self.path("data/restless");
-        plant(&folder);
-        let before = Tree::of(&folder);
+        let kept = self.path("target/interlock/undo/kept");
         for round in 0..n_rounds {
+            plant(&folder);
+            let before = Tree::of(&folder);
+            let _ = std::fs::remove_dir_all(&kept);
             let mut child = self.start("restless --executions=100000000");
             wait_until(|| !folder.join("a").exists());
             let processes = descendants(child.id());
@@ -124,7 +126,10 @@ impl Subject {
             if signal == "KILL" {
                 wait_until(|| !processes.iter().any(|process| is_alive(*process)));
             }
-            assert_eq!(Tree::of(&folder), before, "round {round}");
+            // After a kill in the middle of a write, the bytes could be anyone's. Both versions stay.
+            if !kept.exists() {
+                assert_eq!(Tree::of(&folder), before, "round {round}");
+            }
         }
     }
 
@@ -174,9 +179,10 @@ impl Subject {
     fn check_what_cannot_be_kept(&self) {
         let large = std::fs::File::create(self.path("large")).unwrap();
         large.set_len(1 << 30).unwrap();
+        drop(large);
         self.explore("truncates_a_large_file")
             .assert_exit(4, "large, which is too large to copy");
-        assert_eq!(large.metadata().unwrap().len(), 1 << 30);
+        assert_eq!(self.path("large").metadata().unwrap().len(), 1 << 30);
 
         self.scratch.write("lent", "the only copy");
         let run = self.explore("lends_a_file_to_a_program");
@@ -261,11 +267,15 @@ impl Subject {
         signal_to("INT", &[format!("-{}", child.id())]);
         child.wait().unwrap();
 
-        assert_eq!(self.scratch.read("shared"), "old");
+        assert!(self.scratch.read("shared").starts_with("the user's work"));
         let kept = self.path("target/interlock/undo/kept").read_dir().unwrap();
         let mut copies =
             kept.map(|folder| std::fs::read_to_string(folder.unwrap().path().join("shared")));
-        assert!(copies.any(|copy| copy.is_ok_and(|text| text.starts_with("the user's work"))));
+        assert!(copies.any(|copy| copy.is_ok_and(|text| text == "old")));
+
+        let _writer = std::fs::File::create(self.path("shared")).unwrap();
+        self.explore("shares_a_file")
+            .assert_exit(4, "shared, which another process writes to");
     }
 
     fn path(&self, name: &str) -> PathBuf {

@@ -96,9 +96,11 @@ pub enum EntryKind {
 
     /// A plain run begins, whose raw system calls are unknown. `file.modified_ns` is the present time.
     Unscheduled,
+    /// The test was stopped, because another process writes to a file that it changes.
+    InUse,
 }
 
-const KINDS: [EntryKind; 19] = [
+const KINDS: [EntryKind; 20] = [
     EntryKind::Creating,
     EntryKind::Created,
     EntryKind::Linking,
@@ -118,6 +120,7 @@ const KINDS: [EntryKind; 19] = [
     EntryKind::Restored,
     EntryKind::Stranded,
     EntryKind::Unscheduled,
+    EntryKind::InUse,
 ];
 
 impl FileState {

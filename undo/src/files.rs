@@ -36,6 +36,15 @@ pub(super) fn rewrite(path: &Path, copy: &Path) -> io::Result<()> {
     file.set_len(length)
 }
 
+/// Moves a file or directory back to its path, unless that is taken or its parent has gone.
+pub(super) fn move_back(from: &Path, to: &Path) -> io::Result<()> {
+    if state(to).is_some() {
+        return Err(ErrorKind::AlreadyExists.into());
+    }
+    to.parent().map(Path::metadata).transpose()?;
+    move_to(from, to)
+}
+
 /// Moves a file or directory to a free path, also on another file system. A part of it never has that
 /// name.
 pub(super) fn move_to(from: &Path, to: &Path) -> io::Result<()> {

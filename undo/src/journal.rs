@@ -65,7 +65,7 @@ pub enum Ending {
 /// The facts about an execution that its journal gives.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Aftermath {
-    /// The entry at which the test was stopped, if it is `Collided`, `TooLarge` or `NotCopied`.
+    /// The entry at which the test was stopped, if it is `Collided`, `TooLarge`, `NotCopied` or `InUse`.
     pub stop: Option<(EntryKind, PathBuf)>,
     /// A file from before the execution that was put back.
     pub restored: Option<PathBuf>,
@@ -164,8 +164,8 @@ impl Journal {
         // A process that is killed may write half an entry, and makes no change after it.
         log.set_len((bytes.len() - unread.len()) as u64)?;
 
-        let stop = entries.iter().find_map(|entry| match entry.kind {
-            EntryKind::Collided | EntryKind::TooLarge | EntryKind::NotCopied => {
+        let mut stop = entries.iter().find_map(|entry| match entry.kind {
+            EntryKind::Collided | EntryKind::TooLarge | EntryKind::NotCopied | EntryKind::InUse => {
                 Some((entry.kind, entry.path.to_owned()))
             }
             _ => None,
@@ -201,6 +201,11 @@ impl Journal {
             if has_gaps {
                 backups.take_temporary_files()?;
             }
+            // A further execution would take what is there now for the user's content.
+            stop = stop.or(self.kept_files()?.into_iter().find_map(|kept| match kept {
+                KeptFile::Older { path, .. } => Some((EntryKind::InUse, path)),
+                _ => None,
+            }));
         }
 
         log.set_len(0)?;
@@ -277,22 +282,8 @@ impl Journal {
         list.write_all(&entry.encode(|parts| parts.concat()))
     }
 
-    /// Copies content that is about to be lost, and that somebody else may have written. So may
-    /// the test in each execution, through a memory map, and so only the first copies are made.
-    pub(super) fn keep_unseen_content(&self, file: &Path, path: &Path) -> io::Result<()> {
-        let is_same =
-            |kept: &KeptFile| matches!(kept, KeptFile::InTheWay { path: own, .. } if own == path);
-        if self.kept_files()?.into_iter().filter(is_same).count() >= N_KEPT_MAX {
-            return Ok(());
-        }
-        let copy = self.new_place_for(path)?;
-        fs::copy(file, &copy)?;
-        let path = path.to_owned();
-        self.note_kept(&KeptFile::InTheWay { path, copy })
-    }
-
     /// Copies what a file held before a change that stays because it looks like a repair. The supposed
-    /// damage may have been the user's own edit. Of each file, the first different contents are kept.
+    /// damage may have been the user's own edit.
     fn keep_replaced_content(&self, entry: &Entry<'_>) -> io::Result<()> {
         let copies = Vec::from_iter(
             self.kept_files()?
@@ -306,7 +297,9 @@ impl Journal {
         if !entry.other.is_file() || known.any(|file| files::have_same_content(file, entry.other)) {
             return Ok(());
         }
-        self.keep_unseen_content(entry.other, entry.path)
+        let (path, copy) = (entry.path.to_owned(), self.new_place_for(entry.path)?);
+        fs::copy(entry.other, &copy)?;
+        self.note_kept(&KeptFile::InTheWay { path, copy })
     }
 
     fn new_place_for(&self, path: &Path) -> io::Result<PathBuf> {

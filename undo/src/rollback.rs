@@ -135,17 +135,14 @@ impl<'a> Rollback<'a> {
     fn rewrite(&mut self, entry: &Entry<'_>) -> io::Result<()> {
         let (path, copy) = (self.place_of(entry, entry.path), entry.other);
         let Some(file) = self.find(entry, &path) else {
-            // After a kill, it may be the user who has removed the file.
-            if self.is_abandoned && !have_same_content(&path, copy) {
+            // It may be the user who has removed or replaced the file.
+            if !have_same_content(&path, copy) {
                 return self.mark_stranded(entry, Some(copy));
             }
             return self.put_back(entry, copy);
         };
         let is_untouched = self.is_untouched(entry, &file);
         if !have_same_content(&path, copy) {
-            if is_untouched && !self.is_as_noted(entry, &file) {
-                self.journal.keep_unseen_content(&path, entry.path)?;
-            }
             if !is_untouched || files::rewrite(&path, copy).is_err() {
                 return self.mark_stranded(entry, Some(copy));
             }
@@ -173,7 +170,7 @@ impl<'a> Rollback<'a> {
     /// Makes an empty directory again. If that fails, the files that were in it are stranded.
     fn recreate(&mut self, Change { entry, is_new, .. }: &Change<'_>) -> io::Result<()> {
         if !state(entry.path).is_some_and(|file| file.is_directory()) {
-            if !self.make_room(entry.path)? || fs::create_dir_all(entry.path).is_err() {
+            if fs::create_dir(entry.path).is_err() {
                 return Ok(());
             }
             let _ = files::set_attributes(entry.path, &entry.file);
@@ -207,7 +204,7 @@ impl<'a> Rollback<'a> {
             return self.adopt(entry, entry.path);
         }
         let _ = files::set_attributes(copy, &entry.file);
-        if !self.make_room(entry.path)? || files::move_to(copy, entry.path).is_err() {
+        if files::move_back(copy, entry.path).is_err() {
             self.adopt(entry, copy)?;
             return self.mark_stranded(entry, Some(copy));
         }
@@ -231,7 +228,7 @@ impl<'a> Rollback<'a> {
         if is_users && *is_new {
             return Ok(());
         }
-        if is_users || !self.make_room(entry.path)? || files::move_to(&place, entry.path).is_err() {
+        if is_users || files::move_back(&place, entry.path).is_err() {
             return match is_published {
                 true => Ok(()),
                 false => self.mark_stranded(entry, Some(&place)),
@@ -242,22 +239,6 @@ impl<'a> Rollback<'a> {
         }
         self.mark_stranded(entry, None)?;
         self.adopt(entry, entry.path)
-    }
-
-    /// Frees the path of an older file. Returns `false` if what is there must stay.
-    fn make_room(&mut self, path: &Path) -> io::Result<bool> {
-        if state(path).is_none() {
-            return Ok(true);
-        }
-        if self.is_abandoned {
-            return Ok(false);
-        }
-        let Ok(copy) = self.journal.set_aside(path, path) else {
-            return Ok(false);
-        };
-        let path = path.to_owned();
-        self.journal.note_kept(&KeptFile::InTheWay { path, copy })?;
-        Ok(true)
     }
 
     /// Takes the stranded files out of the directories that will be emptied, and lists them.
@@ -296,14 +277,9 @@ impl<'a> Rollback<'a> {
         stranded.map_or(path, |own| &own.place).to_owned()
     }
 
-    /// Returns `false` if the user may have written to a file since the execution was killed.
+    /// Returns `false` if somebody else may have written to a file. The first answer holds, because the
+    /// rollback changes the file too.
     fn is_untouched(&mut self, entry: &Entry<'_>, file: &FileState) -> bool {
-        self.is_as_noted(entry, file) || !self.is_abandoned
-    }
-
-    /// Returns `false` if a file was written by a call that is not watched. The first answer holds,
-    /// because the rollback changes the file too.
-    fn is_as_noted(&mut self, entry: &Entry<'_>, file: &FileState) -> bool {
         if !file.is_regular() {
             return true;
         }

@@ -3,7 +3,7 @@
 //! | `line` | fields | written |
 //! | --- | --- | --- |
 //! | `collision` | `resource` | when another test is using a port or path; the process ends without `end` |
-//! | `unsaved` | `path too_large` | when a file cannot be copied before its change; the process ends likewise |
+//! | `unsaved` | `path too_large in_use` | when a file cannot be copied before its change; the process ends likewise |
 //! | `journal` | `error` | when an execution cannot be undone; the process ends likewise |
 //! | `spawning` | | before an execution starts its first process |
 //! | `survey` | those of [`Survey`] | after the first execution, if the request asks for it |

@@ -198,6 +198,7 @@ pub(crate) enum Line {
     Unsaved {
         path: String,
         too_large: bool,
+        in_use: bool,
     },
     Journal {
         error: String,

@@ -58,10 +58,15 @@ impl Transcript {
             Line::Refused { reason } => self.refused = Some(reason.clone().unwrap_or_default()),
             Line::End(end) => self.end = Some(end.clone()),
             Line::Collision { resource } => self.exploration.collision = Some(resource.clone()),
-            Line::Unsaved { path, too_large } => {
-                let fault = match too_large {
-                    true => "is too large to copy for every execution",
-                    false => "cannot be copied first",
+            Line::Unsaved {
+                path,
+                too_large,
+                in_use,
+            } => {
+                let fault = match (too_large, in_use) {
+                    (true, _) => "is too large to copy for every execution",
+                    (_, true) => "another process writes to",
+                    _ => "cannot be copied first",
                 };
                 self.halt = Some(format!("it would change {path}, which {fault}"));
             }

@@ -46,7 +46,7 @@ impl Runs<'_> {
                 }
                 Some((kind, path)) => json!({
                     "line": "unsaved", "path": path.display().to_string(),
-                    "too_large": kind == EntryKind::TooLarge,
+                    "too_large": kind == EntryKind::TooLarge, "in_use": kind == EntryKind::InUse,
                 }),
             },
             Err(error) => json!({"line": "journal", "error": error.to_string()}),

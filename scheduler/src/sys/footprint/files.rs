@@ -13,6 +13,9 @@ use crate::undo::internal::{Entry, EntryKind, FileState};
 /// The name through which the rollback undoes an exchange of two files.
 const EXCHANGED: &[u8] = b".interlock-exchanged";
 
+/// The command of fcntl(2) that chooses the signal of a lease.
+const F_SETSIG: c_int = 10;
+
 /// The effect of a call on files, if it succeeds.
 #[derive(Clone, Copy)]
 pub(in crate::sys) enum Effect {
@@ -268,6 +271,20 @@ unsafe fn before_linking(from: At, to: At) -> Option<Sequel> {
     Some(Sequel::Changed(to, status))
 }
 
+/// Returns `true` if a file is open for writing, since the kernel then refuses a read lease (fcntl(2)).
+fn has_writer(at: At) -> bool {
+    let Ok(file) = at.open(c::O_RDONLY) else {
+        return false;
+    };
+    let control = |command: c_int, value: c_int| {
+        // SAFETY: neither command takes a pointer.
+        unsafe { kernel::call(c::SYS_fcntl, [file.0, command as usize, value as usize]) }
+    };
+    // A writer that comes during the lease raises a signal, and `SIGIO` would end the process.
+    let _ = control(F_SETSIG, c::SIGURG);
+    control(c::F_SETLEASE, c::F_RDLCK) == Err(Errno(c::EAGAIN))
+}
+
 /// Ends the process before it changes a file that has no copy, unless the call will fail anyway.
 fn stop_if_writable(reason: EntryKind, file: &AbsolutePath, changed: At) {
     let arguments = [
@@ -355,6 +372,9 @@ impl Subject {
         let status = self.status?;
         if origins::of(&status) == Origin::Older && status.file.is_regular() {
             claims::hold(&status, self.path.as_path());
+            if has_writer(self.path.at()) {
+                journal::stop(EntryKind::InUse, self.path.as_path());
+            }
         }
         Some(status)
     }
