@@ -24,10 +24,10 @@ fn main() -> io::Result<()> {
         "sync",
         "loom-models",
         "scheduler",
+        "model-runner/src/process/private_folder.rs",
         "model-runner/src/protocol/explore_request.rs",
         "recorder/src",
         "scenarios",
-        "undo/src",
         "waits/src",
     ] {
         println!("cargo::rerun-if-changed={}", library.join(part).display());

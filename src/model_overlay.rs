@@ -27,8 +27,7 @@ const SCHEDULER: &str = "scheduler/";
 pub(crate) const RECORDER: &str = "recorder/";
 /// The directories of the sources that both include, and that only the scheduler does.
 const WAITS: &str = "waits/";
-const UNDO: &str = "undo/";
-const REQUEST: &str = "model-runner/";
+const RUNNER: &str = "model-runner/";
 const SCRIPT: &str = "scenarios/src/script/";
 /// The directory of the library that `init --scenarios` copies.
 const SCENARIOS: &str = "scenarios/";
@@ -179,10 +178,7 @@ pub(crate) fn runtime_sources(folder: &str) -> Vec<(String, Vec<u8>)> {
         if let Some(path) = path.strip_prefix(folder) {
             sources.push((path.to_owned(), bytes.to_vec()));
         } else if path.starts_with(WAITS)
-            || ([UNDO, REQUEST, SCRIPT]
-                .iter()
-                .any(|it| path.starts_with(it))
-                && folder == SCHEDULER)
+            || ([RUNNER, SCRIPT].iter().any(|it| path.starts_with(it)) && folder == SCHEDULER)
         {
             sources.push((format!("../{path}"), bytes.to_vec()));
         }
@@ -214,7 +210,7 @@ fn library() -> OverlayLibrary {
     let files = FILES
         .iter()
         .filter(|(path, _)| {
-            ![SCHEDULER, RECORDER, WAITS, UNDO, REQUEST, SCENARIOS]
+            ![SCHEDULER, RECORDER, WAITS, RUNNER, SCENARIOS]
                 .iter()
                 .any(|folder| path.starts_with(folder))
         })

@@ -11,7 +11,8 @@
 //! - the fork server stays as it was at the start, and forks once per execution;
 //! - the [`execution`] returns into `main`, and runs the test once.
 //!
-//! Each execution therefore starts with fresh statics. The processes exchange the plan and its
+//! Each execution therefore starts with fresh statics. It works on a [`private_copy`] of the user's
+//! files, which the search owns. The processes exchange the plan and its
 //! result through [`shared`] memory. Without a request of the model protocol, the hooks do what the
 //! originals do.
 //!
@@ -62,6 +63,12 @@ mod known_functions;
 #[forbid(unsafe_code)]
 mod lock_methods;
 #[forbid(unsafe_code)]
+mod private_copy;
+#[forbid(unsafe_code)]
+#[allow(dead_code, reason = "the runner uses other parts")]
+#[path = "../../model-runner/src/process/private_folder.rs"]
+mod private_folder;
+#[forbid(unsafe_code)]
 mod prologue;
 #[forbid(unsafe_code)]
 mod random;
@@ -92,15 +99,6 @@ mod sys;
 mod trace;
 #[forbid(unsafe_code)]
 mod trace_roles;
-#[forbid(unsafe_code)]
-#[allow(
-    dead_code,
-    unreachable_pub,
-    unused_imports,
-    reason = "the runner uses other parts"
-)]
-#[path = "../../undo/src/lib.rs"]
-mod undo;
 #[forbid(unsafe_code)]
 mod uses;
 #[forbid(unsafe_code)]

@@ -1,13 +1,17 @@
-//! Tests that exploring leaves the user's files as `cargo test` would. The tests that it explores are
-//! generated: each changes a folder of its own, and ends in some way at some point.
+//! Tests that exploring never damages the user's files, and that a test finds in its private copy what it
+//! would in them. Most tests that it explores are generated: each changes a folder of its own, and ends in
+//! some way at some point.
 
 mod scripts;
 mod tree;
+mod writer;
 
 use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
@@ -15,15 +19,19 @@ use serde_json::Value;
 
 use self::scripts::{End, Script};
 use self::tree::{Tree, plant};
+use self::writer::Writer;
 use super::harness::{Run, Scratch, command, interlock_with};
 use super::processes::{descendants, freeze_when, is_alive, signal_to, wait_until};
 
 /// The tests that are written by hand.
 const CASES: &str = include_str!("../../fixtures/isolation/src/files.rs");
 
-/// A package with the generated tests.
+/// A package with the generated tests, beside a folder `sibling`.
 struct Subject {
-    scratch: Scratch,
+    top: Scratch,
+    package: Scratch,
+    /// The `TMPDIR` of the command.
+    temporary: PathBuf,
     scripts: Vec<Script>,
 }
 
@@ -32,50 +40,78 @@ struct Subject {
 fn the_users_files_survive() {
     let is_full = std::env::var("INTERLOCK_SCALE").is_ok_and(|scale| scale == "full");
     let mut random = SmallRng::seed_from_u64(77);
-    let subject = Subject::new(scripts::draw(&mut random, if is_full { 400 } else { 30 }));
+    let mut subject = Subject::new(scripts::draw(&mut random, if is_full { 400 } else { 40 }));
 
     subject.check_endings();
-    subject.check_signals(&mut random, if is_full { 60 } else { 6 });
-    subject.check_next_start_after_a_kill();
-    subject.check_what_cannot_be_kept();
-    if cfg!(target_arch = "x86_64") {
-        subject.check_backup_after("fails_after_a_raw_call");
-        subject.check_backup_after("fails_after_a_raw_write");
+    subject.check_what_tests_see();
+    subject.check_runs_without_the_scheduler();
+    subject.check_edits_during_a_search();
+    subject.check_large_files();
+    subject.check_second_writer(&mut random, if is_full { 200 } else { 16 });
+    subject.check_snapshots();
+
+    // With `TMPDIR` on another file system, the copies are in the target directory.
+    let elsewhere = tempfile::tempdir_in("/dev/shm").unwrap();
+    subject.temporary = elsewhere.path().to_owned();
+    subject.check_what_tests_see();
+    subject.check_second_writer(&mut random, if is_full { 200 } else { 4 });
+}
+
+#[test]
+fn a_program_keeps_nothing_and_its_build_survives_a_move() {
+    let top = Scratch::new("explore-program-files");
+    let source = r#"fn main() {
+        std::fs::rename("report.0", "report.1").unwrap();
+        std::process::Command::new("sh").args(["-c", "echo new > report.0"]).status().unwrap();
+        std::thread::spawn(|| ()).join().unwrap();
+    }"#;
+    let manifest = "[package]\nname = 'rotate'\nedition = '2021'\n[workspace]\n";
+    top.write("first/Cargo.toml", manifest)
+        .write("first/src/main.rs", source);
+    top.write("first/report.0", "march")
+        .write("first/report.1", "february");
+    for (name, next) in [("first", "second"), ("second", "third")] {
+        let folder = top.0.join(name);
+        let target = [("CARGO_TARGET_DIR", Path::new("target"))];
+        interlock_with(&folder, &target, &["run", "--explore", "--executions=6"]).assert_exit(
+            0,
+            "note: the program would have changed `report.0` and `report.1`;",
+        );
+        let reports = [0, 1].map(|age| top.read(&format!("{name}/report.{age}")));
+        assert_eq!(reports, ["march", "february"]);
+        fs::rename(folder, top.0.join(next)).unwrap();
     }
-    subject.check_large_snapshots();
-    subject.check_repairs();
-    subject.check_another_writer();
-
-    // On another file system, a removed file can be neither linked nor moved.
-    let journals = tempfile::tempdir_in("/dev/shm").unwrap();
-    let link = subject.path("target/interlock/undo");
-    std::fs::remove_dir_all(&link).unwrap();
-    std::os::unix::fs::symlink(journals.path(), link).unwrap();
-    subject.check_endings();
-    subject.check_signals(&mut random, if is_full { 60 } else { 3 });
 }
 
 impl Subject {
     fn new(scripts: Vec<Script>) -> Subject {
-        let scratch = Scratch::new("explore-files");
+        let top = Scratch::new("explore-files");
+        let package = Scratch(top.0.join("package"));
         let tests = String::from_iter(scripts.iter().map(Script::source));
-        scratch.package(&format!("{CASES}\n{tests}"));
-        std::fs::create_dir(scratch.0.join("tmp")).unwrap();
-        Subject { scratch, scripts }
+        package.package(&format!("{CASES}\n{tests}"));
+        // The tests share the working directory.
+        package.write("interlock.toml", "pairs = 0");
+        let temporary = top.0.join("tmp");
+        fs::create_dir(&temporary).unwrap();
+        Subject {
+            top,
+            package,
+            temporary,
+            scripts,
+        }
     }
 
     /// After failures, hangs, cuts and faults each folder is as it was. A test that passes has changed
-    /// it once.
+    /// it once, and each of its calls has had the result that it has without the tool.
     fn check_endings(&self) {
         let mut expected = Vec::new();
         for script in &self.scripts {
             let folder = self.path("data").join(&script.name);
             plant(&folder);
             if script.end == End::Passes {
-                let elsewhere = self.path("plain");
-                plant(&elsewhere.join("data").join(&script.name));
-                self.run_plainly(&script.name, &elsewhere);
-                expected.push(Tree::of(&elsewhere.join("data").join(&script.name)));
+                self.run_plainly(&script.name);
+                expected.push(Tree::of(&folder));
+                plant(&folder);
             } else {
                 expected.push(Tree::of(&folder));
             }
@@ -100,199 +136,198 @@ impl Subject {
             if script.end == End::Passes {
                 found.forget_times_like(&expected);
             }
-            assert_eq!(found, expected, "{}\n{}", script.source(), run.err);
+            assert_eq!(found, expected, "{}\n{}", script.source(), result["notes"]);
         }
         assert!(n_faults > 0);
-        assert!(!run.err.contains("put back"), "{}", run.err);
-        assert_eq!(self.path("tmp").read_dir().unwrap().count(), 0);
+        self.assert_nothing_is_left();
     }
 
-    /// A signal at any moment ends all the command's processes, and the folder is as it was.
-    fn check_signals(&self, random: &mut SmallRng, n_rounds: usize) {
-        let folder = self.path("data/restless");
-        let kept = self.path("target/interlock/undo/kept");
-        for round in 0..n_rounds {
-            plant(&folder);
-            let before = Tree::of(&folder);
-            let _ = std::fs::remove_dir_all(&kept);
-            let mut child = self.start("restless --executions=100000000");
-            wait_until(|| !folder.join("a").exists());
-            let processes = descendants(child.id());
-            std::thread::sleep(Duration::from_micros(random.gen_range(0..20_000)));
-            // A terminal signals the whole group.
-            let (signal, target) = [("INT", "-"), ("KILL", ""), ("KILL", "-")][round % 3];
-            signal_to(signal, &[format!("{target}{}", child.id())]);
-            child.wait().unwrap();
-            if signal == "KILL" {
-                wait_until(|| !processes.iter().any(|process| is_alive(*process)));
-            }
-            // After a kill in the middle of a write, the bytes could be anyone's. Both versions stay.
-            if !kept.exists() {
-                assert_eq!(Tree::of(&folder), before, "round {round}");
-            }
+    fn check_what_tests_see(&self) {
+        let sibling = self.top.0.join("sibling");
+        plant(&sibling);
+        let before = Tree::of(&sibling);
+        self.explore("sees:: --executions=6")
+            .assert_exit(0, "ok. 8 passed");
+        assert_eq!(Tree::of(&sibling), before);
+        self.assert_nothing_is_left();
+    }
+
+    /// Plain runs and replays are private too, and a report has the user's paths.
+    fn check_runs_without_the_scheduler(&self) {
+        let folders = [self.path("data/raw"), self.top.0.join("sibling")];
+        folders.iter().for_each(|folder| plant(folder));
+        let before = folders.each_ref().map(|folder| Tree::of(folder));
+        self.explore("always_fails")
+            .assert_exit(1, "the last line")
+            .assert_exit(1, "plain `cargo test` should show it");
+        self.explore("fails_in_a_race")
+            .assert_exit(1, "The test read the file `a`");
+        self.explore("--replay always_fails_after_a_raw_call")
+            .assert_exit(1, "the last line");
+        self.explore("--replay always_fails_after_a_raw_call --gdb")
+            .assert_exit(1, "the last line");
+        self.explore("traces_a_program")
+            .assert_exit(4, "it starts a program that traces another");
+        assert_eq!(folders.each_ref().map(|folder| Tree::of(folder)), before);
+        self.assert_nothing_is_left();
+    }
+
+    /// Each execution finds the files that the first one found.
+    fn check_edits_during_a_search(&self) {
+        let folder = self.path("data/edited");
+        plant(&folder);
+        let mut child = self.start("reads_while_the_user_edits --executions=2000");
+        let processes = freeze_when(child.id(), || self.is_busy());
+        fs::write(folder.join("a"), "edited").unwrap();
+        fs::write(folder.join("new"), "").unwrap();
+        fs::remove_file(folder.join("b")).unwrap();
+        fs::remove_file(folder.join("link")).unwrap();
+        signal_to("CONT", &processes);
+        assert!(child.wait().unwrap().success());
+    }
+
+    fn check_large_files(&self) {
+        let large = File::create(self.path("large")).unwrap();
+        for offset in 0..257 {
+            large.write_all_at(&[1; 1 << 20], offset << 20).unwrap();
         }
+        self.explore("moves_a_large_file").assert_exit(0, "ok");
+        self.explore("writes_to_a_large_file")
+            .assert_exit(4, "large, which is too large to copy");
+        assert_eq!(large.metadata().unwrap().len(), 257 << 20);
+        fs::remove_file(self.path("large")).unwrap();
+
+        File::create(self.path("sparse"))
+            .unwrap()
+            .set_len((16 << 20) + 3)
+            .unwrap();
+        self.explore("updates_the_end")
+            .assert_exit(0, "has updated `sparse`");
+        assert!(self.package.read("sparse").ends_with("new"));
+        assert!(self.path("sparse").metadata().unwrap().blocks() < 1_000);
+        fs::remove_file(self.path("sparse")).unwrap();
     }
 
-    /// If nothing is left to put the files back, the next command does. It spares the user's edits.
-    fn check_next_start_after_a_kill(&self) {
-        let folder = self.path("data/stays");
-        for is_edited in [false, true] {
-            plant(&folder);
-            let before = Tree::of(&folder);
-            let mut child = self.start("stays_changed --steps=9000000000000");
-            let processes = freeze_when(child.id(), || folder.join("done").exists());
-            signal_to("KILL", &processes);
+    /// Whenever a second writer changes the test's files, and whenever the command is killed, every byte of
+    /// that writer stays in place. A passing test changes all of its files or none.
+    fn check_second_writer(&self, random: &mut SmallRng, n_rounds: usize) {
+        let folders = [self.path("data/shared"), self.top.0.join("sibling")];
+        let writer = Writer::new(&folders);
+        let started = Instant::now();
+        self.explore("marks --executions=20")
+            .assert_exit(0, "has updated");
+        let duration = started.elapsed();
+        assert_eq!(writer.check("without changes"), 4);
+
+        for round in 0..n_rounds {
+            let mut writer = Writer::new(&folders);
+            let is_endless = round % 2 == 0;
+            let mut child = self.start(match is_endless {
+                true => "restless --executions=100000000 --steps=9000000000000",
+                false => "marks --executions=20",
+            });
+            let has_ended = std::cell::RefCell::new(&mut child);
+            wait_until(|| self.is_busy() || has_ended.borrow_mut().try_wait().unwrap().is_some());
+            let n_changes = random.gen_range(0..if is_endless { 40 } else { 3 });
+            let pause_max = if is_endless {
+                Duration::from_millis(2)
+            } else {
+                duration / 8
+            };
+            for change_idx in 0..=n_changes {
+                std::thread::sleep(random.gen_range(Duration::ZERO..pause_max));
+                if change_idx < n_changes {
+                    writer.change(random);
+                }
+            }
+
+            let way = round / 2 % 4;
+            let processes = descendants(child.id());
+            let (command, group) = (child.id().to_string(), format!("-{}", child.id()));
+            match way {
+                _ if child.try_wait().unwrap().is_some() => {}
+                // A terminal signals the whole group, and a container's end kills every process.
+                0 => signal_to("INT", &[group]),
+                1 => signal_to("KILL", &[command]),
+                2 if is_endless => {
+                    signal_to("KILL", &[processes.clone(), vec![child.id()]].concat())
+                }
+                3 if !is_endless => {}
+                _ => signal_to("KILL", &[group]),
+            }
             child.wait().unwrap();
             wait_until(|| !processes.iter().any(|process| is_alive(*process)));
-            assert_ne!(Tree::of(&folder), before);
-            // A container's restart does this.
-            std::fs::remove_dir_all(self.path("tmp")).unwrap();
-            std::fs::create_dir(self.path("tmp")).unwrap();
-
-            if !is_edited {
-                self.explore("--no-run").assert_exit(0, "are put back");
-                assert_eq!(Tree::of(&folder), before);
-                continue;
-            }
-            for name in ["a", "b", "new"] {
-                std::fs::write(folder.join(name), "the user's later work").unwrap();
-            }
-            let run = self.explore("--no-run");
-            for name in ["a", "b", "new"] {
-                assert_eq!(
-                    self.scratch.read(&format!("data/stays/{name}")),
-                    "the user's later work"
-                );
-            }
-            let copies = run
-                .err
-                .lines()
-                .filter_map(|line| line.split_once("the test is in "));
-            let mut old =
-                Vec::from_iter(copies.map(|(_, copy)| std::fs::read_to_string(copy).unwrap()));
-            old.sort();
-            assert_eq!(old, ["text of a", "text of b"], "{}", run.err);
-            assert_eq!(self.scratch.read("data/stays/d/c"), "text of d/c");
+            writer.check(&format!("at the end of round {round}"));
+            writer.change(random);
+            self.explore("--no-run").assert_exit(0, "");
+            let n_marks = writer.check(&format!("at the next start after round {round}"));
+            // Each later change of the writer may have replaced a mark.
+            assert!(
+                n_marks == 0 || (!is_endless && (3 - n_changes..=4).contains(&n_marks)),
+                "round {round}"
+            );
+            self.assert_nothing_is_left();
         }
     }
 
-    fn check_what_cannot_be_kept(&self) {
-        let large = std::fs::File::create(self.path("large")).unwrap();
-        large.set_len(1 << 30).unwrap();
-        drop(large);
-        self.explore("truncates_a_large_file")
-            .assert_exit(4, "large, which is too large to copy");
-        assert_eq!(self.path("large").metadata().unwrap().len(), 1 << 30);
+    fn check_snapshots(&self) {
+        self.package
+            .write("snapshot", "committed")
+            .write(".gitignore", "target\ndata\n");
+        self.package.commit();
+        self.package.git(&["config", "user.name", "test"]);
+        self.package
+            .git(&["config", "user.email", "test@example.com"]);
+        self.package.write("snapshot", "work");
+        self.explore("stashes")
+            .assert_exit(0, "nothing is changed, because it also changes git's");
+        assert_eq!(self.package.git(&["stash", "list"]), "");
+        self.explore("repairs_in_a_detached_thread")
+            .assert_exit(0, "ok");
 
-        self.scratch.write("lent", "the only copy");
-        let run = self.explore("lends_a_file_to_a_program");
-        run.assert_exit(
-            1,
-            "warning: `lends_a_file_to_a_program` starts another program",
-        );
-        let (_, kept) = run.err.split_once("are kept in ").unwrap();
-        let copy = Path::new(kept.lines().next().unwrap()).join("1/lent");
-        assert_eq!(std::fs::read_to_string(copy).unwrap(), "the only copy");
+        let reader = File::open(self.path("snapshot")).unwrap();
+        self.explore("updates_a_snapshot_too --executions=6")
+            .assert_exit(0, "snapshot open");
+        drop(reader);
+        assert_eq!(self.package.read("snapshot"), "work");
 
-        std::fs::remove_dir_all(self.path("tmp")).unwrap();
-        std::fs::create_dir(self.path("tmp")).unwrap();
+        let run = self.explore("updates_a_snapshot --executions=6 --jobs=2");
+        run.assert_exit(0, "note: `updates_a_snapshot` has updated `snapshot`");
+        assert_eq!(self.package.read("snapshot"), "work, updated, updated");
+        let (_, first) = run.err.split_once("the old content is in ").unwrap();
+        let folder = first.lines().next().unwrap();
+        assert_eq!(self.package.read(&format!("{folder}/snapshot")), "work");
+        fs::remove_dir_all(self.path(".git")).unwrap();
     }
 
-    /// The backup of a test that changes a file unseen is kept, and one note names it.
-    fn check_backup_after(&self, test: &str) {
-        self.scratch.write("raw", "the only copy");
-        let run = self.explore(test);
-        let output = format!("{}{}", run.err, run.out);
-        assert_eq!(output.matches("are kept in ").count(), 1, "{output}");
-        let (_, kept) = run.err.split_once("are kept in ").unwrap();
-        let backup = self.scratch.0.canonicalize().unwrap().join("raw.bak");
-        let copy = format!("{}/1{}", kept.lines().next().unwrap(), backup.display());
-        assert_eq!(std::fs::read_to_string(copy).unwrap(), "the only copy");
+    #[track_caller]
+    fn assert_nothing_is_left(&self) {
+        let left = Vec::from_iter(self.temporary.read_dir().unwrap().flatten());
+        // A killed cargo or compiler leaves files of its own.
+        let is_ours =
+            |file: &fs::DirEntry| file.file_name().to_string_lossy().starts_with("interlock-");
+        assert!(!left.iter().any(is_ours), "{left:?}");
     }
 
-    /// The change of a passing test stays, however late in a file it is.
-    fn check_large_snapshots(&self) {
-        for name in ["large", "large.twin"] {
-            let file = std::fs::File::create(self.path(name)).unwrap();
-            file.set_len((16 << 20) + 3).unwrap();
-        }
-        for (test, name) in [
-            ("updates_the_end", "large"),
-            ("exchanges_large_files", "large.twin"),
-        ] {
-            self.explore(test).assert_exit(0, "ok");
-            assert!(self.scratch.read(name).ends_with("new"), "{test}");
-        }
-    }
-
-    /// A test's own repair of a file is not undone, and what a failure leaves does not hide its race.
-    fn check_repairs(&self) {
-        let files = ["a", "b", "c", "d", "e", "f"].map(|name| format!("data/repairs/{name}"));
-        self.scratch.write("data/snapshot", "old");
-        for (test, code, text) in [
-            ("repairs_what_a_program", 1, "FAILED"),
-            ("repairs_what_a_raw_call", 1, "should show it"),
-            ("repairs_in_a_detached_thread", 0, "ok"),
-            ("moves_back_in_a_detached_thread", 0, "ok"),
-            ("locks_a_folder_for_a_program", 1, "FAILED"),
-        ] {
-            for file in &files {
-                self.scratch.write(file, "the user's");
-            }
-            let run = self.explore(test);
-            run.assert_exit(code, text);
-            // What looks like damage may be the user's own edit.
-            if test == "repairs_what_a_raw_call" && cfg!(target_arch = "x86_64") {
-                let warning = run.err.lines().find(|line| line.contains("repairs/b held"));
-                let (_, copy) = warning.unwrap().split_once(" is now in ").unwrap();
-                assert_eq!(std::fs::read_to_string(copy).unwrap(), "th");
-            }
-            for file in &files {
-                assert_eq!(self.scratch.read(file), "the user's", "{test}: {file}");
-            }
-        }
-        assert!(!self.path("pid").exists());
-        assert_eq!(self.scratch.read("data/snapshot"), "new");
-        std::fs::remove_dir_all(self.path("tmp")).unwrap();
-        std::fs::create_dir(self.path("tmp")).unwrap();
-    }
-
-    fn check_another_writer(&self) {
-        self.scratch.write("shared", "old");
-        let mut child = self.start("shares_a_file --steps=9000000000000");
-        let processes = freeze_when(child.id(), || self.path("opened").exists());
-        self.scratch.write("shared", "the user's work");
-        signal_to("CONT", &processes);
-        wait_until(|| self.path("written").exists());
-        signal_to("INT", &[format!("-{}", child.id())]);
-        child.wait().unwrap();
-
-        assert!(self.scratch.read("shared").starts_with("the user's work"));
-        let kept = self.path("target/interlock/undo/kept").read_dir().unwrap();
-        let mut copies =
-            kept.map(|folder| std::fs::read_to_string(folder.unwrap().path().join("shared")));
-        assert!(copies.any(|copy| copy.is_ok_and(|text| text == "old")));
-
-        let _writer = std::fs::File::create(self.path("shared")).unwrap();
-        self.explore("shares_a_file")
-            .assert_exit(4, "shared, which another process writes to");
+    /// Returns `true` while an execution has called `signal`.
+    fn is_busy(&self) -> bool {
+        let mut folders = self.temporary.read_dir().unwrap().flatten();
+        folders.any(|folder| folder.path().join("busy").exists())
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.scratch.0.join(name)
+        self.package.0.join(name)
     }
 
     fn explore(&self, arguments: &str) -> Run {
         let line = format!("test --explore {arguments}");
+        let target = self.path("target");
         let variables = [
-            ("TMPDIR", self.path("tmp")),
-            ("CARGO_TARGET_DIR", self.path("target")),
+            ("TMPDIR", self.temporary.as_path()),
+            ("CARGO_TARGET_DIR", &target),
         ];
-        let variables = variables
-            .each_ref()
-            .map(|(name, path)| (*name, path.as_path()));
         interlock_with(
-            &self.scratch.0,
+            &self.package.0,
             &variables,
             &Vec::from_iter(line.split(' ')),
         )
@@ -303,8 +338,8 @@ impl Subject {
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
         command
             .args(format!("test --explore {arguments}").split(' '))
-            .current_dir(&self.scratch.0)
-            .env("TMPDIR", self.path("tmp"))
+            .current_dir(&self.package.0)
+            .env("TMPDIR", &self.temporary)
             .env("CARGO_TARGET_DIR", self.path("target"))
             .stdout(Stdio::null())
             .stderr(Stdio::null())
@@ -312,26 +347,23 @@ impl Subject {
             .unwrap()
     }
 
-    /// Runs a test without the tool, on the files in `folder`.
-    fn run_plainly(&self, name: &str, folder: &Path) {
-        let binary = self.path("plain-tests");
+    /// Runs a test without the tool.
+    fn run_plainly(&self, name: &str) {
+        let binary = self.top.0.join("plain-tests");
         if !binary.exists() {
             let mut rustc = Command::new("rustc");
             rustc
                 .args(["--test", "--edition=2021", "src/lib.rs", "-o"])
                 .arg(&binary);
-            assert!(
-                rustc
-                    .current_dir(&self.scratch.0)
-                    .status()
-                    .unwrap()
-                    .success()
-            );
+            rustc
+                .current_dir(&self.package.0)
+                .env("CARGO_MANIFEST_DIR", &self.package.0);
+            assert!(rustc.status().unwrap().success());
         }
-        let temporary = tempfile::tempdir_in(&self.scratch.0).unwrap();
+        let temporary = tempfile::tempdir_in(&self.top.0).unwrap();
         let mut test = Command::new(binary);
         test.args(["--exact", name])
-            .current_dir(folder)
+            .current_dir(&self.package.0)
             .env("TMPDIR", temporary.path());
         assert!(test.output().unwrap().status.success());
     }

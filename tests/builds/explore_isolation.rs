@@ -6,19 +6,19 @@ use std::net::TcpListener;
 use serde_json::Value;
 
 use super::harness::{Scratch, interlock_with};
+use super::lasting_file::lasting_file;
 
 /// The results of a run, by the paths of the tests.
 type Results = BTreeMap<String, Value>;
 
 /// The files that exist before a run.
-const USERS_FILES: [&str; 8] = [
+const USERS_FILES: [&str; 7] = [
     "precious",
     "hidden",
     "original",
     "settings",
     "counter",
     "tally",
-    "meeting",
     "store/old",
 ];
 
@@ -33,6 +33,8 @@ fn only_its_schedule_makes_a_test_fail() {
     for name in USERS_FILES {
         scratch.write(name, "x");
     }
+    let _lasting = ["meeting", "seen", "server", "names", "began", "unlucky"]
+        .map(|name| lasting_file(&scratch.0.join(name)));
 
     check_collisions(&scratch);
     check_failure_beside_another_test(&scratch);
@@ -101,8 +103,7 @@ fn check_users_files(scratch: &Scratch) {
     let results = explore(scratch, "older::", 2);
     assert_eq!(scratch.read("backup"), "x");
     assert_eq!(scratch.read("settings"), "new");
-    assert!(scratch.0.join("mixed/foreign").exists());
-    assert!(scratch.0.join("mixed/created").exists());
+    assert!(!scratch.0.join("mixed").exists());
     assert_eq!(scratch.read("precious"), "x");
     assert_eq!(scratch.read("hidden"), "x");
     check(
@@ -113,12 +114,9 @@ fn check_users_files(scratch: &Scratch) {
     );
     check(&results, "older::wears_out", "ok", "");
     assert_eq!(scratch.read("counter"), "xx");
-    check(
-        &results,
-        "older::wears_out_through_a_program",
-        "not-repeatable",
-        "",
-    );
+    check(&results, "older::wears_out_through_a_program", "ok", "");
+    assert_eq!(scratch.read("tally"), "xx");
+    check(&results, "older::wears_out_a_server", "not-repeatable", "");
 }
 
 fn check_causes(scratch: &Scratch) {

@@ -1,5 +1,5 @@
 //! A file in which the executions of an explored test can leave a record. It has no name, because the
-//! changes to any other are undone.
+//! changes to any other are private.
 
 use std::fs::File;
 use std::os::fd::AsRawFd;

@@ -225,7 +225,6 @@ fn packages_inherit_edition_toolchain_and_licence() {
         // The recorder or the scheduler includes these sources, and builds with older compilers.
         let own: &[&str] = match package.name.as_str() {
             "interlock-waits" => &["edition", "rust-version"],
-            "interlock-undo" => &["rust-version"],
             // Users get a copy of this manifest.
             "interlock-scenarios" => &INHERITED,
             _ => &[],

@@ -14,48 +14,48 @@ const SECOND_NS: i64 = 1_000_000_000;
 
 /// The identity of a file. It has no device, whose number changes when a container is restarted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct FileId {
+pub(super) struct FileId {
     /// The number of the inode, which file systems reuse.
-    pub inode: u64,
+    pub(super) inode: u64,
     /// The time of the file's creation, or 0 if its file system has none.
-    pub birth_ns: u64,
+    pub(super) birth_ns: u64,
 }
 
 /// The status of a file at one moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct FileState {
+pub(super) struct FileState {
     /// The file's identity.
-    pub id: FileId,
+    pub(super) id: FileId,
     /// The file's type and permissions (inode(7)).
-    pub mode: u32,
+    pub(super) mode: u32,
     /// The user and the group that own the file.
-    pub owner: (u32, u32),
+    pub(super) owner: (u32, u32),
     /// The length in bytes.
-    pub size: u64,
+    pub(super) size: u64,
     /// The time of the last change to the content, since 1970.
-    pub modified_ns: i64,
+    pub(super) modified_ns: i64,
 }
 
 /// One fact in a journal. Its kind says which fields it uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Entry<'a> {
+pub(super) struct Entry<'a> {
     /// The meaning of the entry.
-    pub kind: EntryKind,
+    pub(super) kind: EntryKind,
     /// The file, before the change if it was there.
-    pub file: FileState,
+    pub(super) file: FileState,
     /// The file's absolute path, without symbolic links above it.
-    pub path: &'a Path,
+    pub(super) path: &'a Path,
     /// A second path.
-    pub other: &'a Path,
+    pub(super) other: &'a Path,
     /// A second identity.
-    pub new_id: FileId,
+    pub(super) new_id: FileId,
     /// The position of another entry.
-    pub index: u64,
+    pub(super) index: u64,
 }
 
 /// The meaning of an [`Entry`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum EntryKind {
+pub(super) enum EntryKind {
     /// A file is about to be created.
     Creating,
     /// A file has been created.
@@ -96,11 +96,9 @@ pub enum EntryKind {
 
     /// A plain run begins, whose raw system calls are unknown. `file.modified_ns` is the present time.
     Unscheduled,
-    /// The test was stopped, because another process writes to a file that it changes.
-    InUse,
 }
 
-const KINDS: [EntryKind; 20] = [
+const KINDS: [EntryKind; 19] = [
     EntryKind::Creating,
     EntryKind::Created,
     EntryKind::Linking,
@@ -120,13 +118,11 @@ const KINDS: [EntryKind; 20] = [
     EntryKind::Restored,
     EntryKind::Stranded,
     EntryKind::Unscheduled,
-    EntryKind::InUse,
 ];
 
 impl FileState {
     /// Returns the state in the metadata of a file.
-    #[must_use]
-    pub fn of(metadata: &Metadata) -> FileState {
+    pub(super) fn of(metadata: &Metadata) -> FileState {
         let birth = metadata.created().ok();
         let birth = birth.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
         FileState {
@@ -137,33 +133,23 @@ impl FileState {
             mode: metadata.mode(),
             owner: (metadata.uid(), metadata.gid()),
             size: metadata.size(),
-            modified_ns: FileState::time_ns(metadata.mtime(), metadata.mtime_nsec()),
+            modified_ns: (metadata.mtime().saturating_mul(SECOND_NS))
+                .saturating_add(metadata.mtime_nsec()),
         }
     }
 
-    /// Returns the value of `modified_ns` for a time as the kernel gives it.
-    #[must_use]
-    pub fn time_ns(seconds: i64, nanoseconds: i64) -> i64 {
-        seconds
-            .saturating_mul(SECOND_NS)
-            .saturating_add(nanoseconds)
-    }
-
     /// Returns `true` for a directory.
-    #[must_use]
-    pub fn is_directory(&self) -> bool {
+    pub(super) fn is_directory(&self) -> bool {
         self.file_type() == 0o040_000
     }
 
     /// Returns `true` for a regular file.
-    #[must_use]
-    pub fn is_regular(&self) -> bool {
+    pub(super) fn is_regular(&self) -> bool {
         self.file_type() == 0o100_000
     }
 
     /// Returns `true` for a symbolic link.
-    #[must_use]
-    pub fn is_symlink(&self) -> bool {
+    pub(super) fn is_symlink(&self) -> bool {
         self.file_type() == 0o120_000
     }
 
@@ -174,14 +160,12 @@ impl FileState {
 
 impl<'a> Entry<'a> {
     /// Returns an entry that has only a kind.
-    #[must_use]
-    pub fn new(kind: EntryKind) -> Entry<'a> {
+    pub(super) fn new(kind: EntryKind) -> Entry<'a> {
         Entry::about(kind, FileState::default(), Path::new(""))
     }
 
     /// Returns an entry about a file.
-    #[must_use]
-    pub fn about(kind: EntryKind, file: FileState, path: &'a Path) -> Entry<'a> {
+    pub(super) fn about(kind: EntryKind, file: FileState, path: &'a Path) -> Entry<'a> {
         Entry {
             kind,
             file,
@@ -192,8 +176,8 @@ impl<'a> Entry<'a> {
         }
     }
 
-    /// Calls `write` with the parts of the entry's bytes. This does not allocate.
-    pub fn encode<T>(&self, write: impl FnOnce([&[u8]; 3]) -> T) -> T {
+    /// Returns the entry's bytes.
+    pub(super) fn encode(&self) -> Vec<u8> {
         let path = self.path.as_os_str().as_bytes();
         let other = self.other.as_os_str().as_bytes();
         let header: [u64; N_HEADER_WORDS] = [
@@ -211,7 +195,7 @@ impl<'a> Entry<'a> {
             path.len() as u64,
             other.len() as u64,
         ];
-        write([header.map(u64::to_ne_bytes).as_flattened(), path, other])
+        [header.map(u64::to_ne_bytes).as_flattened(), path, other].concat()
     }
 
     /// Takes an entry from the start of `bytes`. Returns `None` if no whole entry is there.
@@ -272,7 +256,7 @@ mod tests {
                 },
                 index: 3,
             };
-            let bytes = entry.encode(|parts| parts.concat());
+            let bytes = entry.encode();
             assert_eq!(Entry::decode(&mut bytes.as_slice()), Some(entry));
             for length in 0..bytes.len() {
                 assert_eq!(Entry::decode(&mut &bytes[..length]), None);

@@ -1,12 +1,13 @@
 //! The comparing, moving and rewriting of files, with their attributes.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File, Permissions};
 use std::io::{self, BufRead, BufReader, ErrorKind};
 use std::os::unix::fs::{PermissionsExt, lchown, symlink};
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
-use super::entry::FileState;
+use super::entry::{FileId, FileState};
 
 /// The name under which a file from another file system is completed, beside its place.
 const UNFINISHED: &str = ".interlock-unfinished";
@@ -27,6 +28,19 @@ pub(super) fn have_same_content(first: &Path, second: &Path) -> bool {
         }
         _ => false,
     }
+}
+
+/// Returns the files that processes have open for writing, as far as proc(5) shows them.
+pub(super) fn open_for_writing() -> BTreeSet<FileId> {
+    let entries = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten();
+    let links = entries(Path::new("/proc")).flat_map(|process| entries(&process.path().join("fd")));
+    let written = links.filter(|link| {
+        link.metadata()
+            .is_ok_and(|own| !own.permissions().readonly())
+    });
+    written
+        .filter_map(|link| Some(state(&link.path().read_link().ok()?)?.id))
+        .collect()
 }
 
 /// Gives a file the content of `copy`. It keeps its other names.
@@ -86,7 +100,7 @@ pub(super) fn set_attributes(path: &Path, wanted: &FileState) -> io::Result<()> 
 }
 
 /// Removes a file, or a directory with its content, if there is one.
-pub(super) fn remove_all(path: &Path) -> io::Result<()> {
+fn remove_all(path: &Path) -> io::Result<()> {
     match state(path) {
         Some(file) if file.is_directory() => fs::remove_dir_all(path),
         Some(_) => fs::remove_file(path),

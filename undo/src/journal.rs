@@ -1,4 +1,4 @@
-//! The directory of a journal, and the decision whether an execution's changes stay.
+//! The directory of a journal, and its recovery.
 
 use std::cell::OnceCell;
 use std::fs::{self, DirBuilder, File};
@@ -9,14 +9,9 @@ use std::path::{Path, PathBuf};
 use super::changes::{changes, has_unseen_move};
 use super::entry::{Entry, EntryKind, FileState};
 use super::files;
-use super::outcome::Outcome;
 use super::rollback::Rollback;
 
-/// The number of executions of one search whose doubtful files are kept. A failure is repeated
-/// hundreds of times.
-const N_KEPT_MAX: usize = 8;
-
-/// The journal of a process that runs a test, once or many times.
+/// The journal of a process that has run a test.
 #[derive(Clone, Debug)]
 pub struct Journal {
     folder: PathBuf,
@@ -26,8 +21,8 @@ pub struct Journal {
 /// a process or a raw system call has changed.
 pub(super) struct Backups<'a> {
     journal: &'a Journal,
-    /// Their directory, once one is needed, or `None` if those of enough executions are kept.
-    directory: OnceCell<Option<PathBuf>>,
+    /// Their directory, once one is needed.
+    directory: OnceCell<PathBuf>,
 }
 
 /// A file in a journal's directory.
@@ -39,38 +34,12 @@ pub enum Part {
     Owner,
     /// The directory of the copies.
     Copies,
-    /// The slots of [`Stamp`](super::stamps::Stamp).
+    /// The last state in which the test has left each file.
     Stamps,
     /// A symbolic link to the executions' private `TMPDIR`, if they have one.
     Temporary,
     /// The list of [`KeptFile`]s.
     Kept,
-}
-
-/// The way in which an execution has ended, which decides about its changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
-    /// It has passed, without a fault. Its changes are undone, so that the next one finds the same
-    /// files. If it has started a process, they stay: only a part of them is known.
-    Passed,
-    /// It has passed, and stands for the one run of `cargo test`. Its changes stay.
-    PassedLast,
-    /// It has just failed, had a fault or been stopped. Its changes are undone.
-    Unfinished,
-    /// It was killed with its command, and the user may have worked on the files since. Its changes are
-    /// undone where a file is still as it left it.
-    Abandoned,
-}
-
-/// The facts about an execution that its journal gives.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Aftermath {
-    /// The entry at which the test was stopped, if it is `Collided`, `TooLarge`, `NotCopied` or `InUse`.
-    pub stop: Option<(EntryKind, PathBuf)>,
-    /// A file from before the execution that was put back.
-    pub restored: Option<PathBuf>,
-    /// After [`Ending::Passed`], the number of such files that the execution had left changed.
-    pub n_changed: usize,
 }
 
 /// A file that was saved from a rollback, and that the user must be told about.
@@ -83,33 +52,8 @@ pub enum KeptFile {
         /// The place of its old content.
         copy: PathBuf,
     },
-    /// An unknown file or content had taken the place of an older file.
-    InTheWay {
-        /// The older file's path.
-        path: PathBuf,
-        /// The new place of the unknown file.
-        copy: PathBuf,
-    },
-    /// The new files of executions whose journal may lack a change.
-    Temporary {
-        /// Their directory.
-        copy: PathBuf,
-    },
-}
-
-impl Part {
-    /// Returns the file's name.
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        match self {
-            Part::Entries => "entries",
-            Part::Owner => "owner",
-            Part::Copies => "copies",
-            Part::Stamps => "stamps",
-            Part::Temporary => "temporary",
-            Part::Kept => "kept",
-        }
-    }
+    /// This file or directory has something that may be the user's.
+    Doubtful(PathBuf),
 }
 
 impl Journal {
@@ -121,20 +65,6 @@ impl Journal {
         }
     }
 
-    /// Creates an empty journal, which only the user can read.
-    ///
-    /// # Errors
-    /// The directory exists, or cannot be written.
-    pub fn create(folder: &Path) -> io::Result<Journal> {
-        DirBuilder::new().mode(0o700).create(folder)?;
-        let journal = Journal::at(folder);
-        fs::create_dir(journal.path(Part::Copies))?;
-        for part in [Part::Owner, Part::Stamps, Part::Kept, Part::Entries] {
-            File::create_new(journal.path(part))?;
-        }
-        Ok(journal)
-    }
-
     /// Returns the journal's directory.
     #[must_use]
     pub fn folder(&self) -> &Path {
@@ -144,79 +74,60 @@ impl Journal {
     /// Returns the path of one of the journal's files.
     #[must_use]
     pub fn path(&self, part: Part) -> PathBuf {
-        self.folder.join(part.name())
+        self.folder.join(match part {
+            Part::Entries => "entries",
+            Part::Owner => "owner",
+            Part::Copies => "copies",
+            Part::Stamps => "stamps",
+            Part::Temporary => "temporary",
+            Part::Kept => "kept",
+        })
     }
 
-    /// Undoes or keeps the changes of an execution whose processes have ended, and empties the journal.
+    /// Undoes the changes of a killed execution. Returns a file from before it that was put back.
     ///
     /// # Errors
     /// The journal cannot be read or written. It stays as it is then, with its copies.
-    pub fn settle(&self, ending: Ending) -> io::Result<Aftermath> {
+    pub fn recover(&self) -> io::Result<Option<PathBuf>> {
         let bytes = fs::read(self.path(Part::Entries))?;
-        if bytes.is_empty() {
-            return Ok(Aftermath::default());
-        }
         let mut unread = bytes.as_slice();
-        let entries = Vec::from_iter(std::iter::from_fn(|| Entry::decode(&mut unread)));
+        let written = Vec::from_iter(std::iter::from_fn(|| Entry::decode(&mut unread)));
+        if written.is_empty() {
+            return Ok(None);
+        }
         let log = File::options()
             .append(true)
             .open(self.path(Part::Entries))?;
         // A process that is killed may write half an entry, and makes no change after it.
         log.set_len((bytes.len() - unread.len()) as u64)?;
 
-        let mut stop = entries.iter().find_map(|entry| match entry.kind {
-            EntryKind::Collided | EntryKind::TooLarge | EntryKind::NotCopied | EntryKind::InUse => {
-                Some((entry.kind, entry.path.to_owned()))
-            }
-            _ => None,
-        });
+        let paths = self.present_paths(&written)?;
+        let entries = written.iter().zip(&paths);
+        let entries = Vec::from_iter(entries.map(|(entry, [path, other])| Entry {
+            path,
+            other,
+            ..*entry
+        }));
+        let changes = changes(&entries);
         let has = |kind| entries.iter().any(|entry| entry.kind == kind);
-        let has_spawned = has(EntryKind::Spawning);
-        let stays = match ending {
-            Ending::Passed => has_spawned && stop.is_none(),
-            Ending::PassedLast => stop.is_none(),
-            Ending::Unfinished | Ending::Abandoned => false,
-        };
-        let (mut restored, mut n_changed) = (None, 0);
-        if !stays {
-            let changes = changes(&entries);
-            let has_gaps = has_spawned
-                || has(EntryKind::Unscheduled)
-                || !has(EntryKind::Undone) && has_unseen_move(&changes);
-            let outcome = (ending == Ending::Passed).then(|| Outcome::read(&changes));
-            let backups = Backups {
-                journal: self,
-                directory: OnceCell::new(),
-            };
-            for (at, entry) in entries.iter().enumerate() {
-                if matches!(entry.kind, EntryKind::Writing | EntryKind::Removing)
-                    && !changes.contains_key(&at)
-                {
-                    self.keep_replaced_content(entry)?;
-                }
-            }
-            restored =
-                Rollback::new(self, &log, ending, has_gaps, &backups).run(&entries, &changes)?;
-            n_changed = outcome.map_or(0, |outcome| outcome.n_changed());
-            if has_gaps {
-                backups.take_temporary_files()?;
-            }
-            // A further execution would take what is there now for the user's content.
-            stop = stop.or(self.kept_files()?.into_iter().find_map(|kept| match kept {
-                KeptFile::Older { path, .. } => Some((EntryKind::InUse, path)),
-                _ => None,
-            }));
-        }
+        let has_gaps = has(EntryKind::Spawning)
+            || has(EntryKind::Unscheduled)
+            || !has(EntryKind::Undone) && has_unseen_move(&changes);
 
-        log.set_len(0)?;
-        for copy in fs::read_dir(self.path(Part::Copies))? {
-            fs::remove_file(copy?.path())?;
+        for (at, entry) in entries.iter().enumerate() {
+            if has_copy(entry) && !changes.contains_key(&at) {
+                self.keep_replaced_content(entry)?;
+            }
         }
-        Ok(Aftermath {
-            stop,
-            restored,
-            n_changed,
-        })
+        let backups = Backups {
+            journal: self,
+            directory: OnceCell::new(),
+        };
+        let restored = Rollback::new(self, &log, has_gaps, &backups).run(&entries, &changes)?;
+        if has_gaps {
+            backups.take_temporary_files()?;
+        }
+        Ok(restored)
     }
 
     /// Returns the files that the rollbacks so far have saved.
@@ -231,28 +142,9 @@ impl Journal {
             let (path, copy) = (entry.path.to_owned(), entry.other.to_owned());
             match entry.kind {
                 EntryKind::Stranded => KeptFile::Older { path, copy },
-                EntryKind::Spawning => KeptFile::Temporary { copy },
-                _ => KeptFile::InTheWay { path, copy },
+                _ => KeptFile::Doubtful(copy),
             }
         })))
-    }
-
-    /// Moves the executions' directories of a [`KeptFile::Temporary`] to the others that this process
-    /// has gathered, and returns their parent. The numbers keep their order. Only one thread may gather
-    /// at a time.
-    ///
-    /// # Errors
-    /// A directory cannot be moved. It stays in `kept` then, with the later ones.
-    pub fn gather(&self, kept: &Path) -> io::Result<PathBuf> {
-        let name = format!("run-{}", std::process::id());
-        let all = self.folder.with_file_name("kept").join(name);
-        let executions = (1..=N_KEPT_MAX).map(|number| kept.join(number.to_string()));
-        for execution in executions.filter(|execution| execution.exists()) {
-            files::move_to(&execution, &new_numbered_directory(&all)?)?;
-        }
-        // It is empty, or has gone with `TMPDIR`.
-        let _ = fs::remove_dir(kept);
-        Ok(all)
     }
 
     /// Returns the executions' private `TMPDIR`.
@@ -262,7 +154,9 @@ impl Journal {
 
     /// Moves a file into a new directory beside the journal, under the name that it has in `path`.
     pub(super) fn set_aside(&self, file: &Path, path: &Path) -> io::Result<PathBuf> {
-        let place = self.new_place_for(path)?;
+        let place = self
+            .new_directory()?
+            .join(path.file_name().unwrap_or_default());
         files::move_to(file, &place)?;
         Ok(place)
     }
@@ -271,100 +165,100 @@ impl Journal {
     pub(super) fn note_kept(&self, kept: &KeptFile) -> io::Result<()> {
         let (kind, path, copy) = match kept {
             KeptFile::Older { path, copy } => (EntryKind::Stranded, path.as_path(), copy),
-            KeptFile::InTheWay { path, copy } => (EntryKind::Created, path.as_path(), copy),
-            KeptFile::Temporary { copy } => (EntryKind::Spawning, Path::new(""), copy),
+            KeptFile::Doubtful(copy) => (EntryKind::Created, Path::new(""), copy),
         };
         let entry = Entry {
             other: copy,
             ..Entry::about(kind, FileState::default(), path)
         };
         let mut list = File::options().append(true).open(self.path(Part::Kept))?;
-        list.write_all(&entry.encode(|parts| parts.concat()))
+        list.write_all(&entry.encode())
     }
 
-    /// Copies what a file held before a change that stays because it looks like a repair. The supposed
+    /// Returns the two paths of each entry as they are now. The user may have moved the journal since,
+    /// alone or with the project.
+    fn present_paths(&self, entries: &[Entry<'_>]) -> io::Result<Vec<[PathBuf; 2]>> {
+        let here = std::path::absolute(&self.folder)?;
+        let copy = entries.iter().find(|entry| has_copy(entry));
+        let mut moves = Vec::new();
+        if let Some(there) = copy.and_then(|entry| entry.other.ancestors().nth(2)) {
+            moves.push((there, here.as_path()));
+            let roots = there.ancestors().zip(here.ancestors());
+            let mut roots =
+                roots.skip_while(|(old, new)| old != new && old.file_name() == new.file_name());
+            moves.extend(roots.next().filter(|(old, _)| !old.exists()));
+        }
+        let present = |path: &Path| {
+            let moved = moves
+                .iter()
+                .find_map(|(old, new)| Some(new.join(path.strip_prefix(old).ok()?)));
+            moved.unwrap_or_else(|| path.to_owned())
+        };
+        Ok(Vec::from_iter(
+            entries
+                .iter()
+                .map(|entry| [entry.path, entry.other].map(present)),
+        ))
+    }
+
+    /// Keeps what a file held before a change that stays because it looks like a repair. The supposed
     /// damage may have been the user's own edit.
     fn keep_replaced_content(&self, entry: &Entry<'_>) -> io::Result<()> {
-        let copies = Vec::from_iter(
-            self.kept_files()?
-                .into_iter()
-                .filter_map(|kept| match kept {
-                    KeptFile::InTheWay { path, copy } if path == entry.path => Some(copy),
-                    _ => None,
-                }),
-        );
-        let mut known = copies.iter().map(PathBuf::as_path).chain([entry.path]);
-        if !entry.other.is_file() || known.any(|file| files::have_same_content(file, entry.other)) {
+        if !entry.other.is_file() || files::have_same_content(entry.path, entry.other) {
             return Ok(());
         }
-        let (path, copy) = (entry.path.to_owned(), self.new_place_for(entry.path)?);
+        let copy = self
+            .new_directory()?
+            .join(entry.path.file_name().unwrap_or_default());
         fs::copy(entry.other, &copy)?;
-        self.note_kept(&KeptFile::InTheWay { path, copy })
+        self.note_kept(&KeptFile::Doubtful(copy))
     }
 
-    fn new_place_for(&self, path: &Path) -> io::Result<PathBuf> {
-        let directory = new_numbered_directory(&self.folder.with_file_name("kept"))?;
-        Ok(directory.join(path.file_name().unwrap_or_default()))
+    /// Creates the directory under `kept`, beside the journal, whose name is the lowest free number.
+    fn new_directory(&self) -> io::Result<PathBuf> {
+        let parent = self.folder.with_file_name("kept");
+        DirBuilder::new()
+            .mode(0o700)
+            .recursive(true)
+            .create(&parent)?;
+        let mut number = 1_u64;
+        loop {
+            let directory = parent.join(number.to_string());
+            match fs::create_dir(&directory) {
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
+                result => return result.map(|()| directory),
+            }
+        }
     }
 }
 
 impl Backups<'_> {
-    /// Moves a file among the backups, under `name`. If there are enough of them, it is removed.
+    /// Moves a file among the backups, under `name`.
     pub(super) fn take(&self, file: &Path, name: &Path) -> io::Result<()> {
-        if self.directory.get().is_none() {
-            let directory = self.new_directory()?;
-            self.directory.get_or_init(|| directory);
-        }
-        match self.directory.get().and_then(Option::as_ref) {
-            Some(directory) => files::move_to(
-                file,
-                &directory.join(name.strip_prefix("/").unwrap_or(name)),
-            ),
-            None => files::remove_all(file),
-        }
+        let directory = match self.directory.get() {
+            Some(directory) => directory,
+            None => {
+                let directory = self.journal.new_directory()?;
+                self.journal
+                    .note_kept(&KeptFile::Doubtful(directory.clone()))?;
+                self.directory.get_or_init(|| directory)
+            }
+        };
+        files::move_to(
+            file,
+            &directory.join(name.strip_prefix("/").unwrap_or(name)),
+        )
     }
 
     fn take_temporary_files(&self) -> io::Result<()> {
         let Some(temporary) = self.journal.temporary() else {
             return Ok(());
         };
-        let files = fs::read_dir(&temporary).into_iter().flatten().flatten();
-        for file in Vec::from_iter(files) {
-            let taken = self.take(&file.path(), file.file_name().as_ref());
-            // The fork server removes the rest, whatever its permissions.
-            if self.directory.get() != Some(&None) {
-                taken?;
-            }
-        }
-        Ok(())
-    }
-
-    fn new_directory(&self) -> io::Result<Option<PathBuf>> {
-        let all = match self.journal.temporary() {
-            Some(temporary) => temporary.with_extension("kept"),
-            None => new_numbered_directory(&self.journal.folder.with_file_name("kept"))?,
-        };
-        if all.join(N_KEPT_MAX.to_string()).exists() {
-            return Ok(None);
-        }
-        if !all.join("1").exists() {
-            self.journal
-                .note_kept(&KeptFile::Temporary { copy: all.clone() })?;
-        }
-        new_numbered_directory(&all).map(Some)
+        let files = Vec::from_iter(fs::read_dir(&temporary).into_iter().flatten().flatten());
+        (files.iter()).try_for_each(|file| self.take(&file.path(), file.file_name().as_ref()))
     }
 }
 
-/// Creates the directory in `parent` whose name is the lowest free number.
-fn new_numbered_directory(parent: &Path) -> io::Result<PathBuf> {
-    let mut builder = DirBuilder::new();
-    builder.mode(0o700).recursive(true).create(parent)?;
-    let mut number = 1_u64;
-    loop {
-        let directory = parent.join(number.to_string());
-        match fs::create_dir(&directory) {
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
-            result => return result.map(|()| directory),
-        }
-    }
+fn has_copy(entry: &Entry<'_>) -> bool {
+    matches!(entry.kind, EntryKind::Writing | EntryKind::Removing) && entry.other.has_root()
 }

@@ -1,9 +1,8 @@
-//! The journal of a test's changes to files, and their undoing. The scheduler and the model runner
-//! share it.
+//! The recovery of the undo journals that killed commands of 0.3.0 have left.
 //!
-//! The test's process writes an `entry` before each change, with a copy of what the change would
-//! destroy (`scheduler/src/sys/footprint`). The `rollback` undoes the entries from the last to the
-//! first. Any process may be killed at any time, so:
+//! That release let tests change the user's files. A test's process wrote an `entry` before each change,
+//! with a copy of what the change would destroy. The `rollback` undoes the entries from the last to the
+//! first, wherever a file is still as the test has left it. Any process may be killed at any time, so:
 //!
 //! - an entry does not say whether its change took place. The rollback looks at the files;
 //! - the rollback notes its own progress in the journal, and another process can complete it.
@@ -14,14 +13,11 @@ mod changes;
 mod entry;
 mod files;
 mod journal;
-mod outcome;
 mod rollback;
 mod stamps;
 
 /// Items that only the crates of this tool share. They may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use super::entry::{Entry, EntryKind, FileId, FileState};
-    pub use super::journal::{Aftermath, Ending, Journal, KeptFile, Part};
-    pub use super::stamps::Stamp;
+    pub use super::journal::{Journal, KeptFile, Part};
 }

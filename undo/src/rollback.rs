@@ -12,14 +12,15 @@ use std::path::{Path, PathBuf};
 use super::changes::Change;
 use super::entry::{Entry, EntryKind, FileId, FileState};
 use super::files::{self, have_same_content, state};
-use super::journal::{Backups, Ending, Journal, KeptFile, Part};
-use super::stamps::Stamp;
+use super::journal::{Backups, Journal, KeptFile, Part};
+use super::stamps::is_stamped;
 
 /// A rollback in progress. Files go by the identities that they have in the entries.
 pub(super) struct Rollback<'a> {
     journal: &'a Journal,
     log: &'a File,
-    is_abandoned: bool,
+    /// The files that some process has open for writing.
+    in_use: BTreeSet<FileId>,
     /// `true` if calls that the journal lacks may have changed older files.
     has_gaps: bool,
     /// The files that were restored from a copy, each with the identity of that copy.
@@ -42,14 +43,13 @@ impl<'a> Rollback<'a> {
     pub(super) fn new(
         journal: &'a Journal,
         log: &'a File,
-        ending: Ending,
         has_gaps: bool,
         backups: &'a Backups<'a>,
     ) -> Rollback<'a> {
         Rollback {
             journal,
             log,
-            is_abandoned: ending == Ending::Abandoned,
+            in_use: files::open_for_writing(),
             has_gaps,
             copies: BTreeSet::new(),
             stranded: BTreeMap::new(),
@@ -221,10 +221,9 @@ impl<'a> Rollback<'a> {
         let Some(file) = self.find(entry, &place) else {
             return Ok(());
         };
-        // After a kill, the user may have put work into what was the test's.
+        // The user may have put work into what was the test's.
         let is_published = entry.kind == EntryKind::Publishing;
-        let is_users = !self.is_untouched(entry, &file)
-            || (self.is_abandoned && is_published && file.is_directory());
+        let is_users = !self.is_untouched(entry, &file) || (is_published && file.is_directory());
         if is_users && *is_new {
             return Ok(());
         }
@@ -277,7 +276,7 @@ impl<'a> Rollback<'a> {
         stranded.map_or(path, |own| &own.place).to_owned()
     }
 
-    /// Returns `false` if somebody else may have written to a file. The first answer holds, because the
+    /// Returns `false` if somebody else may have written to a file, or is about to. The first answer holds, because the
     /// rollback changes the file too.
     fn is_untouched(&mut self, entry: &Entry<'_>, file: &FileState) -> bool {
         if !file.is_regular() {
@@ -285,8 +284,9 @@ impl<'a> Rollback<'a> {
         }
         let stamps = self.journal.path(Part::Stamps);
         *self.is_as_noted.entry(entry.file.id).or_insert_with(|| {
-            (file.size, file.modified_ns) == (entry.file.size, entry.file.modified_ns)
-                || Stamp::of(file).is_in(&stamps)
+            let is_as_before =
+                (file.size, file.modified_ns) == (entry.file.size, entry.file.modified_ns);
+            !self.in_use.contains(&file.id) && (is_as_before || is_stamped(&stamps, file))
         })
     }
 
@@ -317,7 +317,7 @@ impl<'a> Rollback<'a> {
 
     fn write(&mut self, entry: &Entry<'_>) -> io::Result<()> {
         self.learn(entry);
-        self.log.write_all(&entry.encode(|parts| parts.concat()))
+        self.log.write_all(&entry.encode())
     }
 
     /// Applies an entry that this or an earlier rollback has written.

@@ -24,6 +24,7 @@ use cargo_metadata::{Artifact, Message, Package};
 use interlock_source::internal::configured_environment;
 
 use crate::build::instrument::environment::{self, Environment};
+use crate::process::private_copy::{PrivateCopies, PrivateCopy};
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::target_filter::TargetKind;
 use crate::suite::{ModelWorkspace, Suite, SuiteError, configuration_at};
@@ -80,8 +81,8 @@ pub(crate) struct TestBinary {
     pub(crate) runner: Vec<String>,
     /// The reason why a pass means nothing, if the overlay's canary has failed.
     pub(crate) misfit: Option<String>,
-    /// The directory for the journals of its tests, and the scheduler's library, if it is instrumented.
-    pub(crate) journals: Option<PathBuf>,
+    /// The private copies of its tests, and the scheduler's library, if it is instrumented.
+    pub(crate) copies: Option<PrivateCopies>,
     pub(crate) scheduler: PathBuf,
     /// `true` if the user's profile optimises the binary or one of its libraries.
     pub(crate) is_optimised: bool,
@@ -104,6 +105,15 @@ impl TestBinary {
         };
         functions.contains("std::process::Command::new")
             || functions.contains("<std::process::Command>::new")
+    }
+
+    /// Gives one of its commands a private copy of the user's files, if it is instrumented.
+    pub(crate) fn attach_copy(
+        &self,
+        command: &mut Command,
+    ) -> std::io::Result<Option<PrivateCopy>> {
+        let copy = self.copies.as_ref().map(|copies| copies.attach(command));
+        copy.transpose()
     }
 
     /// Returns the command that starts the binary in its environment.

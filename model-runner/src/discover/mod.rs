@@ -18,6 +18,9 @@ use crate::protocol::subject::{PAIR_SEPARATOR, PROGRAM_PREFIX, Subject, tests_of
 use crate::suite::target_filter::{TargetFilter, TargetKind};
 use crate::suite::{ModelKind, Suite};
 
+/// The variable that marks the process of a listing (`scheduler/src/sys/footprint/mod.rs`).
+const LISTING_VARIABLE: &str = "INTERLOCK_OVERLAY_LISTING";
+
 /// The suffix of the path of a test that implements the model protocol.
 pub(crate) const MODEL_SUFFIX: &str = "::interlock_model";
 /// The environment variable that lists the directories of the code under test. A test built with
@@ -421,6 +424,11 @@ fn list_paths(
         .args(["--list", "--format", "terse"])
         .args(arguments)
         .current_dir(folder);
+    // A harness of its own may run its tests in place of listing them, and a constructor runs anyway.
+    let copy = binary
+        .attach_copy(&mut command)
+        .map_err(|error| error.to_string())?;
+    command.envs(copy.is_some().then_some((LISTING_VARIABLE, "1")));
     let ended = child::run(
         &mut command,
         None,
@@ -428,6 +436,7 @@ fn list_paths(
         Liveness::Lines,
         &mut |_| (),
     );
+    copy.map_or(Ok(()), |copy| copy.finish(true))?;
     match &ended.ending {
         Termination::Ended(status) if status.success() => Ok(test_paths(&ended.stdout_text())),
         Termination::Ended(status) => Err(status.to_string()),

@@ -1,11 +1,16 @@
-//! Child processes: their output, their limits, and the files that they change.
+//! Child processes: their output, their limits, and their private copies of the user's files.
 
 pub(crate) mod capture;
 pub(crate) mod child;
 pub(crate) mod interrupt;
-#[cfg_attr(not(unix), path = "no_journal.rs")]
-pub(crate) mod journal;
+#[cfg(unix)]
+mod journal;
 pub(crate) mod notice;
+#[cfg_attr(not(unix), path = "no_private_copy.rs")]
+pub(crate) mod private_copy;
+#[cfg(unix)]
+#[allow(dead_code, reason = "the scheduler uses other parts")]
+mod private_folder;
 mod silence;
 mod standstill;
 

@@ -2,37 +2,54 @@
 //! an audit shows no notes of its searches.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use interlock_source::internal::RealPath;
+
+use crate::protocol::exploration::{ChangedFiles, Fate};
 use crate::protocol::note::Note;
 
 static HANDLER: OnceLock<fn(&FileNotice)> = OnceLock::new();
 
-/// Something that has happened to the user's files under the scheduler, or that may.
+/// The number of paths that a notice names.
+const N_NAMED_MAX: usize = 20;
+
+/// Something that has happened to the user's files, or that would have without the tool.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FileNotice {
-    /// The test of this name is about to start a program, whose changes no journal has.
-    StartsProgram(String),
-    /// The files that a killed command had changed are back. This is one of them.
+    /// A passing test's changes are now in the user's files.
+    Updated {
+        /// The test's name.
+        test: String,
+        /// The files, from the workspace's root if they are below it.
+        paths: Vec<PathBuf>,
+        /// The folder with their old versions.
+        replaced: PathBuf,
+    },
+    /// A passing test's changes are not kept.
+    NotUpdated {
+        /// The test's name.
+        test: String,
+        /// The files.
+        paths: Vec<PathBuf>,
+        /// The reason, which is only shown.
+        reason: String,
+    },
+    /// An explored program would have changed these files.
+    Dropped(Vec<PathBuf>),
+    /// The files that a killed command of 0.3.0 had changed are back. This is one of them.
     Recovered(PathBuf),
-    /// A file that a test has changed could not be put back.
+    /// A file that such a command had changed could not be put back.
     NotPutBack {
         /// The file's own path.
         path: PathBuf,
         /// The place of its old content.
         copy: PathBuf,
     },
-    /// An unknown file or content had taken the place of an older file.
-    InTheWay {
-        /// The older file's path.
-        path: PathBuf,
-        /// The new place of the unknown file.
-        copy: PathBuf,
-    },
-    /// The new files of unfinished executions that had started a program are in this directory.
-    TemporaryKept(PathBuf),
-    /// A journal could not be undone.
+    /// Such a command has set aside something that may be the user's, in this place.
+    SetAside(PathBuf),
+    /// The journal of such a command could not be undone.
     NotUndone {
         /// The journal's directory.
         journal: PathBuf,
@@ -47,6 +64,34 @@ pub fn on_file_notice(handler: fn(&FileNotice)) {
 }
 
 impl FileNotice {
+    /// Returns the notice about the changes of a test in the workspace at `root`.
+    pub(crate) fn of(test: &str, files: ChangedFiles, root: &Path) -> FileNotice {
+        let root = root.real_path().unwrap_or_else(|_| root.to_owned());
+        let relative = |path: &Path| {
+            let below = path.strip_prefix(&root).ok();
+            below
+                .filter(|below| *below != Path::new(""))
+                .unwrap_or(path)
+                .to_owned()
+        };
+        let mut paths = Vec::from_iter(files.paths.iter().map(|path| relative(path)));
+        paths.sort_by(|a, b| (a.has_root(), a).cmp(&(b.has_root(), b)));
+        let test = test.to_owned();
+        match files.fate {
+            Fate::Kept => FileNotice::Updated {
+                test,
+                paths,
+                replaced: relative(files.detail.as_ref()),
+            },
+            Fate::NotKept => FileNotice::NotUpdated {
+                test,
+                paths,
+                reason: files.detail,
+            },
+            Fate::Dropped => FileNotice::Dropped(paths),
+        }
+    }
+
     pub(crate) fn tell(&self) {
         if let Some(handler) = HANDLER.get() {
             handler(self);
@@ -61,10 +106,29 @@ impl FileNotice {
 impl fmt::Display for FileNotice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            FileNotice::StartsProgram(test) => write!(
+            FileNotice::Updated {
+                test,
+                paths,
+                replaced,
+            } => write!(
                 f,
-                "`{test}` starts another program; files that such a program changes cannot be \
-                 put back when an execution fails or is cut short"
+                "`{test}` has updated {}; the old content is in {}",
+                listed(paths),
+                replaced.display()
+            ),
+            FileNotice::NotUpdated {
+                test,
+                paths,
+                reason,
+            } => write!(
+                f,
+                "`{test}` would update {}, but nothing is changed, because {reason}",
+                listed(paths)
+            ),
+            FileNotice::Dropped(paths) => write!(
+                f,
+                "the program would have changed {}; exploring keeps none of that",
+                listed(paths)
             ),
             FileNotice::Recovered(path) => write!(
                 f,
@@ -74,22 +138,16 @@ impl fmt::Display for FileNotice {
             ),
             FileNotice::NotPutBack { path, copy } => write!(
                 f,
-                "a test has changed {}, which is not put back, because it has changed again since \
-                 or cannot be written; its content from before the test is in {}",
+                "a test has changed {}, which is not put back, because it has changed again since, \
+                 is in use or cannot be written; its content from before the test is in {}",
                 path.display(),
                 copy.display()
             ),
-            FileNotice::InTheWay { path, copy } => write!(
+            FileNotice::SetAside(place) => write!(
                 f,
-                "{} held something that may not be from the test; it is now in {}",
-                path.display(),
-                copy.display()
-            ),
-            FileNotice::TemporaryKept(folder) => write!(
-                f,
-                "a program or a raw system call of the test may have changed your files, so the \
-                 test's new files, which may be a backup, are kept in {}",
-                folder.display()
+                "an earlier run was killed in the middle of a test; files that it had set aside, and \
+                 that may be yours, are in {}",
+                place.display()
             ),
             FileNotice::NotUndone { journal, error } => write!(
                 f,
@@ -98,5 +156,19 @@ impl fmt::Display for FileNotice {
                 journal.display()
             ),
         }
+    }
+}
+
+fn listed(paths: &[PathBuf]) -> String {
+    // A name may hold anything, even a line break.
+    let name = |path: &PathBuf| format!("`{}`", path.to_string_lossy().escape_debug());
+    let mut names = Vec::from_iter(paths.iter().take(N_NAMED_MAX).map(name));
+    if paths.len() > N_NAMED_MAX {
+        names.push(format!("{} more", paths.len() - N_NAMED_MAX));
+    }
+    match names.split_last() {
+        None => "files".to_owned(),
+        Some((only, [])) => only.clone(),
+        Some((last, others)) => format!("{} and {last}", others.join(", ")),
     }
 }

@@ -2,19 +2,39 @@
 //!
 //! | `line` | fields | written |
 //! | --- | --- | --- |
-//! | `collision` | `resource` | when another test is using a port or path; the process ends without `end` |
-//! | `unsaved` | `path too_large in_use` | when a file cannot be copied before its change; the process ends likewise |
-//! | `journal` | `error` | when an execution cannot be undone; the process ends likewise |
-//! | `spawning` | | before an execution starts its first process |
+//! | `collision` | `resource` | when another test is using a port, or has just updated a file; the process ends without `end` |
+//! | `stopped` | `reason` | when the test's files cannot be kept private; the process ends likewise |
+//! | `files` | those of [`ChangedFiles`] | when the fate of a test's changes is known |
 //! | `survey` | those of [`Survey`] | after the first execution, if the request asks for it |
 //! | `control` | `token tried` | after the `end` of a failure: a schedule that passed, or null |
 //!
 //! The `end` of a counted search has the field `explore`, which is a [`CountedSearch`].
 
+use std::path::PathBuf;
+
 use serde::Deserialize;
 
 use crate::protocol::faults::FaultSearch;
 use crate::protocol::survey::Survey;
+
+/// Files that a test has changed in its private copy.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub(crate) struct ChangedFiles {
+    pub(crate) fate: Fate,
+    pub(crate) paths: Vec<PathBuf>,
+    /// The folder with the old versions, or the reason why nothing is kept.
+    pub(crate) detail: String,
+}
+
+/// What has become of those changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Fate {
+    Kept,
+    NotKept,
+    /// They are those of a program.
+    Dropped,
+}
 
 /// The facts about one process of an overlaid test. The results of a shard do not keep them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,7 +42,7 @@ pub struct Exploration {
     pub(crate) counted: Option<CountedSearch>,
     /// The call that the scheduler cannot imitate.
     pub(crate) unsupported: Option<String>,
-    /// The port or path at which the search stopped, because another test was using it.
+    /// The port or file at which the search stopped, because another test was using it.
     pub(crate) collision: Option<String>,
     pub(crate) control: Option<Control>,
     pub(crate) survey: Option<Survey>,

@@ -195,15 +195,10 @@ pub(crate) enum Line {
     Collision {
         resource: String,
     },
-    Unsaved {
-        path: String,
-        too_large: bool,
-        in_use: bool,
+    Stopped {
+        reason: String,
     },
-    Journal {
-        error: String,
-    },
-    Spawning,
+    Files(exploration::ChangedFiles),
     Control(Control),
     Survey(survey::Survey),
     #[serde(other)]

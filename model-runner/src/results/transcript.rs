@@ -13,7 +13,7 @@
 
 use crate::process::child::{Ended, Stop, Termination};
 use crate::protocol::bound::BoundDone;
-use crate::protocol::exploration::Exploration;
+use crate::protocol::exploration::{ChangedFiles, Exploration};
 use crate::protocol::failure::{Failure, FailureKind};
 use crate::protocol::note::{Note, NoteKind};
 use crate::protocol::verdict::{CutReason, Verdict};
@@ -42,6 +42,7 @@ pub(crate) struct Transcript {
     exploration: Exploration,
     /// The reason why the search has ended for the sake of the user's files.
     halt: Option<String>,
+    files: Vec<ChangedFiles>,
 }
 
 impl Transcript {
@@ -58,25 +59,19 @@ impl Transcript {
             Line::Refused { reason } => self.refused = Some(reason.clone().unwrap_or_default()),
             Line::End(end) => self.end = Some(end.clone()),
             Line::Collision { resource } => self.exploration.collision = Some(resource.clone()),
-            Line::Unsaved {
-                path,
-                too_large,
-                in_use,
-            } => {
-                let fault = match (too_large, in_use) {
-                    (true, _) => "is too large to copy for every execution",
-                    (_, true) => "another process writes to",
-                    _ => "cannot be copied first",
-                };
-                self.halt = Some(format!("it would change {path}, which {fault}"));
-            }
-            Line::Journal { error } => {
-                self.halt = Some(format!("its changes to files cannot be undone: {error}"));
-            }
+            Line::Stopped { reason } => self.halt = Some(reason.clone()),
+            Line::Files(files) => match self.files.iter_mut().find(|own| own.fate == files.fate) {
+                Some(earlier) => earlier.paths.extend_from_slice(&files.paths),
+                None => self.files.push(files.clone()),
+            },
             Line::Survey(survey) => self.exploration.survey = Some(survey.clone()),
             Line::Control(control) => self.exploration.control = Some(control.clone()),
-            Line::Spawning | Line::Unknown => {}
+            Line::Unknown => {}
         }
+    }
+
+    pub(crate) fn take_files(&mut self) -> Vec<ChangedFiles> {
+        std::mem::take(&mut self.files)
     }
 
     /// Stores the results in `run`.

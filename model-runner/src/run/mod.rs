@@ -12,9 +12,7 @@ mod isolation;
 mod plain;
 mod rounds;
 
-use std::io;
 use std::path::PathBuf;
-use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
@@ -25,7 +23,6 @@ use crate::build::instrument::OPTIONS_VARIABLE;
 use crate::discover::{FoundModel, ModelId};
 use crate::process::child::{self, Limits, Liveness};
 use crate::process::interrupt::is_interrupted;
-use crate::process::journal::Journal;
 use crate::process::notice::FileNotice;
 use crate::protocol::explore_request::{ExploreRequest, SEARCH_VARIABLE};
 use crate::protocol::note::Note;
@@ -176,21 +173,6 @@ fn is_wanted(model: &FoundModel) -> bool {
 /// Returns `true` if the test is linked with the scheduler of an instrumented overlay.
 fn is_scheduled(model: &FoundModel) -> bool {
     model.binary.environment.contains_key(OPTIONS_VARIABLE)
-}
-
-/// Gives a journal to the command of a test under the scheduler. Such a test must not run without.
-fn attach_journal(command: &mut Command, test: &FoundModel) -> io::Result<Option<Journal>> {
-    let Some(journals) = &test.binary.journals else {
-        return Ok(None);
-    };
-    Journal::attach(command, journals)
-        .map(Some)
-        .map_err(|error| {
-            let folder = journals.display();
-            io::Error::other(format!(
-                "no copies of files can be kept in {folder}: {error}"
-            ))
-        })
 }
 
 /// Returns the path of a temporary file of this process.
@@ -479,8 +461,8 @@ fn run_one(
         command.env(SEARCH_VARIABLE, job.search.to_string());
     }
 
-    let journal = match attach_journal(&mut command, job.model) {
-        Ok(journal) => journal,
+    let copy = match job.model.binary.attach_copy(&mut command) {
+        Ok(copy) => copy,
         Err(error) => return run.cut_off(CutReason::Other(error.to_string())),
     };
 
@@ -497,9 +479,6 @@ fn run_one(
         liveness,
         &mut |line| {
             transcript.add_line(&line);
-            if line == Line::Spawning {
-                FileNotice::StartsProgram(job.model.id.path.clone()).tell();
-            }
             if let Line::Progress {
                 bound,
                 executions,
@@ -515,9 +494,12 @@ fn run_one(
             }
         },
     );
-    if let Some(journal) = journal {
-        let notices = journal.settle(false).notices;
-        run.notes.extend(notices.iter().map(FileNotice::to_note));
+    // A search gives the reason for a stop in its lines.
+    let _ = copy.map(|copy| copy.finish(false));
+    for files in transcript.take_files() {
+        let notice = FileNotice::of(&job.model.id.path, files, &options.root);
+        notice.tell();
+        run.notes.push(notice.to_note());
     }
     for file in [&file, &trace_file] {
         let _ = std::fs::remove_file(file);
@@ -526,6 +508,11 @@ fn run_one(
     // A process that only describes its model exits without a verdict.
     let is_described = job.ask == RequestKind::Describe && transcript.description.is_some();
     transcript.fill(&mut run, &ended, budget_ms);
+    if matches!(run.verdict, Verdict::Crashed(_)) && !job.model.binary.executable.exists() {
+        return run.cut_off(CutReason::Other(
+            "its build was removed while it ran".to_owned(),
+        ));
+    }
     if let Some(failure) = &mut run.failure {
         failure.relative_to(&options.root);
         failure.read_source();

@@ -9,12 +9,11 @@ use std::process::Command;
 
 use object::{Object, ReadCache};
 
-use super::{RunOptions, attach_journal};
+use super::RunOptions;
 use crate::build::instrument::OPTIONS_VARIABLE;
 use crate::discover::{FoundModel, LIST_LIMITS};
 use crate::process::child::{self, Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
-use crate::process::notice::FileNotice;
 use crate::protocol::note::{Note, NoteKind};
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
@@ -32,7 +31,7 @@ pub(super) struct PlainRuns<'a> {
     build_ordinary: Option<BuildOrdinary<'a>>,
     /// For each binary, the harness's output for all its selected tests.
     outputs: BTreeMap<PathBuf, String>,
-    /// For each binary, that of the user's own build, if it can be run with a journal.
+    /// For each binary, that of the user's own build, if it can be run on a private copy.
     ordinary: BTreeMap<PathBuf, Option<PathBuf>>,
 }
 
@@ -144,7 +143,7 @@ impl<'a> PlainRuns<'a> {
         (None, text)
     }
 
-    /// Returns a test as it is in the user's own build, with the scheduler's library for the journal.
+    /// Returns a test as it is in the user's own build, with the scheduler's library for the private copy.
     fn in_ordinary_build(&mut self, test: &FoundModel) -> Option<FoundModel> {
         let build = self
             .build_ordinary
@@ -223,8 +222,8 @@ impl<'a> PlainRuns<'a> {
         }
     }
 
-    /// Runs a command of a test's binary, and undoes its changes. Returns `None` if it could not run to
-    /// its end without a change that cannot be undone.
+    /// Runs a command of a test's binary on a private copy of the user's files. Returns `None`, and notes
+    /// why, if the copy has kept it from running as it would.
     fn run(
         &self,
         test: &FoundModel,
@@ -243,13 +242,16 @@ impl<'a> PlainRuns<'a> {
             .env("RUST_BACKTRACE", "0")
             .env(PLAIN_VARIABLE, preload.unwrap_or_default());
 
-        let journal = attach_journal(&mut command, test).ok()??;
+        let copy = test.binary.attach_copy(&mut command).ok()??;
         let ended = child::run_as_group(&mut command, limits);
         let has_passed = matches!(ended.ending, Termination::Ended(status) if status.success());
-        let settled = journal.settle(has_passed);
-        (result.run.notes).extend(settled.notices.iter().map(FileNotice::to_note));
         result.cpu_ms += ended.cpu_ms;
-        (!settled.was_stopped).then_some(ended)
+        if let Err(reason) = copy.finish(has_passed) {
+            let text = format!("a run without the scheduler was stopped: {reason}");
+            result.run.notes.push(Note::about("files", text));
+            return None;
+        }
+        Some(ended)
     }
 }
 

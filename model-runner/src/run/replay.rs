@@ -16,7 +16,7 @@ use crate::protocol::verdict::{CutReason, Verdict};
 use crate::protocol::{OUT_VARIABLE, REQUEST_VARIABLE, Request, RequestKind};
 use crate::results::model_run::ModelRun;
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
-use crate::run::{RunOptions, attach_journal, replay, scratch_file};
+use crate::run::{RunOptions, replay, scratch_file};
 
 /// The environment variables with a replay's options (`scheduler/src/settings.rs`), and for a run under
 /// a debugger (`scheduler/src/sys/linux/replay.rs`).
@@ -166,11 +166,10 @@ impl Debugger {
 
         // Ctrl-C at gdb's prompt reaches this process too.
         signal_hook::flag::register(SIGINT, Arc::default())?;
-        let journal = attach_journal(&mut gdb, test)?;
+        let copy = test.binary.attach_copy(&mut gdb)?;
         let status = gdb.status();
-        if let Some(journal) = journal {
-            journal.settle(false);
-        }
+        // The scheduler has printed the reason for a stop.
+        let _ = copy.map(|copy| copy.finish(false));
         for file in [commands, frames, lines] {
             let _ = std::fs::remove_file(file);
         }

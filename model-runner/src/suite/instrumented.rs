@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::process::private_copy::PrivateCopies;
 use crate::suite::platform::Platform;
 
 /// The tools and search options of an instrumented overlay.
@@ -37,6 +38,5 @@ pub(crate) struct Instrumented {
     pub(crate) optimises_nothing: bool,
     /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
     pub(crate) is_mirrored: bool,
-    /// The directory for the journals of the tests' changes to files. All builds share it.
-    pub(crate) journals: PathBuf,
+    pub(crate) copies: PrivateCopies,
 }

@@ -50,7 +50,6 @@ use verdict::{Coverage, Cut};
 
 use crate::random::{Random, mix};
 use crate::settings::Settings;
-use crate::subject::Subject;
 use crate::sys::ForkServer;
 
 /// The reason why a search ends early.
@@ -142,9 +141,7 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
         search.call_roll()
     };
     search.runs.totals.charge = search.runs.charge;
-    // Only a test's own search leaves its files as `cargo test` would.
-    let is_own_search = settings.subject != Subject::Pair;
-    if is_own_search && matches!(result, Ok(()) | Err(Halt::Saturated | Halt::PassedOnce(_))) {
+    if matches!(result, Ok(()) | Err(Halt::Saturated | Halt::PassedOnce(_))) {
         search.runs.leave_changes();
     }
     match result {

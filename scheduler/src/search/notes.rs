@@ -121,7 +121,7 @@ impl Note {
             Note::QueuedTasks => ("queued-tasks", "while every worker was busy, further tasks waited in tokio's order".into()),
             Note::Pruned => ("pruned", "some schedules were left out, such as those in which a thread keeps spinning".into()),
             Note::RealSockets => ("real-sockets", "sockets are real: delays and partial reads on them were not explored".into()),
-            Note::OtherProcesses => ("other-processes", "other processes ran outside the scheduler, and their changes to files were not undone".into()),
+            Note::OtherProcesses => ("other-processes", "other processes ran outside the scheduler".into()),
             Note::Nondeterministic => ("nondeterministic", NONDETERMINISM.into()),
             Note::LostHints => ("lost-hints", "the findings of `check` could not be read, so the search does not try their lines first".into()),
             Note::MissedAims => ("missed-aims", "the search may miss a finding's lines: the test takes locks through too many calls".into()),

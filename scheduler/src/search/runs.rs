@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::allowance::SOCKET_WAIT_WORK;
 use super::faults::{self, Account, Verdict};
-use super::files::Changing;
+use super::files::{Changing, Settled};
 use super::one_thread::Outline;
 use super::places::Places;
 use super::protocol;
@@ -63,8 +63,6 @@ pub(super) struct Runs<'a> {
     /// the virtual clock.
     pub(super) control: Option<Run>,
     pub(super) changing: Changing,
-    /// `true` if the changes of a passing execution stay.
-    pub(super) keeps_changes: bool,
     /// `true` once the test has failed in another way when it got the same random numbers again.
     pub(super) has_lasting_names: bool,
     pub(super) faults: Account,
@@ -135,8 +133,7 @@ impl<'a> Runs<'a> {
             stream: None,
             has_missed_aims: false,
             control: None,
-            changing: Changing::NoPass,
-            keeps_changes: false,
+            changing: Changing::of(settings),
             has_lasting_names: false,
             faults: Account::default(),
             report_work_max: u64::MAX,
@@ -273,14 +270,14 @@ impl<'a> Runs<'a> {
         let is_whole = status.success() && shared.outcome.stop == Stop::None;
         let has_passed = ending(&shared.outcome, status) == Ending::Passed;
         let has_passed = has_passed && shared.faults.strikes.is_empty();
-        let n_changed_files = self.settle_files(has_passed);
+        let files = self.settle_files(has_passed);
         if self.last_progress.elapsed() > Duration::from_millis(500) {
             self.last_progress = Instant::now();
             protocol::progress(self.settings, self.n_executions, self.started);
         }
 
         let shared = self.server.shared();
-        if shared.outcome.starts_again {
+        if shared.outcome.starts_again || files == Settled::StartsAgain {
             return self.execute_unjudged(schedule, recording);
         }
         self.work += shared.outcome.whole_work() - forked_work;
@@ -304,8 +301,8 @@ impl<'a> Runs<'a> {
             run.outcome.test_thread = run.outcome.pair_threads[at];
         }
         run.schedule.plan.is_optimised = self.settings.is_optimised;
-        if has_passed {
-            self.changing.note_pass(&run.schedule, n_changed_files);
+        if let Settled::Passed { n_changed } = files {
+            self.changing.note_pass(&run.schedule, n_changed);
         }
         Some(run)
     }

@@ -10,12 +10,14 @@ mod arch;
 mod arguments;
 #[cfg(target_arch = "x86_64")]
 mod carrier;
+pub(crate) mod files;
 mod footprint;
 mod hooks;
 mod io_faults;
 mod linux;
 #[cfg(target_arch = "x86_64")]
 mod patch;
+mod redirect;
 mod running;
 mod shadow_stack;
 mod shims;
@@ -64,7 +66,7 @@ mod patch {
 }
 
 pub(crate) use arguments::Argument;
-pub(crate) use footprint::settle;
+pub(crate) use footprint::release_claims;
 pub(crate) use io_faults::{errors_of, frame_refers_to_error};
 pub(crate) use linux::c::{FileId, pollfd as PollRequest, pthread_t as ThreadHandle};
 pub(crate) use linux::fork_server::ForkServer;

@@ -33,7 +33,7 @@ unsafe extern "C" fn start() {
     match role {
         Ok(Role::Execution(shared, symbols)) => {
             let execution = Execution::new(shared, symbols);
-            footprint::watch();
+            footprint::begin_execution();
             hooks::install(execution.symbols.end());
             // SAFETY: the process has just been forked from the server.
             unsafe { running::begin(execution) };

@@ -5,12 +5,16 @@ use rand::Rng;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
 
-/// The paths of `tree::plant`, some free ones, and two in `TMPDIR`.
-const PATHS: [&str; 16] = [
+/// The paths of `tree::plant`, some free ones, and some in `TMPDIR`.
+const PATHS: [&str; 19] = [
     "a", "b", "d", "d/c", "d/e", "d/e/f", "empty", "link", "x", "x/c", "x/e", "d/y", "empty/y",
-    "~t", "~t/c", "~u",
+    "~t", "~t/c", "~u", "d/../b", "x/", "link/.",
 ];
-const OF_ONE_PATH: [&str; 7] = [
+const OF_ONE_PATH: [&str; 11] = [
+    "read",
+    "list",
+    "inspect",
+    "remove_empty",
     "write",
     "append",
     "remove",
@@ -28,12 +32,14 @@ const OF_TWO_PATHS: [&str; 7] = [
     "symlink",
     "exchange",
 ];
-const ENDS: [End; 4] = [End::Fails, End::Hangs, End::IsCut, End::Passes];
+const ENDS: [End; 5] = [End::Fails, End::Hangs, End::IsCut, End::Passes, End::Passes];
 
 /// A generated test.
 pub(super) struct Script {
     pub(super) name: String,
     calls: Vec<String>,
+    /// `true` if a child process makes the calls.
+    forks: bool,
     pub(super) end: End,
 }
 
@@ -70,7 +76,7 @@ pub(super) fn draw(random: &mut SmallRng, n_random: usize) -> Vec<Script> {
     }
 
     let scripts = all.into_iter().enumerate().map(|(number, mut calls)| {
-        let end = *ENDS.choose(random).expect("there are four");
+        let end = *ENDS.choose(random).expect("there are five");
         // New files stay only beside a change to an older one.
         if end == End::Passes {
             calls.push("write(\"snapshot\"); remove(\"empty\"); remove(\"b\")".to_owned());
@@ -78,6 +84,7 @@ pub(super) fn draw(random: &mut SmallRng, n_random: usize) -> Vec<Script> {
         Script {
             name: format!("script_{number:03}"),
             calls,
+            forks: random.gen_ratio(1, 3),
             end,
         }
     });
@@ -93,7 +100,8 @@ impl Script {
             End::Passes => "",
         };
         let (name, calls) = (&self.name, self.calls.join("; "));
-        format!("#[test] fn {name}() {{ enter({name:?}); {calls}; {end} }}\n")
+        let way = if self.forks { "in_a_child" } else { "directly" };
+        format!("#[test] fn {name}() {{ enter({name:?}); {way}(|| {{ {calls} }}); {end} }}\n")
     }
 }
 
@@ -111,7 +119,7 @@ impl End {
 fn draw_call(random: &mut SmallRng) -> String {
     let mut draw = |words: &[&'static str]| *words.choose(random).expect("no list is empty");
     let (first, second) = (draw(&PATHS), draw(&PATHS));
-    match draw(&[OF_ONE_PATH, OF_TWO_PATHS].concat()) {
+    match draw(&[&OF_ONE_PATH[..], &OF_TWO_PATHS].concat()) {
         call if OF_ONE_PATH.contains(&call) => format!("{call}({first:?})"),
         call => format!("{call}({first:?}, {second:?})"),
     }

@@ -12,9 +12,10 @@ pub(crate) mod symbols;
 use std::io;
 use std::path::Path;
 use std::process::Command;
+use std::time::SystemTime;
 
 use cargo_metadata::{Metadata, MetadataCommand, Package};
-use interlock_source::internal::configured_program;
+use interlock_source::internal::{RealPath, configured_program};
 use serde_json::json;
 
 use crate::build::files::digest;
@@ -22,7 +23,7 @@ use crate::build::patches::Profile;
 use crate::build::wrapper::computing::UNOPTIMISED_VARIABLE;
 use crate::build::wrapper::{self, RUSTC};
 use crate::build::{TestBinary, mirror};
-use crate::process::journal;
+use crate::process::private_copy::{Places, PrivateCopies};
 use crate::stand_ins::{self, Overlay, OverlayError, OverlayRequest};
 use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
 use crate::suite::instrumented::{Instrumentation, Instrumented};
@@ -78,6 +79,7 @@ pub fn instrument_in(
     options: BuildOptions,
     waits: &dyn Fn(),
 ) -> Result<Overlay, InstrumentError> {
+    let started = SystemTime::now();
     let mut workspace = ModelWorkspace::load(manifest).map_err(OverlayError::from)?;
     workspace.flags = flags.clone();
     let platform = Platform::of(&workspace.root, flags.target.as_deref())
@@ -118,25 +120,27 @@ pub fn instrument_in(
 
     let configuration = configuration_at(&workspace.root);
     let users_wrapper = RUSTC.users_program(|key| configured_program(&configuration, key));
-    let journals = workspace.target.join("undo");
     let name = build_folder_name(&workspace.root, &users_wrapper);
     workspace
         .target
         .push(name + if optimises_nothing { "-all" } else { "" });
     let lock = stand_ins::lock(&workspace.target, waits)?;
-    recover_files(&journals)?;
+    let mut copies = prepare_folder(&workspace, &metadata, started)?;
+    // Only audits choose a directory. They run a test many times, and on old code too.
+    if target.is_some() {
+        copies.keep_nothing();
+    }
     let mirrors = workspace.target.join("mirrors");
     let folder = mirrors.join(digest(&workspace.root));
-    let mut mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
-    // A mirror lacks the dependencies of examples and benchmarks.
-    let goes_beyond_tests = flags.targets.iter().any(TargetFilter::goes_beyond_tests);
-    mirrored.take_if(|_| goes_beyond_tests || flags.program.is_some());
+    let mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
     // A mirror that only saves time is given up if cargo rejects it, as it does for absolute paths.
     let unlocked = BuildOptions {
         locked: false,
         ..options
     };
-    mirrored.take_if(|manifest| tests.is_empty() && resolve(Some(manifest), unlocked).is_err());
+    let mirrored = mirrored.filter(|manifest| {
+        fits_mirror(flags) && (!tests.is_empty() || resolve(Some(manifest), unlocked).is_ok())
+    });
     if let Some(manifest) = &mirrored {
         workspace.packages = ModelWorkspace::load(Some(manifest))
             .map_err(OverlayError::from)?
@@ -151,21 +155,20 @@ pub fn instrument_in(
         options: scheduler_options.to_string(),
         optimises_nothing,
         is_mirrored: mirrored.is_some(),
-        journals,
+        copies,
     });
     Ok(Overlay {
         workspace,
-        packages: asked
-            .iter()
-            .map(|package| package.name.to_string())
-            .collect(),
-        added_tests: tests
-            .iter()
-            .map(|test| stand_ins::test_name(test))
-            .collect(),
+        packages: Vec::from_iter(asked.iter().map(|package| package.name.to_string())),
+        added_tests: Vec::from_iter(tests.iter().map(|test| stand_ins::test_name(test))),
         notes,
         lock,
     })
+}
+
+/// Returns `false` if a build needs the dependencies of examples and benchmarks, which a mirror lacks.
+fn fits_mirror(flags: &CargoFlags) -> bool {
+    flags.program.is_none() && !flags.targets.iter().any(TargetFilter::goes_beyond_tests)
 }
 
 fn mark_as_overlaid(workspace: &mut ModelWorkspace, asked: &[Package]) {
@@ -178,13 +181,43 @@ fn mark_as_overlaid(workspace: &mut ModelWorkspace, asked: &[Package]) {
     }
 }
 
-/// Puts back the files that a killed command has left changed. They may be source files, so this comes
-/// before the build.
-fn recover_files(journals: &Path) -> Result<(), OverlayError> {
-    journal::recover(journals).map_err(|error| OverlayError::File {
-        path: journals.display().to_string(),
-        error,
-    })
+/// Makes the locked directory of a build ready for use. An older release may have left source files
+/// changed, so this comes before the build.
+fn prepare_folder(
+    workspace: &ModelWorkspace,
+    metadata: &Metadata,
+    started: SystemTime,
+) -> Result<PrivateCopies, OverlayError> {
+    let build = workspace.target.as_path();
+    let places = Places {
+        root: &workspace.root,
+        target: metadata.target_directory.as_std_path(),
+        tool: build.parent().unwrap_or(build),
+        build,
+    };
+    (discard_if_moved(build).and_then(|()| PrivateCopies::prepare(&places, started))).map_err(
+        |error| OverlayError::File {
+            path: places.tool.display().to_string(),
+            error,
+        },
+    )
+}
+
+/// Removes a build that was made in another place. Cargo would keep it, although its binaries look for the
+/// scheduler there, and their debug information has the old paths.
+fn discard_if_moved(build: &Path) -> io::Result<()> {
+    let note = build.join("location");
+    let here = build.real_path()?;
+    if std::fs::read_to_string(&note).is_ok_and(|there| Path::new(&there) == here) {
+        return Ok(());
+    }
+    for entry in std::fs::read_dir(build)? {
+        let path = entry?.path();
+        if path.is_dir() {
+            std::fs::remove_dir_all(path)?;
+        }
+    }
+    std::fs::write(note, here.as_os_str().as_encoded_bytes())
 }
 
 /// Returns `true` if the workspace's next build must first build the scheduler.
@@ -256,7 +289,7 @@ impl Instrumented {
             symbols::list_functions(&test.executable)?;
             test.runner.clone_from(&self.platform.runner);
             test.environment.remove(&self.platform.runner_variable());
-            test.journals = Some(self.journals.clone());
+            test.copies = Some(self.copies.clone());
             test.scheduler = scheduler::library(target, &self.platform);
             test.max_delay = self.tools.max_delay;
             test.schedules = self.tools.schedules;

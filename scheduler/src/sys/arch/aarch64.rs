@@ -41,7 +41,6 @@ pub(crate) mod c {
         SYS_openat = 56,
         SYS_ppoll = 73,
         SYS_preadv2 = 286,
-        SYS_pread64 = 67,
         SYS_pwrite64 = 68,
         SYS_pwritev2 = 287,
         SYS_read = 63,
@@ -151,4 +150,58 @@ pub(crate) fn thread_word() -> *mut usize {
         );
     }
     address
+}
+
+/// The processor in a seccomp filter (`AUDIT_ARCH_AARCH64`).
+pub(crate) const AUDIT_ARCHITECTURE: u32 = 0xc000_00b7;
+
+/// The instructions that call `{}` with the first argument, and then the function that it returns second,
+/// with the value that it returns first in place of that argument. The caller stays that function's.
+macro_rules! forward_with_new_argument {
+    () => {
+        "stp x1, x30, [sp, #-16]!; bl {}; mov x16, x1; ldp x1, x30, [sp], #16; br x16"
+    };
+}
+pub(crate) use forward_with_new_argument;
+
+/// The registers of a traced thread at a system call (`user_pt_regs`).
+#[derive(Clone, Copy)]
+#[repr(transparent)]
+pub(crate) struct Registers([usize; 34]);
+
+impl Registers {
+    pub(crate) const ZERO: Registers = Registers([0; 34]);
+    /// The positions of `x8` and `pc`.
+    const NUMBER: usize = 8;
+    const INSTRUCTION: usize = 32;
+
+    pub(crate) fn number(&self) -> c_long {
+        self.0[Self::NUMBER] as c_long
+    }
+
+    /// Returns the set of registers that has the call's number (`NT_ARM_SYSTEM_CALL`).
+    pub(crate) fn set_number(&mut self, _: c_long) -> Option<usize> {
+        Some(0x404)
+    }
+
+    pub(crate) fn arguments(&self) -> [usize; 6] {
+        std::array::from_fn(|register_idx| self.0[register_idx])
+    }
+
+    pub(crate) fn set_arguments(&mut self, arguments: [usize; 6]) {
+        self.0[..6].copy_from_slice(&arguments);
+    }
+
+    pub(crate) fn result(&self) -> isize {
+        self.0[0] as isize
+    }
+
+    pub(crate) fn set_result(&mut self, result: isize) {
+        self.0[0] = result as usize;
+    }
+
+    /// Goes back to before the instruction `svc`.
+    pub(crate) fn repeat_call(&mut self) {
+        self.0[Self::INSTRUCTION] -= 4;
+    }
 }

@@ -43,7 +43,6 @@ pub(crate) mod c {
         SYS_poll = 7,
         SYS_ppoll = 271,
         SYS_preadv2 = 327,
-        SYS_pread64 = 17,
         SYS_pwrite64 = 18,
         SYS_pwritev2 = 328,
         SYS_read = 0,
@@ -171,4 +170,64 @@ pub(crate) fn thread_word() -> *mut usize {
         );
     }
     address
+}
+
+/// The processor in a seccomp filter (`AUDIT_ARCH_X86_64`).
+pub(crate) const AUDIT_ARCHITECTURE: u32 = 0xc000_003e;
+
+/// The instructions that call `{}` with the first argument, and then the function that it returns second,
+/// with the value that it returns first in place of that argument. The caller stays that function's.
+macro_rules! forward_with_new_argument {
+    () => {
+        "push rsi; call {}; pop rsi; mov rdi, rax; jmp rdx"
+    };
+}
+pub(crate) use forward_with_new_argument;
+
+/// The registers of a traced thread at a system call (`user_regs_struct`).
+#[derive(Clone, Copy)]
+#[repr(transparent)]
+pub(crate) struct Registers([usize; 27]);
+
+impl Registers {
+    pub(crate) const ZERO: Registers = Registers([0; 27]);
+    /// The positions of `rdi`, `rsi`, `rdx`, `r10`, `r8` and `r9`; of `rax`, `orig_rax` and `rip`.
+    const ARGUMENTS: [usize; 6] = [14, 13, 12, 7, 9, 8];
+    const RESULT: usize = 10;
+    const NUMBER: usize = 15;
+    const INSTRUCTION: usize = 16;
+
+    pub(crate) fn number(&self) -> c_long {
+        self.0[Self::NUMBER] as c_long
+    }
+
+    /// Sets the call's number. Returns the further set of registers that needs it, if there is one.
+    pub(crate) fn set_number(&mut self, number: c_long) -> Option<usize> {
+        self.0[Self::NUMBER] = number as usize;
+        None
+    }
+
+    pub(crate) fn arguments(&self) -> [usize; 6] {
+        Self::ARGUMENTS.map(|register_idx| self.0[register_idx])
+    }
+
+    pub(crate) fn set_arguments(&mut self, arguments: [usize; 6]) {
+        for (register_idx, argument) in Self::ARGUMENTS.into_iter().zip(arguments) {
+            self.0[register_idx] = argument;
+        }
+    }
+
+    pub(crate) fn result(&self) -> isize {
+        self.0[Self::RESULT] as isize
+    }
+
+    pub(crate) fn set_result(&mut self, result: isize) {
+        self.0[Self::RESULT] = result as usize;
+    }
+
+    /// Goes back to before the instruction `syscall`, which has two bytes.
+    pub(crate) fn repeat_call(&mut self) {
+        self.0[Self::RESULT] = self.0[Self::NUMBER];
+        self.0[Self::INSTRUCTION] -= 2;
+    }
 }

@@ -5,7 +5,7 @@ use std::ffi::c_int;
 use std::sync::atomic::{AtomicI32, Ordering};
 
 use super::c::{O_RDONLY, PR_SET_CHILD_SUBREAPER};
-use super::paths::Descriptor;
+use super::open;
 use crate::sys::linux::{c, kernel};
 
 /// The process of the running execution, or 0.
@@ -51,7 +51,7 @@ pub(in crate::sys) fn kill_all() {
 }
 
 fn first_child() -> Option<c::pid_t> {
-    let file = Descriptor::open(c"/proc/thread-self/children", O_RDONLY).ok()?;
+    let file = open(c"/proc/thread-self/children", O_RDONLY).ok()?;
     let mut list = [0_u8; 16];
     // SAFETY: the buffer is a local variable of this size.
     unsafe {

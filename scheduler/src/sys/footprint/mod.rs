@@ -1,8 +1,7 @@
 //! The files, ports and processes that a test uses outside its own process (`model-runner/docs/isolation.md`).
 //!
-//! An execution [`claims`] each path and port before it uses one, and notes its changes of files in a
-//! [`journal`]. These are undone by the search after each execution, by the fork server if the search
-//! is killed, and by the runner if both are.
+//! Its files are private ([`redirect`]). It [`claims`] each fixed port before it uses one, and the
+//! [`children`] that it leaves are killed.
 //!
 //! The code that runs inside a test takes no step and does not allocate, because either would
 //! change the schedule that a replay token stands for.
@@ -10,172 +9,164 @@
 pub(super) mod c;
 pub(super) mod children;
 mod claims;
-pub(super) mod files;
-mod journal;
-mod origins;
-pub(super) mod paths;
 mod sockets;
-pub(super) mod system_calls;
 pub(super) mod traced;
 pub(super) mod used;
 
-use std::ffi::{CStr, OsStr, c_long};
+use std::ffi::{CStr, CString, OsStr, OsString, c_int, c_long};
 use std::io;
-use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use paths::{AbsolutePath, At, Descriptor};
+pub(crate) use claims::release as release_claims;
 
 use super::linux::kernel::{self, Arguments, Result};
-use crate::undo::internal::{Aftermath, Ending, Entry, EntryKind, Journal, Part};
+use super::redirect::{self, Coverage, Supervisor};
+use crate::private_folder::{FOLDER_VARIABLE, Part, PrivateFolder, TEMPORARY_PREFIX};
 
-/// The variables of `model-runner/src`: `process/journal.rs`, `run/isolation.rs` and `run/plain.rs`.
-const JOURNAL_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_JOURNAL";
+/// The variables of `model-runner/src`: `run/isolation.rs`, `run/plain.rs` and `discover/mod.rs`.
 const CLAIMS_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_CLAIMS";
 const PLAIN_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_PLAIN";
-/// The variable with the protocol's file, and the line by which an execution announces a process.
-const OUT_VARIABLE: &CStr = c"INTERLOCK_MODEL_OUT";
-const SPAWNING_LINE: &str = "{\"line\":\"spawning\"}\n";
+const LISTING_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_LISTING";
 
-static OUT: OnceLock<&'static CStr> = OnceLock::new();
-/// The descriptor through which the search and the fork server lock the journal's entries.
+/// The descriptor through which the search and the fork server lock [`Part::Users`].
 static LOCK: OnceLock<usize> = OnceLock::new();
 
-/// Starts a process that has no request: a plain run, or a program that a test starts.
+/// An open file, which is closed when it is dropped.
+struct Descriptor(usize);
+
+/// Starts a process that has no request: a plain run, a listing, or a program that a test starts.
 ///
 /// # Safety
 /// The process must have only one thread.
 pub(super) unsafe fn begin_unscheduled() {
-    extern "C" fn before_fork() {
-        note_spawn();
-    }
-
-    watch();
-    if let Some(preload) = variable(PLAIN_VARIABLE) {
-        end_with_command();
-        if journal::is_open() {
-            note_gap(EntryKind::Unscheduled, origins::date_before_changes());
+    let (preload, is_listing) = (
+        variable(PLAIN_VARIABLE),
+        variable(LISTING_VARIABLE).is_some(),
+    );
+    let Some(folder) = folder().filter(|_| preload.is_some() || is_listing) else {
+        return;
+    };
+    end_with_command();
+    let name = |variable: &'static CStr| OsStr::from_bytes(variable.to_bytes());
+    let coverage = if is_listing {
+        Coverage::Hooks
+    } else {
+        Coverage::AllCalls
+    };
+    // SAFETY: there is only one thread.
+    let begun = unsafe {
+        // The runner may have put this library before the user's own.
+        match preload.map(name) {
+            Some(preload) if preload.is_empty() => std::env::remove_var("LD_PRELOAD"),
+            Some(preload) => std::env::set_var("LD_PRELOAD", preload),
+            None => {}
         }
-        // SAFETY: there is only one thread.
-        unsafe {
-            // The runner may have put this library before the user's own.
-            match OsStr::from_bytes(preload.to_bytes()) {
-                preload if preload.is_empty() => std::env::remove_var("LD_PRELOAD"),
-                preload => std::env::set_var("LD_PRELOAD", preload),
-            }
-            std::env::remove_var(OsStr::from_bytes(PLAIN_VARIABLE.to_bytes()));
-        }
+        [PLAIN_VARIABLE, LISTING_VARIABLE]
+            .map(name)
+            .into_iter()
+            .for_each(|own| std::env::remove_var(own));
+        new_temporary()
+            .ok_or_else(io::Error::last_os_error)
+            .and_then(|temporary| {
+                std::env::set_var("TMPDIR", &temporary);
+                redirect::begin_plain_run(&folder, &temporary, coverage, hold_folder)
+            })
+    };
+    if let Err(error) = begun {
+        eprintln!("failed to make a private copy of the workspace: {error}");
+        // Without the file, the runner takes this for a failure of the test.
+        let _ = std::fs::write(folder.path(Part::Stopped), error.to_string());
+        super::exit(101);
     }
-    // SAFETY: the handler has the required signature.
-    unsafe { c::pthread_atfork(Some(before_fork), None, None) };
+    trace_forks();
 }
 
 /// Prepares a search, before it forks the server.
 pub(super) fn before_search() {
     if let Some(path) = variable(CLAIMS_VARIABLE) {
-        claims::open(path);
+        claims::share_with(path);
     }
-    if let Some(path) = variable(OUT_VARIABLE) {
-        OUT.get_or_init(|| path);
-    }
-    // The runner waits for this lock before it touches the journal.
-    if let Some(Ok(lock)) = lock(Part::Entries).map(|lock| lock?.out_of_the_way()) {
-        LOCK.get_or_init(|| lock);
-    }
+    hold_folder();
     end_with_command();
 }
 
-/// Returns `true` in the executions of a search, where one thread runs at a time.
-fn is_in_search() -> bool {
-    OUT.get().is_some()
+/// Makes the private copy of a search. `temporary` is the executions' `TMPDIR`.
+pub(super) fn supervise(temporary: &Path, is_debugged: bool) -> io::Result<&'static Supervisor> {
+    let folder = folder().ok_or(io::ErrorKind::NotFound)?;
+    Supervisor::start(&folder, temporary, !is_debugged, move |stop| {
+        if is_debugged {
+            eprintln!("the test is stopped, because {stop}");
+        }
+    })
 }
 
-/// Tells the journal which directory is the executions' private `TMPDIR`.
-pub(super) fn share_temporary(temporary: &Path) -> io::Result<()> {
-    let Some(journal) = journal() else {
-        return Ok(());
-    };
-    let name = std::ffi::CString::new(temporary.as_os_str().as_bytes())?;
-    // SAFETY: the name is a C string.
-    let real = unsafe { At::working_directory(name.as_ptr() as usize).resolve() };
-    let link = journal.path(Part::Temporary);
-    // A debugger may start the test again.
-    let _ = std::fs::remove_file(&link);
-    std::os::unix::fs::symlink(real.as_path(), link)
-}
-
-/// Watches the calls of this process from now on.
-pub(super) fn watch() {
+/// Redirects the paths of an execution from now on.
+pub(super) fn begin_execution() {
     // A process that the test forks must not keep the runner waiting.
     drop(LOCK.get().map(|lock| Descriptor(*lock)));
-    if let Some(folder) = variable(JOURNAL_VARIABLE) {
-        journal::open(folder);
-        origins::locate_temporary();
-    }
+    redirect::activate();
+    trace_forks();
 }
 
-/// Notes that this process is about to start another, and has the runner say so.
-pub(super) fn note_spawn() {
-    let Some(now_ns) = journal::is_open().then(origins::note_spawn).flatten() else {
-        return;
-    };
-    note_gap(EntryKind::Spawning, now_ns);
-    if let Some(Ok(out)) = (OUT.get()).map(|out| Descriptor::open(out, c::O_WRONLY | c::O_APPEND)) {
-        let line = SPAWNING_LINE;
-        // SAFETY: the buffer is a constant of this size. The search reports a file that it cannot write.
-        let _ = unsafe { kernel::call(c::SYS_write, [out.0, line.as_ptr() as usize, line.len()]) };
-    }
+/// Removes the private files.
+pub(super) fn clear() {
+    folder().inspect(PrivateFolder::clear);
 }
 
-/// Undoes or keeps the changes of the last execution, and gives up its claims.
-pub(crate) fn settle(ending: Ending) -> io::Result<Aftermath> {
-    let aftermath = journal()
-        .map(|journal| journal.settle(ending))
-        .transpose()?;
-    claims::release();
-    Ok(aftermath.unwrap_or_default())
+/// Creates a private directory among the system's temporary files.
+pub(super) fn new_temporary() -> Option<PathBuf> {
+    let pattern = std::env::temp_dir().join(TEMPORARY_PREFIX.to_owned() + "XXXXXX");
+    let pattern = CString::new(pattern.into_os_string().into_vec()).ok()?;
+    let mut bytes = pattern.into_bytes_with_nul();
+    // SAFETY: the bytes are a C string, which the call rewrites in place.
+    unsafe { c::mkdtemp(bytes.as_mut_ptr().cast()).as_ref() }?;
+    bytes.pop();
+    Some(OsString::from_vec(bytes).into())
 }
 
-/// Returns a copy of a descriptor, with a number that the test is unlikely to need.
+/// Returns a copy of a descriptor, with a number so high that a test's own descriptors keep theirs.
 pub(super) fn copy_out_of_the_way(descriptor: i32) -> Result<usize> {
-    std::mem::ManuallyDrop::new(Descriptor(descriptor as usize)).out_of_the_way()
+    const DESCRIPTOR_MIN: usize = 255;
+    let arguments = [
+        descriptor as usize,
+        c::F_DUPFD_CLOEXEC as usize,
+        DESCRIPTOR_MIN,
+    ];
+    // SAFETY: the call takes no pointer.
+    unsafe { kernel::call(c::SYS_fcntl, arguments) }
 }
 
-/// Returns `true` if the running execution has changed a file outside its `TMPDIR`.
-pub(super) fn has_changes() -> io::Result<bool> {
-    let entries = journal().map(|journal| std::fs::metadata(journal.path(Part::Entries)));
-    Ok(entries.transpose()?.is_some_and(|file| file.len() > 0))
-}
-
-/// Makes a system call through `call`, and notes its effect on files and ports.
+/// Claims the address that a system call is about to use.
 ///
 /// # Safety
 /// The call must be sound. A pointer that the kernel would refuse is allowed.
-pub(super) unsafe fn around(
-    number: c_long,
-    arguments: Arguments,
-    call: impl FnOnce() -> Result,
-) -> Result {
-    if !journal::is_open() {
-        return call();
-    }
+#[inline]
+pub(super) unsafe fn before_call(number: c_long, arguments: Arguments) {
     // SAFETY: the caller vouches for the arguments.
     unsafe {
         match number {
-            c::SYS_bind => sockets::bind(arguments, call),
-            c::SYS_connect => sockets::connect(arguments, call),
-            _ => files::with_effect(system_calls::effect_of(number, arguments), call),
+            c::SYS_bind if redirect::is_active() => sockets::before_bind(arguments),
+            c::SYS_connect if redirect::is_active() => sockets::before_connect(arguments),
+            _ => {}
         }
     }
 }
 
-/// Notes that the journal may lack changes from now on.
-fn note_gap(cause: EntryKind, now_ns: u64) {
-    let mut entry = Entry::new(cause);
-    entry.file.modified_ns = now_ns as i64;
-    if journal::append(&entry).is_err() {
-        journal::stop(EntryKind::NotCopied, "the files of a program".as_ref());
+fn trace_forks() {
+    extern "C" fn before_fork() {
+        redirect::note_spawn();
+    }
+
+    // SAFETY: the handlers have the required signature.
+    unsafe { c::pthread_atfork(Some(before_fork), None, Some(redirect::trace_this_process)) };
+}
+
+/// Keeps the runner from removing the private folder while this process or one of its forks lives.
+fn hold_folder() {
+    if let Some(Ok(lock)) = lock(Part::Users).map(|lock| copy_out_of_the_way(lock?.0 as c_int)) {
+        LOCK.get_or_init(|| lock);
     }
 }
 
@@ -189,19 +180,37 @@ fn end_with_command() {
     }
 }
 
-/// Takes a shared lock on a file of the journal, if there is one, without waiting.
+/// Takes a shared lock on a file of the private folder, if there is one, without waiting. The folder's
+/// path stays off the heap, whose layout must not depend on its length.
 fn lock(part: Part) -> Option<Result<Descriptor>> {
-    let path = AbsolutePath::join(variable(JOURNAL_VARIABLE)?, part.name());
-    Some(path.at().open(c::O_RDONLY).and_then(|file| {
-        // SAFETY: the call takes no pointer.
-        unsafe { kernel::call(c::SYS_flock, [file.0, (c::LOCK_SH | c::LOCK_NB) as usize]) }?;
-        Ok(file)
-    }))
+    let folder = open(variable(FOLDER_VARIABLE)?, c::O_PATH).ok()?;
+    let name = CString::new(part.name()).ok()?;
+    let flags = (c::O_RDONLY | c::O_CLOEXEC) as usize;
+    // SAFETY: the name is a C string.
+    Some(unsafe {
+        kernel::call(c::SYS_openat, [folder.0, name.as_ptr() as usize, flags])
+            .map(Descriptor)
+            .and_then(|file| {
+                kernel::call(c::SYS_flock, [file.0, (c::LOCK_SH | c::LOCK_NB) as usize])?;
+                Ok(file)
+            })
+    })
 }
 
-fn journal() -> Option<Journal> {
-    let folder = variable(JOURNAL_VARIABLE)?;
-    Some(Journal::at(OsStr::from_bytes(folder.to_bytes()).as_ref()))
+fn folder() -> Option<PrivateFolder> {
+    let folder = OsStr::from_bytes(variable(FOLDER_VARIABLE)?.to_bytes());
+    Some(PrivateFolder::at(folder.as_ref()))
+}
+
+/// Opens a file that exists, without the hooks.
+fn open(path: &CStr, flags: c_int) -> Result<Descriptor> {
+    let arguments = [
+        c::AT_FDCWD as usize,
+        path.as_ptr() as usize,
+        (flags | c::O_CLOEXEC) as usize,
+    ];
+    // SAFETY: the path is a C string.
+    unsafe { kernel::call(c::SYS_openat, arguments) }.map(Descriptor)
 }
 
 /// Returns a variable of the environment without copying it to the heap.
@@ -210,5 +219,12 @@ fn variable(name: &CStr) -> Option<&'static CStr> {
     unsafe {
         let value = c::getenv(name.as_ptr());
         (!value.is_null()).then(|| CStr::from_ptr(value))
+    }
+}
+
+impl Drop for Descriptor {
+    fn drop(&mut self) {
+        // SAFETY: this value owns the descriptor, which Linux closes even after an error.
+        let _ = unsafe { kernel::call(c::SYS_close, [self.0]) };
     }
 }

@@ -7,54 +7,42 @@
 use std::ffi::c_int;
 use std::io::Write;
 
-use super::files::{self, Effect};
-use super::paths::At;
 use super::{c, claims};
-use crate::sys::linux::kernel::{Arguments, Result};
+use crate::sys::linux::kernel::Arguments;
 use crate::sys::linux::network::{Address, allow_reuse};
 
 /// # Safety
 /// The call must be sound.
-pub(super) unsafe fn bind(arguments: Arguments, call: impl FnOnce() -> Result) -> Result {
-    let socket = arguments[0] as c_int;
+pub(super) unsafe fn before_bind(arguments: Arguments) {
     // SAFETY: the caller vouches for the address.
     let Some(address) = (unsafe { Address::of_call(arguments) }) else {
-        return call();
+        return;
     };
     match address.port() {
-        Some(0) => call(),
-        Some(port) => {
+        Some(port @ 1..) => {
             claim_port(port, claims::take);
-            allow_reuse(socket);
-            call()
+            allow_reuse(arguments[0] as c_int);
         }
-        None if address.family() != c::AF_UNIX => call(),
         // An abstract name starts with a null byte, and has no file (unix(7)).
-        None if address.bytes[2] == 0 => {
+        None if address.family() == c::AF_UNIX && address.bytes[2] == 0 => {
             let name = address
                 .bytes
                 .map(|byte| if byte == 0 { b'@' } else { byte });
             claims::take(&name[2..address.length]);
-            call()
         }
-        None => {
-            let path = At::working_directory(address.bytes[2..].as_ptr() as usize);
-            // SAFETY: the path is a local variable.
-            unsafe { files::with_effect(Effect::Creates(path), call) }
-        }
+        _ => {}
     }
 }
 
 /// # Safety
 /// The call must be sound.
-pub(super) unsafe fn connect(arguments: Arguments, call: impl FnOnce() -> Result) -> Result {
+pub(super) unsafe fn before_connect(arguments: Arguments) {
     // SAFETY: the caller vouches for the address.
     if let Some(port) = unsafe { Address::of_call(arguments) }.and_then(|peer| peer.port()) {
         claim_port(port, claims::share);
         // The port that this socket is given may be the fixed port of a later test.
         allow_reuse(arguments[0] as c_int);
     }
-    call()
 }
 
 fn claim_port(port: u16, claim: fn(&[u8])) {

@@ -3,11 +3,9 @@
 use std::ffi::{c_int, c_long};
 
 use super::c;
-use super::files::Effect;
-use super::paths::At;
-use super::system_calls::effect_of;
+use crate::private_copy::Intent;
 use crate::sys::linux::kernel::{self, Arguments};
-use crate::sys::linux::{c as linux, memory};
+use crate::sys::redirect::{self, Operand};
 use crate::trace::{Io, IoVerb};
 
 /// Describes a system call that has just returned, if it uses a file, pipe or socket.
@@ -16,41 +14,55 @@ use crate::trace::{Io, IoVerb};
 /// The call must be sound.
 #[cold]
 pub(in crate::sys) unsafe fn io_of(number: c_long, arguments: Arguments) -> Option<Io> {
-    let [first, second, ..] = arguments;
-    // SAFETY: the caller vouches for the call.
-    let (verb, at) = match (number, unsafe { effect_of(number, arguments) }) {
-        (_, Effect::Writes(descriptor)) => return of_descriptor(IoVerb::Write, descriptor),
-        (linux::SYS_sendmsg | linux::SYS_sendto, _) => return of_descriptor(IoVerb::Write, first),
-        (linux::SYS_read | linux::SYS_readv | linux::SYS_recvfrom | linux::SYS_recvmsg, _) => {
+    let [first, _, third, ..] = arguments;
+    match number {
+        c::SYS_write
+        | c::SYS_writev
+        | c::SYS_pwrite64
+        | c::SYS_pwritev
+        | c::SYS_pwritev2
+        | c::SYS_fallocate
+        | c::SYS_ftruncate
+        | c::SYS_sendfile
+        | c::SYS_sendmsg
+        | c::SYS_sendto => {
+            return of_descriptor(IoVerb::Write, first);
+        }
+        c::SYS_copy_file_range | c::SYS_splice => return of_descriptor(IoVerb::Write, third),
+        c::SYS_read | c::SYS_readv | c::SYS_recvfrom | c::SYS_recvmsg => {
             return of_descriptor(IoVerb::Read, first);
         }
-        (_, Effect::Opens(at)) => (IoVerb::OpenToWrite, at),
-        (_, Effect::Creates(at)) => (IoVerb::Create, at),
-        (_, Effect::Removes(at)) => (IoVerb::Remove, at),
-        (_, Effect::Moves { to, .. }) => (IoVerb::Replace, to),
-        (c::SYS_openat, _) => (IoVerb::Open, At::new(first, second)),
-        (c::SYS_statx, _) => (IoVerb::Inspect, At::new(first, second)),
+        c::SYS_linkat => return None,
+        _ => {}
+    }
+    let operand = redirect::path_operands(number, arguments)
+        .into_iter()
+        .flatten()
+        .last()?;
+    let verb = match (number, operand.intent) {
+        (_, Intent::Write | Intent::WriteOrCreate | Intent::CreateUnnamed) => IoVerb::OpenToWrite,
+        (_, Intent::Create | Intent::CreateSymlink) => IoVerb::Create,
+        (_, Intent::Remove) => IoVerb::Remove,
+        (_, Intent::Replace) => IoVerb::Replace,
+        (c::SYS_openat, _) => IoVerb::Open,
+        (c::SYS_statx, _) => IoVerb::Inspect,
         _ => return None,
     };
-    if at.address == 0 {
-        return None;
-    }
-    memory::check_readable(at.address).ok()?;
-    // SAFETY: the kernel has been given this path.
-    Some(Io::new(verb, unsafe { at.resolve() }.as_bytes()))
+    // SAFETY: the caller vouches for the path.
+    unsafe { redirect::with_name(operand, |name| Io::new(verb, name)) }
 }
 
 fn of_descriptor(verb: IoVerb, descriptor: usize) -> Option<Io> {
-    if descriptor as c_int <= linux::STDERR_FILENO {
+    if descriptor as c_int <= c::STDERR_FILENO {
         return None;
     }
     match kernel::status(descriptor as c_int)?.kind() {
-        linux::S_IFREG => {
-            // SAFETY: the path is the empty C string.
-            let path = unsafe { At::descriptor(descriptor).resolve() };
-            Some(Io::new(verb, path.as_bytes()))
+        c::S_IFREG => {
+            let file = Operand::open_file(descriptor as c_int, Intent::Inspect);
+            // SAFETY: there is no path.
+            unsafe { redirect::with_name(file, |name| Io::new(verb, name)) }
         }
-        linux::S_IFIFO | linux::S_IFSOCK => Some(Io::new(verb, b"")),
+        c::S_IFIFO | c::S_IFSOCK => Some(Io::new(verb, b"")),
         _ => None,
     }
 }

@@ -1,11 +1,11 @@
 //! The files in the list of a test's [uses](crate::uses).
 
 use std::ffi::c_long;
-use std::os::unix::ffi::OsStrExt;
 
-use super::paths::At;
-use super::{c, files, origins, system_calls};
-use crate::sys::linux::kernel::{Arguments, Errno};
+use super::c;
+use crate::private_copy::Intent;
+use crate::sys::linux::kernel::Arguments;
+use crate::sys::redirect::{self, Operand, Text};
 use crate::uses::{Effect, ResourceKind};
 
 /// A function that notes the use of a resource with this name.
@@ -17,42 +17,38 @@ pub(in crate::sys) type NoteUse = fn(ResourceKind, &[u8], Effect);
 /// The call must be sound.
 #[inline(never)]
 pub(in crate::sys) unsafe fn note_paths(number: c_long, arguments: Arguments, note_use: NoteUse) {
-    let at = At::new(arguments[0], arguments[1]);
-    // SAFETY: the caller vouches for the paths.
-    unsafe {
-        let note = |at, effect| note_path(at, effect, note_use);
-        match (number, system_calls::effect_of(number, arguments)) {
+    for operand in redirect::path_operands(number, arguments)
+        .into_iter()
+        .flatten()
+    {
+        let effect = match (number, operand.intent) {
             // Tests with folders of their own all call `create_dir_all` on the common parent.
-            (c::SYS_mkdirat | c::SYS_statx, _) | (c::SYS_openat, files::Effect::None) => {
-                note(at, Effect::Reads)
-            }
-            (
-                _,
-                files::Effect::Creates(at) | files::Effect::Opens(at) | files::Effect::Removes(at),
-            ) => note(at, Effect::Writes),
-            (_, files::Effect::Moves { from, to } | files::Effect::Exchanges(from, to)) => {
-                note(from, Effect::Writes);
-                note(to, Effect::Writes);
-            }
-            _ => {}
-        }
+            (c::SYS_mkdirat | c::SYS_statx, _)
+            | (c::SYS_openat, Intent::Read | Intent::Inspect) => Effect::Reads,
+            (c::SYS_linkat, _) | (_, Intent::SetAttributes | Intent::Bind) => continue,
+            (_, intent) if intent.changes() => Effect::Writes,
+            _ => continue,
+        };
+        // SAFETY: the caller vouches for the path.
+        unsafe { note_path(operand, effect, note_use) };
     }
 }
 
-#[inline(never)]
-unsafe fn note_path(at: At, effect: Effect, note_use: NoteUse) {
-    if at.address == 0 || !matches!(at.status(), Ok(_) | Err(Errno(c::ENOENT))) {
+unsafe fn note_path(operand: Operand, effect: Effect, note_use: NoteUse) {
+    let Text::Path(path) = operand.text else {
         return;
-    }
-    // SAFETY: the kernel has just read a C string there.
-    let (path, first_byte) = unsafe { (at.resolve(), *(at.address as *const u8)) };
-    let (kind, name) = match origins::within_temporary(&path) {
-        Some(rest) => (ResourceKind::TemporaryFile, rest.as_os_str().as_bytes()),
-        None if origins::is_private(&path) => return,
-        None => (ResourceKind::File, path.as_bytes()),
     };
-    note_use(kind, name, effect);
-    if at.directory == c::AT_FDCWD && first_byte != b'/' {
-        note_use(ResourceKind::Directory, b"", Effect::Reads);
-    }
+    let note = |name: &[u8]| {
+        match redirect::within_temporary(name) {
+            Some(rest) => note_use(ResourceKind::TemporaryFile, rest, effect),
+            None if name.starts_with(b"/proc/") || name.starts_with(b"/sys/") => return,
+            None => note_use(ResourceKind::File, name, effect),
+        }
+        // SAFETY: the path has just been read.
+        if operand.directory == c::AT_FDCWD && unsafe { *(path as *const u8) } != b'/' {
+            note_use(ResourceKind::Directory, b"", Effect::Reads);
+        }
+    };
+    // SAFETY: the caller vouches for the path.
+    unsafe { redirect::with_name(operand, note) };
 }

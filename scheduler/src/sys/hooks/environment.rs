@@ -5,6 +5,9 @@ use std::ffi::{CStr, c_char, c_int};
 
 use super::original::Original;
 use crate::execution::{step_outside, with};
+use crate::sys::footprint::c;
+use crate::sys::linux::kernel::Errno;
+use crate::sys::redirect;
 use crate::uses::{Effect, ResourceKind};
 
 /// # Safety
@@ -39,10 +42,9 @@ unsafe extern "C" fn unsetenv(name: *const c_char) -> c_int {
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn chdir(path: *const c_char) -> c_int {
-    static ORIGINAL: Original = Original::new(c"chdir");
     with(|execution, me| execution.note_use(me, ResourceKind::Directory, b"", Effect::Writes));
     // SAFETY: as above.
-    unsafe { ORIGINAL.get::<unsafe extern "C" fn(_) -> c_int>()(path) }
+    unsafe { super::files::unscheduled(c::SYS_chdir, [path as usize]) as c_int }
 }
 
 #[unsafe(no_mangle)]
@@ -53,6 +55,18 @@ unsafe extern "C" fn getcwd(buffer: *mut c_char, size: usize) -> *mut c_char {
     if with(|execution, _| execution.is_pair()) == Some(true) {
         step_outside();
     }
-    // SAFETY: as above.
-    unsafe { ORIGINAL.get::<unsafe extern "C" fn(_, _) -> *mut c_char>()(buffer, size) }
+    // SAFETY: the original has this signature, and the caller passes a buffer of this size or null.
+    let result = redirect::working_directory(|name| unsafe {
+        let start = match name {
+            None => ORIGINAL.get::<unsafe extern "C" fn(_, _) -> *mut c_char>()(buffer, size),
+            Some(name) if size <= name.len() && (size > 0 || !buffer.is_null()) => {
+                return Err(Errno(c::ERANGE));
+            }
+            Some(name) => super::files::give_name(name, buffer),
+        };
+        (!start.is_null())
+            .then_some(start as usize)
+            .ok_or_else(Errno::last)
+    });
+    result.inspect_err(|errno| errno.set_last()).unwrap_or(0) as *mut c_char
 }

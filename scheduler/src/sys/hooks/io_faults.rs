@@ -5,7 +5,7 @@ use super::original::Original;
 use crate::sys::io_faults::c::{self, c_char, c_int, c_uint, c_void, iovec};
 use crate::sys::io_faults::inject;
 use crate::sys::linux::kernel::{self, Errno};
-use crate::sys::{footprint, with_stale_frames};
+use crate::sys::with_stale_frames;
 
 /// Defines functions that can fail as a system call with the same arguments does.
 macro_rules! failing {
@@ -16,12 +16,10 @@ macro_rules! failing {
             let arguments = kernel::pad([$($parameter as usize),*]);
             // SAFETY: the original has this signature, and the caller vouches for the arguments.
             let result = unsafe {
-                footprint::around(c::$number, arguments, || {
                     inject(c::$number, arguments).unwrap_or_else(|| {
                         let original = ORIGINAL.get::<unsafe extern "C" fn($($type),*) -> $result>();
                         usize::try_from(original($($parameter),*)).map_err(|_| Errno::last())
                     })
-                })
             };
             result.inspect_err(|errno| errno.set_last()).map_or(-1, |value| value as $result)
         }

@@ -11,6 +11,7 @@ mod files;
 mod harness;
 mod io_faults;
 mod original;
+mod processes;
 mod pthread_locks;
 mod real_time;
 mod scenarios;

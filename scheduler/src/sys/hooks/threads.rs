@@ -1,4 +1,4 @@
-//! The hooks that start, name, signal and join threads, and that start processes.
+//! The hooks that start, name, signal and join threads.
 
 use std::ffi::{CStr, c_char, c_int, c_void};
 use std::sync::OnceLock;
@@ -7,10 +7,8 @@ use super::original::Original;
 use super::traps;
 use crate::execution::{self, Wait, step_if_due, with};
 use crate::shared::Seen;
-use crate::sys::linux::c::{
-    self, cpu_set_t, posix_spawn_file_actions_t, posix_spawnattr_t, pthread_attr_t, pthread_t,
-};
-use crate::sys::{Signal, carrier, running, shims};
+use crate::sys::linux::c::{self, pthread_attr_t, pthread_t};
+use crate::sys::{Signal, carrier, running};
 use crate::trace::Detail;
 
 type StartFunction = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
@@ -41,7 +39,11 @@ pub(super) fn install() {
     // SAFETY: the key is a local variable, and the handlers have the required signatures.
     unsafe {
         c::pthread_key_create(&raw mut key, Some(count_round));
-        c::pthread_atfork(Some(prepare_process), None, Some(running::leave));
+        c::pthread_atfork(
+            Some(super::processes::prepare_process),
+            None,
+            Some(running::leave),
+        );
     }
     END_KEY.get_or_init(|| key);
 }
@@ -243,51 +245,4 @@ unsafe extern "C" fn pthread_setname_np(handle: pthread_t, name: *const c_char) 
         }
     });
     0
-}
-
-/// Opens a directory. The C library's own call of `openat` reaches no hook.
-#[unsafe(no_mangle)]
-unsafe extern "C" fn opendir(path: *const c_char) -> *mut c_void {
-    static ORIGINAL: Original = Original::new(c"opendir");
-    // SAFETY: the original has this signature, and the caller vouches for the path.
-    unsafe {
-        shims::threads::before_opening(path as usize);
-        ORIGINAL.get::<unsafe extern "C" fn(_) -> *mut c_void>()(path)
-    }
-}
-
-/// Lifts the restrictions of the calling thread that a new process would inherit.
-extern "C" fn prepare_process() {
-    running::use_kernel_threads();
-    let is_scheduled = with(|execution, _| execution.start_child()).is_some();
-    crate::sys::footprint::note_spawn();
-    if is_scheduled {
-        traps::allow_processor_clock();
-        // SAFETY: the size is that of the set.
-        unsafe { c::sched_setaffinity(0, size_of::<cpu_set_t>(), &cpu_set_t::ALL) };
-    }
-}
-
-/// Defines the hooks of functions that start a process without running the handlers of a fork.
-macro_rules! spawning {
-    ($($symbol:expr, fn $name:ident($($parameter:ident: $type:ty),*) -> $result:ty;)*) => {$(
-        #[unsafe(no_mangle)]
-        unsafe extern "C" fn $name($($parameter: $type),*) -> $result {
-            static ORIGINAL: Original = Original::new($symbol);
-            prepare_process();
-            // SAFETY: the original has this signature, and the caller vouches for the arguments.
-            unsafe { ORIGINAL.get::<unsafe extern "C" fn($($type),*) -> $result>()($($parameter),*) }
-        }
-    )*};
-}
-
-type Actions = *const posix_spawn_file_actions_t;
-type Attributes = *const posix_spawnattr_t;
-type Words = *const *mut c_char;
-
-spawning! {
-    c"posix_spawn", fn posix_spawn(process: *mut c::pid_t, program: *const c_char, actions: Actions, attributes: Attributes, arguments: Words, environment: Words) -> c_int;
-    c"posix_spawnp", fn posix_spawnp(process: *mut c::pid_t, program: *const c_char, actions: Actions, attributes: Attributes, arguments: Words, environment: Words) -> c_int;
-    c"popen", fn popen(command: *const c_char, mode: *const c_char) -> *mut c_void;
-    c"system", fn system(command: *const c_char) -> c_int;
 }

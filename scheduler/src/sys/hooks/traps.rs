@@ -34,16 +34,19 @@ pub(super) fn install(end_of_code: usize) {
     handle(c::SIGBUS, on_fault);
     // SAFETY: the call takes no pointer. New threads inherit the setting.
     unsafe { c::prctl(c::PR_SET_TSC, c::PR_TSC_SIGSEGV) };
-    trap_system_calls();
+    if !trap_system_calls() {
+        // The calls then stay real, but they must not reach the user's files.
+        crate::sys::redirect::trace_if_possible();
+    }
 }
 
-/// Traps the system calls that the test binary itself makes on the calling thread. On an older
-/// kernel they stay real, and one that blocks gives the verdict `hung`.
-pub(in crate::sys) fn trap_system_calls() {
-    if let Some(end) = END_OF_CODE.get() {
-        // SAFETY: the only pointer is the optional selector, which is null.
-        unsafe { c::prctl(SET_DISPATCH, DISPATCH_ON, *end, usize::MAX - *end, 0_usize) };
-    }
+/// Traps the system calls that the test binary itself makes on the calling thread. Returns `false` on an
+/// older kernel, where one that blocks gives the verdict `hung`.
+pub(in crate::sys) fn trap_system_calls() -> bool {
+    // SAFETY: the only pointer is the optional selector, which is null.
+    END_OF_CODE.get().is_some_and(|end| unsafe {
+        c::prctl(SET_DISPATCH, DISPATCH_ON, *end, usize::MAX - *end, 0_usize) == 0
+    })
 }
 
 /// Lets the calling thread read the processor's clock. A program that it starts inherits the trap

@@ -4,7 +4,7 @@
 //! It never reads the request either, whose length would move every address on the heap. Locks of
 //! `parking_lot` behave by their address, so a replay would then differ from its search.
 
-use std::ffi::{CString, OsString};
+use std::ffi::CString;
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Seek, Write};
 use std::ops::Range;
@@ -17,6 +17,7 @@ use std::process::ExitStatus;
 use std::sync::OnceLock;
 
 use crate::json::{Value, json};
+use crate::private_folder::remove_all;
 use crate::settings::{self, Settings};
 use crate::shared::{Shared, Stop};
 use crate::symbols::Symbols;
@@ -26,8 +27,8 @@ use crate::sys::linux::c;
 use crate::sys::linux::kernel;
 use crate::sys::linux::replay::{self, EventStream};
 use crate::sys::linux::set_up_server;
+use crate::sys::redirect::{self, Supervisor};
 use crate::sys::{hooks, patch};
-use crate::undo::internal::Ending;
 
 /// The number of bytes that are read from the end of an execution's output.
 const OUTPUT_BYTES_MAX: u64 = 4 << 20;
@@ -61,6 +62,8 @@ pub(super) enum Command {
 /// The search's connection to the fork server.
 pub(crate) struct ForkServer {
     process: c::pid_t,
+    /// The owner of the executions' private copy of the user's files.
+    pub(crate) supervisor: &'static Supervisor,
     shared: *mut Shared,
     socket: UnixStream,
     /// The standard output and error of the last execution.
@@ -125,9 +128,12 @@ unsafe fn restart() -> Option<()> {
 /// The process must have only one thread.
 pub(crate) unsafe fn start() -> Result<Role, String> {
     let (socket, server_socket) = UnixStream::pair().map_err(|_| last_error("socketpair"))?;
-    let temporary = new_directory().ok_or_else(|| last_error("a temporary directory"))?;
+    let temporary =
+        footprint::new_temporary().ok_or_else(|| last_error("a temporary directory"))?;
+    let temporary = TEMPORARY.get_or_init(|| temporary);
     // SAFETY: there is only one thread.
-    unsafe { std::env::set_var("TMPDIR", TEMPORARY.get_or_init(|| temporary)) };
+    unsafe { std::env::set_var("TMPDIR", temporary) };
+    redirect::prepare().ok_or_else(|| last_error("shared memory"))?;
     let shared = map_shared().ok_or_else(|| last_error("shared memory"))?;
     let output = new_output_file().ok_or_else(|| last_error("shared memory"))?;
 
@@ -165,8 +171,12 @@ pub(crate) unsafe fn start() -> Result<Role, String> {
     }
 
     drop(server_socket);
+    // Under a debugger, nothing else would tell why the test has gone.
+    let supervisor = footprint::supervise(temporary, debugged.is_some())
+        .map_err(|error| format!("the private copy of the workspace: {error}"))?;
     let mut server = ForkServer {
         process,
+        supervisor,
         shared,
         socket,
         output,
@@ -176,9 +186,6 @@ pub(crate) unsafe fn start() -> Result<Role, String> {
         debugged,
     };
     let settings = Settings::from_environment()?;
-    if let Some(temporary) = TEMPORARY.get() {
-        footprint::share_temporary(temporary).map_err(|error| format!("the journal: {error}"))?;
-    }
     server.shared().has_carrier = settings.token.is_none();
     server
         .introduce(&settings)
@@ -246,18 +253,6 @@ fn read_symbols(socket: &UnixStream) -> Result<(Symbols, Vec<Range<usize>>), Str
     let crates = names["crates"].elements();
     let crates = Vec::from_iter(crates.filter_map(Value::as_str).map(str::to_owned));
     Symbols::of_executable(names["test"].as_str().unwrap_or_default(), &crates)
-}
-
-/// Creates a private directory among the system's temporary files.
-fn new_directory() -> Option<PathBuf> {
-    let pattern = std::env::temp_dir().join("interlock-XXXXXX");
-    let mut bytes = CString::new(pattern.into_os_string().into_vec())
-        .ok()?
-        .into_bytes_with_nul();
-    // SAFETY: the bytes are a C string, which the call rewrites in place.
-    unsafe { c::mkdtemp(bytes.as_mut_ptr().cast()).as_ref() }?;
-    bytes.pop();
-    Some(OsString::from_vec(bytes).into())
 }
 
 /// Forks an execution for each byte received, and answers with its exit status. Returns only in the
@@ -334,7 +329,7 @@ fn await_plan(mut socket: UnixStream, output: &File) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Kills the execution and the processes that it has left, undoes its changes, and ends the server. The
+/// Kills the execution and the processes that it has left, removes its files, and ends the server. The
 /// handler may allocate, because the code that it interrupts never does.
 extern "C" fn end_group(_: i32) {
     for signal in ENDING_SIGNALS {
@@ -347,14 +342,10 @@ extern "C" fn end_group(_: i32) {
     unsafe { c::kill(-c::getpid(), c::SIGKILL) };
 }
 
-/// Undoes the changes of an unfinished execution, and removes the temporary directory. After an error,
-/// that may hold older files; the runner tries again, and reports it.
+/// Removes the private files and the temporary directory.
 fn clean_up() {
-    if footprint::settle(Ending::Unfinished).is_ok()
-        && let Some(temporary) = TEMPORARY.get()
-    {
-        let _ = std::fs::remove_dir_all(temporary);
-    }
+    footprint::clear();
+    TEMPORARY.get().inspect(|temporary| remove_all(temporary));
 }
 
 fn allowed_processors() -> c::cpu_set_t {
@@ -373,16 +364,8 @@ fn allowed_processors() -> c::cpu_set_t {
 /// Keeps the next execution on the current processor, whose caches have the server's memory. A switch
 /// between its threads is several times as fast there.
 pub(super) fn stay_on_one_processor() {
-    // SAFETY: the set is a local variable.
-    unsafe {
-        // Under the carrier, `sched_getcpu` would answer for a parked kernel thread.
-        let mut current = 0_u32;
-        let current = kernel::call(c::SYS_getcpu, [(&raw mut current) as usize, 0, 0])
-            .ok()
-            .map(|_| current as usize);
-        if let Some(set) = current.and_then(c::cpu_set_t::only) {
-            c::sched_setaffinity(0, size_of_val(&set), &raw const set);
-        }
+    if let Some(processor) = kernel::current_processor() {
+        kernel::move_to_processor(processor);
     }
 }
 
@@ -458,13 +441,12 @@ impl ForkServer {
             .flatten()
             .flatten()
         {
-            // The test may cope with a file that cannot be removed.
-            let _ = std::fs::remove_file(entry.path())
-                .or_else(|_| std::fs::remove_dir_all(entry.path()));
+            remove_all(&entry.path());
         }
         self.send(Command::Execute)?;
         if let Some(execution) = self.debugged {
             replay::copy_output(&self.output, execution);
+            self.supervisor.end_execution(false);
             clean_up();
             return None;
         }
@@ -473,7 +455,7 @@ impl ForkServer {
 
     fn answer_offer(&mut self, process: c::pid_t) -> Option<()> {
         let is_safe = set_up_server::is_safe(process, self.process, TEMPORARY.get()?);
-        if self.refuses_set_ups || !is_safe.unwrap_or(false) {
+        if self.refuses_set_ups || self.supervisor.has_effects() || !is_safe.unwrap_or(false) {
             return self.send(Command::GoOn);
         }
         self.set_up_output = Some(self.output.metadata().ok()?.len());
@@ -496,7 +478,9 @@ impl ForkServer {
             // SAFETY: as above.
             let thread =
                 unsafe { (&raw const (*self.shared).outcome.running_thread).read_volatile() };
-            stuck_call = stuck_call.or_else(|| observer.end_if_stuck(thread));
+            if !redirect::is_answering() {
+                stuck_call = stuck_call.or_else(|| observer.end_if_stuck(thread));
+            }
         }
         let mut status = [0; 4];
         self.socket.read_exact(&mut status).ok()?;

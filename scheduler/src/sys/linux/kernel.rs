@@ -213,6 +213,40 @@ pub(crate) fn has_thread(id: c::pid_t) -> bool {
     unsafe { call(c::SYS_tgkill, [std::process::id() as usize, id as usize]) }.is_ok()
 }
 
+/// Returns `true` if a process with this id exists, or has not been waited for.
+pub(crate) fn has_process(id: c::pid_t) -> bool {
+    // SAFETY: the call takes no pointer, and signal 0 is not sent.
+    unsafe { call(c::SYS_kill, [id as usize]) }.is_ok()
+}
+
+/// Kills the process of a thread, if that is still there.
+pub(crate) fn kill(thread: c::pid_t) {
+    // SAFETY: the call takes no pointer.
+    let _ = unsafe { call(c::SYS_kill, [thread as usize, c::SIGKILL as usize]) };
+}
+
+/// Returns the processor that runs this kernel thread. Under the carrier, `sched_getcpu` would answer for
+/// a parked one.
+pub(crate) fn current_processor() -> Option<usize> {
+    let mut current = 0_u32;
+    // SAFETY: the only pointer is to a local variable.
+    unsafe { call(c::SYS_getcpu, [(&raw mut current) as usize]) }.ok()?;
+    Some(current as usize)
+}
+
+/// Keeps the calling thread on one processor, if the system allows that.
+pub(crate) fn move_to_processor(processor: usize) {
+    if let Some(set) = c::cpu_set_t::only(processor) {
+        // SAFETY: the size is that of the set.
+        unsafe { c::sched_setaffinity(0, size_of_val(&set), &raw const set) };
+    }
+}
+
+pub(crate) fn allow_all_processors() {
+    // SAFETY: the size is that of the set.
+    unsafe { c::sched_setaffinity(0, size_of::<c::cpu_set_t>(), &c::cpu_set_t::ALL) };
+}
+
 pub(crate) fn yield_processor() {
     // SAFETY: the call takes no argument, and cannot fail.
     unsafe { arch::system_call(c::SYS_sched_yield, Arguments::default()) };

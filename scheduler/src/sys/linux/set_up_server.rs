@@ -85,8 +85,7 @@ pub(super) fn is_safe(process: c::pid_t, server: c::pid_t, temporary: &Path) -> 
         && field("SigIgn:").is_some_and(|ignored| ignored & CHILD_SIGNAL_BIT == 0)
         && open_files(process)?.is_subset(&open_files(server)?)
         && count_shared_mappings(process)? == count_shared_mappings(server)?
-        && std::fs::read_dir(temporary)?.next().is_none()
-        && !footprint::has_changes()?)
+        && std::fs::read_dir(temporary)?.next().is_none())
 }
 
 fn open_files(process: c::pid_t) -> io::Result<BTreeSet<PathBuf>> {

@@ -56,7 +56,8 @@ pub(crate) fn descendants() -> Descendants {
                 continue;
             };
             found.exist |= status.state != 'Z' || parent == me;
-            found.are_busy |= has_busy_thread(process);
+            found.are_busy |=
+                has_busy_thread(process) || (status.state == 'Z' && awaits_tracer(process));
             found.processor_time_ms += status.n_ticks * TICK_MS;
             parents.push(process);
         }
@@ -96,7 +97,18 @@ pub(super) fn has_busy_thread(process: pid_t) -> bool {
     numbers_in(format!("/proc/{process}/task"))
         .filter(|thread| *thread != me)
         .filter_map(|thread| Status::read(format!("/proc/{process}/task/{thread}/stat")))
-        .any(|status| matches!(status.state, 'R' | 'D'))
+        .any(|status| match status.state {
+            // It waits for the tracer to redirect a call.
+            't' => !crate::sys::redirect::is_suspended(process),
+            state => matches!(state, 'R' | 'D'),
+        })
+}
+
+/// Returns `true` if a process has ended, and its parent will learn that only after its tracer.
+fn awaits_tracer(process: pid_t) -> bool {
+    let status = std::fs::read(format!("/proc/{process}/status")).unwrap_or_default();
+    let has_line = |line: &[u8]| status.split(|byte| *byte == b'\n').any(|own| own == line);
+    has_line(b"Threads:\t1") && !has_line(b"TracerPid:\t0")
 }
 
 /// Returns the entries of a directory whose names are numbers.

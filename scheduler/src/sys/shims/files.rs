@@ -13,7 +13,6 @@ const LOCK_WAIT: Duration = Duration::from_secs(60);
 
 /// Reports the times of a file by the virtual clock.
 pub(super) unsafe fn statx(arguments: Arguments) -> Result {
-    step_outside();
     // SAFETY: the caller vouches for the call.
     unsafe { kernel::call(c::SYS_statx, arguments) }?;
     let place = arguments[4] as *mut c::statx;

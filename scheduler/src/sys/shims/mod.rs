@@ -18,8 +18,8 @@ pub(super) mod time;
 
 use super::linux::c::{self, c_long};
 use super::linux::kernel::{self, Arguments, Errno, Result};
-use super::{carrier, footprint, io_faults};
-use crate::execution::with;
+use super::{carrier, footprint, io_faults, redirect};
+use crate::execution::{step_outside, with};
 use crate::faults::FaultKind;
 use crate::shared::Seen;
 pub(super) use process::HASH_KEY_BYTES;
@@ -30,10 +30,7 @@ pub(super) use process::HASH_KEY_BYTES;
 /// The real call must be sound. A pointer that the kernel would refuse is allowed.
 pub(super) unsafe fn system_call(number: c_long, arguments: Arguments) -> Result {
     // SAFETY: the caller vouches for the call.
-    unsafe { footprint::around(number, arguments, || make_or_imitate(number, arguments)) }
-}
-
-unsafe fn make_or_imitate(number: c_long, arguments: Arguments) -> Result {
+    unsafe { footprint::before_call(number, arguments) };
     let Some((may_fail, is_detailed, notes_uses)) = with(|execution, me| {
         (
             execution.injects(FaultKind::Io),
@@ -42,7 +39,7 @@ unsafe fn make_or_imitate(number: c_long, arguments: Arguments) -> Result {
         )
     }) else {
         // SAFETY: the caller vouches for the call.
-        return unsafe { kernel::call(number, arguments) };
+        return unsafe { redirect::real_call(number, arguments) };
     };
     // The shims use the C library, whereas a real system call never changes `errno`.
     let errno = Errno::last();
@@ -56,11 +53,14 @@ unsafe fn make_or_imitate(number: c_long, arguments: Arguments) -> Result {
                 });
             });
         }
-        if may_fail {
-            io_faults::around(number, arguments, || dispatch(number, arguments))
-        } else {
-            dispatch(number, arguments)
+        // Another thread may change the file at this step, so its path is looked up afterwards.
+        if number == c::SYS_statx {
+            step_outside();
         }
+        redirect::around(number, arguments, |number, arguments| match may_fail {
+            true => io_faults::around(number, arguments, || dispatch(number, arguments)),
+            false => dispatch(number, arguments),
+        })
     };
     // SAFETY: the caller vouches for the call.
     if is_detailed && let Some(io) = unsafe { footprint::traced::io_of(number, arguments) } {

@@ -1,0 +1,1 @@
+../../../../../model-runner/src/process/private_folder.rs

@@ -1,0 +1,37 @@
+//! The stand-in for `private_copy` on the systems that have no scheduler.
+
+use std::io;
+use std::path::Path;
+use std::process::Command;
+use std::time::SystemTime;
+
+#[derive(Clone, Debug)]
+pub(crate) struct PrivateCopies;
+
+pub(crate) enum PrivateCopy {}
+
+#[allow(dead_code, reason = "only a scheduler reads them")]
+pub(crate) struct Places<'a> {
+    pub(crate) root: &'a Path,
+    pub(crate) target: &'a Path,
+    pub(crate) tool: &'a Path,
+    pub(crate) build: &'a Path,
+}
+
+impl PrivateCopies {
+    pub(crate) fn prepare(_: &Places<'_>, _: SystemTime) -> io::Result<PrivateCopies> {
+        Ok(PrivateCopies)
+    }
+
+    pub(crate) fn keep_nothing(&mut self) {}
+
+    pub(crate) fn attach(&self, _: &mut Command) -> io::Result<PrivateCopy> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+}
+
+impl PrivateCopy {
+    pub(crate) fn finish(self, _has_passed: bool) -> Result<(), String> {
+        match self {}
+    }
+}

@@ -1,0 +1,161 @@
+//! The runner's side of the private copies, on which tests under the scheduler work
+//! (`scheduler/src/private_copy`). It gives each process a folder, and removes what is left in that.
+
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use interlock_source::internal::RealPath;
+
+use super::journal;
+use super::private_folder::{CopyRequest, FOLDER_VARIABLE, Part, PrivateFolder, remove_all};
+
+/// The directories of a workspace and of its build.
+pub(crate) struct Places<'a> {
+    pub(crate) root: &'a Path,
+    /// Cargo's target directory, and the tool's own in that.
+    pub(crate) target: &'a Path,
+    pub(crate) tool: &'a Path,
+    /// The directory of the instrumented build, which this command has locked.
+    pub(crate) build: &'a Path,
+}
+
+/// What the private copies of one command have in common.
+#[derive(Clone, Debug)]
+pub(crate) struct PrivateCopies {
+    /// The directory for the processes' folders.
+    folders: PathBuf,
+    request: CopyRequest,
+}
+
+/// The private copy of one process.
+pub(crate) struct PrivateCopy {
+    folder: PrivateFolder,
+    /// The lock by which the process knows that the command lives.
+    _owner: File,
+}
+
+impl PrivateCopies {
+    /// Clears up after killed commands. A file that changes after `started` is not written back.
+    pub(crate) fn prepare(places: &Places<'_>, started: SystemTime) -> io::Result<PrivateCopies> {
+        journal::recover(&places.tool.join("undo"))?;
+        let folders = places.build.real_path()?.join("private");
+        for entry in fs::read_dir(&folders).into_iter().flatten().flatten() {
+            remove(&PrivateFolder::at(&entry.path()));
+        }
+        fs::create_dir_all(&folders)?;
+
+        let project = project_of(&places.root.real_path()?);
+        let tool = places.tool.real_path()?;
+        // The target directory may be shared, and may even hold the project.
+        let target = places.target.real_path().ok();
+        let target = target.filter(|target| !project.starts_with(target));
+        let since_1970 = started.duration_since(UNIX_EPOCH).unwrap_or_default();
+        let request = CopyRequest {
+            target: target.unwrap_or_else(|| tool.clone()),
+            project,
+            caches: [caches(), vec![tool.clone()]].concat(),
+            ledger: Some(folders.join("ledger")),
+            replaced: tool.join("replaced"),
+            started_ns: u64::try_from(since_1970.as_nanos()).unwrap_or(u64::MAX),
+            ..CopyRequest::default()
+        };
+        Ok(PrivateCopies { folders, request })
+    }
+
+    /// Keeps even passing tests from changing the project.
+    pub(crate) fn keep_nothing(&mut self) {
+        self.request.ledger = None;
+    }
+
+    /// Gives a command a folder for its private copy.
+    pub(crate) fn attach(&self, command: &mut Command) -> io::Result<PrivateCopy> {
+        let mut number = 0_u64;
+        let folder = loop {
+            let path = self.folders.join(number.to_string());
+            match fs::create_dir(&path) {
+                Ok(()) => break PrivateFolder::at(&path),
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
+                Err(error) => {
+                    let text = format!("{} cannot be made: {error}", path.display());
+                    return Err(io::Error::other(text));
+                }
+            }
+        };
+        folder.write_request(&self.request)?;
+        open_lock(&folder, Part::Users)?;
+        let owner = open_lock(&folder, Part::Owner)?;
+        owner.lock()?;
+        command.env(OsStr::from_bytes(FOLDER_VARIABLE.to_bytes()), folder.root());
+        Ok(PrivateCopy {
+            folder,
+            _owner: owner,
+        })
+    }
+}
+
+impl PrivateCopy {
+    /// Removes the copy of a process that has ended.
+    ///
+    /// # Errors
+    /// The result of a run without the scheduler means nothing, for this reason.
+    pub(crate) fn finish(self, has_passed: bool) -> Result<(), String> {
+        await_users(&self.folder);
+        let read = |part| fs::read_to_string(self.folder.path(part)).ok();
+        let reason = read(Part::Stopped).or_else(|| read(Part::Refused).filter(|_| !has_passed));
+        remove(&self.folder);
+        reason.map_or(Ok(()), Err)
+    }
+}
+
+fn remove(folder: &PrivateFolder) {
+    await_users(folder);
+    folder.clear();
+    remove_all(folder.root());
+}
+
+/// Waits until the processes of a test have been killed, and a write to the user's files has ended.
+fn await_users(folder: &PrivateFolder) {
+    // `cargo clean` may have removed the folder.
+    let _ = open_lock(folder, Part::Users).and_then(|users| users.lock());
+}
+
+/// Opens a file for locking. NFS gives an exclusive lock only to a writer.
+fn open_lock(folder: &PrivateFolder, part: Part) -> io::Result<File> {
+    File::options()
+        .append(true)
+        .create(true)
+        .open(folder.path(part))
+}
+
+/// Returns the repository that a workspace is in, or else its root. A repository of dotfiles does not count.
+fn project_of(root: &Path) -> PathBuf {
+    let home = std::env::home_dir().and_then(|home| home.real_path().ok());
+    let holds_home = |folder: &Path| home.as_ref().is_some_and(|home| home.starts_with(folder));
+    let repository = root.ancestors().find(|folder| folder.join(".git").exists());
+    repository
+        .filter(|folder| !holds_home(folder))
+        .unwrap_or(root)
+        .to_owned()
+}
+
+/// Returns the directories in which tools such as cargo keep what they can make again.
+fn caches() -> Vec<PathBuf> {
+    let defaults = [
+        ("CARGO_HOME", ".cargo"),
+        ("RUSTUP_HOME", ".rustup"),
+        ("XDG_CACHE_HOME", ".cache"),
+    ];
+    let folder = |(variable, name): (&str, &str)| {
+        let chosen = std::env::var_os(variable).map(PathBuf::from);
+        chosen
+            .or_else(|| Some(std::env::home_dir()?.join(name)))?
+            .real_path()
+            .ok()
+    };
+    defaults.into_iter().filter_map(folder).collect()
+}

@@ -1,0 +1,158 @@
+//! The folder that a test's process gets for its private copy of the user's files, and the request that
+//! describes those files. The scheduler includes this file, so it needs only `std`.
+
+use std::ffi::OsString;
+use std::fs::{self, Permissions};
+use std::io::{self, ErrorKind};
+use std::os::unix::ffi::OsStringExt;
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
+
+/// The variable of the environment with the folder's path.
+pub(crate) const FOLDER_VARIABLE: &std::ffi::CStr = c"INTERLOCK_OVERLAY_FILES";
+/// The start of the name of a private `TMPDIR`.
+pub(crate) const TEMPORARY_PREFIX: &str = "interlock-";
+
+/// The folder of one process.
+#[derive(Clone, Debug)]
+pub(crate) struct PrivateFolder(PathBuf);
+
+/// A file in that folder.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Part {
+    Request,
+    /// An empty file, which the command locks while it lives.
+    Owner,
+    /// An empty file, which those processes lock that end the test's when the command has gone.
+    Users,
+    /// A symbolic link to the test's private `TMPDIR`.
+    Temporary,
+    /// The directory of the private files that are not kept beside that.
+    Store,
+    /// The reason why a run without the scheduler was stopped.
+    Stopped,
+    /// The call that such a run was refused, so that its failure means nothing.
+    Refused,
+}
+
+/// The places that a private copy must know. All paths are canonical.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct CopyRequest {
+    /// The process's own [`PrivateFolder`].
+    pub(crate) folder: PathBuf,
+    /// The repository of the workspace, or else its root.
+    pub(crate) project: PathBuf,
+    /// Cargo's target directory, which is no part of the project.
+    pub(crate) target: PathBuf,
+    /// The further places of which nothing is worth keeping.
+    pub(crate) caches: Vec<PathBuf>,
+    /// The file in which the tests of one command note what they write back, if they may.
+    pub(crate) ledger: Option<PathBuf>,
+    /// The directory for the old versions of those files.
+    pub(crate) replaced: PathBuf,
+    /// The date at which the command started.
+    pub(crate) started_ns: u64,
+}
+
+impl Part {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Part::Request => "request",
+            Part::Owner => "owner",
+            Part::Users => "users",
+            Part::Temporary => "temporary",
+            Part::Store => "store",
+            Part::Stopped => "stopped",
+            Part::Refused => "refused",
+        }
+    }
+}
+
+impl PrivateFolder {
+    pub(crate) fn at(path: &Path) -> PrivateFolder {
+        PrivateFolder(path.to_owned())
+    }
+
+    pub(crate) fn root(&self) -> &Path {
+        &self.0
+    }
+
+    pub(crate) fn path(&self, part: Part) -> PathBuf {
+        self.0.join(part.name())
+    }
+
+    /// Notes the test's `TMPDIR`. Returns the free paths for private files: beside that, and in this folder.
+    pub(crate) fn link(&self, temporary: &Path) -> io::Result<[PathBuf; 2]> {
+        // A debugger may start the test again.
+        self.clear();
+        symlink(temporary, self.path(Part::Temporary))?;
+        Ok([store_beside(temporary), self.path(Part::Store)])
+    }
+
+    /// Removes the private files and the test's `TMPDIR`.
+    pub(crate) fn clear(&self) {
+        let link = self.path(Part::Temporary);
+        if let Ok(temporary) = link.read_link()
+            && (temporary.file_name())
+                .is_some_and(|name| name.to_string_lossy().starts_with(TEMPORARY_PREFIX))
+        {
+            remove_all(&store_beside(&temporary));
+            remove_all(&temporary);
+        }
+        remove_all(&self.path(Part::Store));
+        remove_all(&link);
+    }
+
+    pub(crate) fn write_request(&self, request: &CopyRequest) -> io::Result<()> {
+        let ledger = request.ledger.clone().unwrap_or_default();
+        let started = PathBuf::from(request.started_ns.to_string());
+        let fixed = [
+            &request.project,
+            &request.target,
+            &ledger,
+            &request.replaced,
+            &started,
+        ];
+        let fields = fixed.into_iter().chain(&request.caches);
+        let fields = Vec::from_iter(fields.map(|field| field.as_os_str().as_encoded_bytes()));
+        fs::write(self.path(Part::Request), fields.join(&0))
+    }
+
+    pub(crate) fn read_request(&self) -> io::Result<CopyRequest> {
+        let bytes = fs::read(self.path(Part::Request))?;
+        let mut fields = (bytes.split(|byte| *byte == 0))
+            .map(|field| PathBuf::from(OsString::from_vec(field.to_vec())));
+        let mut next = || fields.next().ok_or(ErrorKind::UnexpectedEof);
+        Ok(CopyRequest {
+            folder: self.0.clone(),
+            project: next()?,
+            target: next()?,
+            ledger: Some(next()?).filter(|ledger| ledger.has_root()),
+            replaced: next()?,
+            started_ns: next()?
+                .to_string_lossy()
+                .parse()
+                .map_err(io::Error::other)?,
+            caches: fields.collect(),
+        })
+    }
+}
+
+/// Removes a private file or directory as far as that is possible, whatever permissions the test has set.
+pub(crate) fn remove_all(path: &Path) {
+    if fs::remove_file(path).is_ok() || fs::remove_dir_all(path).is_ok() {
+        return;
+    }
+    if path.symlink_metadata().is_ok_and(|file| file.is_dir()) {
+        let _ = fs::set_permissions(path, Permissions::from_mode(0o700));
+        for entry in fs::read_dir(path).into_iter().flatten().flatten() {
+            remove_all(&entry.path());
+        }
+        let _ = fs::remove_dir(path);
+    }
+}
+
+/// Returns the directory of the private files that are kept beside a test's `TMPDIR`.
+pub(crate) fn store_beside(temporary: &Path) -> PathBuf {
+    temporary.with_extension("files")
+}

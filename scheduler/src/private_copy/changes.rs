@@ -1,0 +1,273 @@
+//! The net effect of an execution on the user's files. A file that the test has moved away and back, or
+//! has written and repaired, is unchanged.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::fs::{File, Metadata};
+use std::io::{self, BufRead, BufReader};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use super::lookup::{Entry, Node};
+use super::{PrivateCopy, id_of};
+
+/// The number of paths that are compared. A test may move a huge folder in each execution.
+const N_PATHS_MAX: usize = 20_000;
+
+/// The differences between the private copy and the originals.
+#[derive(Debug, Default)]
+pub(crate) struct Changes {
+    pub(super) by_path: BTreeMap<PathBuf, Change>,
+    /// `true` if some paths were not compared.
+    pub(crate) is_cut: bool,
+    n_compared: usize,
+}
+
+/// The difference at one path.
+#[derive(Debug)]
+pub(super) struct Change {
+    pub(super) scope: Scope,
+    pub(super) before: Option<Version>,
+    pub(super) after: Option<Version>,
+    /// `true` if the test has written to the file itself, and has not replaced it.
+    pub(super) is_in_place: bool,
+}
+
+/// A file as it was, or as the test has left it.
+#[derive(Debug)]
+pub(super) struct Version {
+    pub(super) metadata: Metadata,
+    /// The target, if this is a symbolic link.
+    pub(super) target: Option<PathBuf>,
+    /// The file that has the content, until the next reset.
+    pub(super) content: PathBuf,
+}
+
+/// The kind of place in which a file is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scope {
+    Project,
+    /// Git's own files.
+    Repository,
+    /// A place for what tools can make again, such as the target directory.
+    Cache,
+    Outside,
+}
+
+impl Changes {
+    /// Returns the changed paths in a scope.
+    pub(crate) fn paths(&self, scope: Scope) -> impl Iterator<Item = &Path> {
+        let changes = self
+            .by_path
+            .iter()
+            .filter(move |(_, own)| own.scope == scope);
+        changes.map(|(path, _)| path.as_path())
+    }
+
+    /// Like [`Changes::paths`], without those that were free.
+    pub(crate) fn older_paths(&self, scope: Scope) -> impl Iterator<Item = &Path> {
+        self.paths(scope)
+            .filter(|path| self.by_path[*path].before.is_some())
+    }
+}
+
+impl PrivateCopy {
+    /// Compares the copy with the originals, after an execution whose processes have ended.
+    pub(crate) fn changes(&mut self) -> Changes {
+        let mut paths = BTreeSet::from_iter(self.copies.changed().map(Path::to_owned));
+        for directory in self.shadows.directories() {
+            let shadow = self
+                .shadows
+                .of(&directory)
+                .expect("it has just been listed");
+            let created = super::originals::names_in(&shadow.folder).unwrap_or_default();
+            paths.extend(
+                created
+                    .union(&shadow.admitted)
+                    .map(|name| directory.join(name)),
+            );
+            paths.insert(directory);
+        }
+
+        let mut changes = Changes::default();
+        for path in paths {
+            if !changes.by_path.contains_key(&path) {
+                let after = self.entry_at(&path);
+                // What cannot be read cannot be kept either.
+                changes.is_cut |= after
+                    .and_then(|after| self.compare(&path, after, &mut changes))
+                    .is_err()
+                    && self.scope_of(&path) == Scope::Project;
+            }
+        }
+        changes
+    }
+
+    /// Returns the file at a path of the copy, without following any link.
+    fn entry_at(&mut self, path: &Path) -> io::Result<Option<Entry>> {
+        let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {
+            return self.original(path.to_owned());
+        };
+        match self.entry_at(parent)? {
+            Some(parent) if parent.metadata.is_dir() => self.child(&parent.node, name, &mut false),
+            _ => Ok(None),
+        }
+    }
+
+    fn compare(
+        &mut self,
+        path: &Path,
+        after: Option<Entry>,
+        changes: &mut Changes,
+    ) -> io::Result<()> {
+        let scope = self.scope_of(path);
+        if scope == Scope::Cache || matches!(self.locate(path), Node::Own(_)) {
+            return Ok(());
+        }
+        changes.n_compared += 1;
+        if changes.n_compared > N_PATHS_MAX {
+            changes.is_cut = true;
+            return Ok(());
+        }
+
+        let before = self.original_at(path)?;
+        let is_same_node =
+            before.as_ref().map(|own| &own.node) == after.as_ref().map(|own| &own.node);
+        let is_directory = |entry: &&Entry| entry.metadata.is_dir();
+        let directories = [&before, &after].map(|own| {
+            own.as_ref()
+                .filter(is_directory)
+                .map(|own| own.node.clone())
+        });
+        let copy_idx = (before.as_ref()).and_then(|own| self.copies.find(path, &own.metadata));
+        let old = before.map(|entry| self.first_version(entry));
+        let new = after.map(|entry| self.last_version(entry)).transpose()?;
+
+        if differ(old.as_ref(), new.as_ref()) {
+            let is_in_place = (copy_idx.zip(new.as_ref())).is_some_and(|(copy_idx, new)| {
+                self.copies.get(copy_idx).is_working(id_of(&new.metadata))
+            });
+            let change = Change {
+                scope,
+                before: old,
+                after: new,
+                is_in_place,
+            };
+            changes.by_path.insert(path.to_owned(), change);
+        }
+        // The changes within a directory that has stayed are among those of its shadow.
+        if is_same_node {
+            return Ok(());
+        }
+
+        let mut names = BTreeSet::<OsString>::new();
+        if directories[0].is_some() {
+            names.extend(self.originals.names(path)?);
+        }
+        if let Some(directory) = &directories[1] {
+            names.extend(self.names(directory)?);
+        }
+        for name in names {
+            let after = match &directories[1] {
+                Some(directory) => self.child(directory, &name, &mut false)?,
+                None => None,
+            };
+            self.compare(&path.join(name), after, changes)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the user's file at a path, unless a link or a file is in place of a directory above it.
+    fn original_at(&mut self, path: &Path) -> io::Result<Option<Entry>> {
+        let parent = path
+            .parent()
+            .map(|parent| self.original_at(parent))
+            .transpose()?;
+        match parent.is_none_or(|parent| parent.is_some_and(|own| own.metadata.is_dir())) {
+            true => self.original(path.to_owned()),
+            false => Ok(None),
+        }
+    }
+
+    fn first_version(&mut self, entry: Entry) -> Version {
+        let content = match self.copies.find(entry.node.path(), &entry.metadata) {
+            Some(copy_idx) => self.copies.get(copy_idx).first_content(),
+            None => entry.node.path(),
+        };
+        Version {
+            content: content.to_owned(),
+            metadata: entry.metadata,
+            target: entry.target,
+        }
+    }
+
+    fn last_version(&mut self, entry: Entry) -> io::Result<Version> {
+        let path = entry.node.path();
+        let copy = self
+            .copies
+            .find(path, &entry.metadata)
+            .map(|copy_idx| self.copies.get(copy_idx));
+        let private = match (&entry.node, copy, self.shadows.of(path)) {
+            (Node::Own(own), ..) => own.clone(),
+            (_, Some(copy), _) if copy.is_changed => copy.working.clone(),
+            (_, _, Some(shadow)) => shadow.folder.clone(),
+            _ => return Ok(self.first_version(entry)),
+        };
+        Ok(Version {
+            metadata: private.symlink_metadata()?,
+            target: entry.target,
+            content: private,
+        })
+    }
+
+    fn scope_of(&self, path: &Path) -> Scope {
+        let request = &self.request;
+        let is_in_project = self.originals.is_in_project(path);
+        let mut caches = request.caches.iter().chain([&request.target]);
+        let is_in_git = path
+            .ancestors()
+            .any(|above| above.ends_with(".git") && above.exists());
+        // Even `git status` rewrites the index, to note the times of files.
+        if (!is_in_project && caches.any(|cache| path.starts_with(cache)))
+            || (is_in_git && path.ends_with("index"))
+        {
+            Scope::Cache
+        } else if is_in_git {
+            Scope::Repository
+        } else if is_in_project {
+            Scope::Project
+        } else {
+            Scope::Outside
+        }
+    }
+}
+
+/// Returns `true` if two versions differ in more than their times.
+fn differ(before: Option<&Version>, after: Option<&Version>) -> bool {
+    let (Some(before), Some(after)) = (before, after) else {
+        return before.is_some() || after.is_some();
+    };
+    let (old, new) = (&before.metadata, &after.metadata);
+    if old.mode() != new.mode() || before.target != after.target {
+        return true;
+    }
+    old.is_file()
+        && before.content != after.content
+        && (old.len() != new.len()
+            || !have_same_bytes(&before.content, &after.content).unwrap_or(false))
+}
+
+fn have_same_bytes(first: &Path, second: &Path) -> io::Result<bool> {
+    const BUFFER_BYTES: usize = 64 << 10;
+    let mut first = BufReader::with_capacity(BUFFER_BYTES, File::open(first)?);
+    let mut second = BufReader::with_capacity(BUFFER_BYTES, File::open(second)?);
+    loop {
+        let (a, b) = (first.fill_buf()?, second.fill_buf()?);
+        let length = a.len().min(b.len());
+        if length == 0 || a[..length] != b[..length] {
+            return Ok(a.is_empty() && b.is_empty());
+        }
+        first.consume(length);
+        second.consume(length);
+    }
+}

@@ -1,0 +1,128 @@
+//! The user's files. Those of the project are remembered as the test first saw them, so that all
+//! executions find the same ones while the user goes on editing.
+
+use std::collections::{BTreeSet, HashMap};
+use std::ffi::OsString;
+use std::fs::{self, Metadata};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use crate::private_folder::CopyRequest;
+
+/// One of the user's files.
+#[derive(Clone, Debug)]
+pub(super) struct Original {
+    pub(super) metadata: Metadata,
+    /// The target, if this is a symbolic link.
+    pub(super) target: Option<PathBuf>,
+}
+
+/// The user's files, by their canonical paths.
+pub(super) struct Originals {
+    project: PathBuf,
+    target: PathBuf,
+    /// The remembered files, with `None` for a free name.
+    known: HashMap<OsString, Option<Original>>,
+    listings: HashMap<OsString, BTreeSet<OsString>>,
+}
+
+impl Original {
+    /// Reads a file's present state.
+    pub(super) fn read(path: &Path) -> io::Result<Option<Original>> {
+        let read = path.symlink_metadata().and_then(|metadata| {
+            let target = metadata.is_symlink().then(|| path.read_link());
+            Ok(Original {
+                target: target.transpose()?,
+                metadata,
+            })
+        });
+        match read {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            read => read.map(Some),
+        }
+    }
+
+    /// Returns `true` if the file at `path` is this one, and has not changed.
+    pub(super) fn is_at(&self, path: &Path) -> bool {
+        (path.symlink_metadata()).is_ok_and(|now| is_unchanged(&self.metadata, &now))
+    }
+}
+
+impl Originals {
+    pub(super) fn new(request: &CopyRequest) -> Originals {
+        Originals {
+            project: request.project.clone(),
+            target: request.target.clone(),
+            known: HashMap::new(),
+            listings: HashMap::new(),
+        }
+    }
+
+    pub(super) fn is_in_project(&self, path: &Path) -> bool {
+        path.starts_with(&self.project) && !path.starts_with(&self.target)
+    }
+
+    pub(super) fn get(&mut self, path: &Path) -> io::Result<Option<Original>> {
+        if let Some(known) = self.known.get(path.as_os_str()) {
+            return Ok(known.clone());
+        }
+        let listing = (path.parent()).and_then(|parent| self.listings.get(parent.as_os_str()));
+        let is_listed = listing
+            .zip(path.file_name())
+            .map(|(names, name)| names.contains(name));
+        // A name that is too long is an error even there.
+        let original = Original::read(path)?.filter(|_| is_listed != Some(false));
+        let is_directory = original.as_ref().is_some_and(|own| own.metadata.is_dir());
+        if is_directory || self.is_in_project(path) {
+            self.remember(path, original.clone());
+        }
+        Ok(original)
+    }
+
+    pub(super) fn remember(&mut self, path: &Path, original: Option<Original>) {
+        self.known.insert(path.into(), original);
+    }
+
+    /// Returns the names in a directory.
+    pub(super) fn names(&mut self, directory: &Path) -> io::Result<BTreeSet<OsString>> {
+        if let Some(names) = self.listings.get(directory.as_os_str()) {
+            return Ok(names.clone());
+        }
+        let names = names_in(directory)?;
+        if self.is_in_project(directory) {
+            self.listings.insert(directory.into(), names.clone());
+        }
+        Ok(names)
+    }
+
+    /// Remembers the names in a directory of the project. Returns `false` if it has others by now.
+    pub(super) fn has_same_names(&mut self, directory: &Path) -> io::Result<bool> {
+        if !self.is_in_project(directory) {
+            return Ok(true);
+        }
+        if !self.listings.contains_key(directory.as_os_str()) {
+            self.names(directory)?;
+        }
+        Ok(self.get(directory)?.is_none_or(|own| own.is_at(directory)))
+    }
+}
+
+pub(super) fn names_in(directory: &Path) -> io::Result<BTreeSet<OsString>> {
+    let entries = fs::read_dir(directory)?;
+    entries.map(|entry| Ok(entry?.file_name())).collect()
+}
+
+/// Returns `true` if two states are of one file, to which nothing has happened in between.
+pub(super) fn is_unchanged(before: &Metadata, after: &Metadata) -> bool {
+    let state = |file: &Metadata| {
+        let times = (file.mtime(), file.mtime_nsec(), changed_ns(file));
+        (super::id_of(file), file.len(), file.mode(), times)
+    };
+    state(before) == state(after)
+}
+
+/// Returns the time of the last change to a file or its attributes, which no program can set.
+pub(super) fn changed_ns(file: &Metadata) -> i128 {
+    i128::from(file.ctime()) * 1_000_000_000 + i128::from(file.ctime_nsec())
+}

@@ -1,0 +1,437 @@
+//! The choice of the path that the kernel gets in place of the test's.
+
+use std::ffi::OsStr;
+use std::fs::{self, Metadata};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::{MetadataExt, symlink};
+use std::path::{Path, PathBuf};
+
+use super::lookup::{Entry, Found, Node, ends_in_slash, is_deleted, reversed_names};
+use super::originals::Original;
+use super::{Access, Intent, PrivateCopy, Refusal, Stop};
+use crate::sys::files::{self, EADDRINUSE, EEXIST, EINVAL, EISDIR, ELOOP, ENOENT, EPERM, EROFS};
+
+/// The longest path in the address of a socket (unix(7)).
+const SOCKET_PATH_BYTES_MAX: usize = 107;
+const SET_USER_ID: u32 = 0o4_000;
+const STICKY: u32 = 0o1_000;
+
+type Result<T = PathBuf> = std::result::Result<T, Refusal>;
+
+impl PrivateCopy {
+    /// Prepares the private copy for a call of a process. Returns the replacement of each path that needs
+    /// one.
+    pub(crate) fn redirect(
+        &mut self,
+        process: i32,
+        accesses: &[Access<'_>],
+    ) -> Result<Vec<Option<PathBuf>>> {
+        self.processes.insert(process);
+        if let [from, to] = accesses
+            && from.intent == Intent::Move
+        {
+            self.check_nesting(process, *from, *to)?;
+            if to.intent == Intent::Move {
+                self.check_nesting(process, *to, *from)?;
+            }
+        }
+        (accesses.iter())
+            .map(|access| self.redirect_one(process, *access))
+            .collect()
+    }
+
+    /// Refuses to move a directory into itself. The kernel sees only a placeholder and a shadow.
+    fn check_nesting(&mut self, process: i32, from: Access<'_>, to: Access<'_>) -> Result<()> {
+        let (source, target) = (self.walk(process, from)?, self.walk(process, to)?);
+        let (Some(entry), Some((directory, _))) = (source.entry, target.name) else {
+            return Ok(());
+        };
+        if entry.metadata.is_dir()
+            && source.name.is_some()
+            && let (Some(moved), Some(parent)) =
+                (self.name_of(&entry.node), self.name_of(&directory))
+            && parent.starts_with(moved)
+        {
+            return Err(Refusal::Errno(EINVAL));
+        }
+        Ok(())
+    }
+
+    fn redirect_one(&mut self, process: i32, access: Access<'_>) -> Result<Option<PathBuf>> {
+        let found = self.walk(process, access)?;
+        if access.path.as_os_str().is_empty() {
+            let is_own = matches!(self.locate(access.base), Node::Own(_));
+            if is_own
+                || is_deleted(access.base)
+                || (found.entry.is_none() && !access.intent.changes())
+            {
+                return Ok(None);
+            }
+        }
+        self.shortcuts.is_exposed |= self.exposes(access.intent, found.entry.as_ref());
+
+        let mut path = self.choose(access, &found)?;
+        let unchanged = match (&found.entry, &found.name) {
+            (Some(entry), _) => entry.node.path().to_owned(),
+            (None, Some((directory, name))) => directory.path().join(name),
+            (None, None) => return Err(Refusal::Errno(ENOENT)),
+        };
+        if access.intent == Intent::Lock || (!found.is_diverted && path == unchanged) {
+            return Ok(None);
+        }
+
+        if matches!(access.intent, Intent::Bind | Intent::Connect) {
+            path = self.socket_path(access, path)?;
+        }
+        if ends_in_slash(access.path) {
+            path.push("");
+        }
+        Ok(Some(path))
+    }
+
+    /// Returns `true` if a call may take the meaning from a shortcut.
+    fn exposes(&self, intent: Intent, entry: Option<&Entry>) -> bool {
+        let Some(entry) = entry else {
+            return intent == Intent::CreateSymlink;
+        };
+        let is_original = matches!(entry.node, Node::Original(_));
+        let mut own_names = self.shortcuts.own_names.iter();
+        match intent {
+            Intent::Move => is_original || entry.metadata.is_symlink(),
+            Intent::Link => !entry.metadata.is_file(),
+            Intent::SetAttributes => is_original && entry.metadata.is_dir(),
+            Intent::Remove | Intent::Replace => {
+                is_original && own_names.any(|(name, _)| name.starts_with(entry.node.path()))
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns the real path with which a call has the effect that it should have on the private copy.
+    fn choose(&mut self, access: Access<'_>, found: &Found) -> Result {
+        let intent = access.intent;
+        let creates = intent == Intent::WriteOrCreate && found.entry.is_none();
+        if intent.concerns_entry() || creates {
+            return self.entry_path(access, found);
+        }
+        let entry = found.entry.as_ref().ok_or(Refusal::Errno(ENOENT))?;
+        let Node::Original(original) = &entry.node else {
+            return match intent {
+                Intent::ReadLink => self.readable_link(entry),
+                _ => Ok(entry.node.path().to_owned()),
+            };
+        };
+
+        let file = &entry.metadata;
+        if intent == Intent::Execute && file.mode() & SET_USER_ID != 0 && !files::is_owner(file) {
+            let action = format!("starts {}, which runs as another user", original.display());
+            return Err(Refusal::Stop(Stop::Unsupported(action)));
+        }
+        match intent {
+            Intent::SetAttributes if !files::is_owner(file) => {
+                files::check_writable(original).map_err(|_| Refusal::Errno(EPERM))?;
+            }
+            Intent::Write | Intent::WriteOrCreate if file.is_file() => {
+                check_writable(original, file)?
+            }
+            _ => {}
+        }
+        if file.is_dir() {
+            self.directory_path(intent, original, file)
+        } else if file.is_file() {
+            self.file_path(intent, found, entry)
+        } else {
+            self.special_path(intent, found, entry)
+        }
+    }
+
+    /// Returns the path for a call that may add or remove an entry of a directory.
+    fn entry_path(&mut self, access: Access<'_>, found: &Found) -> Result {
+        let Some((directory, name)) = &found.name else {
+            // The kernel refuses every such call whose path ends in `.` or `..`.
+            let last = reversed_names(access.path).into_iter().next();
+            found.entry.as_ref().ok_or(Refusal::Errno(ENOENT))?;
+            return Ok(self
+                .temporary()
+                .join(last.filter(|name| name == "..").unwrap_or(".".into())));
+        };
+        match (access.intent, &found.entry) {
+            (Intent::Create | Intent::CreateSymlink, Some(_)) => {
+                return Err(Refusal::Errno(EEXIST));
+            }
+            (Intent::Bind, Some(_)) => return Err(Refusal::Errno(EADDRINUSE)),
+            (Intent::Remove | Intent::Move, None) => return Err(Refusal::Errno(ENOENT)),
+            _ => {}
+        }
+        if let Node::Original(path) = directory {
+            let parent = self.metadata_of(path)?;
+            check_writable(path, &parent)?;
+            let is_foreign =
+                |entry: &Entry| !files::is_owner(&entry.metadata) && !files::is_owner(&parent);
+            if parent.mode() & STICKY != 0 && found.entry.as_ref().is_some_and(is_foreign) {
+                return Err(Refusal::Errno(EPERM));
+            }
+        }
+
+        let path = self.admit(directory, name)?;
+        if let Some(entry) = self.child(directory, name, &mut false)?
+            && let Some(placeholder) = &entry.placeholder
+        {
+            let is_empty = entry.metadata.is_dir() && self.is_empty(&entry.node);
+            (self.shadows.hold(placeholder, entry.node.path(), is_empty))
+                .map_err(|error| Refusal::not_copied(entry.node.path(), &error))?;
+        }
+        Ok(path)
+    }
+
+    fn directory_path(&mut self, intent: Intent, original: &Path, file: &Metadata) -> Result {
+        let has_shadow = self.shadows.of(original).is_some();
+        match intent {
+            Intent::Write | Intent::WriteOrCreate => Err(Refusal::Errno(EISDIR)),
+            Intent::Link => Err(Refusal::Errno(EPERM)),
+            Intent::CreateUnnamed => {
+                check_writable(original, file).and_then(|()| self.shadow(original))
+            }
+            Intent::SetAttributes => self.shadow(original),
+            Intent::Watch => self.complete_shadow(original),
+            Intent::Lock
+                if self.can_start_again && self.locked_directories.insert(original.into()) =>
+            {
+                self.shortcuts.has_outside_copies = true;
+                Err(Refusal::Stop(Stop::StartsAgain))
+            }
+            Intent::Read
+                if has_shadow
+                    || self.locked_directories.contains(original)
+                    || !self.originals.has_same_names(original)? =>
+            {
+                self.complete_shadow(original)
+            }
+            // The functions of the C library that have no hook still find the user's files from there.
+            Intent::Enter if original.is_dir() => Ok(original.to_owned()),
+            _ if has_shadow || !original.is_dir() => self.shadow(original),
+            _ => Ok(original.to_owned()),
+        }
+    }
+
+    fn file_path(&mut self, intent: Intent, found: &Found, entry: &Entry) -> Result {
+        let (original, file) = (entry.node.path(), &entry.metadata);
+        let copy_idx = self.copies.find(original, file);
+        match (intent, copy_idx) {
+            (Intent::CreateUnnamed, _) => Err(Refusal::Errno(files::ENOTDIR)),
+            _ if intent.changes() => self.change_file(found, entry),
+            (Intent::Read | Intent::Watch, Some(copy_idx)) => self.copies.working(copy_idx),
+            (Intent::Read | Intent::Watch, None) => {
+                let fits =
+                    self.originals.is_in_project(original) && self.copies.reserve_for_reading(file);
+                // The call itself finds out what is wrong with a file that cannot be copied.
+                match fits.then(|| self.copy(original)) {
+                    Some(Ok(copy_idx)) => self.copies.working(copy_idx),
+                    _ => Ok(original.to_owned()),
+                }
+            }
+            // A lock on the user's file would exclude other tests and the user's own programs.
+            (Intent::Lock, None) if self.can_start_again && self.copies.has_room_for(file) => {
+                self.copy(original)?;
+                Err(Refusal::Stop(Stop::StartsAgain))
+            }
+            (_, Some(copy_idx)) => {
+                let copy = self.copies.get(copy_idx);
+                let (metadata, target) = (copy.metadata.clone(), None);
+                // A program finds its libraries beside itself, so it stays in its place if it can.
+                match copy.is_changed || !(Original { metadata, target }).is_at(original) {
+                    true => self.copies.working(copy_idx),
+                    false => Ok(original.to_owned()),
+                }
+            }
+            (_, None) => Ok(original.to_owned()),
+        }
+    }
+
+    fn change_file(&mut self, found: &Found, entry: &Entry) -> Result {
+        let (original, file) = (entry.node.path(), &entry.metadata);
+        let copy_idx = match self.copies.find(original, file) {
+            Some(copy_idx) => copy_idx,
+            None if self.copies.has_room_for(file) => self.copy(original)?,
+            None => return Err(Refusal::Stop(Stop::TooLarge(original.to_owned()))),
+        };
+        let is_first_change = self.copies.get(copy_idx).was_never_changed();
+        let working = self.copies.change(copy_idx)?;
+        self.shortcuts.has_changes = true;
+        if is_first_change && self.can_start_again && self.is_open(original) {
+            self.shortcuts.has_outside_copies = true;
+            return Err(Refusal::Stop(Stop::StartsAgain));
+        }
+
+        // Under its own name, the file's changes reach those who watch its directory.
+        let Some((directory, name)) = &found.name else {
+            return Ok(working);
+        };
+        let path = match directory {
+            Node::Original(path) => {
+                let folder = self.shadow(path)?;
+                (self.shadows.admit(path, name, None))
+                    .map_err(|error| Refusal::not_copied(original, &error))?;
+                folder.join(name)
+            }
+            Node::Own(path) => path.join(name),
+        };
+        (self.shadows.place(&path, &working))
+            .map_err(|error| Refusal::not_copied(original, &error))?;
+        self.copies.get(copy_idx).n_placed += 1;
+        Ok(path)
+    }
+
+    /// Returns the path for a call on one of the user's symbolic links, pipes, sockets or devices.
+    fn special_path(&mut self, intent: Intent, found: &Found, entry: &Entry) -> Result {
+        let (original, is_link) = (entry.node.path(), entry.metadata.is_symlink());
+        match (intent, &found.name, &entry.target) {
+            (Intent::Write | Intent::WriteOrCreate, ..) if is_link => Err(Refusal::Errno(ELOOP)),
+            (Intent::SetAttributes | Intent::Link, Some((directory, name)), _) => {
+                self.admit(directory, name)
+            }
+            (Intent::SetAttributes | Intent::Link, None, _) => {
+                let stand_in = self.store.new_transient_path(None);
+                fs::write(&stand_in, "").map_err(|error| Refusal::not_copied(original, &error))?;
+                Ok(stand_in)
+            }
+            (_, _, Some(target))
+                if is_link && original.read_link().ok().as_ref() != Some(target) =>
+            {
+                self.new_link(target)
+            }
+            _ => Ok(original.to_owned()),
+        }
+    }
+
+    /// Returns a link for `readlink`. One in /proc would tell the kernel's name of a private file.
+    fn readable_link(&mut self, entry: &Entry) -> Result {
+        let path = entry.node.path();
+        let target = (entry.target.as_deref())
+            .filter(|target| path.starts_with("/proc") && target.has_root());
+        let name = target.and_then(|target| self.name_of(&self.locate(target)));
+        match name {
+            Some(name) if Some(name.as_path()) != target => self.new_link(&name),
+            _ => Ok(path.to_owned()),
+        }
+    }
+
+    fn new_link(&mut self, target: &Path) -> Result {
+        let link = self.store.new_transient_path(None);
+        symlink(target, &link).map_err(|error| Refusal::not_copied(target, &error))?;
+        Ok(link)
+    }
+
+    fn socket_path(&mut self, access: Access<'_>, mut path: PathBuf) -> Result {
+        if path.as_os_str().len() > SOCKET_PATH_BYTES_MAX
+            && let (Some(directory), Some(name)) = (path.parent(), path.file_name())
+        {
+            path = self.store.shorten(directory, name)?;
+        }
+        if path.as_os_str().len() > SOCKET_PATH_BYTES_MAX {
+            let error = io::Error::other("the name of the socket is too long");
+            return Err(Refusal::not_copied(access.path, &error));
+        }
+        if access.intent == Intent::Bind {
+            self.socket_names
+                .insert(path.clone(), access.path.to_owned());
+        }
+        Ok(path)
+    }
+
+    /// Returns the private path of a name, at which there is something if the name is taken.
+    fn admit(&mut self, directory: &Node, name: &OsStr) -> Result {
+        let Node::Original(path) = directory else {
+            return Ok(directory.path().join(name));
+        };
+        let folder = self.shadow(path)?;
+        let original = self.originals.get(&path.join(name))?;
+        if original.is_some() {
+            self.originals.remember(&path.join(name), original.clone());
+        }
+        (self.shadows.admit(path, name, original.as_ref()))
+            .map_err(|error| Refusal::not_copied(&path.join(name), &error))?;
+        Ok(folder.join(name))
+    }
+
+    /// Returns the folder of a directory's shadow.
+    fn shadow(&mut self, directory: &Path) -> Result {
+        let metadata = self.metadata_of(directory)?;
+        self.shortcuts.has_changes = true;
+        let shadow = self.shadows.ensure(&mut self.store, directory, &metadata);
+        Ok(shadow
+            .map_err(|error| Refusal::not_copied(directory, &error))?
+            .folder
+            .clone())
+    }
+
+    /// Like [`PrivateCopy::shadow`], with an entry for every file.
+    fn complete_shadow(&mut self, directory: &Path) -> Result {
+        let folder = self.shadow(directory)?;
+        if self
+            .shadows
+            .of(directory)
+            .is_some_and(|shadow| shadow.is_complete)
+        {
+            return Ok(folder);
+        }
+        let node = Node::Original(directory.to_owned());
+        for name in self.originals.names(directory)? {
+            self.admit(&node, &name)?;
+        }
+        let metadata = self.metadata_of(directory)?;
+        (self.shadows.ensure(&mut self.store, directory, &metadata)?).is_complete = true;
+        Ok(folder)
+    }
+
+    /// Copies one of the user's files, and returns the copy's position.
+    fn copy(&mut self, original: &Path) -> Result<usize> {
+        let device = self
+            .metadata_of(original.parent().unwrap_or(original))?
+            .dev();
+        match self.copies.add(&mut self.store, original, device) {
+            Ok(copy_idx) => {
+                let (metadata, target) = (self.copies.get(copy_idx).metadata.clone(), None);
+                self.originals
+                    .remember(original, Some(Original { metadata, target }));
+                self.shortcuts.has_outside_copies |= !self.originals.is_in_project(original);
+                Ok(copy_idx)
+            }
+            // The user has removed the file since the test first saw it.
+            Err(error) if error.kind() == ErrorKind::NotFound && !original.is_file() => {
+                self.originals.remember(original, None);
+                Err(Refusal::Stop(Stop::StartsAgain))
+            }
+            Err(error) => Err(Refusal::not_copied(original, &error)),
+        }
+    }
+
+    fn metadata_of(&mut self, original: &Path) -> Result<Metadata> {
+        let original = self.originals.get(original)?;
+        Ok(original.ok_or(Refusal::Errno(ENOENT))?.metadata)
+    }
+
+    fn is_empty(&mut self, directory: &Node) -> bool {
+        let Ok(names) = self.names(directory) else {
+            return false;
+        };
+        (names.iter()).all(|name| matches!(self.child(directory, name, &mut false), Ok(None)))
+    }
+
+    /// Returns `true` if one of the test's processes has the user's file itself open.
+    fn is_open(&self, original: &Path) -> bool {
+        (self.processes.iter())
+            .any(|process| files::open_files(*process).any(|file| file == original))
+    }
+}
+
+/// Fails if the user could not change a file. The permissions of a private file say that only for an owner.
+fn check_writable(original: &Path, file: &Metadata) -> Result<()> {
+    match files::check_writable(original) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        Err(error) if !files::is_owner(file) || error.raw_os_error() == Some(EROFS) => {
+            Err(error.into())
+        }
+        _ => Ok(()),
+    }
+}

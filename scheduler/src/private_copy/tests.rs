@@ -1,0 +1,219 @@
+//! Tests of what comes back from a private copy. `tests/builds/explore_files.rs` compares the calls on it
+//! with those on real files.
+
+use std::fs::{self, File};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant, UNIX_EPOCH};
+
+use super::{Access, Intent, Ledger, Obstacle, PrivateCopy, Scope, write_back};
+use crate::private_folder::{CopyRequest, PrivateFolder, remove_all};
+use crate::random::Random;
+use crate::sys::coarse_date_ns;
+
+/// A project with the files `a`, `b` and `d/c`, each of which holds its name, and a private copy of it.
+struct Subject {
+    top: PathBuf,
+    copy: PrivateCopy,
+}
+
+impl Subject {
+    fn new(name: &str) -> Subject {
+        let temporary = std::env::temp_dir().canonicalize().unwrap();
+        let top = temporary.join(format!("private-copy-{}-{name}", std::process::id()));
+        for folder in ["project/d", "folder", "interlock-tmp"] {
+            fs::create_dir_all(top.join(folder)).unwrap();
+        }
+        for name in ["a", "b", "d/c", "../outside"] {
+            fs::write(top.join("project").join(name), name).unwrap();
+        }
+        // Files are dated by a coarse clock.
+        let started_ns = UNIX_EPOCH.elapsed().unwrap().as_nanos() as u64;
+        while coarse_date_ns() <= started_ns {}
+        let request = CopyRequest {
+            folder: top.join("folder"),
+            project: top.join("project"),
+            target: top.join("project/target"),
+            replaced: top.join("replaced"),
+            started_ns,
+            ..CopyRequest::default()
+        };
+        let copy = PrivateCopy::new(request, &top.join("interlock-tmp"), false).unwrap();
+        Subject { top, copy }
+    }
+
+    fn real(&self, name: &str) -> PathBuf {
+        self.top.join("project").join(name)
+    }
+
+    fn private(&mut self, name: &str, intent: Intent) -> PathBuf {
+        let (base, path, follows) = (&self.real(""), Path::new(name), !intent.concerns_entry());
+        let paths = self.copy.redirect(
+            1,
+            &[Access {
+                base,
+                path,
+                intent,
+                follows,
+            }],
+        );
+        paths.unwrap().remove(0).unwrap_or_else(|| self.real(name))
+    }
+
+    /// Changes `a`, replaces the folder `d` by a file, removes `b` and creates `new`.
+    fn change_everything(&mut self) {
+        fs::write(self.private("a", Intent::Write), "a of the test").unwrap();
+        fs::remove_file(self.private("b", Intent::Remove)).unwrap();
+        fs::remove_file(self.private("d/c", Intent::Remove)).unwrap();
+        fs::remove_dir(self.private("d", Intent::Remove)).unwrap();
+        for name in ["d", "new"] {
+            fs::write(self.private(name, Intent::Create), "of the test").unwrap();
+        }
+    }
+
+    fn write_back(&mut self) -> Result<PathBuf, Obstacle> {
+        let changes = self.copy.changes();
+        let mut ledger = Ledger::open(&self.top.join("ledger")).unwrap();
+        write_back(self.copy.request(), &changes, &mut ledger)
+    }
+
+    /// Returns the texts of the user's files, with `-` for a missing one.
+    fn texts(&self) -> [String; 5] {
+        let strays = self.real("").read_dir().unwrap().flatten();
+        let strays = strays.filter(|file| file.file_name().to_string_lossy().starts_with('.'));
+        assert_eq!(strays.count(), 0);
+        ["a", "b", "d/c", "d", "new"]
+            .map(|name| fs::read_to_string(self.real(name)).unwrap_or("-".into()))
+    }
+}
+
+impl Drop for Subject {
+    fn drop(&mut self) {
+        PrivateFolder::at(&self.top.join("folder")).clear();
+        remove_all(&self.top);
+    }
+}
+
+const BEFORE: [&str; 5] = ["a", "b", "d/c", "-", "-"];
+const AFTER: [&str; 5] = ["a of the test", "-", "-", "of the test", "of the test"];
+
+#[test]
+fn all_changes_come_back_and_the_old_versions_are_saved() {
+    let mut subject = Subject::new("all");
+    subject.change_everything();
+    assert_eq!(subject.texts(), BEFORE);
+    let saved = subject.write_back().unwrap();
+    assert_eq!(subject.texts(), AFTER);
+    for name in ["a", "b", "d/c"] {
+        assert_eq!(fs::read_to_string(saved.join(name)).unwrap(), name);
+    }
+}
+
+#[test]
+fn nothing_comes_back_once_the_user_has_written_one_path() {
+    for (name, is_before_the_test) in [
+        ("a", true),
+        ("a", false),
+        ("b", false),
+        ("new", false),
+        ("d/mine", false),
+    ] {
+        let mut subject = Subject::new("written");
+        if !is_before_the_test {
+            subject.change_everything();
+        }
+        fs::write(subject.real(name), "mine").unwrap();
+        if is_before_the_test {
+            subject.change_everything();
+        }
+        let before = subject.texts();
+        assert!(subject.write_back().is_err(), "{name}");
+        assert_eq!(subject.texts(), before);
+        assert_eq!(fs::read_to_string(subject.real(name)).unwrap(), "mine");
+    }
+}
+
+#[test]
+fn nothing_comes_back_while_a_file_is_open() {
+    let mut subject = Subject::new("open");
+    subject.change_everything();
+    let _server = File::options()
+        .append(true)
+        .open(subject.real("b"))
+        .unwrap();
+    assert_eq!(subject.write_back(), Err(Obstacle::Open(subject.real("b"))));
+    assert_eq!(subject.texts(), BEFORE);
+}
+
+#[test]
+fn nothing_comes_back_without_a_change_outside_the_project() {
+    let mut subject = Subject::new("outside");
+    subject.change_everything();
+    fs::write(subject.private("../outside", Intent::Write), "backup").unwrap();
+    let outside = subject.top.join("outside");
+    assert_eq!(
+        subject.write_back(),
+        Err(Obstacle::Beyond(outside.clone(), Scope::Outside))
+    );
+    assert_eq!(subject.texts(), BEFORE);
+    assert_eq!(fs::read_to_string(outside).unwrap(), "../outside");
+}
+
+#[test]
+fn a_file_that_is_moved_back_or_repaired_is_unchanged() {
+    let mut subject = Subject::new("repaired");
+    for (from, to) in [("d", "x"), ("x", "d")] {
+        let source = subject.private(from, Intent::Move);
+        fs::rename(source, subject.private(to, Intent::Replace)).unwrap();
+    }
+    for text in ["damage", "a"] {
+        fs::write(subject.private("a", Intent::Write), text).unwrap();
+    }
+    assert_eq!(subject.copy.changes().paths(Scope::Project).count(), 0);
+}
+
+#[test]
+fn a_writer_at_any_moment_of_the_write_back_loses_nothing() {
+    let mut first = Subject::new("timed");
+    first.change_everything();
+    let started = Instant::now();
+    first.write_back().unwrap();
+    let duration_ns = started.elapsed().min(Duration::from_millis(20)).as_nanos() as usize;
+
+    let mut random = Random(96);
+    for round in 0..300 {
+        let mut subject = Subject::new("race");
+        subject.change_everything();
+        let (path, saves) = (
+            subject.real(random.among(&["a", "b", "new"])),
+            random.one_in(2),
+        );
+        let delay = Duration::from_nanos(random.below(duration_ns) as u64);
+        let saved = subject.top.join("saved");
+        let has_written_back = std::thread::scope(|scope| {
+            scope.spawn(|| {
+                std::thread::sleep(delay);
+                let written = if saves { &saved } else { &path };
+                let mut file = File::options()
+                    .append(true)
+                    .create(true)
+                    .open(written)
+                    .unwrap();
+                file.write_all(b" mine").unwrap();
+                drop(file);
+                fs::rename(written, &path).unwrap_or_else(|error| assert!(!saves, "{error}"));
+            });
+            subject.write_back().is_ok()
+        });
+
+        let text = fs::read_to_string(&path).unwrap();
+        assert!(text.ends_with(" mine"), "round {round}: {text}");
+        let expected = if has_written_back { AFTER } else { BEFORE };
+        for (found, expected) in subject.texts().iter().zip(expected) {
+            assert!(
+                found == expected || *found == text,
+                "round {round}: {found}"
+            );
+        }
+    }
+}

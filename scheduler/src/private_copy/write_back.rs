@@ -1,0 +1,458 @@
+//! The writing of a passing test's changes to the user's files: all of them, or none.
+//!
+//! Each file that will change is first *leased* (fcntl(2)). That fails if anybody has it open, and makes
+//! whoever opens it wait. A file is then rewritten in place, so a waiting writer's bytes come after the
+//! test's, and an editor's save by a rename simply wins. A file that must go is moved aside, and is removed
+//! only when everything else has worked.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Display};
+use std::fs::{self, DirBuilder, File, Metadata, Permissions};
+use std::io::{self, ErrorKind, Read, Write};
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
+
+use super::changes::{Change, Changes, Scope, Version};
+use super::copies::CHANGED_BYTES_MAX;
+use super::ledger::Ledger;
+use super::originals::{changed_ns, is_unchanged};
+use super::{FileId, id_of};
+use crate::private_folder::CopyRequest;
+use crate::sys::files;
+
+/// The unit in which a file is compared with its new content. An unchanged hole stays one.
+const BLOCK_BYTES: usize = 4_096;
+
+/// The reason why none of a test's changes is kept.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Obstacle {
+    /// The test also changes this file, which cannot come back.
+    Beyond(PathBuf, Scope),
+    TooMuch,
+    /// Another test of this command has changed this path since this test saw it.
+    OtherTest(PathBuf),
+    Changed(PathBuf),
+    Open(PathBuf),
+    Failed(PathBuf, String),
+}
+
+/// One path to change.
+struct Step<'a> {
+    path: &'a Path,
+    change: &'a Change,
+    /// The content of both versions. The store may go while they are written, if the command is killed.
+    old: Vec<u8>,
+    new: Vec<u8>,
+    rewrites: bool,
+}
+
+/// A change that has been made, as far as it is needed to take it back.
+enum Done<'a> {
+    MovedAside(&'a Step<'a>, PathBuf),
+    RemovedDirectory(&'a Step<'a>),
+    Created(&'a Step<'a>),
+    Rewritten(&'a Step<'a>),
+}
+
+/// The leased files.
+#[derive(Default)]
+struct Leases(BTreeMap<FileId, File>);
+
+/// Writes the changes in the project to the user's files. Returns the folder that has the old versions.
+pub(crate) fn write_back(
+    request: &CopyRequest,
+    changes: &Changes,
+    ledger: &mut Ledger,
+) -> Result<PathBuf, Obstacle> {
+    // Without its other half, a change such as that of `git stash` would destroy something.
+    let in_repository = changes
+        .paths(Scope::Repository)
+        .map(|path| (path, Scope::Repository));
+    let outside = changes
+        .older_paths(Scope::Outside)
+        .map(|path| (path, Scope::Outside));
+    if let Some((path, scope)) = in_repository.chain(outside).next() {
+        return Err(Obstacle::Beyond(path.to_owned(), scope));
+    }
+
+    let mut steps = plan(changes)?;
+    let mut leases = Leases::default();
+    for step in &mut steps {
+        step.lease(&mut leases)?;
+    }
+    for step in &steps {
+        step.check(request, ledger)?;
+    }
+    let folder = save_old_versions(request, &steps).map_err(failure(&request.replaced))?;
+
+    let answer = files::uninterrupted(|| {
+        let failed = apply(&steps, &leases).err();
+        failed.map_or_else(Vec::new, |(path, error)| {
+            let step_idx = steps
+                .iter()
+                .position(|step| step.path == path)
+                .unwrap_or_default();
+            format!("{step_idx} {error}").into_bytes()
+        })
+    });
+    let answer = answer.map_err(failure(&request.project))?;
+    if let Some((step_idx, error)) = String::from_utf8_lossy(&answer).split_once(' ') {
+        let step = &steps[step_idx.parse::<usize>().unwrap_or_default()];
+        return Err(Obstacle::Failed(step.path.to_owned(), error.to_owned()));
+    }
+    for step in &steps {
+        let now = step.path.symlink_metadata().ok();
+        let is_as_left = match (&now, &step.change.after) {
+            (Some(now), Some(after)) => !now.is_file() || now.len() == after.metadata.len(),
+            (now, after) => now.is_none() && after.is_none(),
+        };
+        // Without its line, a later test takes the file for one that the user has changed.
+        if is_as_left {
+            let _ = ledger.add_file(step.path, now.as_ref());
+        }
+    }
+    Ok(folder)
+}
+
+/// Reads all that the changes need. Parents come before their files.
+fn plan(changes: &Changes) -> Result<Vec<Step<'_>>, Obstacle> {
+    let in_project = || (changes.by_path.iter()).filter(|(_, own)| own.scope == Scope::Project);
+    let versions = in_project()
+        .flat_map(|(_, own)| [&own.before, &own.after])
+        .flatten();
+    if changes.is_cut || versions.map(|own| own.metadata.len()).sum::<u64>() > 2 * CHANGED_BYTES_MAX
+    {
+        return Err(Obstacle::TooMuch);
+    }
+    let content = |version: &Option<Version>| match version {
+        Some(version) if version.metadata.is_file() => fs::read(&version.content),
+        _ => Ok(Vec::new()),
+    };
+    let mut steps = Vec::new();
+    for (path, change) in in_project() {
+        let read = |version| match content(version) {
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                Err(Obstacle::Changed(path.clone()))
+            }
+            read => read.map_err(failure(path)),
+        };
+        let (old, new) = (read(&change.before)?, read(&change.after)?);
+        steps.push(Step {
+            path,
+            change,
+            old,
+            new,
+            rewrites: false,
+        });
+    }
+    Ok(steps)
+}
+
+impl Step<'_> {
+    fn before(&self) -> Option<&Metadata> {
+        self.change.before.as_ref().map(|own| &own.metadata)
+    }
+
+    fn after(&self) -> Option<&Metadata> {
+        self.change.after.as_ref().map(|own| &own.metadata)
+    }
+
+    /// Returns `true` if only the permissions of a directory change.
+    fn keeps_directory(&self) -> bool {
+        self.before().is_some_and(Metadata::is_dir) && self.after().is_some_and(Metadata::is_dir)
+    }
+
+    /// Leases the file, and decides whether it is rewritten.
+    fn lease(&mut self, leases: &mut Leases) -> Result<(), Obstacle> {
+        let Some(before) = self.before().filter(|file| file.is_file()) else {
+            return Ok(());
+        };
+        // The file's other names must keep their content if the test has replaced only this one.
+        let may_rewrite = self.after().is_some_and(Metadata::is_file)
+            && (self.change.is_in_place || before.nlink() == 1);
+        let id = id_of(before);
+        let is_writable = files::check_writable(self.path).is_ok();
+        self.rewrites = may_rewrite && is_writable;
+        if leases.0.contains_key(&id) {
+            return Ok(());
+        }
+
+        let opened =
+            files::open_without_waiting(self.path, File::options().read(true).write(is_writable));
+        let Some(file) = opened
+            .ok()
+            .filter(|file| file.metadata().is_ok_and(|now| id_of(&now) == id))
+        else {
+            // `check` finds out who has replaced it.
+            return Ok(());
+        };
+        if !files::lease(&file, self.path) {
+            return Err(Obstacle::Open(self.path.to_owned()));
+        }
+        leases.0.insert(id, file);
+        Ok(())
+    }
+
+    /// Fails unless the path is as the test saw it, and as it was when the command started.
+    fn check(&self, request: &CopyRequest, ledger: &Ledger) -> Result<(), Obstacle> {
+        let parent = self.path.parent().unwrap_or(self.path);
+        let is_reachable = parent.canonicalize().is_ok_and(|real| real == parent);
+        let now = self.path.symlink_metadata().ok().filter(|_| is_reachable);
+        let is_as_seen = match (self.before(), &now) {
+            (Some(before), Some(now)) if before.is_dir() => before.mode() == now.mode(),
+            (Some(before), Some(now)) => is_unchanged(before, now),
+            (before, now) => before.is_none() && now.is_none(),
+        };
+        let is_old =
+            |file: &Metadata| file.is_dir() || changed_ns(file) < i128::from(request.started_ns);
+        match (is_as_seen, ledger.has_file(self.path, now.as_ref())) {
+            (true, true) => Ok(()),
+            (true, false) if now.as_ref().is_none_or(is_old) => Ok(()),
+            (false, true) => Err(Obstacle::OtherTest(self.path.to_owned())),
+            _ => Err(Obstacle::Changed(self.path.to_owned())),
+        }
+    }
+
+    /// Creates one of the two versions at a free path. A directory gets its permissions later.
+    fn create(path: &Path, version: &Version, content: &[u8]) -> io::Result<()> {
+        let wanted = &version.metadata;
+        match &version.target {
+            Some(target) => symlink(target, path),
+            None if wanted.is_dir() => fs::create_dir(path),
+            // A socket or a pipe holds no data.
+            None if !wanted.is_file() => files::create_like(path, wanted),
+            None => {
+                // Whoever finds the file must not write to it before it is whole.
+                let unfinished = path.with_file_name(side_name("new"));
+                let mut file = File::create_new(&unfinished)?;
+                let created = (file.write_all(content))
+                    .and_then(|()| file.set_permissions(wanted.permissions()))
+                    .and_then(|()| file.set_modified(wanted.modified()?))
+                    .and_then(|()| files::rename_to_free(&unfinished, path));
+                created.inspect_err(|_| drop(fs::remove_file(&unfinished)))
+            }
+        }
+    }
+
+    /// Returns `true` if the file at `path` is still the one that was checked, and nobody waits to open it.
+    fn is_still_at(&self, path: &Path, leases: &Leases) -> bool {
+        let (Some(before), Ok(now)) = (self.before(), path.symlink_metadata()) else {
+            return false;
+        };
+        id_of(&now) == id_of(before)
+            && (!before.is_file() || leases.0.get(&id_of(before)).is_some_and(files::is_unwanted))
+    }
+
+    /// Replaces the content `from` of the leased file by `to`.
+    fn rewrite(
+        &self,
+        leases: &Leases,
+        from: &[u8],
+        to: &[u8],
+        wanted: Option<&Metadata>,
+    ) -> io::Result<()> {
+        let file = self
+            .before()
+            .and_then(|before| leases.0.get(&id_of(before)));
+        let (Some(file), Some(wanted)) = (file, wanted) else {
+            return Err(disturbed());
+        };
+        let is_same = |start: &usize| {
+            let block = *start..to.len().min(start + BLOCK_BYTES);
+            from.get(block.clone()) == to.get(block)
+        };
+        // A kill must find as few states as possible, so neighbouring blocks are written together.
+        let mut starts = (0..to.len()).step_by(BLOCK_BYTES);
+        while let Some(start) = starts.find(|start| !is_same(start)) {
+            let end = starts.find(is_same).unwrap_or(to.len());
+            file.write_all_at(&to[start..end], start as u64)?;
+        }
+        file.set_len(to.len() as u64)?;
+        if file.metadata()?.mode() != wanted.mode() {
+            file.set_permissions(wanted.permissions())?;
+        }
+        Ok(())
+    }
+}
+
+/// Copies the files that will be replaced or removed into a new folder, and returns that.
+fn save_old_versions(request: &CopyRequest, steps: &[Step<'_>]) -> io::Result<PathBuf> {
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(&request.replaced)?;
+    let numbers = super::originals::names_in(&request.replaced)?;
+    let last = numbers
+        .iter()
+        .filter_map(|name| name.to_str()?.parse::<u64>().ok())
+        .max();
+    let folder = request.replaced.join((last.unwrap_or(0) + 1).to_string());
+    fs::create_dir(&folder)?;
+    for step in steps {
+        if let Some(before) = step
+            .change
+            .before
+            .as_ref()
+            .filter(|own| !own.metadata.is_dir())
+        {
+            let path = folder.join(
+                step.path
+                    .strip_prefix(&request.project)
+                    .map_err(io::Error::other)?,
+            );
+            fs::create_dir_all(path.parent().unwrap_or(&folder))?;
+            Step::create(&path, before, &step.old)?;
+        }
+    }
+    Ok(folder)
+}
+
+/// Makes all changes, or takes back those that it has made.
+fn apply<'a>(steps: &'a [Step<'a>], leases: &Leases) -> Result<(), (&'a Path, io::Error)> {
+    let mut done = Vec::new();
+    let result = try_apply(steps, leases, &mut done);
+    // After a further failure, the folder with the old versions is all that can be offered.
+    for change in done.iter().rev() {
+        let _ = match change {
+            Done::MovedAside(_, aside) if result.is_ok() => fs::remove_file(aside),
+            _ if result.is_ok() => Ok(()),
+            Done::MovedAside(step, aside) => files::rename_to_free(aside, step.path),
+            Done::RemovedDirectory(step) => {
+                fs::create_dir(step.path).and_then(|()| set_permissions(step.path, step.before()))
+            }
+            Done::Created(step) => remove_created(step),
+            Done::Rewritten(step) => step.rewrite(leases, &[], &step.old, step.before()),
+        };
+    }
+    result
+}
+
+fn try_apply<'a>(
+    steps: &'a [Step<'a>],
+    leases: &Leases,
+    done: &mut Vec<Done<'a>>,
+) -> Result<(), (&'a Path, io::Error)> {
+    let replaced = Vec::from_iter(
+        steps
+            .iter()
+            .filter(|step| !step.rewrites && !step.keeps_directory()),
+    );
+    let removed = BTreeSet::from_iter(
+        replaced
+            .iter()
+            .filter(|step| step.before().is_some())
+            .map(|step| step.path),
+    );
+    for (step_idx, step) in replaced.iter().enumerate().rev() {
+        let failed = |error| (step.path, error);
+        match step.before() {
+            // This fails if the user has put a file into it.
+            Some(before) if before.is_dir() => {
+                fs::remove_dir(step.path).map_err(failed)?;
+                done.push(Done::RemovedDirectory(step));
+            }
+            Some(_) => {
+                let folder = step.path.ancestors().find(|above| !removed.contains(above));
+                let aside = folder.unwrap_or(step.path).join(side_name(step_idx));
+                files::rename_to_free(step.path, &aside).map_err(failed)?;
+                done.push(Done::MovedAside(step, aside));
+            }
+            None => {}
+        }
+    }
+
+    for step in &replaced {
+        if let Some(after) = &step.change.after {
+            (Step::create(step.path, after, &step.new)).map_err(|error| (step.path, error))?;
+            done.push(Done::Created(step));
+        }
+    }
+    for step in steps.iter().filter(|step| step.rewrites) {
+        if !step.is_still_at(step.path, leases) {
+            return Err((step.path, disturbed()));
+        }
+        done.push(Done::Rewritten(step));
+        (step.rewrite(leases, &step.old, &step.new, step.after()))
+            .map_err(|error| (step.path, error))?;
+    }
+    for change in done.iter() {
+        if let Done::MovedAside(step, aside) = change
+            && !step.is_still_at(aside, leases)
+        {
+            return Err((step.path, disturbed()));
+        }
+    }
+
+    for step in steps
+        .iter()
+        .rev()
+        .filter(|step| step.after().is_some_and(Metadata::is_dir))
+    {
+        // Only its owner may change a directory's permissions, and the test's call has been refused then.
+        let _ = set_permissions(step.path, step.after());
+    }
+    Ok(())
+}
+
+/// Removes a file that has just been created, unless somebody has begun to use it.
+fn remove_created(step: &Step<'_>) -> io::Result<()> {
+    match step.after() {
+        Some(after) if after.is_dir() => fs::remove_dir(step.path),
+        Some(after) if after.is_file() => {
+            let (mut file, mut content) = (File::open(step.path)?, Vec::new());
+            let is_leased = files::lease(&file, step.path);
+            file.read_to_end(&mut content)?;
+            match is_leased && content == step.new {
+                true => fs::remove_file(step.path),
+                false => Ok(()),
+            }
+        }
+        _ => fs::remove_file(step.path),
+    }
+}
+
+fn set_permissions(path: &Path, wanted: Option<&Metadata>) -> io::Result<()> {
+    let mode = wanted.map_or(0o700, Metadata::mode);
+    fs::set_permissions(path, Permissions::from_mode(mode))
+}
+
+/// Returns the name of a file that is beside the user's for a moment.
+fn side_name(purpose: impl Display) -> String {
+    format!(".interlock-{}-{purpose}", std::process::id())
+}
+
+fn disturbed() -> io::Error {
+    io::Error::other("another process has just begun to use it")
+}
+
+fn failure(path: &Path) -> impl Fn(io::Error) -> Obstacle {
+    |error| Obstacle::Failed(path.to_owned(), error.to_string())
+}
+
+impl Display for Obstacle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Obstacle::Beyond(path, Scope::Repository) => {
+                write!(f, "it also changes git's {}", path.display())
+            }
+            Obstacle::Beyond(path, _) => {
+                write!(f, "it also changes {}, outside the project", path.display())
+            }
+            Obstacle::TooMuch => {
+                write!(f, "its files are too many or too large, or cannot be read")
+            }
+            Obstacle::OtherTest(path) => write!(f, "another test has changed {}", path.display()),
+            Obstacle::Changed(path) => {
+                write!(
+                    f,
+                    "{} has changed since this command started",
+                    path.display()
+                )
+            }
+            Obstacle::Open(path) => write!(f, "another process has {} open", path.display()),
+            Obstacle::Failed(path, error) => {
+                write!(f, "{} cannot be written: {error}", path.display())
+            }
+        }
+    }
+}

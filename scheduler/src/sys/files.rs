@@ -1,0 +1,233 @@
+//! The operations on files that the private copy needs, and that `std` lacks.
+
+use std::ffi::{CString, c_int, c_long};
+use std::fs::{self, File, Metadata, OpenOptions};
+use std::io::{self, Read, Write};
+use std::ops::Range;
+use std::os::fd::AsRawFd;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::footprint::c;
+use super::linux::kernel::{self, Errno};
+use super::linux::tasks::numbers_in;
+pub(crate) use c::{EADDRINUSE, EEXIST, EINVAL, EISDIR, ELOOP, ENOENT, ENOTDIR, EPERM, EROFS};
+
+/// The command of fcntl(2) that chooses the signal of a lease.
+const F_SETSIG: c_int = 10;
+/// The attempts to get a lease, and the pause between them. Another test may just be copying the file.
+const N_LEASE_ATTEMPTS: usize = 20;
+const LEASE_PAUSE: Duration = Duration::from_millis(5);
+/// The longest value of an extended attribute, and the longest list of their names (xattr(7)).
+const ATTRIBUTE_BYTES_MAX: usize = 64 << 10;
+
+/// Opens a file only to keep its inode, and to learn its path later.
+pub(crate) fn hold(path: &Path) -> io::Result<File> {
+    (File::options().read(true))
+        .custom_flags(c::O_PATH | c::O_NOFOLLOW)
+        .open(path)
+}
+
+/// Opens a file that was regular, without harm if a link or a pipe has taken its place.
+pub(crate) fn open_without_waiting(path: &Path, options: &mut OpenOptions) -> io::Result<File> {
+    options.custom_flags(c::O_NONBLOCK | c::O_NOFOLLOW);
+    for _ in 1..N_LEASE_ATTEMPTS {
+        match options.open(path) {
+            // Another test is writing its changes back.
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                std::thread::sleep(LEASE_PAUSE)
+            }
+            opened => return opened,
+        }
+    }
+    options.custom_flags(c::O_NOFOLLOW).open(path)
+}
+
+pub(crate) fn path_of(file: &File) -> io::Result<PathBuf> {
+    fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))
+}
+
+/// Returns the paths of the files that a process has open, as far as it shows them.
+pub(crate) fn open_files(process: i32) -> impl Iterator<Item = PathBuf> {
+    numbers_in(format!("/proc/{process}/fd"))
+        .filter_map(move |number| fs::read_link(format!("/proc/{process}/fd/{number}")).ok())
+}
+
+/// Returns `true` if this process has the rights of a file's owner.
+pub(crate) fn is_owner(file: &Metadata) -> bool {
+    // SAFETY: the call takes no argument.
+    let user = unsafe { c::geteuid() };
+    user == 0 || user == file.uid()
+}
+
+pub(crate) fn check_writable(path: &Path) -> io::Result<()> {
+    let path = c_string(path)?;
+    call(
+        c::SYS_faccessat,
+        [
+            c::AT_FDCWD as usize,
+            path.as_ptr() as usize,
+            c::W_OK as usize,
+        ],
+    )
+    .map(drop)
+}
+
+/// Creates a pipe or a socket if `like` is one, and otherwise an empty file.
+pub(crate) fn create_like(path: &Path, like: &Metadata) -> io::Result<()> {
+    let is_special = like.file_type().is_fifo() || like.file_type().is_socket();
+    let mode = if is_special {
+        like.mode()
+    } else {
+        c::S_IFREG | 0o600
+    };
+    let path = c_string(path)?;
+    call(
+        c::SYS_mknodat,
+        [c::AT_FDCWD as usize, path.as_ptr() as usize, mode as usize],
+    )
+    .map(drop)
+}
+
+/// Moves a file, unless the new path is taken.
+pub(crate) fn rename_to_free(from: &Path, to: &Path) -> io::Result<()> {
+    let (old, new, here) = (c_string(from)?, c_string(to)?, c::AT_FDCWD as usize);
+    let arguments = [
+        here,
+        old.as_ptr() as usize,
+        here,
+        new.as_ptr() as usize,
+        c::RENAME_NOREPLACE as usize,
+    ];
+    match call(c::SYS_renameat2, arguments) {
+        // NFS lacks the flag.
+        Err(error) if error.raw_os_error() == Some(EINVAL) && to.symlink_metadata().is_err() => {
+            fs::rename(from, to)
+        }
+        result => result.map(drop),
+    }
+}
+
+/// Returns the first part of a range of a file that is no hole (lseek(2)).
+pub(crate) fn next_data(file: &File, range: Range<u64>) -> io::Result<Option<Range<u64>>> {
+    let seek = |offset: u64, kind: c_int| {
+        let arguments = [file.as_raw_fd() as usize, offset as usize, kind as usize];
+        call(c::SYS_lseek, arguments).map(|offset| range.end.min(offset as u64))
+    };
+    match seek(range.start, c::SEEK_DATA).and_then(|start| Ok(start..seek(start, c::SEEK_HOLE)?)) {
+        Err(error) if error.raw_os_error() == Some(c::ENXIO) => Ok(None),
+        data => Ok(Some(data?).filter(|data| !data.is_empty())),
+    }
+}
+
+/// Copies those extended attributes that this user may set.
+pub(crate) fn copy_extended_attributes(from: &File, to: &File) {
+    let (from, to) = (from.as_raw_fd() as usize, to.as_raw_fd() as usize);
+    let Ok(n_bytes @ 1..) = call(c::SYS_flistxattr, [from]) else {
+        return;
+    };
+    let (mut names, mut value) = (vec![0_u8; n_bytes], vec![0_u8; ATTRIBUTE_BYTES_MAX]);
+    let n_bytes = call(
+        c::SYS_flistxattr,
+        [from, names.as_mut_ptr() as usize, names.len()],
+    );
+    for name in names[..n_bytes.unwrap_or(0)].split_inclusive(|byte| *byte == 0) {
+        let (name, start) = (name.as_ptr() as usize, value.as_mut_ptr() as usize);
+        let _ = call(c::SYS_fgetxattr, [from, name, start, value.len()])
+            .and_then(|n_bytes| call(c::SYS_fsetxattr, [to, name, start, n_bytes]));
+    }
+}
+
+/// Waits for an exclusive lock on a file.
+pub(crate) fn lock(file: &File) -> io::Result<()> {
+    call(
+        c::SYS_flock,
+        [file.as_raw_fd() as usize, c::LOCK_EX as usize],
+    )
+    .map(drop)
+}
+
+/// Returns `true` if nobody else has a file open. Whoever opens it then waits until `file` is closed.
+pub(crate) fn lease(file: &File, path: &Path) -> bool {
+    // Such a process raises a signal here, and `SIGIO` would end this one.
+    let _ = control(file, F_SETSIG, c::SIGURG);
+    for _ in 0..N_LEASE_ATTEMPTS {
+        match control(file, c::F_SETLEASE, c::F_WRLCK) {
+            Ok(_) => return true,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                std::thread::sleep(LEASE_PAUSE)
+            }
+            // Only a file's owner gets a lease, and not on every file system.
+            Err(_) => {
+                let mut others =
+                    numbers_in("/proc").filter(|own| *own as u32 != std::process::id());
+                return !others.any(|process| open_files(process).any(|open| open == path));
+            }
+        }
+    }
+    false
+}
+
+/// Returns `true` unless another process waits to open a file that was given to [`lease`].
+pub(crate) fn is_unwanted(file: &File) -> bool {
+    let leases = fs::read_to_string(format!("/proc/self/fdinfo/{}", file.as_raw_fd()));
+    !leases.is_ok_and(|leases| leases.contains("BREAKING"))
+}
+
+/// Calls `work` in a process that goes on if this one or its group is killed, and returns its result.
+pub(crate) fn uninterrupted(work: impl FnOnce() -> Vec<u8>) -> io::Result<Vec<u8>> {
+    let (mut reader, mut writer) = io::pipe()?;
+    // SAFETY: the child uses only files and the allocator, which the C library keeps sound across a fork.
+    let child = unsafe { c::fork() };
+    if child < 0 {
+        return Err(io::Error::last_os_error());
+    } else if child == 0 {
+        // SAFETY: the call takes no pointer.
+        unsafe { c::setpgid(0, 0) };
+        let _ = writer.write_all(&work());
+        super::exit(0);
+    }
+    drop(writer);
+    let (mut result, mut status) = (Vec::new(), -1);
+    reader.read_to_end(&mut result)?;
+    // SAFETY: the only pointer is to a local variable.
+    unsafe { c::waitpid(child, &raw mut status, 0) };
+    match status {
+        0 => Ok(result),
+        _ => Err(io::ErrorKind::Interrupted.into()),
+    }
+}
+
+/// Lets this process open as many files as it may ask for.
+pub(crate) fn allow_many_open_files() {
+    let mut limit = c::rlimit {
+        rlim_cur: 0,
+        rlim_max: 0,
+    };
+    // SAFETY: the only pointer is to a local variable.
+    unsafe {
+        if c::getrlimit(c::RLIMIT_NOFILE, &raw mut limit) == 0 {
+            limit.rlim_cur = limit.rlim_max;
+            c::setrlimit(c::RLIMIT_NOFILE, &raw const limit);
+        }
+    }
+}
+
+fn control(file: &File, command: c_int, value: c_int) -> io::Result<usize> {
+    call(
+        c::SYS_fcntl,
+        [file.as_raw_fd() as usize, command as usize, value as usize],
+    )
+}
+
+fn call<const N: usize>(number: c_long, arguments: [usize; N]) -> io::Result<usize> {
+    // SAFETY: each caller in this file passes live C strings, and buffers with their sizes.
+    let result = unsafe { kernel::call(number, arguments) };
+    result.map_err(|Errno(errno)| io::Error::from_raw_os_error(errno))
+}
+
+fn c_string(path: &Path) -> io::Result<CString> {
+    Ok(CString::new(path.as_os_str().as_bytes())?)
+}

@@ -1,0 +1,115 @@
+//! The private copy of a run without the scheduler. The process that the runner has started stays the
+//! test, so that the runner can watch it, and its supervisor is no child of it.
+
+use std::io::{self, Read, Write};
+use std::os::fd::AsRawFd;
+use std::path::Path;
+use std::sync::atomic::Ordering::Release;
+
+use super::supervisor::Supervisor;
+use super::{MAILBOX, spawn};
+use crate::private_copy::Stop;
+use crate::private_folder::{Part, PrivateFolder};
+use crate::sys::exit;
+use crate::sys::footprint::c;
+use crate::sys::linux::kernel::{self, Errno};
+
+/// The time between two looks at the test's process.
+const POLL_MS: i32 = 10;
+
+/// The calls of a run that are redirected.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::sys) enum Coverage {
+    /// All. Without a tracer, the run is stopped.
+    AllCalls,
+    /// Those that have a hook, which is enough for a listing of tests.
+    Hooks,
+}
+
+/// Gives this process a private copy. `temporary` is its `TMPDIR`, and `keep` is called in the supervisor.
+///
+/// # Safety
+/// The process must have only one thread.
+pub(in crate::sys) unsafe fn begin_plain_run(
+    folder: &PrivateFolder,
+    temporary: &Path,
+    coverage: Coverage,
+    keep: impl FnOnce(),
+) -> io::Result<()> {
+    super::prepare().ok_or_else(io::Error::last_os_error)?;
+    let mailbox = *MAILBOX.get().expect("it has just been made");
+    let test = std::process::id() as c::pid_t;
+    mailbox.test_process.store(test, Release);
+    let (mut reader, writer) = io::pipe()?;
+    // SAFETY: there is only one thread, so a child inherits no held lock.
+    unsafe {
+        match c::fork() {
+            ..0 => return Err(io::Error::last_os_error()),
+            0 if c::fork() == 0 => {
+                keep();
+                supervise(folder, temporary, test, writer)
+            }
+            0 => exit(0),
+            child => c::waitpid(child, std::ptr::null_mut(), 0),
+        };
+    }
+    drop(writer);
+    let mut error = String::new();
+    reader.read_to_string(&mut error)?;
+    if !error.is_empty() {
+        return Err(io::Error::other(error));
+    }
+
+    super::activate();
+    match (coverage == Coverage::AllCalls).then(|| spawn::try_to_trace(mailbox)) {
+        Some(Ok(())) => super::IS_TRACED.store(true, Release),
+        // An emulator has no ptrace, and the build for aarch64 makes no raw system calls.
+        Some(Err(Errno(c::ENOSYS))) if cfg!(target_arch = "aarch64") => {}
+        Some(Err(errno)) => spawn::give_up(mailbox, errno),
+        None => {}
+    }
+    Ok(())
+}
+
+/// Answers until the test has ended, and removes its files. `ready` gets the error if that cannot begin.
+fn supervise(
+    folder: &PrivateFolder,
+    temporary: &Path,
+    test: c::pid_t,
+    mut ready: io::PipeWriter,
+) -> ! {
+    // The runner reads the test's output to its end, and kills the test's group.
+    if let Ok(nothing) = std::fs::File::create("/dev/null") {
+        // SAFETY: these calls take no pointers.
+        unsafe {
+            c::setpgid(0, 0);
+            c::dup2(nothing.as_raw_fd(), 1);
+            c::dup2(nothing.as_raw_fd(), 2);
+        }
+    }
+    let stopped = folder.path(Part::Stopped);
+    // Without the file, the runner takes the killed test for one that has crashed.
+    let note_stop = move |stop: &Stop| drop(std::fs::write(&stopped, stop.to_string()));
+    match Supervisor::start(folder, temporary, false, note_stop) {
+        Ok(supervisor) => {
+            drop(ready);
+            await_end(test);
+            // The runner knows whether a refusal has mattered.
+            if let Some(refusal) = supervisor.end_execution(false) {
+                let _ = std::fs::write(folder.path(Part::Refused), refusal.to_string());
+            }
+        }
+        Err(error) => drop(ready.write_all(error.to_string().as_bytes())),
+    }
+    folder.clear();
+    exit(0)
+}
+
+/// Waits for the end of a process that is no child of this one.
+fn await_end(process: c::pid_t) {
+    // SAFETY: the call takes no pointer.
+    let handle = unsafe { kernel::call(c::SYS_pidfd_open, [process as usize]) };
+    // Without a handle, which needs Linux 5.3, the process counts until the runner has waited for it.
+    let mut requests = Vec::from_iter(handle.map(|handle| kernel::readable(handle as i32)));
+    while kernel::poll(&mut requests, POLL_MS) <= 0 && kernel::has_process(process) {}
+}
