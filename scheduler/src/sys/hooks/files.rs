@@ -335,7 +335,8 @@ unsafe fn stream(path: Name, mode: Name) -> Operand {
 unsafe fn create_unique(pattern: *mut c_char, create: impl FnOnce(*mut c_char) -> usize) -> Result {
     // SAFETY: the caller vouches for the pattern. Its replacement ends in the same name, and is this call's own.
     unsafe {
-        redirect::with_path(here(pattern, Intent::Create), |replacement| {
+        // The pattern is not the name that is created, so it may be taken.
+        redirect::with_path(here(pattern, Intent::Replace), |replacement| {
             let Some(replacement) = replacement else {
                 return Ok(create(pattern));
             };

@@ -7,7 +7,8 @@ use super::traps;
 use crate::execution::with;
 use crate::sys::linux::c::{pid_t, posix_spawn_file_actions_t, posix_spawnattr_t};
 use crate::sys::linux::kernel;
-use crate::sys::{redirect, running};
+use crate::sys::redirect::{self, in_traced_thread};
+use crate::sys::running;
 
 type Name = *const c_char;
 type Actions = *const posix_spawn_file_actions_t;
@@ -48,8 +49,8 @@ wrapped! { spawn:
     system: (command: Name) -> c_int;
 }
 
-// The child of a `vfork` or of a raw `clone` is first seen here.
-wrapped! { execute:
+// These replace the test's own program, or that of a child which a raw `clone` has made.
+wrapped! { in_traced_thread:
     execv | execvp: (program: Name, arguments: Words) -> c_int;
     execve | execvpe: (program: Name, arguments: Words, environment: Words) -> c_int;
     fexecve: (program: c_int, arguments: Words, environment: Words) -> c_int;
@@ -66,10 +67,5 @@ unsafe extern "C" fn vfork() -> pid_t {
 fn spawn<T>(original: impl FnOnce() -> T) -> T {
     prepare_process();
     redirect::note_spawn();
-    redirect::in_traced_thread(original)
-}
-
-fn execute<T>(original: impl FnOnce() -> T) -> T {
-    redirect::trace_before_exec();
-    original()
+    in_traced_thread(original)
 }

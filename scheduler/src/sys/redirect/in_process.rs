@@ -288,9 +288,11 @@ unsafe fn write_operand(slot: &mut Slot, operand: &Operand) -> Result<bool> {
         is_in_tree = length == 0 || room[0] == b'/';
         Ok(length)
     });
+    let is_closed =
+        || operand.directory != c::AT_FDCWD && kernel::flags(operand.directory).is_none();
     match base {
         // Without the directory's name, nobody can tell where a change would go.
-        Err(error) if operand.intent.changes() => Err(error),
+        Err(error) if operand.intent.changes() && !is_closed() => Err(error),
         Err(_) => Ok(false),
         Ok(()) => slot.texts.push(path).map(|()| is_in_tree),
     }
@@ -306,19 +308,12 @@ fn read_base(directory: c_int, room: &mut [u8]) -> Result {
     let mut link = [0_u8; 48];
     write!(&mut link[..], "/proc/thread-self/fd/{directory}").expect("a number has few digits");
     // SAFETY: the link is a C string, and the buffer has this size.
-    let read = unsafe {
+    unsafe {
         kernel::call(
             c::SYS_readlinkat,
             [c::AT_FDCWD as usize, link.as_ptr() as usize, start, length],
         )
-    };
-    read.map_err(|error| {
-        if error == Errno(c::ENOENT) {
-            Errno(c::EBADF)
-        } else {
-            error
-        }
-    })
+    }
 }
 
 /// Gives a copy or a shadow the identity of its original, in a status that the kernel has just written.

@@ -34,7 +34,7 @@ use mailbox::Mailbox;
 pub(super) use plain::{Coverage, begin_plain_run};
 #[cfg(target_arch = "x86_64")]
 pub(super) use spawn::trace_if_possible;
-pub(super) use spawn::{in_traced_thread, note_spawn, trace_before_exec, trace_this_process};
+pub(super) use spawn::{in_traced_thread, note_spawn, trace_this_process};
 pub(crate) use supervisor::Supervisor;
 pub(super) use supervisor::is_answering;
 

@@ -22,12 +22,11 @@ pub(in crate::sys) fn note_spawn() {
 
 /// Has the tracer redirect the calls of this process, which has only one thread, in place of its hooks.
 pub(in crate::sys) extern "C" fn trace_this_process() {
-    trace_before_exec();
+    trace_this_thread();
     IS_TRACED.store(true, Release);
 }
 
-/// Has the calling thread traced. It changes no memory, which the child of a `vfork` shares.
-pub(in crate::sys) fn trace_before_exec() {
+fn trace_this_thread() {
     if let Some(mailbox) = mailbox_for_hooks()
         && let Err(errno) = try_to_trace(mailbox)
     {
@@ -44,7 +43,7 @@ pub(in crate::sys) fn trace_if_possible() {
     IS_TRACED.store(is_traced, Release);
 }
 
-/// Calls a function of the C library that starts a process, so that this is traced from its birth.
+/// Calls a function of the C library that starts a process or a program, so that this is traced from its birth.
 ///
 /// No hook runs in such a child before its `exec`, and the calling thread cannot be traced for it: a
 /// debugger may do that already, and a filter would stay for good. So a thread that exists only for this
@@ -61,7 +60,7 @@ pub(in crate::sys) fn in_traced_thread<T>(start: impl FnOnce() -> T) -> T {
     };
     let (mut start, mut result) = (Some(start), None);
     let mut job: &mut dyn FnMut() = &mut || {
-        trace_before_exec();
+        trace_this_thread();
         result = start.take().map(|start| (start(), Errno::last()));
     };
     let shares = c::CLONE_VM
@@ -108,10 +107,8 @@ pub(super) fn try_to_trace(mailbox: &'static Mailbox) -> Result<()> {
     // Yama lets only an ancestor trace a process, unless that allows another. Without Yama, the call fails.
     // SAFETY: the call takes no pointer.
     let _ = unsafe { kernel::call(c::SYS_prctl, [c::PR_SET_PTRACER as usize, supervisor]) };
-    match mailbox.take().ask(Question::Trace(kernel::thread_id())) {
-        Err(Errno(c::EEXIST)) => Ok(()),
-        asked => asked.and_then(|()| filter::install()),
-    }
+    mailbox.take().ask(Question::Trace(kernel::thread_id()))?;
+    filter::install()
 }
 
 pub(super) fn give_up(mailbox: &'static Mailbox, errno: Errno) -> ! {

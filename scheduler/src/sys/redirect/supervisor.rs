@@ -247,9 +247,6 @@ impl Supervisor {
 
     /// Traces a thread from a new one, since only the thread that has seized it may.
     fn trace(&'static self, tracee: Tracee) -> Result<(), Refusal> {
-        if lock(&self.execution).tracees.contains(&tracee) {
-            return Err(Refusal::Errno(c::EEXIST));
-        }
         let (sender, receiver) = mpsc::channel();
         let tracer = thread::Builder::new().spawn(move || {
             kernel::allow_all_processors();
