@@ -8,7 +8,9 @@ mod writer;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::io::Write;
 use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -45,6 +47,7 @@ fn the_users_files_survive() {
     subject.check_endings();
     subject.check_what_tests_see();
     subject.check_runs_without_the_scheduler();
+    subject.check_servers();
     subject.check_edits_during_a_search();
     subject.check_large_files();
     subject.check_second_writer(&mut random, if is_full { 200 } else { 16 });
@@ -166,10 +169,37 @@ impl Subject {
             .assert_exit(1, "the last line");
         self.explore("--replay always_fails_after_a_raw_call --gdb")
             .assert_exit(1, "the last line");
+        self.build_plugin();
+        self.explore_with("loads_a_library", &[("CONSTRUCTS", "1".as_ref())])
+            .assert_exit(0, "1 passed");
         self.explore("traces_a_program")
             .assert_exit(4, "it starts a program that traces another");
         assert_eq!(folders.each_ref().map(|folder| Tree::of(folder)), before);
         self.assert_nothing_is_left();
+    }
+
+    /// A test gets an answer if it needs what a server writes, and no false failure if the reverse is so.
+    fn check_servers(&self) {
+        self.package.write("log", "");
+        let listener = UnixListener::bind(self.path("server")).unwrap();
+        let [log, request] = ["log", "request"].map(|name| self.path(name));
+        std::thread::spawn(move || {
+            for mut client in listener.incoming().flatten() {
+                File::options()
+                    .append(true)
+                    .open(&log)
+                    .unwrap()
+                    .write_all(b"request\n")
+                    .unwrap();
+                // The client may have been killed.
+                let _ = client.write_all(&fs::read(&request).unwrap_or_default());
+            }
+        });
+        self.explore("reads_what_a_server_writes")
+            .assert_exit(0, "1 passed");
+        self.explore("writes_what_a_server_reads")
+            .assert_exit(4, "not explored (it uses a server, which cannot see");
+        fs::remove_file(self.path("server")).unwrap();
     }
 
     /// Each execution finds the files that the first one found.
@@ -285,6 +315,19 @@ impl Subject {
         self.explore("repairs_in_a_detached_thread")
             .assert_exit(0, "ok");
 
+        for (place, reason) in [
+            ("../moved", "outside the project"),
+            ("~moved", "not kept"),
+            ("target/moved", "not kept"),
+        ] {
+            self.explore_with("moves_a_file_away", &[("PLACE", place.as_ref())])
+                .assert_exit(0, reason);
+        }
+        let server = File::create(self.path("lock")).unwrap();
+        server.lock().unwrap();
+        self.explore("writes_unless_locked")
+            .assert_exit(0, "lock open");
+
         let reader = File::open(self.path("snapshot")).unwrap();
         self.explore("updates_a_snapshot_too --executions=6")
             .assert_exit(0, "snapshot open");
@@ -320,17 +363,45 @@ impl Subject {
     }
 
     fn explore(&self, arguments: &str) -> Run {
-        let line = format!("test --explore {arguments}");
-        let target = self.path("target");
-        let variables = [
+        self.explore_with(arguments, &[])
+    }
+
+    fn explore_with(&self, arguments: &str, variables: &[(&str, &Path)]) -> Run {
+        let (line, target) = (format!("test --explore {arguments}"), self.path("target"));
+        let places = [
             ("TMPDIR", self.temporary.as_path()),
             ("CARGO_TARGET_DIR", &target),
         ];
         interlock_with(
             &self.package.0,
-            &variables,
+            &[&places, variables].concat(),
             &Vec::from_iter(line.split(' ')),
         )
+    }
+
+    /// Builds the function `cut_short` of the tests as a shared library.
+    fn build_plugin(&self) {
+        let function = "#[no_mangle] extern \"C\" fn cut(name: *const i8) {
+            cut_short(unsafe { std::ffi::CStr::from_ptr(name.cast()) }.to_bytes_with_nul())
+        }";
+        let source = CASES.replace("#![cfg(test)]", "") + function;
+        // Only the tests have the constructor.
+        let source = source.replace("#[link_section = \".init_array\"]", "");
+        self.top.write("plugin.rs", source);
+        let mut rustc = Command::new("rustc");
+        rustc.args([
+            "--crate-type=cdylib",
+            "--edition=2021",
+            "--cap-lints=allow",
+            "../plugin.rs",
+        ]);
+        assert!(
+            rustc
+                .current_dir(&self.package.0)
+                .status()
+                .unwrap()
+                .success()
+        );
     }
 
     fn start(&self, arguments: &str) -> Child {

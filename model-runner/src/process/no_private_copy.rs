@@ -31,6 +31,10 @@ impl PrivateCopies {
 }
 
 impl PrivateCopy {
+    pub(crate) fn require_use(&self) -> io::Result<()> {
+        match *self {}
+    }
+
     pub(crate) fn finish(self, _has_passed: bool) -> Result<(), String> {
         match self {}
     }

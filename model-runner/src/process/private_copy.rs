@@ -99,6 +99,14 @@ impl PrivateCopies {
 }
 
 impl PrivateCopy {
+    /// Makes the result of a run without the scheduler mean nothing, unless that takes up this copy.
+    pub(crate) fn require_use(&self) -> io::Result<()> {
+        fs::write(
+            self.folder.path(Part::Stopped),
+            "it could not be started on a private copy",
+        )
+    }
+
     /// Removes the copy of a process that has ended.
     ///
     /// # Errors
@@ -106,7 +114,7 @@ impl PrivateCopy {
     pub(crate) fn finish(self, has_passed: bool) -> Result<(), String> {
         await_users(&self.folder);
         let read = |part| fs::read_to_string(self.folder.path(part)).ok();
-        let reason = read(Part::Stopped).or_else(|| read(Part::Refused).filter(|_| !has_passed));
+        let reason = read(Part::Stopped).or_else(|| read(Part::Doubt).filter(|_| !has_passed));
         remove(&self.folder);
         reason.map_or(Ok(()), Err)
     }

@@ -31,8 +31,8 @@ pub(crate) enum Part {
     Store,
     /// The reason why a run without the scheduler was stopped.
     Stopped,
-    /// The call that such a run was refused, so that its failure means nothing.
-    Refused,
+    /// The reason why a failure of such a run may be due to the copy.
+    Doubt,
 }
 
 /// The places that a private copy must know. All paths are canonical.
@@ -63,7 +63,7 @@ impl Part {
             Part::Temporary => "temporary",
             Part::Store => "store",
             Part::Stopped => "stopped",
-            Part::Refused => "refused",
+            Part::Doubt => "doubt",
         }
     }
 }

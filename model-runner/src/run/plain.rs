@@ -1,13 +1,11 @@
 //! Runs a test without the scheduler, after it has failed under every schedule. That tells a broken
 //! test from one that needs other tests or the user's own build, and from a fault of the scheduler.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
-
-use object::{Object, ReadCache};
 
 use super::RunOptions;
 use crate::build::instrument::OPTIONS_VARIABLE;
@@ -21,6 +19,11 @@ use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 /// (`scheduler/src/sys/footprint/mod.rs`).
 const PLAIN_VARIABLE: &str = "INTERLOCK_OVERLAY_PLAIN";
 
+/// The variable with which the scheduler's library replaces its process by the program in the arguments, and
+/// a harmless program to load it into. In the test itself, it would begin after other libraries.
+const LAUNCH_VARIABLE: &str = "INTERLOCK_OVERLAY_LAUNCH";
+const LAUNCHER: &str = "false";
+
 /// A function that builds a test's binary as `cargo test` would, and returns its path.
 pub(super) type BuildOrdinary<'a> = &'a dyn Fn(&FoundModel) -> io::Result<PathBuf>;
 
@@ -31,8 +34,10 @@ pub(super) struct PlainRuns<'a> {
     build_ordinary: Option<BuildOrdinary<'a>>,
     /// For each binary, the harness's output for all its selected tests.
     outputs: BTreeMap<PathBuf, String>,
-    /// For each binary, that of the user's own build, if it can be run on a private copy.
+    /// For each binary, that of the user's own build, if that succeeds.
     ordinary: BTreeMap<PathBuf, Option<PathBuf>>,
+    /// The reason why the last run has no result, if that is its private copy.
+    doubt: Cell<Option<String>>,
 }
 
 /// The end of a plain run.
@@ -65,6 +70,7 @@ impl<'a> PlainRuns<'a> {
             build_ordinary,
             outputs: BTreeMap::new(),
             ordinary: BTreeMap::new(),
+            doubt: Cell::new(None),
         }
     }
 
@@ -86,10 +92,16 @@ impl<'a> PlainRuns<'a> {
                  Exploring gives each test its own process, so it must do its own set-up"
                     .to_owned(),
             ),
-            Plain::Unknown => (
-                None,
-                format!("none of {n_tried} schedules passed, and a run without the scheduler gave no result"),
-            ),
+            Plain::Unknown => match self.doubt.take() {
+                Some(doubt) => (
+                    Some(Unexplored::Other(doubt)),
+                    format!("the {noun} fails on its private copy of your files, and may pass on the real ones"),
+                ),
+                None => (
+                    None,
+                    format!("none of {n_tried} schedules passed, and a run without the scheduler gave no result"),
+                ),
+            },
             instrumented => self.judge_by_ordinary_build(test, result, instrumented, n_tried),
         };
         if let Some(reason) = reason {
@@ -155,7 +167,7 @@ impl<'a> PlainRuns<'a> {
             .to_str()
             .filter(|_| test.binary.runner.is_empty())?;
         let executable = (self.ordinary.entry(test.binary.executable.clone()))
-            .or_insert_with(|| build(test).ok().filter(|binary| is_dynamic(binary)))
+            .or_insert_with(|| build(test).ok())
             .clone()?;
 
         let mut test = test.clone();
@@ -168,11 +180,13 @@ impl<'a> PlainRuns<'a> {
         let variables = [
             ("LD_LIBRARY_PATH", Vec::from_iter(folders).join(":")),
             ("LD_PRELOAD", Vec::from_iter(libraries).join(":")),
+            (LAUNCH_VARIABLE, "1".to_owned()),
         ];
         test.environment
             .extend(variables.map(|(name, value)| (name.to_owned(), value)));
         test.binary.environment.remove(OPTIONS_VARIABLE);
         test.binary.executable = executable;
+        test.binary.runner = vec![LAUNCHER.to_owned()];
         Some(test)
     }
 
@@ -222,8 +236,8 @@ impl<'a> PlainRuns<'a> {
         }
     }
 
-    /// Runs a command of a test's binary on a private copy of the user's files. Returns `None`, and notes
-    /// why, if the copy has kept it from running as it would.
+    /// Runs a command of a test's binary on a private copy of the user's files. Returns `None` if
+    /// the copy has kept it from running as it would.
     fn run(
         &self,
         test: &FoundModel,
@@ -243,24 +257,14 @@ impl<'a> PlainRuns<'a> {
             .env(PLAIN_VARIABLE, preload.unwrap_or_default());
 
         let copy = test.binary.attach_copy(&mut command).ok()??;
+        copy.require_use().ok()?;
         let ended = child::run_as_group(&mut command, limits);
         let has_passed = matches!(ended.ending, Termination::Ended(status) if status.success());
         result.cpu_ms += ended.cpu_ms;
-        if let Err(reason) = copy.finish(has_passed) {
-            let text = format!("a run without the scheduler was stopped: {reason}");
-            result.run.notes.push(Note::about("files", text));
-            return None;
-        }
-        Some(ended)
+        let doubt = copy.finish(has_passed).err();
+        self.doubt.replace(doubt.clone());
+        doubt.is_none().then_some(ended)
     }
-}
-
-/// Returns `true` if a binary is started by the dynamic loader, which can add a library to it.
-fn is_dynamic(binary: &Path) -> bool {
-    let Ok(data) = File::open(binary).map(ReadCache::new) else {
-        return false;
-    };
-    object::File::parse(&data).is_ok_and(|file| file.section_by_name(".interp").is_some())
 }
 
 /// Returns `true` if libtest's output says that a test has passed. A logger may write between the

@@ -20,6 +20,10 @@ pub(crate) struct Changes {
     pub(super) by_path: BTreeMap<PathBuf, Change>,
     /// `true` if some paths were not compared.
     pub(crate) is_cut: bool,
+    /// The user's files that the test has locked, or opened for writing.
+    pub(super) claimed: BTreeSet<PathBuf>,
+    /// The paths in caches at which something may have changed.
+    cached: Vec<PathBuf>,
     n_compared: usize,
 }
 
@@ -49,6 +53,8 @@ pub(crate) enum Scope {
     Project,
     /// Git's own files.
     Repository,
+    /// Git's index, which even `git status` rewrites, to note the times of files.
+    Index,
     /// A place for what tools can make again, such as the target directory.
     Cache,
     Outside,
@@ -90,6 +96,16 @@ impl PrivateCopy {
         }
 
         let mut changes = Changes::default();
+        let claimed = self
+            .copies
+            .changed()
+            .map(Path::to_owned)
+            .chain(self.locked.iter().cloned());
+        for path in Vec::from_iter(claimed) {
+            if matches!(self.scope_of(&path), Scope::Project | Scope::Outside) {
+                changes.claimed.insert(path);
+            }
+        }
         for path in paths {
             if !changes.by_path.contains_key(&path) {
                 let after = self.entry_at(&path);
@@ -101,6 +117,38 @@ impl PrivateCopy {
             }
         }
         changes
+    }
+
+    /// Returns a changed file of the project whose old content the test leaves in `TMPDIR` or in a cache.
+    pub(super) fn find_backup(&mut self, changes: &Changes) -> Option<PathBuf> {
+        let in_project = changes
+            .by_path
+            .iter()
+            .filter(|(_, own)| own.scope == Scope::Project);
+        let olds = in_project.filter_map(|(path, own)| Some((path, own.before.as_ref()?)));
+        let olds = Vec::from_iter(
+            olds.filter(|(_, old)| old.metadata.is_file() && old.metadata.len() > 0),
+        );
+
+        let mut left = Vec::new();
+        for path in changes.cached.iter().chain([&self.temporary().to_owned()]) {
+            // What is still in its own place is no backup.
+            let entry = self.entry_at(path).ok().flatten();
+            left.extend(entry.filter(|own| own.node != Node::Original(path.clone())));
+        }
+        for _ in 0..N_PATHS_MAX {
+            let entry = left.pop()?;
+            if entry.metadata.is_dir() {
+                for name in self.names(&entry.node).unwrap_or_default() {
+                    left.extend(self.child(&entry.node, &name, &mut false).ok().flatten());
+                }
+            } else if let Ok(new) = self.last_version(entry)
+                && let Some((path, _)) = olds.iter().find(|(_, old)| have_same_content(old, &new))
+            {
+                return Some((*path).clone());
+            }
+        }
+        None
     }
 
     /// Returns the file at a path of the copy, without following any link.
@@ -121,7 +169,10 @@ impl PrivateCopy {
         changes: &mut Changes,
     ) -> io::Result<()> {
         let scope = self.scope_of(path);
-        if scope == Scope::Cache || matches!(self.locate(path), Node::Own(_)) {
+        if matches!(self.locate(path), Node::Own(_)) {
+            return Ok(());
+        } else if scope == Scope::Cache {
+            changes.cached.push(path.to_owned());
             return Ok(());
         }
         changes.n_compared += 1;
@@ -220,24 +271,33 @@ impl PrivateCopy {
         })
     }
 
-    fn scope_of(&self, path: &Path) -> Scope {
-        let request = &self.request;
-        let is_in_project = self.originals.is_in_project(path);
+    fn scope_of(&mut self, path: &Path) -> Scope {
+        let (request, is_in_project) = (&self.request, self.originals.is_in_project(path));
         let mut caches = request.caches.iter().chain([&request.target]);
+        let mut in_project = path
+            .ancestors()
+            .skip(1)
+            .take_while(|above| *above != request.project);
+        // Cargo marks its target directories like this, such as that of a fixture.
+        let is_tagged = |folder: &Path| {
+            matches!(
+                self.originals.get(&folder.join("CACHEDIR.TAG")),
+                Ok(Some(_))
+            )
+        };
+        let is_cached = match is_in_project {
+            true => path != request.project && in_project.any(is_tagged),
+            false => caches.any(|cache| path.starts_with(cache)),
+        };
         let is_in_git = path
             .ancestors()
             .any(|above| above.ends_with(".git") && above.exists());
-        // Even `git status` rewrites the index, to note the times of files.
-        if (!is_in_project && caches.any(|cache| path.starts_with(cache)))
-            || (is_in_git && path.ends_with("index"))
-        {
-            Scope::Cache
-        } else if is_in_git {
-            Scope::Repository
-        } else if is_in_project {
-            Scope::Project
-        } else {
-            Scope::Outside
+        match () {
+            () if is_cached => Scope::Cache,
+            () if is_in_git && path.ends_with("index") => Scope::Index,
+            () if is_in_git => Scope::Repository,
+            () if is_in_project => Scope::Project,
+            () => Scope::Outside,
         }
     }
 }
@@ -247,14 +307,15 @@ fn differ(before: Option<&Version>, after: Option<&Version>) -> bool {
     let (Some(before), Some(after)) = (before, after) else {
         return before.is_some() || after.is_some();
     };
-    let (old, new) = (&before.metadata, &after.metadata);
-    if old.mode() != new.mode() || before.target != after.target {
-        return true;
-    }
-    old.is_file()
-        && before.content != after.content
-        && (old.len() != new.len()
-            || !have_same_bytes(&before.content, &after.content).unwrap_or(false))
+    before.metadata.mode() != after.metadata.mode()
+        || before.target != after.target
+        || (before.metadata.is_file() && !have_same_content(before, after))
+}
+
+fn have_same_content(file: &Version, other: &Version) -> bool {
+    let has_same_size = other.metadata.is_file() && file.metadata.len() == other.metadata.len();
+    file.content == other.content
+        || (has_same_size && have_same_bytes(&file.content, &other.content).unwrap_or(false))
 }
 
 fn have_same_bytes(first: &Path, second: &Path) -> io::Result<bool> {

@@ -85,6 +85,11 @@ impl Copies {
         fits
     }
 
+    /// Returns `true` if a file may be copied only in case the test changes it.
+    pub(super) fn is_small(&self, file: &Metadata) -> bool {
+        file.len() <= READ_FILE_BYTES_MAX && self.n_changed_bytes <= READ_BYTES_MAX
+    }
+
     /// Returns `true` if this execution may still change a file of this size.
     pub(super) fn has_room_for(&self, file: &Metadata) -> bool {
         self.n_changed_bytes + n_data_bytes(file) <= CHANGED_BYTES_MAX
@@ -157,9 +162,14 @@ impl Copies {
         Ok(working)
     }
 
-    pub(super) fn identity(&self, private: Identity) -> Option<Identity> {
+    pub(super) fn identity(
+        &self,
+        private: Identity,
+        is_removed: impl Fn(&Path) -> bool,
+    ) -> Option<Identity> {
         let copy = &self.all[*self.by_working_id.get(&private.id)?];
-        let n_unplaced = copy.metadata.nlink().saturating_sub(copy.n_placed);
+        let n_gone = copy.n_placed + u64::from(is_removed(&copy.original));
+        let n_unplaced = copy.metadata.nlink().saturating_sub(n_gone);
         Some(Identity {
             id: id_of(&copy.metadata),
             // The working copy's own name is none of the test's.

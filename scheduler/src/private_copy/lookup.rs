@@ -98,11 +98,6 @@ impl PrivateCopy {
         })
     }
 
-    /// Returns `true` if the file that the kernel knows by this path may be a copy or a shadow.
-    pub(crate) fn may_be_private(&self, path: &Path) -> bool {
-        self.store.split(path).is_some() || path.starts_with(self.temporary())
-    }
-
     fn name_of_found(&self, found: Found) -> Option<PathBuf> {
         match found.name {
             Some((directory, name)) => Some(self.name_of(&directory)?.join(name)),

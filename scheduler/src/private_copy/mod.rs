@@ -35,7 +35,7 @@ pub(crate) use changes::{Changes, Scope};
 use copies::Copies;
 pub(crate) use ledger::Ledger;
 use originals::Originals;
-use shadows::Shadows;
+use shadows::{Place, Shadows};
 use store::Store;
 pub(crate) use write_back::{Obstacle, write_back};
 
@@ -51,14 +51,20 @@ pub(crate) struct PrivateCopy {
     originals: Originals,
     copies: Copies,
     shadows: Shadows,
-    /// The directories that an execution has locked. Later ones open their shadows from the start.
-    locked_directories: BTreeSet<PathBuf>,
+    /// The directories that executions open by their shadows from the start, and those of which it has been
+    /// decided whether they need that.
+    shadowed_directories: BTreeSet<PathBuf>,
+    checked_directories: BTreeSet<PathBuf>,
+    /// The user's files and directories that this execution has locked.
+    locked: BTreeSet<PathBuf>,
     /// The processes of this execution that have asked about a path.
     processes: BTreeSet<i32>,
     /// The paths that this execution's sockets were bound to, each with the name that the test gave.
     socket_names: HashMap<PathBuf, PathBuf>,
     /// `false` if the execution cannot be repeated, as under a debugger.
     can_start_again: bool,
+    /// `true` if it should have been.
+    has_missed_start: bool,
     shortcuts: Shortcuts,
 }
 
@@ -130,8 +136,8 @@ pub(crate) enum Refusal {
 /// The reason why an execution must end before a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
-    /// The test has the user's file open, and would miss what it does to the copy. The next execution
-    /// opens the copy.
+    /// The supervisor has learnt something that it needed from the start, as that the test opens a file for
+    /// reading which it later changes.
     StartsAgain,
     /// Another test uses this port or address.
     Collision(String),
@@ -164,10 +170,13 @@ impl PrivateCopy {
             request,
             copies: Copies::default(),
             shadows: Shadows::default(),
-            locked_directories: BTreeSet::new(),
+            shadowed_directories: BTreeSet::new(),
+            checked_directories: BTreeSet::new(),
+            locked: BTreeSet::new(),
             processes: BTreeSet::new(),
             socket_names: HashMap::new(),
             can_start_again,
+            has_missed_start: false,
             shortcuts: Shortcuts::default(),
         })
     }
@@ -178,10 +187,27 @@ impl PrivateCopy {
         self.copies.reset();
         self.store.reset();
         self.processes.clear();
+        self.locked.clear();
         self.socket_names.clear();
         self.shortcuts.has_changes = false;
         self.shortcuts.own_names.clear();
         self.shortcuts.is_exposed = false;
+    }
+
+    /// Returns `true` if the copy may be the cause of a failure: the test may have waited for what another
+    /// process writes to the project, or has missed a change of its own.
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.has_missed_start || self.originals.have_changed()
+    }
+
+    /// Lets later executions read the project's files as they are at that moment. This follows a `reset`.
+    pub(crate) fn stop_remembering(&mut self) {
+        self.originals.forget();
+        self.copies = Copies::default();
+    }
+
+    pub(crate) fn can_start_again(&self) -> bool {
+        self.can_start_again
     }
 
     pub(crate) fn request(&self) -> &CopyRequest {
@@ -200,7 +226,9 @@ impl PrivateCopy {
     /// Returns the identity that a copy or a shadow shows. Programs such as `rm` and `cp` refuse to work
     /// on a file whose inode changes.
     pub(crate) fn identity(&self, private: Identity) -> Option<Identity> {
-        (self.copies.identity(private)).or_else(|| self.shadows.identity(private.id))
+        let is_removed =
+            |original: &Path| matches!(self.shadows.place_of(original), Place::Removed);
+        (self.copies.identity(private, is_removed)).or_else(|| self.shadows.identity(private.id))
     }
 
     /// Returns the inodes that have got such an identity since the last call.

@@ -22,6 +22,8 @@ pub(super) struct Original {
 pub(super) struct Originals {
     project: PathBuf,
     target: PathBuf,
+    /// `false` once the test has turned out to need what others write.
+    remembers_project: bool,
     /// The remembered files, with `None` for a free name.
     known: HashMap<OsString, Option<Original>>,
     listings: HashMap<OsString, BTreeSet<OsString>>,
@@ -54,6 +56,7 @@ impl Originals {
         Originals {
             project: request.project.clone(),
             target: request.target.clone(),
+            remembers_project: true,
             known: HashMap::new(),
             listings: HashMap::new(),
         }
@@ -61,6 +64,30 @@ impl Originals {
 
     pub(super) fn is_in_project(&self, path: &Path) -> bool {
         path.starts_with(&self.project) && !path.starts_with(&self.target)
+    }
+
+    /// Returns `true` if the file at a path stays for the test as it was when the test first saw it.
+    pub(super) fn remembers(&self, path: &Path) -> bool {
+        self.remembers_project && self.is_in_project(path)
+    }
+
+    /// Returns `true` if such a file or listing is no longer as it is remembered.
+    pub(super) fn have_changed(&self) -> bool {
+        let mut known = self
+            .known
+            .iter()
+            .filter(|(path, _)| self.remembers(path.as_ref()));
+        known.any(|(path, original)| match original {
+            Some(own) if own.metadata.is_dir() && !self.listings.contains_key(path) => false,
+            Some(own) => !own.is_at(path.as_ref()),
+            None => Path::new(path).symlink_metadata().is_ok(),
+        })
+    }
+
+    pub(super) fn forget(&mut self) {
+        self.remembers_project = false;
+        self.known.clear();
+        self.listings.clear();
     }
 
     pub(super) fn get(&mut self, path: &Path) -> io::Result<Option<Original>> {
@@ -74,7 +101,7 @@ impl Originals {
         // A name that is too long is an error even there.
         let original = Original::read(path)?.filter(|_| is_listed != Some(false));
         let is_directory = original.as_ref().is_some_and(|own| own.metadata.is_dir());
-        if is_directory || self.is_in_project(path) {
+        if is_directory || self.remembers(path) {
             self.remember(path, original.clone());
         }
         Ok(original)
@@ -90,7 +117,7 @@ impl Originals {
             return Ok(names.clone());
         }
         let names = names_in(directory)?;
-        if self.is_in_project(directory) {
+        if self.remembers(directory) {
             self.listings.insert(directory.into(), names.clone());
         }
         Ok(names)
@@ -98,7 +125,7 @@ impl Originals {
 
     /// Remembers the names in a directory of the project. Returns `false` if it has others by now.
     pub(super) fn has_same_names(&mut self, directory: &Path) -> io::Result<bool> {
-        if !self.is_in_project(directory) {
+        if !self.remembers(directory) {
             return Ok(true);
         }
         if !self.listings.contains_key(directory.as_os_str()) {

@@ -13,6 +13,8 @@ use crate::sys::files::{self, EADDRINUSE, EEXIST, EINVAL, EISDIR, ELOOP, ENOENT,
 
 /// The longest path in the address of a socket (unix(7)).
 const SOCKET_PATH_BYTES_MAX: usize = 107;
+/// The number of files in a watched directory that are copied at once.
+const N_WATCHED_MAX: usize = 256;
 const SET_USER_ID: u32 = 0o4_000;
 const STICKY: u32 = 0o1_000;
 
@@ -60,15 +62,18 @@ impl PrivateCopy {
     fn redirect_one(&mut self, process: i32, access: Access<'_>) -> Result<Option<PathBuf>> {
         let found = self.walk(process, access)?;
         if access.path.as_os_str().is_empty() {
-            let is_own = matches!(self.locate(access.base), Node::Own(_));
-            if is_own
-                || is_deleted(access.base)
-                || (found.entry.is_none() && !access.intent.changes())
-            {
+            let node = self.locate(access.base);
+            let is_own = matches!(node, Node::Own(_));
+            let is_missing = found.entry.is_none() || self.name_of(&node).is_none();
+            if is_own || is_deleted(access.base) || (is_missing && !access.intent.changes()) {
                 return Ok(None);
             }
         }
         self.shortcuts.is_exposed |= self.exposes(access.intent, found.entry.as_ref());
+
+        if let (Intent::Lock, Some(entry)) = (access.intent, &found.entry) {
+            self.locked.insert(entry.node.path().to_owned());
+        }
 
         let mut path = self.choose(access, &found)?;
         let unchanged = match (&found.entry, &found.name) {
@@ -166,6 +171,12 @@ impl PrivateCopy {
         if let Node::Original(path) = directory {
             let parent = self.metadata_of(path)?;
             check_writable(path, &parent)?;
+            if found.entry.is_none()
+                && self.checked_directories.insert(path.clone())
+                && self.is_open(path)
+            {
+                self.shadow_from_the_start(path)?;
+            }
             let is_foreign =
                 |entry: &Entry| !files::is_owner(&entry.metadata) && !files::is_owner(&parent);
             if parent.mode() & STICKY != 0 && found.entry.as_ref().is_some_and(is_foreign) {
@@ -193,16 +204,14 @@ impl PrivateCopy {
                 check_writable(original, file).and_then(|()| self.shadow(original))
             }
             Intent::SetAttributes => self.shadow(original),
-            Intent::Watch => self.complete_shadow(original),
-            Intent::Lock
-                if self.can_start_again && self.locked_directories.insert(original.into()) =>
-            {
-                self.shortcuts.has_outside_copies = true;
-                Err(Refusal::Stop(Stop::StartsAgain))
-            }
+            Intent::Watch => self.watched_shadow(original),
+            // A lock on the user's directory would exclude other tests and the user's own programs.
+            Intent::Lock => self
+                .shadow_from_the_start(original)
+                .map(|()| original.to_owned()),
             Intent::Read
                 if has_shadow
-                    || self.locked_directories.contains(original)
+                    || self.shadowed_directories.contains(original)
                     || !self.originals.has_same_names(original)? =>
             {
                 self.complete_shadow(original)
@@ -220,10 +229,21 @@ impl PrivateCopy {
         match (intent, copy_idx) {
             (Intent::CreateUnnamed, _) => Err(Refusal::Errno(files::ENOTDIR)),
             _ if intent.changes() => self.change_file(found, entry),
+            (Intent::Watch, _)
+                if self.copies.is_small(file) && files::check_writable(original).is_ok() =>
+            {
+                self.change_file(found, entry)
+            }
+            // The kernel reads only the first line of a script, and tells its interpreter this path.
+            (Intent::Execute, Some(copy_idx))
+                if !self.copies.get(copy_idx).is_changed && original.is_file() =>
+            {
+                Ok(original.to_owned())
+            }
             (Intent::Read | Intent::Watch, Some(copy_idx)) => self.copies.working(copy_idx),
             (Intent::Read | Intent::Watch, None) => {
                 let fits =
-                    self.originals.is_in_project(original) && self.copies.reserve_for_reading(file);
+                    self.originals.remembers(original) && self.copies.reserve_for_reading(file);
                 // The call itself finds out what is wrong with a file that cannot be copied.
                 match fits.then(|| self.copy(original)) {
                     Some(Ok(copy_idx)) => self.copies.working(copy_idx),
@@ -231,9 +251,9 @@ impl PrivateCopy {
                 }
             }
             // A lock on the user's file would exclude other tests and the user's own programs.
-            (Intent::Lock, None) if self.can_start_again && self.copies.has_room_for(file) => {
+            (Intent::Lock, None) if self.copies.has_room_for(file) => {
                 self.copy(original)?;
-                Err(Refusal::Stop(Stop::StartsAgain))
+                self.start_again().map(|()| original.to_owned())
             }
             (_, Some(copy_idx)) => {
                 let copy = self.copies.get(copy_idx);
@@ -258,9 +278,8 @@ impl PrivateCopy {
         let is_first_change = self.copies.get(copy_idx).was_never_changed();
         let working = self.copies.change(copy_idx)?;
         self.shortcuts.has_changes = true;
-        if is_first_change && self.can_start_again && self.is_open(original) {
-            self.shortcuts.has_outside_copies = true;
-            return Err(Refusal::Stop(Stop::StartsAgain));
+        if is_first_change && self.is_open(original) {
+            self.start_again()?;
         }
 
         // Under its own name, the file's changes reach those who watch its directory.
@@ -384,6 +403,47 @@ impl PrivateCopy {
         Ok(folder)
     }
 
+    /// Like [`PrivateCopy::complete_shadow`], with the working copies of small files in their places. A
+    /// watcher would otherwise see them take the places of placeholders.
+    fn watched_shadow(&mut self, directory: &Path) -> Result {
+        let (folder, node) = (
+            self.complete_shadow(directory)?,
+            Node::Original(directory.to_owned()),
+        );
+        for name in self.names(&node)?.into_iter().take(N_WATCHED_MAX) {
+            if let Some(entry) = self.child(&node, &name, &mut false)?
+                && entry.placeholder.is_some()
+                && entry.metadata.is_file()
+            {
+                let found = Found {
+                    name: Some((node.clone(), name)),
+                    entry: None,
+                    is_diverted: true,
+                };
+                self.file_path(Intent::Watch, &found, &entry)?;
+            }
+        }
+        Ok(folder)
+    }
+
+    /// Has the test open a directory's shadow from now on. What it has open already must be opened again.
+    fn shadow_from_the_start(&mut self, directory: &Path) -> Result<()> {
+        match self.shadowed_directories.insert(directory.to_owned()) {
+            true => self.start_again(),
+            false => Ok(()),
+        }
+    }
+
+    /// Ends an execution that has one of the user's files open, where the next will have its copy.
+    fn start_again(&mut self) -> Result<()> {
+        self.shortcuts.has_outside_copies = true;
+        self.has_missed_start = !self.can_start_again;
+        match self.can_start_again {
+            true => Err(Refusal::Stop(Stop::StartsAgain)),
+            false => Ok(()),
+        }
+    }
+
     /// Copies one of the user's files, and returns the copy's position.
     fn copy(&mut self, original: &Path) -> Result<usize> {
         let device = self
@@ -420,8 +480,7 @@ impl PrivateCopy {
 
     /// Returns `true` if one of the test's processes has the user's file itself open.
     fn is_open(&self, original: &Path) -> bool {
-        (self.processes.iter())
-            .any(|process| files::open_files(*process).any(|file| file == original))
+        (self.processes.iter()).any(|process| files::is_used_by(*process, original))
     }
 }
 

@@ -209,15 +209,18 @@ fn is_removed(file: &File) -> bool {
     file.metadata().is_ok_and(|file| file.nlink() == 0)
 }
 
-/// Adds an entry to a private directory, even if its permissions keep the test from doing so.
+/// Adds an entry to a private directory, whatever its permissions, and without a change to its time.
 fn with_access<T>(folder: &Path, mut add: impl FnMut() -> io::Result<T>) -> io::Result<T> {
-    match add() {
+    let before = folder.metadata()?;
+    let added = match add() {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-            let permissions = folder.metadata()?.permissions();
             fs::set_permissions(folder, Permissions::from_mode(0o700))?;
             let added = add();
-            fs::set_permissions(folder, permissions).and(added)
+            fs::set_permissions(folder, before.permissions()).and(added)
         }
         added => added,
-    }
+    };
+    // A directory that the test has made unreadable has another time then.
+    let _ = File::open(folder).and_then(|folder| folder.set_modified(before.modified()?));
+    added
 }

@@ -74,7 +74,7 @@ impl Subject {
     fn write_back(&mut self) -> Result<PathBuf, Obstacle> {
         let changes = self.copy.changes();
         let mut ledger = Ledger::open(&self.top.join("ledger")).unwrap();
-        write_back(self.copy.request(), &changes, &mut ledger)
+        write_back(&mut self.copy, &changes, &mut ledger)
     }
 
     /// Returns the texts of the user's files, with `-` for a missing one.
@@ -157,6 +157,22 @@ fn nothing_comes_back_without_a_change_outside_the_project() {
     );
     assert_eq!(subject.texts(), BEFORE);
     assert_eq!(fs::read_to_string(outside).unwrap(), "../outside");
+}
+
+#[test]
+fn a_second_test_does_not_update_a_source_file() {
+    let mut subject = Subject::new("source");
+    fs::write(subject.private("a", Intent::Write), "first").unwrap();
+    fs::write(subject.private("lib.rs", Intent::Create), "first").unwrap();
+    subject.write_back().unwrap();
+
+    subject.copy.reset();
+    subject.copy.stop_remembering();
+    fs::write(subject.private("lib.rs", Intent::Write), "second").unwrap();
+    assert_eq!(
+        subject.write_back(),
+        Err(Obstacle::Source(subject.real("lib.rs")))
+    );
 }
 
 #[test]

@@ -16,7 +16,7 @@ use super::changes::{Change, Changes, Scope, Version};
 use super::copies::CHANGED_BYTES_MAX;
 use super::ledger::Ledger;
 use super::originals::{changed_ns, is_unchanged};
-use super::{FileId, id_of};
+use super::{FileId, PrivateCopy, id_of};
 use crate::private_folder::CopyRequest;
 use crate::sys::files;
 
@@ -28,11 +28,16 @@ const BLOCK_BYTES: usize = 4_096;
 pub(crate) enum Obstacle {
     /// The test also changes this file, which cannot come back.
     Beyond(PathBuf, Scope),
+    /// The test leaves the old content of this file in a place that is dropped.
+    Backup(PathBuf),
     TooMuch,
     /// Another test of this command has changed this path since this test saw it.
     OtherTest(PathBuf),
+    /// Like `OtherTest`, for a file whose lines the test may know from its build.
+    Source(PathBuf),
     Changed(PathBuf),
     Open(PathBuf),
+    MayBeOpen(PathBuf),
     Failed(PathBuf, String),
 }
 
@@ -60,25 +65,27 @@ struct Leases(BTreeMap<FileId, File>);
 
 /// Writes the changes in the project to the user's files. Returns the folder that has the old versions.
 pub(crate) fn write_back(
-    request: &CopyRequest,
+    copy: &mut PrivateCopy,
     changes: &Changes,
     ledger: &mut Ledger,
 ) -> Result<PathBuf, Obstacle> {
-    // Without its other half, a change such as that of `git stash` would destroy something.
-    let in_repository = changes
-        .paths(Scope::Repository)
-        .map(|path| (path, Scope::Repository));
-    let outside = changes
-        .older_paths(Scope::Outside)
-        .map(|path| (path, Scope::Outside));
-    if let Some((path, scope)) = in_repository.chain(outside).next() {
-        return Err(Obstacle::Beyond(path.to_owned(), scope));
-    }
-
+    check_wholeness(copy, changes)?;
+    let request = copy.request();
     let mut steps = plan(changes)?;
     let mut leases = Leases::default();
     for step in &mut steps {
         step.lease(&mut leases)?;
+    }
+    // The test has had these to itself. On the real ones, a server's lock might have held it back.
+    for path in &changes.claimed {
+        // Opening a leased file again would wait for that lease.
+        if path
+            .metadata()
+            .is_ok_and(|file| !leases.0.contains_key(&id_of(&file)))
+            && let Ok(file) = files::open_without_waiting(path, File::options().read(true))
+        {
+            leases.add(path, file)?;
+        }
     }
     for step in &steps {
         step.check(request, ledger)?;
@@ -114,6 +121,23 @@ pub(crate) fn write_back(
     Ok(folder)
 }
 
+/// Fails if the changes in the project need others, which cannot come back. Half of a move or of a
+/// `git stash` would destroy something.
+fn check_wholeness(copy: &mut PrivateCopy, changes: &Changes) -> Result<(), Obstacle> {
+    let removes =
+        (changes.by_path.values()).any(|own| own.scope == Scope::Project && own.after.is_none());
+    let scopes = [Scope::Repository, Scope::Outside]
+        .into_iter()
+        .chain(removes.then_some(Scope::Index));
+    for scope in scopes {
+        if let Some(path) = changes.paths(scope).next() {
+            return Err(Obstacle::Beyond(path.to_owned(), scope));
+        }
+    }
+    copy.find_backup(changes)
+        .map_or(Ok(()), |path| Err(Obstacle::Backup(path)))
+}
+
 /// Reads all that the changes need. Parents come before their files.
 fn plan(changes: &Changes) -> Result<Vec<Step<'_>>, Obstacle> {
     let in_project = || (changes.by_path.iter()).filter(|(_, own)| own.scope == Scope::Project);
@@ -146,6 +170,22 @@ fn plan(changes: &Changes) -> Result<Vec<Step<'_>>, Obstacle> {
         });
     }
     Ok(steps)
+}
+
+impl Leases {
+    fn add(&mut self, path: &Path, file: File) -> Result<(), Obstacle> {
+        let metadata = file.metadata().map_err(failure(path))?;
+        let is_free = match metadata.is_dir() {
+            true => Ok(files::try_lock(&file)),
+            false => files::lease(&file),
+        };
+        match is_free {
+            Ok(true) => self.0.insert(id_of(&metadata), file),
+            Ok(false) => return Err(Obstacle::Open(path.to_owned())),
+            Err(_) => return Err(Obstacle::MayBeOpen(path.to_owned())),
+        };
+        Ok(())
+    }
 }
 
 impl Step<'_> {
@@ -186,11 +226,7 @@ impl Step<'_> {
             // `check` finds out who has replaced it.
             return Ok(());
         };
-        if !files::lease(&file, self.path) {
-            return Err(Obstacle::Open(self.path.to_owned()));
-        }
-        leases.0.insert(id, file);
-        Ok(())
+        leases.add(self.path, file)
     }
 
     /// Fails unless the path is as the test saw it, and as it was when the command started.
@@ -206,6 +242,9 @@ impl Step<'_> {
         let is_old =
             |file: &Metadata| file.is_dir() || changed_ns(file) < i128::from(request.started_ns);
         match (is_as_seen, ledger.has_file(self.path, now.as_ref())) {
+            (_, true) if self.path.extension().is_some_and(|own| own == "rs") => {
+                Err(Obstacle::Source(self.path.to_owned()))
+            }
             (true, true) => Ok(()),
             (true, false) if now.as_ref().is_none_or(is_old) => Ok(()),
             (false, true) => Err(Obstacle::OtherTest(self.path.to_owned())),
@@ -240,7 +279,7 @@ impl Step<'_> {
             return false;
         };
         id_of(&now) == id_of(before)
-            && (!before.is_file() || leases.0.get(&id_of(before)).is_some_and(files::is_unwanted))
+            && (!before.is_file() || leases.0.get(&id_of(before)).is_some_and(files::has_lease))
     }
 
     /// Replaces the content `from` of the leased file by `to`.
@@ -400,7 +439,7 @@ fn remove_created(step: &Step<'_>) -> io::Result<()> {
         Some(after) if after.is_dir() => fs::remove_dir(step.path),
         Some(after) if after.is_file() => {
             let (mut file, mut content) = (File::open(step.path)?, Vec::new());
-            let is_leased = files::lease(&file, step.path);
+            let is_leased = files::lease(&file)?;
             file.read_to_end(&mut content)?;
             match is_leased && content == step.new {
                 true => fs::remove_file(step.path),
@@ -432,12 +471,27 @@ fn failure(path: &Path) -> impl Fn(io::Error) -> Obstacle {
 impl Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Obstacle::Beyond(path, Scope::Repository) => {
+            Obstacle::Beyond(path, Scope::Repository | Scope::Index) => {
                 write!(f, "it also changes git's {}", path.display())
             }
             Obstacle::Beyond(path, _) => {
                 write!(f, "it also changes {}, outside the project", path.display())
             }
+            Obstacle::Backup(path) => write!(
+                f,
+                "it moves or copies {} to a place that is not kept",
+                path.display()
+            ),
+            Obstacle::Source(path) => write!(
+                f,
+                "another test has just updated {}; run this one again",
+                path.display()
+            ),
+            Obstacle::MayBeOpen(path) => write!(
+                f,
+                "another process may have {} open: only its owner can tell, on a local file system",
+                path.display()
+            ),
             Obstacle::TooMuch => {
                 write!(f, "its files are too many or too large, or cannot be read")
             }

@@ -70,11 +70,18 @@ impl Runs<'_> {
         let stop = supervisor.end_execution(has_passed);
         sys::release_claims();
         let settled = supervisor.with_copy(|copy| {
-            let settled = match &stop {
-                None => self.look_at_changes(copy, has_passed),
-                Some(_) => Settled::StartsAgain,
+            // A test that has never passed may wait for a file that a server writes.
+            let needs_others =
+                !self.has_passed && !has_passed && stop.is_none() && copy.is_outdated();
+            let settled = match stop.is_some() || needs_others {
+                false => self.look_at_changes(copy, has_passed),
+                true => Settled::StartsAgain,
             };
+            self.has_passed |= matches!(settled, Settled::Passed { .. });
             copy.reset();
+            if needs_others {
+                copy.stop_remembering();
+            }
             settled
         });
         match stop {
@@ -141,11 +148,10 @@ impl Runs<'_> {
         }
     }
 
-    fn keep(&self, copy: &PrivateCopy, changes: &Changes) {
-        let request = copy.request();
+    fn keep(&self, copy: &mut PrivateCopy, changes: &Changes) {
         let binary = std::env::current_exe().unwrap_or_default();
         let test = format!("{} {}", binary.display(), self.settings.test);
-        let ledger = request.ledger.clone().unwrap_or_default();
+        let ledger = copy.request().ledger.clone().unwrap_or_default();
         let failed = |error: std::io::Error| Obstacle::Failed(ledger.clone(), error.to_string());
         let written = Ledger::open(&ledger)
             .map_err(failed)
@@ -153,7 +159,7 @@ impl Runs<'_> {
                 if ledger.has_test(&test) || changes.older_paths(Scope::Project).next().is_none() {
                     return Ok(None);
                 }
-                let written = write_back(request, changes, &mut ledger);
+                let written = write_back(copy, changes, &mut ledger);
                 if !matches!(written, Err(Obstacle::OtherTest(_))) {
                     // Without the line, a further search of this test makes its changes again.
                     let _ = ledger.add_test(&test);

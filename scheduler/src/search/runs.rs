@@ -62,6 +62,8 @@ pub(super) struct Runs<'a> {
     /// The first execution that passed without a delay. A delay also helps a test whose only trouble is
     /// the virtual clock.
     pub(super) control: Option<Run>,
+    /// `true` once any execution has passed.
+    pub(super) has_passed: bool,
     pub(super) changing: Changing,
     /// `true` once the test has failed in another way when it got the same random numbers again.
     pub(super) has_lasting_names: bool,
@@ -133,6 +135,7 @@ impl<'a> Runs<'a> {
             stream: None,
             has_missed_aims: false,
             control: None,
+            has_passed: false,
             changing: Changing::of(settings),
             has_lasting_names: false,
             faults: Account::default(),

@@ -49,10 +49,18 @@ pub(crate) fn path_of(file: &File) -> io::Result<PathBuf> {
     fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))
 }
 
-/// Returns the paths of the files that a process has open, as far as it shows them.
-pub(crate) fn open_files(process: i32) -> impl Iterator<Item = PathBuf> {
-    numbers_in(format!("/proc/{process}/fd"))
-        .filter_map(move |number| fs::read_link(format!("/proc/{process}/fd/{number}")).ok())
+/// Returns `true` if a process has the file at a canonical path open or mapped, as far as it shows that.
+pub(crate) fn is_used_by(process: i32, path: &Path) -> bool {
+    let is_at =
+        |number| fs::read_link(format!("/proc/{process}/fd/{number}")).is_ok_and(|own| own == path);
+    let is_mapped = || {
+        let mappings = fs::read(format!("/proc/{process}/maps")).unwrap_or_default();
+        let ending = [b" ", path.as_os_str().as_bytes()].concat();
+        mappings
+            .split(|byte| *byte == b'\n')
+            .any(|line| line.ends_with(&ending))
+    };
+    numbers_in(format!("/proc/{process}/fd")).any(is_at) || is_mapped()
 }
 
 /// Returns `true` if this process has the rights of a file's owner.
@@ -150,30 +158,39 @@ pub(crate) fn lock(file: &File) -> io::Result<()> {
 }
 
 /// Returns `true` if nobody else has a file open. Whoever opens it then waits until `file` is closed.
-pub(crate) fn lease(file: &File, path: &Path) -> bool {
+///
+/// # Errors
+/// The kernel does not tell. Only a file's owner gets a lease, and not on every file system.
+pub(crate) fn lease(file: &File) -> io::Result<bool> {
     // Such a process raises a signal here, and `SIGIO` would end this one.
-    let _ = control(file, F_SETSIG, c::SIGURG);
+    control(file, F_SETSIG, c::SIGURG)?;
     for _ in 0..N_LEASE_ATTEMPTS {
         match control(file, c::F_SETLEASE, c::F_WRLCK) {
-            Ok(_) => return true,
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                 std::thread::sleep(LEASE_PAUSE)
             }
-            // Only a file's owner gets a lease, and not on every file system.
-            Err(_) => {
-                let mut others =
-                    numbers_in("/proc").filter(|own| *own as u32 != std::process::id());
-                return !others.any(|process| open_files(process).any(|open| open == path));
-            }
+            leased => return leased.map(|_| true),
         }
     }
-    false
+    Ok(false)
 }
 
-/// Returns `true` unless another process waits to open a file that was given to [`lease`].
-pub(crate) fn is_unwanted(file: &File) -> bool {
-    let leases = fs::read_to_string(format!("/proc/self/fdinfo/{}", file.as_raw_fd()));
-    !leases.is_ok_and(|leases| leases.contains("BREAKING"))
+/// Returns `true` if nobody has a lock on a directory. It stays locked until it is closed.
+pub(crate) fn try_lock(directory: &File) -> bool {
+    call(
+        c::SYS_flock,
+        [
+            directory.as_raw_fd() as usize,
+            (c::LOCK_EX | c::LOCK_NB) as usize,
+        ],
+    )
+    .is_ok()
+}
+
+/// Returns `true` if a [`lease`] still holds, and nobody waits for its end. The kernel takes it away from a
+/// process that is suspended for too long.
+pub(crate) fn has_lease(file: &File) -> bool {
+    control(file, c::F_GETLEASE, 0).is_ok_and(|kind| kind == c::F_WRLCK as usize)
 }
 
 /// Calls `work` in a process that goes on if this one or its group is killed, and returns its result.

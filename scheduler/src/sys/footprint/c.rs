@@ -9,7 +9,7 @@ pub(crate) use crate::sys::linux::c::*;
 
 #[cfg(target_arch = "x86_64")]
 constants! { c_long:
-    SYS_chdir = 80, SYS_chroot = 161, SYS_copy_file_range = 326, SYS_execve = 59, SYS_execveat = 322,
+    SYS_chdir = 80, SYS_chroot = 161, SYS_clone = 56, SYS_copy_file_range = 326, SYS_execve = 59, SYS_execveat = 322,
     SYS_faccessat = 269, SYS_fallocate = 285, SYS_fchmod = 91, SYS_fchmodat = 268, SYS_fchown = 93,
     SYS_fchownat = 260, SYS_fgetxattr = 193, SYS_flistxattr = 196, SYS_fremovexattr = 199,
     SYS_fsetxattr = 190, SYS_fstat = 5, SYS_getcwd = 79, SYS_getpeername = 52, SYS_getsockname = 51,
@@ -28,7 +28,7 @@ constants! { c_long:
 }
 #[cfg(target_arch = "aarch64")]
 constants! { c_long:
-    SYS_chdir = 49, SYS_chroot = 51, SYS_copy_file_range = 285, SYS_execve = 221, SYS_execveat = 281,
+    SYS_chdir = 49, SYS_chroot = 51, SYS_clone = 220, SYS_copy_file_range = 285, SYS_execve = 221, SYS_execveat = 281,
     SYS_faccessat = 48, SYS_fallocate = 47, SYS_fchmod = 52, SYS_fchmodat = 53, SYS_fchown = 55,
     SYS_fchownat = 54, SYS_fgetxattr = 10, SYS_flistxattr = 13, SYS_fremovexattr = 16,
     SYS_fsetxattr = 7, SYS_fstat = 80, SYS_getcwd = 17, SYS_getpeername = 205, SYS_getsockname = 204,
@@ -52,9 +52,9 @@ constants! { c_int:
     AT_FDCWD = -100, AT_SYMLINK_NOFOLLOW = 0x100, AT_REMOVEDIR = 0x200, AT_SYMLINK_FOLLOW = 0x400,
     CLONE_VM = 0x100, CLONE_FS = 0x200, CLONE_FILES = 0x400, CLONE_SIGHAND = 0x800, CLONE_VFORK = 0x4000,
     CLONE_THREAD = 0x1_0000, CLONE_SYSVSEM = 0x4_0000, CLONE_UNTRACED = 0x80_0000,
-    ENOENT = 2, ESRCH = 3, ENXIO = 6, EEXIST = 17, ENOTDIR = 20, EISDIR = 21, EMFILE = 24, ENOSPC = 28,
+    ENOENT = 2, ESRCH = 3, ENXIO = 6, E2BIG = 7, EEXIST = 17, ENOTDIR = 20, EISDIR = 21, EMFILE = 24, ENOSPC = 28,
     EROFS = 30, ERANGE = 34, ENAMETOOLONG = 36, ELOOP = 40,
-    F_RDLCK = 0, F_WRLCK = 1, F_UNLCK = 2, F_OFD_GETLK = 36, F_SETLEASE = 1_024,
+    F_RDLCK = 0, F_WRLCK = 1, F_UNLCK = 2, F_OFD_GETLK = 36, F_SETLEASE = 1_024, F_GETLEASE = 1_025,
     LOCK_SH = 1, LOCK_EX = 2,
     O_RDONLY = 0, O_RDWR = 2, O_ACCMODE = 3, O_CLOEXEC = 0x8_0000, O_PATH = 0x20_0000,
     PR_SET_CHILD_SUBREAPER = 36, PR_SET_NO_NEW_PRIVS = 38, PR_SET_PTRACER = 0x5961_6d61,
@@ -76,6 +76,7 @@ constants! { c_uint:
 constants! { c_ulong: SECCOMP_FILTER_FLAG_SPEC_ALLOW = 4 }
 
 functions! {
+    fn dl_iterate_phdr(visit: Option<unsafe extern "C" fn(*mut dl_phdr_info, usize, *mut c_void) -> c_int>, argument: *mut c_void) -> c_int;
     fn geteuid() -> c_uint;
     fn getrlimit(resource: c_uint, limit: *mut rlimit) -> c_int;
     fn munmap(start: *mut c_void, size: usize) -> c_int;
@@ -91,6 +92,7 @@ unsafe extern "C" {
     ) -> c_int;
 }
 
+structure! { dl_phdr_info { dlpi_addr: u64, dlpi_name: *const c_char, ..[u64; 6] } }
 structure! { sock_filter { code: u16, jt: u8, jf: u8, k: u32, } }
 structure! { sock_fprog { len: u16, filter: *const sock_filter, } }
 structure! { flock { l_type: c_short, l_whence: c_short, l_start: i64, l_len: i64, l_pid: c_int, } }

@@ -16,18 +16,22 @@ pub(super) mod used;
 use std::ffi::{CStr, CString, OsStr, OsString, c_int, c_long};
 use std::io;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::OnceLock;
 
 pub(crate) use claims::release as release_claims;
 
 use super::linux::kernel::{self, Arguments, Result};
-use super::redirect::{self, Coverage, Supervisor};
+use super::redirect::{self, Fallback, Supervisor};
 use crate::private_folder::{FOLDER_VARIABLE, Part, PrivateFolder, TEMPORARY_PREFIX};
 
 /// The variables of `model-runner/src`: `run/isolation.rs`, `run/plain.rs` and `discover/mod.rs`.
 const CLAIMS_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_CLAIMS";
 const PLAIN_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_PLAIN";
+/// The variable of a process that only gets the private copy, and then becomes the program in its arguments.
+const LAUNCH_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_LAUNCH";
 const LISTING_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_LISTING";
 
 /// The descriptor through which the search and the fork server lock [`Part::Users`].
@@ -50,10 +54,11 @@ pub(super) unsafe fn begin_unscheduled() {
     };
     end_with_command();
     let name = |variable: &'static CStr| OsStr::from_bytes(variable.to_bytes());
-    let coverage = if is_listing {
-        Coverage::Hooks
+    let is_launcher = variable(LAUNCH_VARIABLE).is_some();
+    let fallback = if is_listing {
+        Fallback::RealFiles
     } else {
-        Coverage::AllCalls
+        Fallback::Stop
     };
     // SAFETY: there is only one thread.
     let begun = unsafe {
@@ -63,7 +68,7 @@ pub(super) unsafe fn begin_unscheduled() {
             Some(preload) => std::env::set_var("LD_PRELOAD", preload),
             None => {}
         }
-        [PLAIN_VARIABLE, LISTING_VARIABLE]
+        [PLAIN_VARIABLE, LISTING_VARIABLE, LAUNCH_VARIABLE]
             .map(name)
             .into_iter()
             .for_each(|own| std::env::remove_var(own));
@@ -71,16 +76,24 @@ pub(super) unsafe fn begin_unscheduled() {
             .ok_or_else(io::Error::last_os_error)
             .and_then(|temporary| {
                 std::env::set_var("TMPDIR", &temporary);
-                redirect::begin_plain_run(&folder, &temporary, coverage, hold_folder)
+                redirect::begin_plain_run(&folder, &temporary, fallback, hold_folder)
             })
     };
-    if let Err(error) = begun {
-        eprintln!("failed to make a private copy of the workspace: {error}");
-        // Without the file, the runner takes this for a failure of the test.
-        let _ = std::fs::write(folder.path(Part::Stopped), error.to_string());
-        super::exit(101);
-    }
-    trace_forks();
+    let error = match begun {
+        Ok(()) if is_launcher => {
+            let mut words = std::env::args_os().skip(1);
+            Command::new(words.next().unwrap_or_default())
+                .args(words)
+                .exec()
+        }
+        Ok(()) => return trace_forks(),
+        // The search then meets the same error, and reports it for each test.
+        Err(_) if is_listing => return,
+        Err(error) => error,
+    };
+    // The runner has written this file, and would keep its text.
+    let _ = std::fs::write(folder.path(Part::Stopped), error.to_string());
+    super::exit(101);
 }
 
 /// Prepares a search, before it forks the server.
@@ -107,6 +120,7 @@ pub(super) fn begin_execution() {
     // A process that the test forks must not keep the runner waiting.
     drop(LOCK.get().map(|lock| Descriptor(*lock)));
     redirect::activate();
+    redirect::trace_for_libraries();
     trace_forks();
 }
 

@@ -264,7 +264,9 @@ unsafe extern "C" fn dlopen(path: Name, flags: c_int) -> Pointer {
         static PATH: [AtomicU8; 4_096] = [const { AtomicU8::new(0) }; 4_096];
         // SAFETY: the caller passes a C string or null, and the original's address is not called here.
         unsafe {
-            let is_path = !path.is_null() && CStr::from_ptr(path).to_bytes().contains(&b'/');
+            let name = (!path.is_null()).then(|| CStr::from_ptr(path).to_bytes());
+            name.inspect(|name| redirect::before_loading(name));
+            let is_path = name.is_some_and(|name| name.contains(&b'/'));
             let replaced = is_path.then(|| {
                 redirect::with_path(here(path, Intent::Inspect), |replacement| {
                     let bytes = replacement.ok_or(Errno(c::ENOENT))?.iter().chain(&[0]);

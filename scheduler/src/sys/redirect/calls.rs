@@ -17,13 +17,11 @@ const FAMILY_BYTES: usize = 2;
 #[derive(Clone, Copy)]
 pub(super) enum Call {
     Paths(PathCall),
-    /// It gives the status of an open file.
-    OpenStatus(StatusBuffer),
     /// openat2(2), whose flags are in memory.
     OpenHow,
     WorkingDirectory,
-    /// It gives the address of a socket.
-    SocketName,
+    /// It gives the address of a socket, in the argument at this position. The next has its size.
+    SocketName(usize),
     /// It sets up a queue through which files can be opened unseen.
     Queue,
     /// It changes the meaning of paths, or takes a process out of sight. The text completes "a program that ..".
@@ -125,17 +123,6 @@ impl Operand {
 }
 
 impl PathCall {
-    /// Returns the paths to look up. An open file has its own status, wherever its name leads by now.
-    pub(super) fn lookups(&self) -> [Option<Operand>; 2] {
-        let mut operands = self.operands;
-        if let (Some(_), [Some(operand), _]) = (self.status, &mut operands)
-            && let Text::PathOrEmpty(path) = operand.text
-        {
-            operand.text = Text::Path(path);
-        }
-        operands
-    }
-
     /// Gives an operand the text at `address`, which has this length.
     pub(super) fn replace(&mut self, operand: &Operand, address: usize, length: usize) {
         self.arguments[operand.argument_idx] = address;
@@ -251,10 +238,19 @@ pub(super) fn describe(number: c_long, arguments: Arguments) -> Option<Call> {
 
         c::SYS_statx => call.status(at(0, Inspect).with_flags(third as c_int), fifth),
         c::SYS_newfstatat => call.status(at(0, Inspect).with_flags(fourth as c_int), third),
-        c::SYS_fstat => Call::OpenStatus(StatusBuffer {
-            address: second,
-            is_statx: false,
-        }),
+        c::SYS_fstat => {
+            let by_path = Builder {
+                number: c::SYS_newfstatat,
+                arguments: [here, 0, second, 0, 0, 0],
+            };
+            by_path.status(
+                Operand {
+                    argument_idx: 1,
+                    ..Operand::open_file(first as c_int, Inspect)
+                },
+                second,
+            )
+        }
         c::SYS_faccessat => call.one(at(0, Inspect)),
         c::SYS_faccessat2 => call.one(at(0, Inspect).with_flags(fourth as c_int)),
         c::SYS_statfs | c::SYS_getxattr | c::SYS_listxattr => call.one(call.path(0, Inspect)),
@@ -273,10 +269,14 @@ pub(super) fn describe(number: c_long, arguments: Arguments) -> Option<Call> {
         c::SYS_bind => call.one(call.address(1, Bind)),
         c::SYS_connect => call.one(call.address(1, Connect)),
         c::SYS_sendto => call.one(call.address(4, Connect)),
-        c::SYS_getsockname | c::SYS_getpeername => Call::SocketName,
+        c::SYS_getsockname | c::SYS_getpeername | c::SYS_accept | c::SYS_accept4 => {
+            Call::SocketName(1)
+        }
+        c::SYS_recvfrom => Call::SocketName(4),
 
         c::SYS_io_uring_setup => Call::Queue,
-        c::SYS_ptrace => Call::Unsupported("traces another"),
+        // A leak checker starts its tracer like this. The filter lets every other `clone` pass.
+        c::SYS_ptrace | c::SYS_clone => Call::Unsupported("traces another"),
         c::SYS_open_by_handle_at => Call::Unsupported("opens a file by its handle"),
         c::SYS_chroot | c::SYS_pivot_root | c::SYS_mount | c::SYS_move_mount | c::SYS_setns => {
             Call::Unsupported("changes its mounts, root or namespace")
@@ -367,9 +367,6 @@ impl Builder {
             address,
             is_statx: self.number == c::SYS_statx,
         };
-        if operand.text == Text::None {
-            return Call::OpenStatus(buffer);
-        }
         Call::Paths(PathCall {
             status: Some(buffer),
             ..self.with([Some(operand), None])

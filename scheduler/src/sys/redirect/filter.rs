@@ -11,12 +11,13 @@ use crate::sys::linux::kernel::{self, Result};
 const LOAD: u16 = 0x20;
 const JUMP_IF_EQUAL: u16 = 0x15;
 const JUMP_IF_AT_LEAST: u16 = 0x35;
+const JUMP_IF_ANY_BIT: u16 = 0x45;
 const RETURN: u16 = 0x06;
-/// The offsets in `seccomp_data` of the call's number, of the processor, and of the sixth argument.
+/// The offsets in `seccomp_data` of the call's number, of the processor, and of the arguments.
 const NUMBER: u32 = 0;
 const ARCHITECTURE: u32 = 4;
-const SIXTH_ARGUMENT: u32 = 56;
-const N_INSTRUCTIONS_MAX: usize = 160;
+const ARGUMENTS: u32 = 16;
+const N_INSTRUCTIONS_MAX: usize = 192;
 
 /// A program under construction.
 struct Program {
@@ -64,12 +65,21 @@ fn program() -> Program {
     program.answer(true);
     program.push(LOAD, NUMBER, (0, 0));
 
-    // `send` is this call without an address, and servers make it all the time.
-    program.push(JUMP_IF_EQUAL, c::SYS_sendto as u32, (0, 4));
-    program.push(LOAD, SIXTH_ARGUMENT, (0, 0));
-    program.push(JUMP_IF_EQUAL, 0, (0, 1));
-    program.answer(false);
-    program.answer(true);
+    // These calls are frequent, and count only if an argument has one of these bits. The address of an
+    // accepted connection hardly ever has a path, and stays as it is.
+    for (number, argument_idx, bits) in [
+        (c::SYS_sendto, 5, u32::MAX),
+        (c::SYS_recvfrom, 4, u32::MAX),
+        (c::SYS_accept, 1, 0),
+        (c::SYS_accept4, 1, 0),
+        (c::SYS_clone, 0, c::CLONE_UNTRACED as u32),
+    ] {
+        program.push(JUMP_IF_EQUAL, number as u32, (0, 4));
+        program.push(LOAD, ARGUMENTS + 8 * argument_idx, (0, 0));
+        program.push(JUMP_IF_ANY_BIT, bits, (1, 0));
+        program.answer(false);
+        program.answer(true);
+    }
 
     let is_traced = |number: c_long| number >= FIRST_UNKNOWN || describe(number, [0; 6]).is_some();
     for number in (1..=FIRST_UNKNOWN).filter(|number| is_traced(*number) != is_traced(number - 1)) {

@@ -159,7 +159,7 @@ unsafe fn redirect(
         };
         match described {
             Call::Paths(paths) => {
-                let result = match ask_about(mailbox, paths.lookups())? {
+                let result = match ask_about(mailbox, paths.operands)? {
                     None => call(number, arguments),
                     // Its callers know this error from older kernels.
                     Some(_) if is_confined => Err(Errno(c::ENOSYS)),
@@ -170,9 +170,6 @@ unsafe fn redirect(
                     .inspect(|buffer| show_identity(mailbox, *buffer));
                 Ok(result)
             }
-            Call::OpenStatus(buffer) => {
-                call(number, arguments).inspect(|_| show_identity(mailbox, buffer))
-            }
             Call::WorkingDirectory => working_directory(|name| match name {
                 None => call(number, arguments),
                 Some(name) if name.len() >= arguments[1] => Err(Errno(c::ERANGE)),
@@ -181,10 +178,15 @@ unsafe fn redirect(
                     Ok(name.len() + 1)
                 }
             }),
-            Call::SocketName if check_readable(arguments[2]).is_ok() => {
-                let room = (arguments[2] as *const u32).read_unaligned();
-                call(number, arguments)
-                    .inspect(|_| show_socket_name(mailbox, arguments, room as usize))
+            Call::SocketName(address_idx) => {
+                let (start, size) = (arguments[address_idx], arguments[address_idx + 1]);
+                let room = (start != 0 && check_readable(size).is_ok())
+                    .then(|| (size as *const u32).read_unaligned());
+                let result = call(number, arguments)?;
+                room.inspect(|room| {
+                    show_socket_name(mailbox, start, size as *mut u32, *room as usize)
+                });
+                Ok(result)
             }
             _ => call(number, arguments),
         }
@@ -334,18 +336,10 @@ unsafe fn show_identity(mailbox: &'static Mailbox, buffer: StatusBuffer) {
 }
 
 /// Gives a socket the path that the test chose, in an address that the kernel has just written.
-unsafe fn show_socket_name(
-    mailbox: &'static Mailbox,
-    [_, start, size, ..]: Arguments,
-    room: usize,
-) {
-    let size = size as *mut u32;
+unsafe fn show_socket_name(mailbox: &'static Mailbox, start: usize, size: *mut u32, room: usize) {
     // SAFETY: the kernel has written the size, and as much of the address as there is room for.
     let address = unsafe {
-        std::slice::from_raw_parts_mut(
-            start.max(1) as *mut u8,
-            room.min(size.read_unaligned() as usize),
-        )
+        std::slice::from_raw_parts_mut(start as *mut u8, room.min(size.read_unaligned() as usize))
     };
     let Some(path) = calls::path_in_address(address).filter(|_| mailbox.is_diverting.load(Acquire))
     else {

@@ -40,6 +40,8 @@ pub(super) struct Mailbox {
     pub(super) is_exposed: AtomicBool,
     /// The number of bytes in `own_names`, which only grows during an execution.
     n_own_name_bytes: AtomicUsize,
+    /// `true` if the test's own process is traced too.
+    pub(super) traces_executions: AtomicBool,
     /// The traced processes that a signal has stopped. They look like those that wait for the tracer.
     pub(super) suspended: [AtomicI32; 16],
     /// A Bloom filter of the inodes that have another identity.
@@ -96,6 +98,8 @@ pub(super) enum Question {
     Trace(i32),
     /// Ends the execution, because a process cannot be traced after an error with this number.
     Untraceable(i32),
+    /// Has this execution made again, and all be traced, because the test loads a library of its own.
+    LoadsLibrary,
     /// Ends the execution, because another test uses the port or address in the text.
     Collision,
 }

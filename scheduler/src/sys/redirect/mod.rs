@@ -14,8 +14,10 @@
 mod calls;
 mod filter;
 mod in_process;
+mod libraries;
 mod mailbox;
 mod plain;
+mod script;
 mod shortcuts;
 mod spawn;
 mod supervisor;
@@ -30,8 +32,9 @@ pub(super) use in_process::{
     around, collide, real_call, with_name, with_path, with_real_name, within_temporary,
     working_directory,
 };
+pub(super) use libraries::{before_loading, trace_for_libraries};
 use mailbox::Mailbox;
-pub(super) use plain::{Coverage, begin_plain_run};
+pub(super) use plain::{Fallback, begin_plain_run};
 #[cfg(target_arch = "x86_64")]
 pub(super) use spawn::trace_if_possible;
 pub(super) use spawn::{in_traced_thread, note_spawn, trace_this_process};

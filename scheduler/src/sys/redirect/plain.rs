@@ -17,13 +17,13 @@ use crate::sys::linux::kernel::{self, Errno};
 /// The time between two looks at the test's process.
 const POLL_MS: i32 = 10;
 
-/// The calls of a run that are redirected.
+/// What becomes of a run that cannot be traced.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::sys) enum Coverage {
-    /// All. Without a tracer, the run is stopped.
-    AllCalls,
-    /// Those that have a hook, which is enough for a listing of tests.
-    Hooks,
+pub(in crate::sys) enum Fallback {
+    Stop,
+    /// It goes on as under `cargo test`, which is good enough for a listing of tests. With only the hooks,
+    /// half of its changes might be real.
+    RealFiles,
 }
 
 /// Gives this process a private copy. `temporary` is its `TMPDIR`, and `keep` is called in the supervisor.
@@ -33,7 +33,7 @@ pub(in crate::sys) enum Coverage {
 pub(in crate::sys) unsafe fn begin_plain_run(
     folder: &PrivateFolder,
     temporary: &Path,
-    coverage: Coverage,
+    fallback: Fallback,
     keep: impl FnOnce(),
 ) -> io::Result<()> {
     super::prepare().ok_or_else(io::Error::last_os_error)?;
@@ -61,12 +61,12 @@ pub(in crate::sys) unsafe fn begin_plain_run(
     }
 
     super::activate();
-    match (coverage == Coverage::AllCalls).then(|| spawn::try_to_trace(mailbox)) {
-        Some(Ok(())) => super::IS_TRACED.store(true, Release),
+    match spawn::try_to_trace(mailbox) {
+        Ok(()) => super::IS_TRACED.store(true, Release),
         // An emulator has no ptrace, and the build for aarch64 makes no raw system calls.
-        Some(Err(Errno(c::ENOSYS))) if cfg!(target_arch = "aarch64") => {}
-        Some(Err(errno)) => spawn::give_up(mailbox, errno),
-        None => {}
+        Err(Errno(c::ENOSYS)) if cfg!(target_arch = "aarch64") => {}
+        Err(_) if fallback == Fallback::RealFiles => super::IS_ACTIVE.store(false, Release),
+        Err(errno) => spawn::give_up(mailbox, errno),
     }
     Ok(())
 }
@@ -92,11 +92,17 @@ fn supervise(
     let note_stop = move |stop: &Stop| drop(std::fs::write(&stopped, stop.to_string()));
     match Supervisor::start(folder, temporary, false, note_stop) {
         Ok(supervisor) => {
+            let _ = std::fs::remove_file(folder.path(Part::Stopped));
             drop(ready);
             await_end(test);
-            // The runner knows whether a refusal has mattered.
-            if let Some(refusal) = supervisor.end_execution(false) {
-                let _ = std::fs::write(folder.path(Part::Refused), refusal.to_string());
+            // The runner knows whether the run has failed.
+            let doubt = supervisor.doubt().map(str::to_owned);
+            if let Some(doubt) = supervisor
+                .end_execution(false)
+                .map(|own| own.to_string())
+                .or(doubt)
+            {
+                let _ = std::fs::write(folder.path(Part::Doubt), doubt);
             }
         }
         Err(error) => drop(ready.write_all(error.to_string().as_bytes())),

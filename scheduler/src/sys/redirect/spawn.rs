@@ -36,11 +36,10 @@ fn trace_this_thread() {
 
 /// Like [`trace_this_process`], for the sake of system calls that reach no hook. Under a debugger or an
 /// emulator that is impossible, and the hooks go on.
-#[cfg(target_arch = "x86_64")]
 pub(in crate::sys) fn trace_if_possible() {
     note_spawn();
     let is_traced = mailbox_for_hooks().is_some_and(|mailbox| try_to_trace(mailbox).is_ok());
-    IS_TRACED.store(is_traced, Release);
+    IS_TRACED.fetch_or(is_traced, Release);
 }
 
 /// Calls a function of the C library that starts a process or a program, so that this is traced from its birth.

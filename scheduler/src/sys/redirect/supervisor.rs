@@ -40,6 +40,9 @@ struct Execution {
     stop: Option<Stop>,
     /// A call that was refused, and that may be the cause of a failure.
     refusal: Option<Stop>,
+    /// Whether a traced process has connected a socket, and whether one has bound any.
+    has_connected: bool,
+    has_bound: bool,
 }
 
 /// Returns `true` if the test waits for the supervisor, which may be copying a large file.
@@ -137,6 +140,27 @@ impl Supervisor {
         kernel::kill(thread);
     }
 
+    pub(super) fn note_socket_call(&self, intent: Intent) {
+        match intent {
+            Intent::Connect => lock(&self.execution).has_connected = true,
+            Intent::Bind => lock(&self.execution).has_bound = true,
+            _ => {}
+        }
+    }
+
+    /// Returns the reason why a traced run may fail on its copy and pass on the real files, if there is one.
+    pub(super) fn doubt(&self) -> Option<&'static str> {
+        let copy = lock(&self.copy);
+        let execution = lock(&self.execution);
+        if copy.shortcuts().has_changes && execution.has_connected && !execution.has_bound {
+            Some(
+                "it uses a server, which cannot see the files that it writes outside `std::env::temp_dir()`",
+            )
+        } else {
+            (copy.is_outdated()).then_some("it uses a file that has changed since it was opened")
+        }
+    }
+
     pub(super) fn note_refusal(&self, refusal: Stop) {
         lock(&self.execution).refusal = Some(refusal);
     }
@@ -220,6 +244,13 @@ impl Supervisor {
                 "starts a program, whose files cannot be kept private here: ptrace or seccomp gave {}",
                 io::Error::from_raw_os_error(errno)
             )))),
+            Question::LoadsLibrary
+                if copy.can_start_again()
+                    && !self.mailbox.traces_executions.swap(true, Release) =>
+            {
+                Err(Refusal::Stop(Stop::StartsAgain))
+            }
+            Question::LoadsLibrary => Ok(Vec::new()),
             Question::Collision => Err(Refusal::Stop(Stop::Collision(
                 texts[0].display().to_string(),
             ))),

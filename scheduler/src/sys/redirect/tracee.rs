@@ -126,6 +126,22 @@ impl Tracee {
         Err(Errno(c::ENAMETOOLONG))
     }
 
+    /// Reads a list of pointers that ends in a null one, as far as it fits into `n_bytes_max`.
+    pub(super) fn read_list(self, address: usize, n_bytes_max: usize) -> Result<Vec<usize>> {
+        let (mut list, mut pointer) = (Vec::new(), [0; size_of::<usize>()]);
+        for offset in (0..n_bytes_max)
+            .step_by(pointer.len())
+            .take_while(|_| address != 0)
+        {
+            self.read(address + offset, &mut pointer)?;
+            match usize::from_ne_bytes(pointer) {
+                0 => break,
+                word => list.push(word),
+            }
+        }
+        Ok(list)
+    }
+
     /// Returns the kernel's name of an open file or of the working directory.
     pub(super) fn base(self, directory: c_int) -> io::Result<PathBuf> {
         std::fs::read_link(match directory {

@@ -12,6 +12,7 @@ use std::sync::atomic::Ordering::{AcqRel, Acquire};
 
 use super::calls::{self, ADDRESS_BYTES, Call, Operand, PathCall, StatusBuffer, Text};
 use super::mailbox::PATH_BYTES;
+use super::script::FirstLine;
 use super::supervisor::Supervisor;
 use super::tracee::Tracee;
 use crate::private_copy::{Access, Intent, Refusal, Stop};
@@ -24,6 +25,9 @@ const STOPPING_SIGNALS: std::ops::RangeInclusive<c_int> = 19..=22;
 /// The signal with which a thread stops after a call (`PTRACE_O_TRACESYSGOOD`).
 const AFTER_CALL: c_int = c::SIGTRAP | 0x80;
 
+/// The size of the memory that a thread maps for its paths, or for the arguments of a script.
+const ROOM_BYTES: usize = 1 << 20;
+
 type Result<T> = std::result::Result<T, Refusal>;
 
 /// The tracer of one thread and of all that it starts.
@@ -34,7 +38,7 @@ struct Tracer {
 
 #[derive(Default)]
 struct Thread {
-    /// The address of its room for two paths.
+    /// The address of its room for paths.
     room: Option<usize>,
     /// The registers before the call that is under way, and what is left to do after it.
     pending: Option<(Registers, Sequel)>,
@@ -49,7 +53,10 @@ enum Sequel {
     Room,
     Status(StatusBuffer),
     /// The call gives the address of a socket, for which it has this many bytes.
-    SocketName(usize),
+    SocketName {
+        address_idx: usize,
+        room: usize,
+    },
 }
 
 /// The fate of a call.
@@ -191,17 +198,17 @@ impl Tracer {
                     _ => Err(Refusal::Errno(c::ENOSYS)),
                 }
             }
-            Some(Call::OpenStatus(buffer)) => {
-                Ok(self.watch_status(tracee, before, buffer, arguments[0] as c_int))
-            }
             Some(Call::WorkingDirectory) => self.working_directory(tracee, arguments),
-            Some(Call::SocketName) => {
+            Some(Call::SocketName(address_idx)) => {
                 let mut room = [0; 4];
-                tracee.read(arguments[2], &mut room).map_err(unreadable)?;
+                tracee
+                    .read(arguments[address_idx + 1], &mut room)
+                    .map_err(unreadable)?;
+                let room = u32::from_ne_bytes(room) as usize;
                 Ok(Verdict::Made(
                     before.number(),
                     arguments,
-                    Sequel::SocketName(u32::from_ne_bytes(room) as usize),
+                    Sequel::SocketName { address_idx, room },
                 ))
             }
             Some(Call::Queue) => {
@@ -220,14 +227,14 @@ impl Tracer {
         is_confined: bool,
     ) -> Result<Verdict> {
         let mut texts = Vec::new();
-        for operand in call.lookups().iter().flatten() {
-            match (read_operand(tracee, operand)?, call.status) {
-                (Some((base, path)), _) => texts.push((*operand, base, path)),
-                (None, Some(buffer)) => {
-                    return Ok(self.watch_status(tracee, before, buffer, operand.directory));
-                }
-                (None, None) => return Ok(Verdict::Unchanged),
+        for operand in call.operands.iter().flatten() {
+            if is_internet(tracee, operand) {
+                self.supervisor.note_socket_call(operand.intent);
             }
+            let Some((base, path)) = read_operand(tracee, operand)? else {
+                return Ok(Verdict::Unchanged);
+            };
+            texts.push((*operand, base, path));
         }
         let accesses = Vec::from_iter(texts.iter().map(|(operand, base, path)| Access {
             base,
@@ -235,11 +242,21 @@ impl Tracer {
             intent: operand.intent,
             follows: operand.follows,
         }));
-        let paths = self
-            .supervisor
-            .with_copy(|copy| copy.redirect(tracee.0, &accesses))?;
+        let (paths, has_changes) = self.supervisor.with_copy(|copy| {
+            Ok::<_, Refusal>((
+                copy.redirect(tracee.0, &accesses)?,
+                copy.shortcuts().has_changes,
+            ))
+        })?;
+        self.supervisor.note_socket_call(accesses[0].intent);
         if paths.iter().all(Option::is_none) {
-            return Ok(Verdict::Unchanged);
+            // One of the test's own files may be a link to a copy.
+            return Ok(match call.status.filter(|_| has_changes) {
+                Some(buffer) => {
+                    Verdict::Made(before.number(), before.arguments(), Sequel::Status(buffer))
+                }
+                None => Verdict::Unchanged,
+            });
         } else if is_confined {
             return Err(Refusal::Errno(c::ENOSYS));
         }
@@ -251,7 +268,7 @@ impl Tracer {
             );
             let arguments = [
                 0,
-                2 * PATH_BYTES,
+                ROOM_BYTES,
                 access as usize,
                 flags as usize,
                 usize::MAX,
@@ -259,6 +276,11 @@ impl Tracer {
             ];
             return Ok(Verdict::Made(c::SYS_mmap, arguments, Sequel::Room));
         };
+        if let (c::SYS_execve, [Some(script)]) = (call.number, paths.as_slice())
+            && let Some(line) = FirstLine::of(script)
+        {
+            return self.interpret(tracee, call.arguments, &line, room);
+        }
         for (operand_idx, ((operand, ..), path)) in texts.iter().zip(paths).enumerate() {
             let Some(path) = path.as_ref().map(|path| path.as_os_str().as_bytes()) else {
                 continue;
@@ -280,20 +302,58 @@ impl Tracer {
         ))
     }
 
-    /// Lets a thread stop after it has asked for the status of an open file, if that may be a copy.
-    fn watch_status(
+    /// Starts a script's interpreter as the kernel would. The kernel would tell it the script's private path,
+    /// and would look for it among the real files.
+    fn interpret(
         &self,
         tracee: Tracee,
-        before: &Registers,
-        buffer: StatusBuffer,
-        file: c_int,
-    ) -> Verdict {
-        let path = tracee.base(file).ok();
-        match path.is_some_and(|path| self.supervisor.with_copy(|copy| copy.may_be_private(&path)))
+        [script, words, variables, ..]: Arguments,
+        line: &FirstLine,
+        room: usize,
+    ) -> Result<Verdict> {
+        let base = tracee.base(c::AT_FDCWD)?;
+        let access = Access {
+            base: &base,
+            path: &line.interpreter,
+            intent: Intent::Execute,
+            follows: true,
+        };
+        let redirected = self
+            .supervisor
+            .with_copy(|copy| copy.redirect(tracee.0, &[access]))?
+            .remove(0);
+        let program = redirected.as_deref().unwrap_or(&line.interpreter);
+
+        let mut bytes = [program.as_os_str().as_bytes(), &[0]].concat();
+        let mut new_words = Vec::new();
+        for word in [line.interpreter.as_os_str()]
+            .into_iter()
+            .chain(line.argument.as_deref())
         {
-            true => Verdict::Made(before.number(), before.arguments(), Sequel::Status(buffer)),
-            false => Verdict::Unchanged,
+            new_words.push(room + bytes.len());
+            bytes.extend([word.as_bytes(), &[0]].concat());
         }
+        new_words.push(script);
+        new_words.extend(
+            tracee
+                .read_list(words, ROOM_BYTES)
+                .map_err(unreadable)?
+                .into_iter()
+                .skip(1),
+        );
+        new_words.push(0);
+        let list = bytes.len().next_multiple_of(size_of::<usize>());
+        bytes.resize(list, 0);
+        bytes.extend(new_words.into_iter().flat_map(usize::to_ne_bytes));
+        if bytes.len() > ROOM_BYTES {
+            return Err(Refusal::Errno(c::E2BIG));
+        }
+        tracee.write(room, &bytes).map_err(unreadable)?;
+        Ok(Verdict::Made(
+            c::SYS_execve,
+            [room, room + list, variables, 0, 0, 0],
+            Sequel::None,
+        ))
     }
 
     fn working_directory(&self, tracee: Tracee, [buffer, size, ..]: Arguments) -> Result<Verdict> {
@@ -327,7 +387,7 @@ impl Tracer {
         else {
             return Ok(());
         };
-        let (result, [_, address, size, ..]) = (after.result(), registers.arguments());
+        let result = after.result();
         match sequel {
             Sequel::Room if result >= 0 => {
                 thread.room = Some(result as usize);
@@ -345,7 +405,9 @@ impl Tracer {
                     tracee.write(buffer.address, &bytes)?;
                 }
             }
-            Sequel::SocketName(room) if result == 0 => {
+            Sequel::SocketName { address_idx, room } if result >= 0 => {
+                let [address, size] =
+                    [0, 1].map(|offset| registers.arguments()[address_idx + offset]);
                 let mut bytes = vec![0; room.min(ADDRESS_BYTES)];
                 tracee.read(address, &mut bytes)?;
                 let path =
@@ -397,6 +459,12 @@ fn read_operand(tracee: Tracee, operand: &Operand) -> Result<Option<(PathBuf, Pa
     Ok(base
         .has_root()
         .then(|| (base, OsStr::from_bytes(&path).into())))
+}
+
+fn is_internet(tracee: Tracee, operand: &Operand) -> bool {
+    let mut family = [0; 2];
+    matches!(operand.text, Text::Address(start, _) if tracee.read(start, &mut family).is_ok())
+        && matches!(u16::from_ne_bytes(family).into(), c::AF_INET | c::AF_INET6)
 }
 
 /// Converts an error from a thread's memory or from its directory in /proc.

@@ -1,0 +1,50 @@
+//! The shared libraries of a test. The system's make their calls through the C library. One of the user's may
+//! make raw system calls, as `rustix` does, and the trap for those covers only the test binary. So a test
+//! with such a library is traced.
+
+use std::ffi::{CStr, c_int, c_void};
+use std::sync::atomic::Ordering::Acquire;
+
+use super::mailbox::Question;
+use super::{mailbox_for_hooks, spawn};
+use crate::sys::footprint::c;
+
+/// The starts of the paths and of the names of libraries that are not the user's.
+const SYSTEM_FOLDERS: [&[u8]; 3] = [b"/lib", b"/usr/lib", b"/nix/store/"];
+const SYSTEM_NAMES: [&[u8]; 6] = [
+    b"linux-vdso.",
+    b"libc.",
+    b"libm.",
+    b"libgcc_s.",
+    b"libstdc++.",
+    b"libinterlock_scheduler.",
+];
+
+/// Has an execution traced, if it has loaded such a library, or an earlier one has.
+pub(in crate::sys) fn trace_for_libraries() {
+    unsafe extern "C" fn visit(library: *mut c::dl_phdr_info, _: usize, _: *mut c_void) -> c_int {
+        // SAFETY: the loader passes a library with its name, which is empty for the program.
+        let path = unsafe { CStr::from_ptr((*library).dlpi_name) }.to_bytes();
+        (!path.is_empty() && is_users(path)).into()
+    }
+
+    let is_wanted = mailbox_for_hooks().is_some_and(|own| own.traces_executions.load(Acquire));
+    // SAFETY: the function ignores its last argument.
+    if is_wanted || unsafe { c::dl_iterate_phdr(Some(visit), std::ptr::null_mut()) } != 0 {
+        spawn::trace_if_possible();
+    }
+}
+
+/// Ends an execution that is about to load such a library, unless it is traced or cannot be.
+pub(in crate::sys) fn before_loading(path: &[u8]) {
+    if let Some(mailbox) = mailbox_for_hooks().filter(|_| is_users(path)) {
+        // The other answer is to go on.
+        let _ = mailbox.take().ask(Question::LoadsLibrary);
+    }
+}
+
+fn is_users(path: &[u8]) -> bool {
+    let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or(path);
+    !SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder))
+        && !SYSTEM_NAMES.iter().any(|start| name.starts_with(start))
+}
