@@ -52,6 +52,7 @@ fn the_users_files_survive() {
     subject.check_large_files();
     subject.check_second_writer(&mut random, if is_full { 200 } else { 16 });
     subject.check_snapshots();
+    subject.check_last_runs();
 
     // With `TMPDIR` on another file system, the copies are in the target directory.
     let elsewhere = tempfile::tempdir_in("/dev/shm").unwrap();
@@ -335,12 +336,30 @@ impl Subject {
         assert_eq!(self.package.read("snapshot"), "work");
 
         let run = self.explore("updates_a_snapshot --executions=6 --jobs=2");
-        run.assert_exit(0, "note: `updates_a_snapshot` has updated `snapshot`");
+        run.assert_exit(
+            0,
+            "note: `updates_a_snapshot + updates_a_snapshot_too` has updated `snapshot`",
+        );
         assert_eq!(self.package.read("snapshot"), "work, updated, updated");
         let (_, first) = run.err.split_once("the old content is in ").unwrap();
         let folder = first.lines().next().unwrap();
         assert_eq!(self.package.read(&format!("{folder}/snapshot")), "work");
         fs::remove_dir_all(self.path(".git")).unwrap();
+    }
+
+    /// What comes back is what `cargo test` leaves, or nothing.
+    fn check_last_runs(&self) {
+        for name in ["today", "words", "log", "config"] {
+            self.package.write(name, name);
+        }
+        self.explore("keeps:: --executions=6")
+            .assert_exit(0, "7 passed")
+            .assert_exit(0, "because `keeps::step_1_saves` uses the same files");
+        self.explore("fails_on_the_real_clock")
+            .assert_exit(4, "has failed without the scheduler: assertion failed");
+        let texts = ["today", "words", "log.1", "config"].map(|name| self.package.read(name));
+        assert_eq!(texts, ["today", "sorted\n", "log", "config"]);
+        self.assert_nothing_is_left();
     }
 
     #[track_caller]

@@ -2,6 +2,7 @@
 //! stored here: these tests write the bytes that the release wrote.
 
 #![cfg(unix)]
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::fs::{self, File, Metadata};
 use std::io::Write;

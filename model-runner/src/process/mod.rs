@@ -13,6 +13,7 @@ pub(crate) mod private_copy;
 mod private_folder;
 mod silence;
 mod standstill;
+pub(crate) mod workspace_copy;
 
 #[cfg(not(any(windows, target_os = "macos")))]
 mod procfs;

@@ -5,6 +5,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::SystemTime;
 
+use crate::protocol::exploration::{UsedFiles, WriteBack};
+
 #[derive(Clone, Debug)]
 pub(crate) struct PrivateCopies;
 
@@ -25,6 +27,8 @@ impl PrivateCopies {
 
     pub(crate) fn keep_nothing(&mut self) {}
 
+    pub(crate) fn keep_now(&mut self) {}
+
     pub(crate) fn attach(&self, _: &mut Command) -> io::Result<PrivateCopy> {
         Err(io::ErrorKind::Unsupported.into())
     }
@@ -32,6 +36,14 @@ impl PrivateCopies {
 
 impl PrivateCopy {
     pub(crate) fn require_use(&self) -> io::Result<()> {
+        match *self {}
+    }
+
+    pub(crate) fn used_files(&self) -> UsedFiles {
+        match *self {}
+    }
+
+    pub(crate) fn write_back(&self) -> Option<WriteBack> {
         match *self {}
     }
 

@@ -7,7 +7,6 @@ use std::sync::OnceLock;
 
 use interlock_source::internal::RealPath;
 
-use crate::protocol::exploration::{ChangedFiles, Fate};
 use crate::protocol::note::Note;
 
 static HANDLER: OnceLock<fn(&FileNotice)> = OnceLock::new();
@@ -64,34 +63,6 @@ pub fn on_file_notice(handler: fn(&FileNotice)) {
 }
 
 impl FileNotice {
-    /// Returns the notice about the changes of a test in the workspace at `root`.
-    pub(crate) fn of(test: &str, files: ChangedFiles, root: &Path) -> FileNotice {
-        let root = root.real_path().unwrap_or_else(|_| root.to_owned());
-        let relative = |path: &Path| {
-            let below = path.strip_prefix(&root).ok();
-            below
-                .filter(|below| *below != Path::new(""))
-                .unwrap_or(path)
-                .to_owned()
-        };
-        let mut paths = Vec::from_iter(files.paths.iter().map(|path| relative(path)));
-        paths.sort_by(|a, b| (a.has_root(), a).cmp(&(b.has_root(), b)));
-        let test = test.to_owned();
-        match files.fate {
-            Fate::Kept => FileNotice::Updated {
-                test,
-                paths,
-                replaced: relative(files.detail.as_ref()),
-            },
-            Fate::NotKept => FileNotice::NotUpdated {
-                test,
-                paths,
-                reason: files.detail,
-            },
-            Fate::Dropped => FileNotice::Dropped(paths),
-        }
-    }
-
     pub(crate) fn tell(&self) {
         if let Some(handler) = HANDLER.get() {
             handler(self);
@@ -122,7 +93,8 @@ impl fmt::Display for FileNotice {
                 reason,
             } => write!(
                 f,
-                "`{test}` would update {}, but nothing is changed, because {reason}",
+                "`{test}` would update {}, but nothing is changed, because {reason}; plain `cargo test` updates \
+                 the real files",
                 listed(paths)
             ),
             FileNotice::Dropped(paths) => write!(
@@ -157,6 +129,24 @@ impl fmt::Display for FileNotice {
             ),
         }
     }
+}
+
+/// Returns paths as a notice has them: sorted, and from the workspace's root if they are below it.
+pub(crate) fn as_shown<'p>(
+    paths: impl IntoIterator<Item = &'p PathBuf>,
+    root: &Path,
+) -> Vec<PathBuf> {
+    let root = root.real_path().unwrap_or_else(|_| root.to_owned());
+    let mut paths = Vec::from_iter(paths.into_iter().map(|path| {
+        let below = path.strip_prefix(&root).ok();
+        below
+            .filter(|below| *below != Path::new(""))
+            .unwrap_or(path)
+            .to_owned()
+    }));
+    paths.sort_by(|a, b| (a.has_root(), a).cmp(&(b.has_root(), b)));
+    paths.dedup();
+    paths
 }
 
 fn listed(paths: &[PathBuf]) -> String {

@@ -12,7 +12,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use interlock_source::internal::RealPath;
 
 use super::journal;
-use super::private_folder::{CopyRequest, FOLDER_VARIABLE, Part, PrivateFolder, remove_all};
+use super::private_folder::{
+    CopyRequest, FOLDER_VARIABLE, Keeping, Part, PrivateFolder, remove_all,
+};
+use crate::protocol::exploration::{UsedFiles, WriteBack};
 
 /// The directories of a workspace and of its build.
 pub(crate) struct Places<'a> {
@@ -58,8 +61,8 @@ impl PrivateCopies {
         let request = CopyRequest {
             target: target.unwrap_or_else(|| tool.clone()),
             project,
-            caches: [caches(), vec![tool.clone()]].concat(),
-            ledger: Some(folders.join("ledger")),
+            caches: caches(),
+            keeping: Keeping::Later,
             replaced: tool.join("replaced"),
             started_ns: u64::try_from(since_1970.as_nanos()).unwrap_or(u64::MAX),
             ..CopyRequest::default()
@@ -69,7 +72,12 @@ impl PrivateCopies {
 
     /// Keeps even passing tests from changing the project.
     pub(crate) fn keep_nothing(&mut self) {
-        self.request.ledger = None;
+        self.request.keeping = Keeping::Never;
+    }
+
+    /// Lets a run without the scheduler write its changes to the project, if it passes.
+    pub(crate) fn keep_now(&mut self) {
+        self.request.keeping = Keeping::Now;
     }
 
     /// Gives a command a folder for its private copy.
@@ -105,6 +113,21 @@ impl PrivateCopy {
             self.folder.path(Part::Stopped),
             "it could not be started on a private copy",
         )
+    }
+
+    /// Returns the names in the project that an ended search has used.
+    pub(crate) fn used_files(&self) -> UsedFiles {
+        let names = fs::read(self.folder.path(Part::Uses)).unwrap_or_default();
+        let names = names
+            .split(|byte| *byte == 0)
+            .filter(|name| !name.is_empty());
+        UsedFiles::of(names.map(|name| Path::new(OsStr::from_bytes(name))))
+    }
+
+    /// Waits for the write-back after a run that has ended, and returns its result if it was tried.
+    pub(crate) fn write_back(&self) -> Option<WriteBack> {
+        await_users(&self.folder);
+        serde_json::from_slice(&fs::read(self.folder.path(Part::WriteBack)).ok()?).ok()
     }
 
     /// Removes the copy of a process that has ended.
@@ -151,13 +174,9 @@ fn project_of(root: &Path) -> PathBuf {
         .to_owned()
 }
 
-/// Returns the directories in which tools such as cargo keep what they can make again.
+/// Returns the directories in which cargo and rustup keep what they can make again.
 fn caches() -> Vec<PathBuf> {
-    let defaults = [
-        ("CARGO_HOME", ".cargo"),
-        ("RUSTUP_HOME", ".rustup"),
-        ("XDG_CACHE_HOME", ".cache"),
-    ];
+    let defaults = [("CARGO_HOME", ".cargo"), ("RUSTUP_HOME", ".rustup")];
     let folder = |(variable, name): (&str, &str)| {
         let chosen = std::env::var_os(variable).map(PathBuf::from);
         chosen

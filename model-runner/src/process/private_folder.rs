@@ -33,6 +33,21 @@ pub(crate) enum Part {
     Stopped,
     /// The reason why a failure of such a run may be due to the copy.
     Doubt,
+    /// The names in the project that a search has used, each with a null byte.
+    Uses,
+    /// The result of writing a run's changes to the user's files, as JSON.
+    WriteBack,
+}
+
+/// The time at which a test's changes are written to the user's files.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Keeping {
+    #[default]
+    Never,
+    /// This process only finds out which files the test uses and updates.
+    Later,
+    /// At the end of this run without the scheduler.
+    Now,
 }
 
 /// The places that a private copy must know. All paths are canonical.
@@ -44,11 +59,10 @@ pub(crate) struct CopyRequest {
     pub(crate) project: PathBuf,
     /// Cargo's target directory, which is no part of the project.
     pub(crate) target: PathBuf,
-    /// The further places of which nothing is worth keeping.
+    /// The homes of cargo and rustup, of which nothing is worth keeping.
     pub(crate) caches: Vec<PathBuf>,
-    /// The file in which the tests of one command note what they write back, if they may.
-    pub(crate) ledger: Option<PathBuf>,
-    /// The directory for the old versions of those files.
+    pub(crate) keeping: Keeping,
+    /// The directory for the old versions of updated files.
     pub(crate) replaced: PathBuf,
     /// The date at which the command started.
     pub(crate) started_ns: u64,
@@ -64,6 +78,8 @@ impl Part {
             Part::Store => "store",
             Part::Stopped => "stopped",
             Part::Doubt => "doubt",
+            Part::Uses => "uses",
+            Part::WriteBack => "write-back",
         }
     }
 }
@@ -104,12 +120,12 @@ impl PrivateFolder {
     }
 
     pub(crate) fn write_request(&self, request: &CopyRequest) -> io::Result<()> {
-        let ledger = request.ledger.clone().unwrap_or_default();
+        let keeping = PathBuf::from(format!("{:?}", request.keeping));
         let started = PathBuf::from(request.started_ns.to_string());
         let fixed = [
             &request.project,
             &request.target,
-            &ledger,
+            &keeping,
             &request.replaced,
             &started,
         ];
@@ -127,7 +143,11 @@ impl PrivateFolder {
             folder: self.0.clone(),
             project: next()?,
             target: next()?,
-            ledger: Some(next()?).filter(|ledger| ledger.has_root()),
+            keeping: match next()?.to_str() {
+                Some("Later") => Keeping::Later,
+                Some("Now") => Keeping::Now,
+                _ => Keeping::Never,
+            },
             replaced: next()?,
             started_ns: next()?
                 .to_string_lossy()

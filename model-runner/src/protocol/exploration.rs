@@ -4,36 +4,54 @@
 //! | --- | --- | --- |
 //! | `collision` | `resource` | when another test is using a port, or has just updated a file; the process ends without `end` |
 //! | `stopped` | `reason` | when the test's files cannot be kept private; the process ends likewise |
-//! | `files` | those of [`ChangedFiles`] | when the fate of a test's changes is known |
+//! | `updates` | `paths` | at the end, if every pass of a test has changed a file of the project |
+//! | `dropped` | `paths` | after an execution of a program that has changed further files |
 //! | `survey` | those of [`Survey`] | after the first execution, if the request asks for it |
 //! | `control` | `token tried` | after the `end` of a failure: a schedule that passed, or null |
 //!
 //! The `end` of a counted search has the field `explore`, which is a [`CountedSearch`].
 
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
 use crate::protocol::faults::FaultSearch;
 use crate::protocol::survey::Survey;
 
-/// Files that a test has changed in its private copy.
+/// The result of writing a passing run's changes to the user's files.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub(crate) struct ChangedFiles {
-    pub(crate) fate: Fate,
-    pub(crate) paths: Vec<PathBuf>,
-    /// The folder with the old versions, or the reason why nothing is kept.
-    pub(crate) detail: String,
+#[serde(tag = "result", rename_all = "kebab-case")]
+pub(crate) enum WriteBack {
+    Unchanged,
+    Written {
+        paths: Vec<PathBuf>,
+        /// The folder with the old versions.
+        replaced: PathBuf,
+    },
+    Refused {
+        reason: String,
+    },
 }
 
-/// What has become of those changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Fate {
-    Kept,
-    NotKept,
-    /// They are those of a program.
-    Dropped,
+/// The names in the project that a test has used. Only their hashes are kept, since every result stays in
+/// memory.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct UsedFiles(BTreeSet<u64>);
+
+impl UsedFiles {
+    pub(crate) fn of<'p>(paths: impl Iterator<Item = &'p Path>) -> UsedFiles {
+        // The protocol's paths are text.
+        let hash = |path: &Path| {
+            BuildHasherDefault::<DefaultHasher>::new().hash_one(path.to_string_lossy())
+        };
+        UsedFiles(paths.map(hash).collect())
+    }
+
+    pub(crate) fn overlaps(&self, other: &UsedFiles) -> bool {
+        !self.0.is_disjoint(&other.0)
+    }
 }
 
 /// The facts about one process of an overlaid test. The results of a shard do not keep them.
@@ -42,7 +60,7 @@ pub struct Exploration {
     pub(crate) counted: Option<CountedSearch>,
     /// The call that the scheduler cannot imitate.
     pub(crate) unsupported: Option<String>,
-    /// The port or file at which the search stopped, because another test was using it.
+    /// The port at which the search stopped, because another test was using it.
     pub(crate) collision: Option<String>,
     pub(crate) control: Option<Control>,
     pub(crate) survey: Option<Survey>,
@@ -52,6 +70,9 @@ pub struct Exploration {
     pub(crate) is_overdue: bool,
     /// `true` if the search was repeated alone, because it had met another test.
     pub(crate) ran_in_turn: bool,
+    pub(crate) used_files: UsedFiles,
+    /// The paths that the test changes, if every pass has changed a file of the project.
+    pub(crate) updates: Vec<PathBuf>,
 }
 
 /// The account of a search whose budget is in executions and steps.

@@ -198,7 +198,12 @@ pub(crate) enum Line {
     Stopped {
         reason: String,
     },
-    Files(exploration::ChangedFiles),
+    Updates {
+        paths: Vec<std::path::PathBuf>,
+    },
+    Dropped {
+        paths: Vec<std::path::PathBuf>,
+    },
     Control(Control),
     Survey(survey::Survey),
     #[serde(other)]

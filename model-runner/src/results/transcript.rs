@@ -13,7 +13,7 @@
 
 use crate::process::child::{Ended, Stop, Termination};
 use crate::protocol::bound::BoundDone;
-use crate::protocol::exploration::{ChangedFiles, Exploration};
+use crate::protocol::exploration::Exploration;
 use crate::protocol::failure::{Failure, FailureKind};
 use crate::protocol::note::{Note, NoteKind};
 use crate::protocol::verdict::{CutReason, Verdict};
@@ -42,7 +42,7 @@ pub(crate) struct Transcript {
     exploration: Exploration,
     /// The reason why the search has ended for the sake of the user's files.
     halt: Option<String>,
-    files: Vec<ChangedFiles>,
+    dropped: Vec<std::path::PathBuf>,
 }
 
 impl Transcript {
@@ -60,18 +60,16 @@ impl Transcript {
             Line::End(end) => self.end = Some(end.clone()),
             Line::Collision { resource } => self.exploration.collision = Some(resource.clone()),
             Line::Stopped { reason } => self.halt = Some(reason.clone()),
-            Line::Files(files) => match self.files.iter_mut().find(|own| own.fate == files.fate) {
-                Some(earlier) => earlier.paths.extend_from_slice(&files.paths),
-                None => self.files.push(files.clone()),
-            },
+            Line::Updates { paths } => self.exploration.updates.clone_from(paths),
+            Line::Dropped { paths } => self.dropped.extend_from_slice(paths),
             Line::Survey(survey) => self.exploration.survey = Some(survey.clone()),
             Line::Control(control) => self.exploration.control = Some(control.clone()),
             Line::Unknown => {}
         }
     }
 
-    pub(crate) fn take_files(&mut self) -> Vec<ChangedFiles> {
-        std::mem::take(&mut self.files)
+    pub(crate) fn take_dropped(&mut self) -> Vec<std::path::PathBuf> {
+        std::mem::take(&mut self.dropped)
     }
 
     /// Stores the results in `run`.

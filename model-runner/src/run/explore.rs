@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::plain::{BuildOrdinary, PlainRuns, n_tried_in_vain};
 use super::survey::Reach;
-use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job};
+use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job, updates};
 use crate::discover::{FoundModel, ModelId};
 use crate::protocol::explore_request::ExploreRequest;
 use crate::protocol::faults::FaultKinds;
@@ -39,7 +39,7 @@ pub struct ExploreOptions {
     pub tolerating: BTreeSet<ModelId>,
     /// Further environment variables of the tests.
     pub variables: BTreeMap<String, String>,
-    /// `true` if a test that fails under every schedule is not tried without the scheduler.
+    /// `true` if no test is run without the scheduler, to judge its failure or to keep its updates.
     pub skips_plain_runs: bool,
     /// `true` if the results are to be searched for pairs.
     pub lists_uses: bool,
@@ -121,6 +121,7 @@ pub fn explore(
     }
 
     let mut never_passed = BTreeMap::new();
+    let mut updating = BTreeMap::new();
     let has_new_failure = Cell::new(false);
     let mut on_run_event = |event: RunEvent<'_>| match event {
         RunEvent::Started { name } => on_event(ExploreEvent::Started { name }),
@@ -148,6 +149,10 @@ pub fn explore(
                 let name = result.run.name.clone();
                 on_event(ExploreEvent::Paused { name });
                 never_passed.insert(id, (result, n_tried));
+            } else if search.makes_update(&result) {
+                let name = result.run.name.clone();
+                on_event(ExploreEvent::Paused { name });
+                updating.insert(id, result);
             } else {
                 has_new_failure.set(has_new_failure.get() || search.stops_after(&result));
                 on_event(ExploreEvent::Finished(&mut result));
@@ -164,16 +169,26 @@ pub fn explore(
 
     let selected = Vec::from_iter(tests.iter().filter(|test| is_wanted(test)));
     let mut plain_runs = PlainRuns::new(&selected, options, ordinary);
-    let mut ordered = Vec::new();
     for test in tests {
         if let Some((mut result, n_tried)) = never_passed.remove(&test.id) {
             plain_runs.judge(test, &mut result, n_tried);
             on_event(ExploreEvent::Finished(&mut result));
-            ordered.push(result);
+            results.insert(test.id.clone(), result);
         }
-        ordered.extend(results.remove(&test.id));
     }
-    ordered
+
+    let runs = (updating.values_mut().map(|result| (true, &mut result.run)))
+        .chain(results.values_mut().map(|result| (false, &mut result.run)));
+    let failed = updates::make(&searched, runs.collect(), options);
+    for (id, mut result) in updating {
+        if failed.contains(&id) {
+            let reason = Unexplored::Other(updates::FAILS_PLAINLY.to_owned());
+            result.outcome = TestOutcome::NotExplored(reason);
+        }
+        on_event(ExploreEvent::Finished(&mut result));
+        results.insert(id, result);
+    }
+    (tests.iter().filter_map(|test| results.remove(&test.id))).collect()
 }
 
 impl TestLimits {
@@ -192,6 +207,11 @@ impl TestLimits {
 impl ExploreOptions {
     pub(super) fn limits_of(&self, test: &ModelId) -> TestLimits {
         self.limits.get(test).copied().unwrap_or_default()
+    }
+
+    /// Returns `true` if a result waits for a last run, whose changes to the project are kept.
+    fn makes_update(&self, result: &TestResult) -> bool {
+        !self.skips_plain_runs && result.has_passed() && !result.run.exploration.updates.is_empty()
     }
 
     /// Returns `true` if a result makes the longer searches needless.

@@ -1,9 +1,8 @@
 //! Keeps overlaid tests that run side by side from deciding each other's verdicts
 //! (`model-runner/docs/isolation.md`). Each has its own process, so their static locks exclude nothing.
 //!
-//! A search stops before it uses a port that another one has claimed, or writes back a file that another
-//! has just changed. Claims do not cover
-//! everything, so a failure beside other tests is provisional too. Both wait until no other test runs.
+//! A search stops before it uses a port that another one has claimed. Claims do not cover everything,
+//! so a failure beside other tests is provisional too. Both wait until no other test runs.
 
 use std::path::PathBuf;
 

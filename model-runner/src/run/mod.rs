@@ -11,8 +11,11 @@ mod confirm;
 mod isolation;
 mod plain;
 mod rounds;
+mod updates;
 
+use std::io;
 use std::path::PathBuf;
+use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
@@ -23,7 +26,9 @@ use crate::build::instrument::OPTIONS_VARIABLE;
 use crate::discover::{FoundModel, ModelId};
 use crate::process::child::{self, Limits, Liveness};
 use crate::process::interrupt::is_interrupted;
-use crate::process::notice::FileNotice;
+use crate::process::notice::{FileNotice, as_shown};
+use crate::process::private_copy::PrivateCopy;
+use crate::process::workspace_copy::WorkspaceCopy;
 use crate::protocol::explore_request::{ExploreRequest, SEARCH_VARIABLE};
 use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
@@ -278,6 +283,18 @@ fn run_some(
     }
 
     result.runs = perform(jobs, options, on_event);
+    let searched = result.runs.iter_mut().map(|run| (run.is_fine(), run));
+    let failed = updates::make(models, searched.collect(), options);
+    for run in result
+        .runs
+        .iter_mut()
+        .filter(|run| failed.contains(&run.id))
+    {
+        run.verdict = Verdict::CutOff {
+            reason: CutReason::Other(updates::FAILS_PLAINLY.to_owned()),
+            done: None,
+        };
+    }
     result.runs.extend(not_run);
     for run in &mut result.runs {
         run.check_pinned(&options.scale);
@@ -442,6 +459,15 @@ fn run_one(
     let trace_file = scratch_file(options, &format!("{at}.told"));
 
     let mut command = job.model.command();
+    let workspace_copy = match copy_for_stand_ins(job, &mut command) {
+        Ok(copy) => copy,
+        Err(error) => {
+            let reason = format!("its workspace cannot be copied: {error}");
+            return run.cut_off(CutReason::Other(reason));
+        }
+    };
+    run.notes
+        .extend(workspace_copy.iter().filter_map(WorkspaceCopy::note));
     if uses_protocol {
         let twin = run.twin.as_ref().map(|twin| twin.bug.as_str());
         let request = Request {
@@ -495,9 +521,11 @@ fn run_one(
         },
     );
     // A search gives the reason for a stop in its lines.
+    let used_files = copy.as_ref().map(PrivateCopy::used_files);
     let _ = copy.map(|copy| copy.finish(false));
-    for files in transcript.take_files() {
-        let notice = FileNotice::of(&job.model.id.path, files, &options.root);
+    let dropped = transcript.take_dropped();
+    if !dropped.is_empty() {
+        let notice = FileNotice::Dropped(as_shown(&dropped, &options.root));
         notice.tell();
         run.notes.push(notice.to_note());
     }
@@ -508,6 +536,7 @@ fn run_one(
     // A process that only describes its model exits without a verdict.
     let is_described = job.ask == RequestKind::Describe && transcript.description.is_some();
     transcript.fill(&mut run, &ended, budget_ms);
+    run.exploration.used_files = used_files.unwrap_or_default();
     if matches!(run.verdict, Verdict::Crashed(_)) && !job.model.binary.executable.exists() {
         return run.cut_off(CutReason::Other(
             "its build was removed while it ran".to_owned(),
@@ -524,6 +553,19 @@ fn run_one(
         run.verdict = Verdict::NotRun;
     }
     run
+}
+
+/// Moves the command of a test that is built on stand-ins to a copy of its workspace.
+fn copy_for_stand_ins(job: &Job<'_>, command: &mut Command) -> io::Result<Option<WorkspaceCopy>> {
+    let model = job.model;
+    if model.kind != ModelKind::Overlaid || is_scheduled(model) {
+        return Ok(None);
+    }
+    let root = model
+        .sources
+        .first()
+        .filter(|root| model.folder.starts_with(root));
+    WorkspaceCopy::attach(root.unwrap_or(&model.folder), &model.folder, command).map(Some)
 }
 
 /// Takes the pass from a run whose canary has failed. A failure stands, with a note.

@@ -8,10 +8,12 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use super::RunOptions;
+use crate::build::TestBinary;
 use crate::build::instrument::OPTIONS_VARIABLE;
 use crate::discover::{FoundModel, LIST_LIMITS};
 use crate::process::child::{self, Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
+use crate::process::private_copy::PrivateCopy;
 use crate::protocol::note::{Note, NoteKind};
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
@@ -250,14 +252,7 @@ impl<'a> PlainRuns<'a> {
             memory_bytes: self.options.memory_bytes,
             ..LIST_LIMITS
         };
-        let preload = test.binary.environment.get("LD_PRELOAD").cloned();
-        let preload = preload.or_else(|| std::env::var("LD_PRELOAD").ok());
-        command
-            .env("RUST_BACKTRACE", "0")
-            .env(PLAIN_VARIABLE, preload.unwrap_or_default());
-
-        let copy = test.binary.attach_copy(&mut command).ok()??;
-        copy.require_use().ok()?;
+        let copy = without_scheduler(&test.binary, &mut command).ok()?;
         let ended = child::run_as_group(&mut command, limits);
         let has_passed = matches!(ended.ending, Termination::Ended(status) if status.success());
         result.cpu_ms += ended.cpu_ms;
@@ -265,6 +260,22 @@ impl<'a> PlainRuns<'a> {
         self.doubt.replace(doubt.clone());
         doubt.is_none().then_some(ended)
     }
+}
+
+/// Makes a command of an instrumented binary run without the scheduler, on the private copy that it returns.
+pub(super) fn without_scheduler(
+    binary: &TestBinary,
+    command: &mut Command,
+) -> io::Result<PrivateCopy> {
+    let preload = binary.environment.get("LD_PRELOAD").cloned();
+    let preload = preload.or_else(|| std::env::var("LD_PRELOAD").ok());
+    command
+        .env("RUST_BACKTRACE", "0")
+        .env(PLAIN_VARIABLE, preload.unwrap_or_default());
+    let copy = binary.attach_copy(command)?;
+    let copy = copy.ok_or(io::ErrorKind::Unsupported)?;
+    copy.require_use()?;
+    Ok(copy)
 }
 
 /// Returns `true` if libtest's output says that a test has passed. A logger may write between the

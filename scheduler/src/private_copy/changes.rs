@@ -70,10 +70,9 @@ impl Changes {
         changes.map(|(path, _)| path.as_path())
     }
 
-    /// Like [`Changes::paths`], without those that were free.
-    pub(crate) fn older_paths(&self, scope: Scope) -> impl Iterator<Item = &Path> {
-        self.paths(scope)
-            .filter(|path| self.by_path[*path].before.is_some())
+    /// Returns `true` if a file that the project had is changed. New files alone are taken for litter.
+    pub(crate) fn updates_project(&self) -> bool {
+        (self.paths(Scope::Project)).any(|path| self.by_path[path].before.is_some())
     }
 }
 
@@ -119,36 +118,42 @@ impl PrivateCopy {
         changes
     }
 
-    /// Returns a changed file of the project whose old content the test leaves in `TMPDIR` or in a cache.
-    pub(super) fn find_backup(&mut self, changes: &Changes) -> Option<PathBuf> {
-        let in_project = changes
-            .by_path
-            .iter()
-            .filter(|(_, own)| own.scope == Scope::Project);
-        let olds = in_project.filter_map(|(path, own)| Some((path, own.before.as_ref()?)));
-        let olds = Vec::from_iter(
-            olds.filter(|(_, old)| old.metadata.is_file() && old.metadata.len() > 0),
-        );
-
+    /// Returns a file that the test leaves in `TMPDIR` or in a target directory. It may be an archive of what
+    /// the test replaces. What cargo notes for itself does not count, since snapshot libraries call cargo.
+    pub(super) fn find_leftover(&mut self, changes: &Changes) -> Option<PathBuf> {
         let mut left = Vec::new();
         for path in changes.cached.iter().chain([&self.temporary().to_owned()]) {
-            // What is still in its own place is no backup.
-            let entry = self.entry_at(path).ok().flatten();
-            left.extend(entry.filter(|own| own.node != Node::Original(path.clone())));
+            let is_cargos = path.ends_with(".rustc_info.json")
+                || (self.request.caches.iter()).any(|home| path.starts_with(home));
+            let entry = self.entry_at(path).ok().flatten().filter(|_| !is_cargos);
+            // The changes within a directory that has stayed have their own paths.
+            let has_stayed = |entry: &Entry| {
+                entry.metadata.is_dir() && entry.node == Node::Original(path.clone())
+            };
+            let entry = entry.filter(|entry| !has_stayed(entry));
+            left.extend(entry.map(|entry| (path.clone(), entry)));
         }
         for _ in 0..N_PATHS_MAX {
-            let entry = left.pop()?;
+            let (path, entry) = left.pop()?;
             if entry.metadata.is_dir() {
                 for name in self.names(&entry.node).unwrap_or_default() {
-                    left.extend(self.child(&entry.node, &name, &mut false).ok().flatten());
+                    let child = self.child(&entry.node, &name, &mut false).ok().flatten();
+                    left.extend(child.map(|child| (path.join(name), child)));
                 }
-            } else if let Ok(new) = self.last_version(entry)
-                && let Some((path, _)) = olds.iter().find(|(_, old)| have_same_content(old, &new))
-            {
-                return Some((*path).clone());
+                continue;
+            }
+            let old = self.original_at(&path).ok().flatten();
+            let old = old.filter(|old| matches!(old.node, Node::Original(_)));
+            let old = old.filter(|_| !path.starts_with(self.temporary()));
+            let old = old.map(|old| self.first_version(old));
+            let is_leftover = |new: Version| {
+                new.metadata.is_file() && new.metadata.len() > 0 && differ(old.as_ref(), Some(&new))
+            };
+            if self.last_version(entry).map_or(true, is_leftover) {
+                return Some(path);
             }
         }
-        None
+        left.pop().map(|(path, _)| path)
     }
 
     /// Returns the file at a path of the copy, without following any link.
@@ -191,10 +196,14 @@ impl PrivateCopy {
                 .map(|own| own.node.clone())
         });
         let copy_idx = (before.as_ref()).and_then(|own| self.copies.find(path, &own.metadata));
+        // A name that has got a file of its own must not follow later changes of the other names.
+        let is_unlinked = !is_same_node
+            && (before.as_ref())
+                .is_some_and(|own| own.metadata.is_file() && own.metadata.nlink() > 1);
         let old = before.map(|entry| self.first_version(entry));
         let new = after.map(|entry| self.last_version(entry)).transpose()?;
 
-        if differ(old.as_ref(), new.as_ref()) {
+        if is_unlinked || differ(old.as_ref(), new.as_ref()) {
             let is_in_place = (copy_idx.zip(new.as_ref())).is_some_and(|(copy_idx, new)| {
                 self.copies.get(copy_idx).is_working(id_of(&new.metadata))
             });

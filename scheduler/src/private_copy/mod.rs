@@ -14,7 +14,6 @@
 
 mod changes;
 mod copies;
-mod ledger;
 mod lookup;
 mod originals;
 mod redirect;
@@ -22,6 +21,7 @@ mod shadows;
 mod store;
 #[cfg(test)]
 mod tests;
+mod uses;
 mod write_back;
 
 use std::collections::{BTreeSet, HashMap};
@@ -31,12 +31,12 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-pub(crate) use changes::{Changes, Scope};
+pub(crate) use changes::Scope;
 use copies::Copies;
-pub(crate) use ledger::Ledger;
 use originals::Originals;
 use shadows::{Place, Shadows};
 use store::Store;
+use uses::Uses;
 pub(crate) use write_back::{Obstacle, write_back};
 
 use crate::private_folder::CopyRequest;
@@ -51,6 +51,7 @@ pub(crate) struct PrivateCopy {
     originals: Originals,
     copies: Copies,
     shadows: Shadows,
+    uses: Uses,
     /// The directories that executions open by their shadows from the start, and those of which it has been
     /// decided whether they need that.
     shadowed_directories: BTreeSet<PathBuf>,
@@ -170,6 +171,7 @@ impl PrivateCopy {
             request,
             copies: Copies::default(),
             shadows: Shadows::default(),
+            uses: Uses::default(),
             shadowed_directories: BTreeSet::new(),
             checked_directories: BTreeSet::new(),
             locked: BTreeSet::new(),

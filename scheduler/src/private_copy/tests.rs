@@ -6,7 +6,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use super::{Access, Intent, Ledger, Obstacle, PrivateCopy, Scope, write_back};
+use super::{Access, Intent, Obstacle, PrivateCopy, Scope, write_back};
 use crate::private_folder::{CopyRequest, PrivateFolder, remove_all};
 use crate::random::Random;
 use crate::sys::coarse_date_ns;
@@ -73,8 +73,7 @@ impl Subject {
 
     fn write_back(&mut self) -> Result<PathBuf, Obstacle> {
         let changes = self.copy.changes();
-        let mut ledger = Ledger::open(&self.top.join("ledger")).unwrap();
-        write_back(&mut self.copy, &changes, &mut ledger)
+        write_back(&mut self.copy, &changes)
     }
 
     /// Returns the texts of the user's files, with `-` for a missing one.
@@ -160,18 +159,43 @@ fn nothing_comes_back_without_a_change_outside_the_project() {
 }
 
 #[test]
-fn a_second_test_does_not_update_a_source_file() {
-    let mut subject = Subject::new("source");
-    fs::write(subject.private("a", Intent::Write), "first").unwrap();
-    fs::write(subject.private("lib.rs", Intent::Create), "first").unwrap();
-    subject.write_back().unwrap();
+fn nothing_comes_back_without_a_file_in_a_dropped_place() {
+    let mut subject = Subject::new("leftover");
+    fs::create_dir(subject.real("target")).unwrap();
+    fs::write(subject.real("target/older"), "last archive").unwrap();
+    for name in ["target/new", "target/older", "../interlock-tmp/new"] {
+        subject.change_everything();
+        fs::write(subject.private(name, Intent::WriteOrCreate), "archive").unwrap();
+        assert!(
+            matches!(subject.write_back(), Err(Obstacle::Leftover(_))),
+            "{name}"
+        );
+        assert_eq!(subject.texts(), BEFORE);
+        subject.copy.reset();
+        remove_all(&subject.top.join("interlock-tmp/new"));
+    }
+}
 
-    subject.copy.reset();
-    subject.copy.stop_remembering();
-    fs::write(subject.private("lib.rs", Intent::Write), "second").unwrap();
+#[test]
+fn a_moved_file_keeps_its_time_and_a_replaced_link_its_content() {
+    let mut subject = Subject::new("moved");
+    fs::hard_link(subject.real("a"), subject.real("new")).unwrap();
+    File::open(subject.real("b"))
+        .unwrap()
+        .set_modified(UNIX_EPOCH)
+        .unwrap();
+    subject.copy.request.started_ns = u64::MAX;
+
+    let source = subject.private("b", Intent::Move);
+    fs::rename(source, subject.private("d/c", Intent::Replace)).unwrap();
+    fs::remove_file(subject.private("new", Intent::Remove)).unwrap();
+    fs::write(subject.private("new", Intent::Create), "a").unwrap();
+    fs::write(subject.private("a", Intent::Write), "edited").unwrap();
+    subject.write_back().unwrap();
+    assert_eq!(subject.texts(), ["edited", "-", "b", "-", "a"]);
     assert_eq!(
-        subject.write_back(),
-        Err(Obstacle::Source(subject.real("lib.rs")))
+        subject.real("d/c").metadata().unwrap().modified().unwrap(),
+        UNIX_EPOCH
     );
 }
 

@@ -9,12 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 use std::fs::{self, DirBuilder, File, Metadata, Permissions};
 use std::io::{self, ErrorKind, Read, Write};
-use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, PermissionsExt, symlink};
+use std::os::unix::fs::{
+    DirBuilderExt, FileExt, MetadataExt, PermissionsExt, fchown, lchown, symlink,
+};
 use std::path::{Path, PathBuf};
 
 use super::changes::{Change, Changes, Scope, Version};
 use super::copies::CHANGED_BYTES_MAX;
-use super::ledger::Ledger;
 use super::originals::{changed_ns, is_unchanged};
 use super::{FileId, PrivateCopy, id_of};
 use crate::private_folder::CopyRequest;
@@ -28,13 +29,11 @@ const BLOCK_BYTES: usize = 4_096;
 pub(crate) enum Obstacle {
     /// The test also changes this file, which cannot come back.
     Beyond(PathBuf, Scope),
-    /// The test leaves the old content of this file in a place that is dropped.
-    Backup(PathBuf),
+    /// The test also leaves this file in a place that is dropped.
+    Leftover(PathBuf),
+    /// A program that the test has started has not ended, so its work may be half done.
+    Running,
     TooMuch,
-    /// Another test of this command has changed this path since this test saw it.
-    OtherTest(PathBuf),
-    /// Like `OtherTest`, for a file whose lines the test may know from its build.
-    Source(PathBuf),
     Changed(PathBuf),
     Open(PathBuf),
     MayBeOpen(PathBuf),
@@ -64,11 +63,7 @@ enum Done<'a> {
 struct Leases(BTreeMap<FileId, File>);
 
 /// Writes the changes in the project to the user's files. Returns the folder that has the old versions.
-pub(crate) fn write_back(
-    copy: &mut PrivateCopy,
-    changes: &Changes,
-    ledger: &mut Ledger,
-) -> Result<PathBuf, Obstacle> {
+pub(crate) fn write_back(copy: &mut PrivateCopy, changes: &Changes) -> Result<PathBuf, Obstacle> {
     check_wholeness(copy, changes)?;
     let request = copy.request();
     let mut steps = plan(changes)?;
@@ -88,7 +83,7 @@ pub(crate) fn write_back(
         }
     }
     for step in &steps {
-        step.check(request, ledger)?;
+        step.check(request)?;
     }
     let folder = save_old_versions(request, &steps).map_err(failure(&request.replaced))?;
 
@@ -107,17 +102,6 @@ pub(crate) fn write_back(
         let step = &steps[step_idx.parse::<usize>().unwrap_or_default()];
         return Err(Obstacle::Failed(step.path.to_owned(), error.to_owned()));
     }
-    for step in &steps {
-        let now = step.path.symlink_metadata().ok();
-        let is_as_left = match (&now, &step.change.after) {
-            (Some(now), Some(after)) => !now.is_file() || now.len() == after.metadata.len(),
-            (now, after) => now.is_none() && after.is_none(),
-        };
-        // Without its line, a later test takes the file for one that the user has changed.
-        if is_as_left {
-            let _ = ledger.add_file(step.path, now.as_ref());
-        }
-    }
     Ok(folder)
 }
 
@@ -134,8 +118,12 @@ fn check_wholeness(copy: &mut PrivateCopy, changes: &Changes) -> Result<(), Obst
             return Err(Obstacle::Beyond(path.to_owned(), scope));
         }
     }
-    copy.find_backup(changes)
-        .map_or(Ok(()), |path| Err(Obstacle::Backup(path)))
+    let Some(path) = copy.find_leftover(changes) else {
+        return Ok(());
+    };
+    let below = path.strip_prefix(copy.temporary());
+    let name = below.map_or(path.clone(), |below| Path::new("$TMPDIR").join(below));
+    Err(Obstacle::Leftover(name))
 }
 
 /// Reads all that the changes need. Parents come before their files.
@@ -230,7 +218,7 @@ impl Step<'_> {
     }
 
     /// Fails unless the path is as the test saw it, and as it was when the command started.
-    fn check(&self, request: &CopyRequest, ledger: &Ledger) -> Result<(), Obstacle> {
+    fn check(&self, request: &CopyRequest) -> Result<(), Obstacle> {
         let parent = self.path.parent().unwrap_or(self.path);
         let is_reachable = parent.canonicalize().is_ok_and(|real| real == parent);
         let now = self.path.symlink_metadata().ok().filter(|_| is_reachable);
@@ -241,23 +229,20 @@ impl Step<'_> {
         };
         let is_old =
             |file: &Metadata| file.is_dir() || changed_ns(file) < i128::from(request.started_ns);
-        match (is_as_seen, ledger.has_file(self.path, now.as_ref())) {
-            (_, true) if self.path.extension().is_some_and(|own| own == "rs") => {
-                Err(Obstacle::Source(self.path.to_owned()))
-            }
-            (true, true) => Ok(()),
-            (true, false) if now.as_ref().is_none_or(is_old) => Ok(()),
-            (false, true) => Err(Obstacle::OtherTest(self.path.to_owned())),
-            _ => Err(Obstacle::Changed(self.path.to_owned())),
+        match is_as_seen && now.as_ref().is_none_or(is_old) {
+            true => Ok(()),
+            false => Err(Obstacle::Changed(self.path.to_owned())),
         }
     }
 
     /// Creates one of the two versions at a free path. A directory gets its permissions later.
     fn create(path: &Path, version: &Version, content: &[u8]) -> io::Result<()> {
         let wanted = &version.metadata;
+        // Only root can give a file away, as it must if the test has moved somebody's.
+        let give_away = |()| drop(lchown(path, Some(wanted.uid()), Some(wanted.gid())));
         match &version.target {
-            Some(target) => symlink(target, path),
-            None if wanted.is_dir() => fs::create_dir(path),
+            Some(target) => symlink(target, path).map(give_away),
+            None if wanted.is_dir() => fs::create_dir(path).map(give_away),
             // A socket or a pipe holds no data.
             None if !wanted.is_file() => files::create_like(path, wanted),
             None => {
@@ -265,8 +250,7 @@ impl Step<'_> {
                 let unfinished = path.with_file_name(side_name("new"));
                 let mut file = File::create_new(&unfinished)?;
                 let created = (file.write_all(content))
-                    .and_then(|()| file.set_permissions(wanted.permissions()))
-                    .and_then(|()| file.set_modified(wanted.modified()?))
+                    .and_then(|()| set_attributes(&file, wanted))
                     .and_then(|()| files::rename_to_free(&unfinished, path));
                 created.inspect_err(|_| drop(fs::remove_file(&unfinished)))
             }
@@ -307,10 +291,7 @@ impl Step<'_> {
             file.write_all_at(&to[start..end], start as u64)?;
         }
         file.set_len(to.len() as u64)?;
-        if file.metadata()?.mode() != wanted.mode() {
-            file.set_permissions(wanted.permissions())?;
-        }
-        Ok(())
+        set_attributes(file, wanted)
     }
 }
 
@@ -450,6 +431,18 @@ fn remove_created(step: &Step<'_>) -> io::Result<()> {
     }
 }
 
+fn set_attributes(file: &File, wanted: &Metadata) -> io::Result<()> {
+    let owner = |file: &Metadata| (file.uid(), file.gid());
+    if owner(&file.metadata()?) != owner(wanted) {
+        // This fails for all but root, and then the file is the user's.
+        let _ = fchown(file, Some(wanted.uid()), Some(wanted.gid()));
+    }
+    if file.metadata()?.mode() != wanted.mode() {
+        file.set_permissions(wanted.permissions())?;
+    }
+    file.set_modified(wanted.modified()?)
+}
+
 fn set_permissions(path: &Path, wanted: Option<&Metadata>) -> io::Result<()> {
     let mode = wanted.map_or(0o700, Metadata::mode);
     fs::set_permissions(path, Permissions::from_mode(mode))
@@ -477,16 +470,10 @@ impl Display for Obstacle {
             Obstacle::Beyond(path, _) => {
                 write!(f, "it also changes {}, outside the project", path.display())
             }
-            Obstacle::Backup(path) => write!(
-                f,
-                "it moves or copies {} to a place that is not kept",
-                path.display()
-            ),
-            Obstacle::Source(path) => write!(
-                f,
-                "another test has just updated {}; run this one again",
-                path.display()
-            ),
+            Obstacle::Leftover(path) => {
+                write!(f, "it also leaves {}, which is not kept", path.display())
+            }
+            Obstacle::Running => write!(f, "it leaves a program running"),
             Obstacle::MayBeOpen(path) => write!(
                 f,
                 "another process may have {} open: only its owner can tell, on a local file system",
@@ -495,7 +482,6 @@ impl Display for Obstacle {
             Obstacle::TooMuch => {
                 write!(f, "its files are too many or too large, or cannot be read")
             }
-            Obstacle::OtherTest(path) => write!(f, "another test has changed {}", path.display()),
             Obstacle::Changed(path) => {
                 write!(
                     f,

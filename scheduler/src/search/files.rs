@@ -1,21 +1,19 @@
-//! The fate of an execution's changes to its private copy of the user's files. They are dropped, so that
-//! the next execution finds the same files. Only a test that passes, and always changes a file of the
-//! project, has the changes of one further execution written back.
+//! The end of an execution's changes to its private copy of the user's files. They are dropped, so that
+//! the next execution finds the same files. The runner only learns of them.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::protocol;
 use super::runs::Runs;
-use super::token::Schedule;
 use crate::json::{Value, json};
-use crate::private_copy::{Changes, Ledger, Obstacle, PrivateCopy, Scope, Stop, write_back};
+use crate::private_copy::{PrivateCopy, Scope, Stop};
+use crate::private_folder::Keeping;
 use crate::settings::Settings;
-use crate::shared::Recording;
 use crate::subject::Subject;
 use crate::sys;
 
-/// The number of paths that are named for a program.
+/// The number of paths that are named.
 const N_NAMED_MAX: usize = 1_000;
 
 /// The effect of the executions so far on the user's files.
@@ -23,11 +21,8 @@ pub(super) enum Changing {
     /// Nothing will come back. If a passing execution has left the files alone, a change is an accident of
     /// the schedule, such as a restore that is late.
     Never,
-    NoPass,
-    /// Each pass has changed some. This is the first schedule that has changed the fewest, with their number.
-    Always(Box<Schedule>, usize),
-    /// The next execution stands for the one run of `cargo test`.
-    Last,
+    /// Each pass, if there was any, has changed a file that the project had. These are all the changed paths.
+    Always(BTreeSet<PathBuf>),
     /// The executions are those of a program, which would have changed these paths.
     Program(BTreeSet<PathBuf>),
 }
@@ -35,11 +30,7 @@ pub(super) enum Changing {
 /// What the files say about an execution.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Settled {
-    /// It has passed, and has left this many of the project's files changed, if that matters.
-    Passed {
-        n_changed: usize,
-    },
-    Unfinished,
+    Counts,
     StartsAgain,
 }
 
@@ -47,18 +38,9 @@ impl Changing {
     pub(super) fn of(settings: &Settings) -> Changing {
         let is_own_search = settings.token.is_none() && !settings.search.only_surveys;
         match settings.subject {
-            Subject::Test if is_own_search => Changing::NoPass,
+            Subject::Test if is_own_search => Changing::Always(BTreeSet::new()),
             Subject::Program if !settings.only_confirms => Changing::Program(BTreeSet::new()),
             _ => Changing::Never,
-        }
-    }
-
-    pub(super) fn note_pass(&mut self, schedule: &Schedule, n_changed: usize) {
-        match self {
-            Changing::Never | Changing::Last | Changing::Program(_) => {}
-            _ if n_changed == 0 => *self = Changing::Never,
-            Changing::Always(_, fewest) if *fewest <= n_changed => {}
-            _ => *self = Changing::Always(Box::new(schedule.clone()), n_changed),
         }
     }
 }
@@ -74,10 +56,14 @@ impl Runs<'_> {
             let needs_others =
                 !self.has_passed && !has_passed && stop.is_none() && copy.is_outdated();
             let settled = match stop.is_some() || needs_others {
-                false => self.look_at_changes(copy, has_passed),
+                false => Settled::Counts,
                 true => Settled::StartsAgain,
             };
-            self.has_passed |= matches!(settled, Settled::Passed { .. });
+            if settled == Settled::Counts {
+                self.look_at_changes(copy, has_passed);
+                self.has_passed |= has_passed;
+            }
+            copy.record_uses();
             copy.reset();
             if needs_others {
                 copy.stop_remembering();
@@ -93,24 +79,17 @@ impl Runs<'_> {
         }
     }
 
-    /// If each passing execution has changed a file of the project, such as a snapshot, repeats one and
-    /// writes its changes back. It does not count.
-    pub(super) fn leave_changes(&mut self) {
-        let Changing::Always(schedule, _) = &self.changing else {
-            return;
-        };
-        let (schedule, work) = (schedule.clone(), self.work);
-        self.changing = Changing::Last;
-        self.execute(&schedule, Recording::Off);
-        self.work = work;
-        if matches!(self.changing, Changing::Last) {
-            let reason = "it did not pass once more within its time";
-            self.tell("not-kept", std::iter::empty(), reason);
+    /// Names the paths of a test that always updates a file of the project, such as a snapshot.
+    pub(super) fn tell_updates(&self) {
+        if let Changing::Always(paths) = &self.changing
+            && !paths.is_empty()
+        {
+            self.tell("updates", paths.iter().map(PathBuf::as_path));
         }
     }
 
-    fn look_at_changes(&mut self, copy: &mut PrivateCopy, has_passed: bool) -> Settled {
-        let mut n_changed = 0;
+    fn look_at_changes(&mut self, copy: &mut PrivateCopy, has_passed: bool) {
+        let may_keep = copy.request().keeping != Keeping::Never;
         match &mut self.changing {
             Changing::Program(named)
                 if copy.shortcuts().has_changes && named.len() < N_NAMED_MAX =>
@@ -125,64 +104,26 @@ impl Runs<'_> {
                         .filter(|path| named.insert(path.into())),
                 );
                 if !new.is_empty() {
-                    self.tell("dropped", new.into_iter(), "");
+                    self.tell("dropped", new.into_iter());
                 }
             }
-            Changing::NoPass | Changing::Always(..)
-                if has_passed
-                    && copy.shortcuts().has_changes
-                    && copy.request().ledger.is_some() =>
-            {
-                n_changed = copy.changes().older_paths(Scope::Project).count();
-            }
-            Changing::Last if has_passed => {
-                self.changing = Changing::Never;
-                let changes = copy.changes();
-                self.keep(copy, &changes);
+            Changing::Always(named) if has_passed => {
+                let changes = (may_keep && copy.shortcuts().has_changes).then(|| copy.changes());
+                match changes.filter(|changes| changes.updates_project()) {
+                    Some(_) if named.len() >= N_NAMED_MAX => {}
+                    Some(changes) => {
+                        named.extend(changes.paths(Scope::Project).map(Path::to_owned))
+                    }
+                    None => self.changing = Changing::Never,
+                }
             }
             _ => {}
         }
-        match has_passed {
-            true => Settled::Passed { n_changed },
-            false => Settled::Unfinished,
-        }
     }
 
-    fn keep(&self, copy: &mut PrivateCopy, changes: &Changes) {
-        let binary = std::env::current_exe().unwrap_or_default();
-        let test = format!("{} {}", binary.display(), self.settings.test);
-        let ledger = copy.request().ledger.clone().unwrap_or_default();
-        let failed = |error: std::io::Error| Obstacle::Failed(ledger.clone(), error.to_string());
-        let written = Ledger::open(&ledger)
-            .map_err(failed)
-            .and_then(|mut ledger| {
-                if ledger.has_test(&test) || changes.older_paths(Scope::Project).next().is_none() {
-                    return Ok(None);
-                }
-                let written = write_back(copy, changes, &mut ledger);
-                if !matches!(written, Err(Obstacle::OtherTest(_))) {
-                    // Without the line, a further search of this test makes its changes again.
-                    let _ = ledger.add_test(&test);
-                }
-                written.map(Some)
-            });
-
-        let paths = changes.paths(Scope::Project);
-        match written {
-            Ok(None) => {}
-            Ok(Some(folder)) => self.tell("kept", paths, &folder.to_string_lossy()),
-            // The runner searches this test again, on the files that the other has left.
-            Err(Obstacle::OtherTest(path)) => {
-                self.halt(&json!({"line": "collision", "resource": path.display().to_string()}))
-            }
-            Err(obstacle) => self.tell("not-kept", paths, &obstacle.to_string()),
-        }
-    }
-
-    fn tell<'p>(&self, fate: &str, paths: impl Iterator<Item = &'p Path>, detail: &str) {
+    fn tell<'p>(&self, line: &str, paths: impl Iterator<Item = &'p Path>) {
         let paths = Vec::from_iter(paths.map(|path| path.display().to_string()));
-        let line = json!({"line": "files", "fate": fate, "paths": paths, "detail": detail});
-        protocol::write(self.settings, &line);
+        protocol::write(self.settings, &json!({"line": line, "paths": paths}));
     }
 
     fn halt(&self, line: &Value) -> ! {

@@ -142,7 +142,7 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
     };
     search.runs.totals.charge = search.runs.charge;
     if matches!(result, Ok(()) | Err(Halt::Saturated | Halt::PassedOnce(_))) {
-        search.runs.leave_changes();
+        search.runs.tell_updates();
     }
     match result {
         Ok(()) | Err(Halt::Saturated) => verdict::passed(&mut search.runs, &search.coverage),

@@ -304,9 +304,6 @@ impl<'a> Runs<'a> {
             run.outcome.test_thread = run.outcome.pair_threads[at];
         }
         run.schedule.plan.is_optimised = self.settings.is_optimised;
-        if let Settled::Passed { n_changed } = files {
-            self.changing.note_pass(&run.schedule, n_changed);
-        }
         Some(run)
     }
 }

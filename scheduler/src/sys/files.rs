@@ -148,15 +148,6 @@ pub(crate) fn copy_extended_attributes(from: &File, to: &File) {
     }
 }
 
-/// Waits for an exclusive lock on a file.
-pub(crate) fn lock(file: &File) -> io::Result<()> {
-    call(
-        c::SYS_flock,
-        [file.as_raw_fd() as usize, c::LOCK_EX as usize],
-    )
-    .map(drop)
-}
-
 /// Returns `true` if nobody else has a file open. Whoever opens it then waits until `file` is closed.
 ///
 /// # Errors

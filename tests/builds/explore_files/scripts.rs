@@ -79,7 +79,7 @@ pub(super) fn draw(random: &mut SmallRng, n_random: usize) -> Vec<Script> {
         let end = *ENDS.choose(random).expect("there are five");
         // New files stay only beside a change to an older one.
         if end == End::Passes {
-            // Nothing comes back while a file may have a backup in `TMPDIR`.
+            // Nothing comes back while a file is left in `TMPDIR`.
             calls.push("remove(\"~t\"); remove(\"~u\")".to_owned());
             calls.push("write(\"snapshot\"); remove(\"empty\"); remove(\"b\")".to_owned());
         }

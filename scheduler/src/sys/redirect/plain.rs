@@ -5,17 +5,21 @@ use std::io::{self, Read, Write};
 use std::os::fd::AsRawFd;
 use std::path::Path;
 use std::sync::atomic::Ordering::Release;
+use std::time::{Duration, Instant};
 
 use super::supervisor::Supervisor;
 use super::{MAILBOX, spawn};
-use crate::private_copy::Stop;
-use crate::private_folder::{Part, PrivateFolder};
+use crate::json::json;
+use crate::private_copy::{Obstacle, Scope, Stop, write_back};
+use crate::private_folder::{Keeping, Part, PrivateFolder};
 use crate::sys::exit;
 use crate::sys::footprint::c;
 use crate::sys::linux::kernel::{self, Errno};
 
 /// The time between two looks at the test's process.
 const POLL_MS: i32 = 10;
+/// The time that the programs of an ended test get, if its changes are to be kept.
+const LINGER_MAX: Duration = Duration::from_secs(5);
 
 /// What becomes of a run that cannot be traced.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -95,20 +99,55 @@ fn supervise(
             let _ = std::fs::remove_file(folder.path(Part::Stopped));
             drop(ready);
             await_end(test);
-            // The runner knows whether the run has failed.
-            let doubt = supervisor.doubt().map(str::to_owned);
-            if let Some(doubt) = supervisor
-                .end_execution(false)
-                .map(|own| own.to_string())
-                .or(doubt)
-            {
-                let _ = std::fs::write(folder.path(Part::Doubt), doubt);
+            if supervisor.with_copy(|copy| copy.request().keeping) == Keeping::Now {
+                keep_changes(supervisor, folder);
+            } else {
+                // The runner knows whether the run has failed.
+                let doubt = supervisor.doubt().map(str::to_owned);
+                let stop = supervisor.end_execution(false);
+                if let Some(doubt) = stop.map(|stop| stop.to_string()).or(doubt) {
+                    let _ = std::fs::write(folder.path(Part::Doubt), doubt);
+                }
             }
         }
         Err(error) => drop(ready.write_all(error.to_string().as_bytes())),
     }
     folder.clear();
     exit(0)
+}
+
+/// Writes the changes of an ended run to the user's files, if it has passed.
+fn keep_changes(supervisor: &Supervisor, folder: &PrivateFolder) {
+    // Under `cargo test`, a program for which the test does not wait would finish its work.
+    let started = Instant::now();
+    while supervisor.has_tracees() && started.elapsed() < LINGER_MAX {
+        kernel::poll(&mut [], POLL_MS);
+    }
+    let (has_succeeded, is_running) = (supervisor.has_succeeded(), supervisor.has_tracees());
+    if let Some(stop) = supervisor.end_execution(has_succeeded) {
+        let _ = std::fs::write(folder.path(Part::Stopped), stop.to_string());
+        return;
+    } else if !has_succeeded {
+        return;
+    }
+
+    let result = supervisor.with_copy(|copy| {
+        let changes = copy.changes();
+        let paths = changes.paths(Scope::Project);
+        let paths = Vec::from_iter(paths.map(|path| path.display().to_string()));
+        let written = match (is_running, changes.updates_project()) {
+            (true, _) => Err(Obstacle::Running),
+            (false, true) => write_back(copy, &changes),
+            (false, false) => return json!({"result": "unchanged"}),
+        };
+        match written {
+            Ok(old) => {
+                json!({"result": "written", "paths": paths, "replaced": old.display().to_string()})
+            }
+            Err(obstacle) => json!({"result": "refused", "reason": obstacle.to_string()}),
+        }
+    });
+    let _ = std::fs::write(folder.path(Part::WriteBack), result.to_string());
 }
 
 /// Waits for the end of a process that is no child of this one.

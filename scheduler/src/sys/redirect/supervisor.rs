@@ -43,6 +43,8 @@ struct Execution {
     /// Whether a traced process has connected a socket, and whether one has bound any.
     has_connected: bool,
     has_bound: bool,
+    /// `true` if the test's own process was traced, and has exited with success.
+    has_succeeded: bool,
 }
 
 /// Returns `true` if the test waits for the supervisor, which may be copying a large file.
@@ -171,6 +173,18 @@ impl Supervisor {
         if execution.has_ended {
             kernel::kill(tracee.0);
         }
+    }
+
+    pub(super) fn note_success(&self, tracee: Tracee) {
+        lock(&self.execution).has_succeeded |= tracee.0 == self.mailbox.test_process.load(Acquire);
+    }
+
+    pub(super) fn has_succeeded(&self) -> bool {
+        lock(&self.execution).has_succeeded
+    }
+
+    pub(super) fn has_tracees(&self) -> bool {
+        (lock(&self.execution).tracers.iter()).any(|tracer| !tracer.is_finished())
     }
 
     pub(super) fn remove_tracee(&self, tracee: Tracee) {

@@ -102,6 +102,9 @@ impl Tracer {
         if let Some(process) = thread.suspended.take() {
             self.replace_suspended(process, 0);
         }
+        if status == 0 {
+            self.supervisor.note_success(tracee);
+        }
         if !is_stopped {
             self.threads.remove(&tracee);
             return self.supervisor.remove_tracee(tracee);
