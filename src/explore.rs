@@ -82,7 +82,7 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
         )?;
         selection.keep_reaching(&reach);
     }
-    let survey_time = start.elapsed();
+    let dry_run_time = start.elapsed();
     if request.libtest.list {
         return list(request, &selection);
     }
@@ -100,7 +100,7 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
         &mut printer,
     )?;
 
-    report.elapsed_ms += u64::try_from(survey_time.as_millis()).unwrap_or_default();
+    report.elapsed_ms += u64::try_from(dry_run_time.as_millis()).unwrap_or_default();
     match scope {
         Some(Scope::Code(code)) => report.unreached = code.unreached(&reach),
         Some(Scope::All(file)) => report.notes.push(format!(

@@ -93,10 +93,10 @@ pub mod internal {
     pub use crate::results::model_report::ModelReport;
     pub use crate::results::model_run::ModelRun;
     pub use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
+    pub use crate::run::dry_run::{Reach, ReachingTest};
     pub use crate::run::explore::{ExploreEvent, ExploreOptions, TestLimits, explore};
     pub use crate::run::pairs::{PairCounts, PairSearch};
     pub use crate::run::replay::{Debugger, ReplaySteps, Replayed, replay_test};
-    pub use crate::run::survey::{Reach, ReachingTest};
     pub use crate::run::{
         RunEvent, Runs, describe_all, replay, run_all, run_in_rounds, run_without_twins,
     };

@@ -53,9 +53,9 @@ pub(crate) struct ScopePoll {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Phase {
-    NotStruck,
-    /// The fault has struck at an await, and the poll has not returned yet.
-    Struck,
+    NotInjected,
+    /// The fault was injected at an await, and the poll has not returned yet.
+    Injected,
     /// The future is no longer polled, as if the thing that it awaits were slow.
     Held,
     Cancelled,
@@ -71,7 +71,7 @@ pub(crate) enum Drain {
     Running,
     /// The tasks that are left never end.
     Complete,
-    Cut,
+    Truncated,
 }
 
 /// The place of a task's latest step or await.
@@ -131,7 +131,7 @@ pub(crate) struct CancelLog {
 impl CancelLog {
     /// Prepares the log for the next execution.
     pub(crate) fn clear(&mut self) {
-        self.phase = Phase::NotStruck;
+        self.phase = Phase::NotInjected;
         self.drain = Drain::NotBegun;
         self.drain_thread = 0;
         self.last_step = 0;
@@ -170,7 +170,7 @@ impl CancelLog {
     pub(crate) fn open_tasks(&mut self) -> &mut [Task] {
         match self.drain {
             Drain::NotBegun | Drain::Running => &mut self.tasks,
-            Drain::Complete | Drain::Cut => &mut [],
+            Drain::Complete | Drain::Truncated => &mut [],
         }
     }
 

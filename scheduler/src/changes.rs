@@ -1,4 +1,4 @@
-//! The functions of the test binary whose source has changed (`model-runner/src/run/survey.rs`).
+//! The functions of the test binary whose source has changed (`model-runner/src/run/dry_run.rs`).
 
 use std::ops::Range;
 

@@ -19,7 +19,7 @@ const TRUSTED: [&str; 5] = [
 ];
 /// The crates whose atomics only filter log events, and are no steps.
 const LOGGERS: [&str; 3] = ["log", "tracing", "tracing_core"];
-/// The crates that write log events, and the traits of other such writers. Their steps are not charged.
+/// The crates that write log events, and the traits of other such writers. Their steps are not counted.
 const LOG_WRITERS: [&str; 4] = [
     "tracing_subscriber",
     "tracing_appender",

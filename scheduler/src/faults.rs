@@ -250,9 +250,9 @@ pub(crate) struct FaultPlan {
     pub(crate) control: Control,
 }
 
-/// A fault that has struck.
+/// A fault that was injected.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Strike {
+pub(crate) struct InjectedFault {
     pub(crate) fault: Fault,
     pub(crate) point: Point,
     pub(crate) actor: Actor,
@@ -282,7 +282,7 @@ pub(crate) struct Fact {
 #[repr(u8)]
 pub(crate) enum FactKind {
     /// The value is the index of the strike.
-    Struck,
+    Injected,
     Panicked,
     /// A panic while the tasks run on after the test.
     PanickedInDrain,
@@ -330,7 +330,7 @@ pub(crate) struct FaultLog {
     /// For each kind, the number of visits of its points.
     pub(crate) n_visits: [u32; FaultKind::ALL.len()],
     pub(crate) points: ArrayVec<Reached, POINTS_MAX>,
-    pub(crate) strikes: ArrayVec<Strike, FAULTS_MAX>,
+    pub(crate) injected_faults: ArrayVec<InjectedFault, FAULTS_MAX>,
     pub(crate) facts: ArrayVec<Fact, FACTS_MAX>,
     pub(crate) cancel: CancelLog,
 }
@@ -342,7 +342,7 @@ impl FaultLog {
         self.has_panic = false;
         self.n_visits.fill(0);
         self.points.clear();
-        self.strikes.clear();
+        self.injected_faults.clear();
         self.facts.clear();
         self.cancel.clear();
     }

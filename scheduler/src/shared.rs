@@ -216,9 +216,9 @@ pub(crate) struct Plan {
     pub(crate) keeps_order: bool,
     /// The number of steps after which the execution is cut, or 0 for the general limit.
     pub(crate) steps_max: u64,
-    /// The work and the charge after which the execution is cut, or 0.
+    /// The work and the step count after which the execution is cut, or 0.
     pub(crate) work_max: u64,
-    pub(crate) charge_max: u64,
+    pub(crate) counted_steps_max: u64,
     /// The number of times that the general limit is doubled. A doubled limit holds for any execution.
     pub(crate) limit_shift: u8,
     /// `true` if the general limit holds only for an execution that mostly waits.
@@ -242,7 +242,7 @@ pub(crate) struct Plan {
     pub(crate) recording: Recording,
     /// `true` if the build has optimised libraries. The token only passes this on to a replay's build.
     pub(crate) is_optimised: bool,
-    pub(crate) imitations: Imitations,
+    pub(crate) emulation: Emulation,
     pub(crate) numbers: Numbers,
     /// The day on which the execution starts, counted from 1970, or 0 for the default, or [`REAL_DAY`].
     pub(crate) day: u16,
@@ -254,11 +254,11 @@ pub(crate) struct Plan {
     pub(crate) scenario: ScenarioPlan,
 }
 
-/// The set of imitations. The extended ones, such as that of `usleep`, change an execution's steps, so
+/// The set of emulations. The extended ones, such as that of `usleep`, change an execution's steps, so
 /// a token that does not ask for them is replayed without.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(u8)]
-pub(crate) enum Imitations {
+pub(crate) enum Emulation {
     /// All are allowed, but no extended one is known to be needed.
     #[default]
     Any,
@@ -455,7 +455,7 @@ pub(crate) struct Outcome {
     pub(crate) n_new_stalls: u64,
     /// A hash of the addresses of the locks that were taken.
     pub(crate) lock_digest: u64,
-    /// `true` if a limit of the plan on steps, work or charge ended the execution.
+    /// `true` if a limit of the plan on steps, work or step count ended the execution.
     pub(crate) is_cut: bool,
     /// `true` if the execution was ended because no real run could go on as it would have.
     pub(crate) is_impossible: bool,
@@ -499,7 +499,7 @@ pub(crate) struct Outcome {
     pub(crate) n_real_waits: u64,
     /// The system's number of the thread that took the turn last.
     pub(crate) running_thread: i32,
-    pub(crate) has_extended_imitations: bool,
+    pub(crate) has_extended_emulation: bool,
     /// `true` if the runtime that should get workers has `start_paused`.
     pub(crate) starts_paused: bool,
     /// `true` if virtual time stands in for the paused clock of a runtime.
@@ -556,7 +556,7 @@ pub(crate) enum Stop {
     Threads,
     /// The test pauses tokio's clock, which needs a current-thread runtime.
     NeedsCurrentThread,
-    /// The test made a call that the scheduler cannot imitate.
+    /// The test made a call that the scheduler cannot emulate.
     Unsupported,
 }
 

@@ -1,8 +1,8 @@
 //! The cost of an execution, counted so that it does not depend on the machine or its load.
 //!
-//! Its *work* tracks processor time, at about a microsecond for each unit. Its *charge* is the part that
+//! Its *work* tracks processor time, at about a microsecond for each unit. Its *step count* is the part that
 //! can race: it leaves out logging, computation and the scheduler's own switches.
-//! Users know the unit of the charge as a *step*, and limit it with `--steps`.
+//! Users know the unit of the step count as a *step*, and limit it with `--steps`.
 //! Neither includes the set-up.
 
 use crate::shared::{Outcome, Seen};
@@ -44,19 +44,19 @@ pub(crate) struct Usage {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct SetUp {
     work: u64,
-    charge: u64,
+    counted_steps: u64,
 }
 
 impl Outcome {
     pub(crate) fn end_set_up(&mut self) {
         self.set_up = Some(SetUp {
-            work: self.whole_work() - EXECUTION,
-            charge: self.whole_charge() - EXECUTION,
+            work: self.total_work() - EXECUTION,
+            counted_steps: self.total_counted_steps() - EXECUTION,
         });
     }
 
     /// Returns the work so far, with that of the set-up.
-    pub(crate) fn whole_work(&self) -> u64 {
+    pub(crate) fn total_work(&self) -> u64 {
         EXECUTION
             + self.work_of_system()
             + self.n_steps / STEPS_PER_UNIT
@@ -65,14 +65,14 @@ impl Outcome {
 
     pub(crate) fn work(&self) -> u64 {
         match self.set_up {
-            Some(set_up) => self.whole_work() - set_up.work,
+            Some(set_up) => self.total_work() - set_up.work,
             None => EXECUTION + IDLE_WAIT * self.usage.n_idle_waits,
         }
     }
 
-    pub(crate) fn charge(&self) -> u64 {
+    pub(crate) fn counted_steps(&self) -> u64 {
         match self.set_up {
-            Some(set_up) => self.whole_charge() - set_up.charge,
+            Some(set_up) => self.total_counted_steps() - set_up.counted_steps,
             None => self.work(),
         }
     }
@@ -86,7 +86,7 @@ impl Outcome {
             + self.usage.n_polls / POLLS_PER_UNIT
     }
 
-    fn whole_charge(&self) -> u64 {
+    fn total_counted_steps(&self) -> u64 {
         EXECUTION
             + (self.n_steps - self.usage.n_logging_steps) / STEPS_PER_UNIT
             + self.work_of_system()
@@ -100,21 +100,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn set_up_logging_and_computation_are_not_charged() {
+    fn set_up_logging_and_computation_are_not_counted() {
         let mut outcome = Outcome {
             n_steps: 8_000_000,
             n_calls: 80_000_000,
             ..Outcome::default()
         };
-        assert_eq!(outcome.charge(), EXECUTION);
+        assert_eq!(outcome.counted_steps(), EXECUTION);
         outcome.end_set_up();
         outcome.n_steps += 800;
-        let charge = outcome.charge();
-        assert_eq!((charge, outcome.work()), (EXECUTION + 100, charge));
+        let counted_steps = outcome.counted_steps();
+        assert_eq!(
+            (counted_steps, outcome.work()),
+            (EXECUTION + 100, counted_steps)
+        );
 
         outcome.n_steps += 8_000;
         outcome.usage.n_logging_steps += 8_000;
         outcome.n_calls += 80_000;
-        assert_eq!((outcome.charge(), outcome.work()), (charge, charge + 2_000));
+        assert_eq!(
+            (outcome.counted_steps(), outcome.work()),
+            (counted_steps, counted_steps + 2_000)
+        );
     }
 }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 const BROWSER: &str = "INTERLOCK_BROWSER";
 
 /// The time after which a silent browser fails the test, instead of hanging it.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A browser with one tab.
 pub(super) struct Chromium {
@@ -110,7 +110,7 @@ impl Chromium {
 
     fn receive(&self) -> Value {
         self.messages
-            .recv_timeout(PATIENCE)
+            .recv_timeout(TIMEOUT)
             .expect("the browser runs and answers")
     }
 
@@ -238,7 +238,7 @@ impl Drop for Chromium {
     fn drop(&mut self) {
         // The browser ends with all its processes when its pipe closes.
         drop(self.child.stdin.take());
-        while self.messages.recv_timeout(PATIENCE).is_ok() {}
+        while self.messages.recv_timeout(TIMEOUT).is_ok() {}
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

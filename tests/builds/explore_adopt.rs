@@ -6,7 +6,7 @@ use super::support::recipe::{bash, command, recipe, step, value};
 const ACCEPTED: &str = "interlock-accepted.toml";
 const REGRESSIONS: &str = "interlock-regressions.toml";
 
-/// A file called `fixed` mends the race, which saves a build.
+/// A file called `fixed` fixes the race, which saves a build.
 const RACE: &str = r#"
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 pub fn count_twice(is_atomic: bool) -> u32 {

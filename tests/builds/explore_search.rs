@@ -121,8 +121,8 @@ fn only_the_seed_changes_the_samples() {
     let racy = name.replace("correct::", "racy::");
     let saved = run_with(None, &["test", "--explore", &racy]).1.unwrap();
     assert_eq!(counts(&explore_with(Some(&saved), 1, &[&racy])[0]), [0, 0]);
-    let mended = saved.replace(&racy, name);
-    assert_eq!(steps(Some(&mended), "--seed=1"), first);
+    let fixed = saved.replace(&racy, name);
+    assert_eq!(steps(Some(&fixed), "--seed=1"), first);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Tests that each call which the scheduler imitates gives the result and `errno` of the real one.
+//! Tests that each call which the scheduler emulates gives the result and `errno` of the real one.
 //! The calls are in `fixtures/system-calls`.
 
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use super::lasting_file::lasting_file;
 const INSTRUMENTATION: [&str; 4] = ["__interlock_", "__sanitizer_", "__tsan_", "interlock_"];
 
 #[test]
-fn every_imitated_call_gives_the_result_of_the_real_one() {
+fn every_emulated_call_gives_the_result_of_the_real_one() {
     let scratch = Scratch::new("system-calls");
     let fixture = root().join("fixtures/system-calls");
     let target = scratch.0.join("target");
@@ -33,15 +33,15 @@ fn every_imitated_call_gives_the_result_of_the_real_one() {
         &variables,
         &["model", "run", "--overlay", "--schedules=4"],
     );
-    let imitated = take_lines(&transcript);
+    let emulated = take_lines(&transcript);
 
     let mut differences = Vec::new();
     differences.extend(
-        real.difference(&imitated)
+        real.difference(&emulated)
             .map(|line| format!("{line}\treal")),
     );
     differences.extend(
-        imitated
+        emulated
             .difference(&real)
             .map(|line| format!("{line}\timitated")),
     );
@@ -56,7 +56,7 @@ fn every_imitated_call_gives_the_result_of_the_real_one() {
     run.assert_exit(0, " ok: ");
 
     let mut untested = replaced_functions(&target);
-    untested.extend(imitated_system_calls());
+    untested.extend(emulated_system_calls());
     assert!(untested.contains("pthread_create"), "{untested:?}");
     assert!(untested.contains("SYS_futex"), "{untested:?}");
     for line in &real {
@@ -100,7 +100,7 @@ fn replaced_functions(target: &Path) -> BTreeSet<String> {
 }
 
 /// Returns the system calls that the scheduler dispatches on this processor.
-fn imitated_system_calls() -> BTreeSet<String> {
+fn emulated_system_calls() -> BTreeSet<String> {
     let declared = system_calls_in(&format!("arch/{}.rs", std::env::consts::ARCH));
     &system_calls_in("shims/mod.rs") & &declared
 }

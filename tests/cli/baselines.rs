@@ -181,7 +181,7 @@ fn check_new(name: &str, before: &str, after: &str, expected: &str) {
 }
 
 #[test]
-fn a_mended_bug_does_not_stand_for_another() {
+fn a_fixed_bug_does_not_stand_for_another() {
     let with = |calls: &str| {
         format!("async fn log() {{}} async fn sync() {{}} pub async fn close() {{ {calls} }}")
     };
@@ -241,7 +241,7 @@ fn an_old_double_lock_does_not_excuse_its_like_in_the_same_function() {
 }
 
 #[test]
-fn a_file_that_cannot_be_read_is_named_and_mends_nothing() {
+fn a_file_that_cannot_be_read_is_named_and_fixes_nothing() {
     let scratch = service("unread");
     let before = scratch.commit();
     scratch.write("src/store.rs", [b"// caf\xe9\n", STORE.as_bytes()].concat());

@@ -14,7 +14,7 @@ pub fn step(queue: &Mutex<Vec<u32>>) {
 }
 ";
 
-const MENDED: &str = "use std::sync::Mutex;
+const FIXED: &str = "use std::sync::Mutex;
 pub fn step(queue: &Mutex<Vec<u32>>) {
     // Halve the last job.
     let job = queue.lock().unwrap().pop();
@@ -44,7 +44,7 @@ fn a_clean_tree_is_edited_and_the_rest_is_reported() {
         0,
         "src/lib.rs:4: fixed [reentrant-lock]: bound `queue.lock()",
     );
-    assert_eq!(scratch.text_of("src/lib.rs"), MENDED);
+    assert_eq!(scratch.text_of("src/lib.rs"), FIXED);
 
     let stubborn = "pub fn twice(n: &Mutex<u8>) -> u8 { let a = n.lock().unwrap(); *a + *n.lock().unwrap() }\n";
     scratch.package(&format!("{BROKEN}{stubborn}")).commit();
@@ -88,9 +88,9 @@ fn a_tree_that_git_cannot_restore_needs_a_flag() {
 
 #[test]
 fn a_dry_run_prints_a_diff_that_git_applies() {
-    for (name, broken, mended) in [
-        ("lf", BROKEN.to_owned(), MENDED.to_owned()),
-        ("crlf", as_on_windows(BROKEN), as_on_windows(MENDED)),
+    for (name, broken, fixed) in [
+        ("lf", BROKEN.to_owned(), FIXED.to_owned()),
+        ("crlf", as_on_windows(BROKEN), as_on_windows(FIXED)),
     ] {
         let scratch = Scratch::new(&format!("fix-dry-{name}"));
         let run = scratch
@@ -100,7 +100,7 @@ fn a_dry_run_prints_a_diff_that_git_applies() {
         assert_eq!(scratch.text_of("src/lib.rs"), broken.trim_end());
         scratch.write("fix.diff", &run.out).commit();
         scratch.git(&["apply", "fix.diff"]);
-        assert_eq!(scratch.text_of("src/lib.rs"), mended.trim_end());
+        assert_eq!(scratch.text_of("src/lib.rs"), fixed.trim_end());
     }
 }
 
@@ -131,7 +131,7 @@ fn a_file_keeps_its_encoding_permissions_and_links() {
     scratch.fix(&[]).assert_exit(1, "real/jobs.rs is read-only");
     set_mode(0o750);
     scratch.fix(&[]).assert_exit(0, "fixed: 1");
-    assert_eq!(scratch.text_of("real/jobs.rs"), as_on_windows(MENDED));
+    assert_eq!(scratch.text_of("real/jobs.rs"), as_on_windows(FIXED));
     assert_eq!(real.metadata().unwrap().permissions().mode() & 0o777, 0o750);
     assert!(link.is_symlink());
 }
@@ -183,7 +183,7 @@ fn only_reported_findings_are_fixed() {
     scratch.fix(&[]).assert_exit(0, "fixed: 1, not fixed: 0");
     let texts =
         ["old", "allowed", "new", "other"].map(|name| scratch.text_of(&format!("src/{name}.rs")));
-    assert_eq!(texts, [BROKEN, &allowed, MENDED, MENDED]);
+    assert_eq!(texts, [BROKEN, &allowed, FIXED, FIXED]);
 }
 
 #[test]

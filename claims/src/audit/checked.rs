@@ -12,7 +12,7 @@ use crate::base::analysis::Analysis;
 use crate::base::digests::function_digests;
 use crate::checks::check;
 use crate::checks::context::{CheckContext, VisitedCode};
-use crate::checks::doubts::{Bearing, Doubt, assuming_block, merged, numbered, recording_block};
+use crate::checks::doubts::{Doubt, Relevance, assuming_block, merged, numbered, recording_block};
 use crate::checks::outcome::{Outcome, Status, doubtful_reason};
 use crate::internal::{
     Build, CheckResult, ClaimResult, ControlResult, ControlVerdict, Execution, Manifest, Remark,
@@ -95,7 +95,7 @@ impl SortedDoubts {
                     .extend((!outcome.evidence.is_empty()).then_some(idx));
                 let others = doubts
                     .iter()
-                    .filter(|doubt| doubt.bearing == Bearing::Elsewhere);
+                    .filter(|doubt| doubt.relevance == Relevance::Elsewhere);
                 self.remarks.extend(others.map(|doubt| {
                     Remark::new(format!(
                         "a similar bug, which this claim does not cover, is at {}",
@@ -421,14 +421,16 @@ fn accept(
 ) -> Result<(), Option<Remark>> {
     let (new, known): (Vec<&Doubt>, Vec<&Doubt>) =
         doubts.iter().partition(|own| !own.is_among(recorded));
-    let known = known.iter().filter(|own| own.bearing != Bearing::Elsewhere);
+    let known = known
+        .iter()
+        .filter(|own| own.relevance != Relevance::Elsewhere);
     let evidence = new.iter().chain(known).map(|own| own.evidence.clone());
     outcome.evidence = evidence.collect();
     let Some(first) = new.first() else {
         outcome.status = Status::Pass;
         return Ok(());
     };
-    if let Some(found) = new.iter().find(|own| own.bearing == Bearing::Found) {
+    if let Some(found) = new.iter().find(|own| own.relevance == Relevance::Found) {
         outcome.status = Status::Unresolved(found.evidence.located());
         return Err(None);
     }

@@ -33,7 +33,7 @@ pub(crate) fn check(
 fn of_function(context: &CheckContext<'_, '_>, call: &str, function: &Function) -> Outcome {
     let workspace = context.analysis.workspace;
     let live = context.analysis.prover().live_calls(function, &|word| {
-        context.is_control() || context.vouches_for(word)
+        context.is_control() || context.assumes_harmless(word)
     });
 
     let own = live

@@ -105,7 +105,7 @@ impl<'a, 'w> CheckContext<'a, 'w> {
 
     /// Returns `true` if an assumption of the claim covers the function with this path. The claim
     /// then relies on that assumption, so ask only about a function that is in doubt.
-    pub(crate) fn vouches_for(&self, path: &str) -> bool {
+    pub(crate) fn assumes_harmless(&self, path: &str) -> bool {
         let (name, path) = (path.into(), None);
         self.assumes(&Subject::Call { name, path }, None)
     }

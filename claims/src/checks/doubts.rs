@@ -39,7 +39,7 @@ pub(crate) struct Doubt {
     /// An assumption for each wait behind the call, if it has no other cause. Unlike one about the
     /// call, these cover no code that a callee gains later.
     waits: Option<Vec<Assumed>>,
-    pub(crate) bearing: Bearing,
+    pub(crate) relevance: Relevance,
     /// `true` if the call leads to the lock without a guess.
     pub(crate) reaches_lock: bool,
     /// The steps behind this call at which a guard is no longer followed.
@@ -48,7 +48,7 @@ pub(crate) struct Doubt {
 
 /// The meaning of a doubt for its check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Bearing {
+pub(crate) enum Relevance {
     /// A bug in which the checked code takes no part. It suggests that the claim names the wrong
     /// function.
     Elsewhere,
@@ -70,7 +70,7 @@ impl Doubt {
             waits: None,
             reaches_lock: false,
             lost_guards: Vec::new(),
-            bearing: Bearing::Open,
+            relevance: Relevance::Open,
         }
     }
 
@@ -141,7 +141,7 @@ impl Doubt {
             waits: causes.iter().map(wait).collect(),
             reaches_lock: causes.iter().any(|own| own.blind == Some(Blind::Values)),
             lost_guards: lost.map(|own| (own.item, own.span)).collect(),
-            bearing: Bearing::Open,
+            relevance: Relevance::Open,
         }
     }
 
@@ -161,14 +161,15 @@ impl Doubt {
             (call == self.call).then(|| sources.split(AND))
         });
         let known: BTreeSet<&str> = known.flatten().collect();
-        self.bearing != Bearing::Found && self.sources.are_among(&known)
+        self.relevance != Relevance::Found && self.sources.are_among(&known)
     }
 
     /// Returns `true` if the doubt is likely the claim's own bug in another form: a lint finds that
     /// bug, or a call that `recorded` lacks leads to the lock without a guess.
     pub(crate) fn is_own_bug(&self, recorded: &[String]) -> bool {
         let is_this_call = |line: &String| line.split(THROUGH).next() == Some(&self.call);
-        self.bearing == Bearing::Found || self.reaches_lock && !recorded.iter().any(is_this_call)
+        self.relevance == Relevance::Found
+            || self.reaches_lock && !recorded.iter().any(is_this_call)
     }
 
     /// Returns the narrowest assumptions that together resolve the doubt.
@@ -212,7 +213,7 @@ pub(crate) fn merged(doubts: Vec<Doubt>) -> Vec<Doubt> {
             all.push(doubt);
             continue;
         };
-        known.bearing = known.bearing.max(doubt.bearing);
+        known.relevance = known.relevance.max(doubt.relevance);
         known.sources.extend(doubt.sources);
         known.waits = known
             .waits

@@ -76,7 +76,7 @@ fn doubts(context: &CheckContext<'_, '_>, holders: &[&Function]) -> Vec<Doubt> {
         let cycle = |held: &&Held| lint_absent::cycle_doubt(context, &held.acquisition, function);
         doubts.extend(new.iter().filter_map(cycle));
     }
-    if context.vouches_for(RESOLVED_CALLS) {
+    if context.assumes_harmless(RESOLVED_CALLS) {
         doubts.extend(context.doubts(holders, None, Goal::UnreadText));
         return doubts;
     }

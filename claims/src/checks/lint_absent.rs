@@ -152,7 +152,7 @@ pub(super) fn doubts(
 /// Returns a doubt if the lint only knows common shapes of its bug.
 fn shape_doubt(context: &CheckContext<'_, '_>, lint: &str, function: &Function) -> Option<Doubt> {
     let is_exhaustive = REENTRIES.contains(&lint) || EXHAUSTIVE.contains(&lint);
-    (!is_exhaustive && !context.vouches_for(lint)).then(|| {
+    (!is_exhaustive && !context.assumes_harmless(lint)).then(|| {
         let certainty =
             Certainty::Assumed("the bug has a shape that the lint does not know".to_owned());
         let message = format!("`{lint}` only finds common shapes of its bug");
@@ -179,7 +179,7 @@ pub(super) fn cycle_doubt(
         .iter()
         .flatten()
         .any(|node| graph.nodes[*node].class == *class);
-    (is_on_ring && !context.vouches_for(&class.to_string())).then(|| {
+    (is_on_ring && !context.assumes_harmless(&class.to_string())).then(|| {
         let certainty =
             Certainty::Assumed("the threads of that cycle run at the same time".to_owned());
         let message = format!(

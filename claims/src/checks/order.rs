@@ -114,8 +114,9 @@ fn judge(
             .then(|| "the check's `require` list is empty".to_owned()),
     };
     if search.counterexamples.is_empty() && vacuous.is_none() {
-        let is_followed =
-            |own: &&Function| paths.followed.contains(&own.path) && !context.vouches_for(&own.path);
+        let is_followed = |own: &&Function| {
+            paths.followed.contains(&own.path) && !context.assumes_harmless(&own.path)
+        };
         let others = workspace.functions().iter().filter(is_followed);
         let followed: Vec<&Function> = others
             .filter(|own| *own != function)

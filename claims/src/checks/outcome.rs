@@ -158,7 +158,7 @@ impl Search {
             mut counterexamples,
             doubts,
         } = self;
-        counterexamples.retain(|found| !found.is_assumed() || !is_vouched_for(context, found));
+        counterexamples.retain(|found| !found.is_assumed() || !is_assumed_harmless(context, found));
         // A lazy static may have its value already. The prover raises that as a doubt, with advice.
         counterexamples.retain(|found| {
             !found.is_assumed()
@@ -204,7 +204,7 @@ impl Search {
 }
 
 /// Returns `true` if a counterexample passes through a function that the manifest declares harmless.
-fn is_vouched_for(context: &CheckContext<'_, '_>, found: &Evidence) -> bool {
+fn is_assumed_harmless(context: &CheckContext<'_, '_>, found: &Evidence) -> bool {
     let items: Vec<&str> = found.steps.iter().map(|own| &*own.place.item).collect();
     let calls = items.windows(2).filter(|pair| pair[1] != items[0]);
     calls.into_iter().any(|pair| {

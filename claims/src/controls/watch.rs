@@ -1,4 +1,4 @@
-//! Watched edits: the changes of a fix that no witness has shown to mend a bug.
+//! Watched edits: the changes of a fix that no witness has shown to fix a bug.
 //!
 //! A watch proves nothing. It fails an audit only if the old code is back, and any other change of
 //! its function is a remark.

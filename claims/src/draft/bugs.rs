@@ -40,11 +40,11 @@ impl Bug {
         let mut old = Vec::from_iter(places.map(ChangedPlace::Old));
         old.sort_by_key(|at| at.place().item != suspect.function);
         let nearby = || {
-            let mended = change
+            let fixed = change
                 .differences
                 .iter()
                 .find(|own| *own.function().path == *suspect.function)?;
-            Some(history.near(mended, old.first()?))
+            Some(history.near(fixed, old.first()?))
         };
         let commit = old.iter().find_map(|at| history.at(at)).or_else(nearby);
         Bug {
@@ -74,7 +74,7 @@ impl Bug {
             .is_some_and(|old| self.functions.contains(&*old.path))
     }
 
-    /// Requires the new join of a task whose handle was dropped: keeping the handle mends nothing.
+    /// Requires the new join of a task whose handle was dropped: keeping the handle fixes nothing.
     pub(super) fn require_join(&mut self, change: &Change<'_, '_>) {
         let kind = self.checks[0].claim.check.kind();
         if !matches!(kind, CheckKind::LintAbsent { lint, .. } if ABOUT_HANDLES.contains(&&*lint)) {
@@ -109,8 +109,8 @@ impl Bug {
 
     pub(super) fn into_claim(self, change: &Change<'_, '_>) -> DraftClaim {
         let (witness, others) = (&self.checks[0], &self.checks[1..]);
-        let mended = Vec::from_iter(change.differences.iter().filter(|it| self.lay_in(it)));
-        let mut claim = prose::told(change, witness, &mended);
+        let fixed = Vec::from_iter(change.differences.iter().filter(|it| self.lay_in(it)));
+        let mut claim = prose::told(change, witness, &fixed);
         claim.further_checks = others.iter().map(|it| it.claim.check.clone()).collect();
         claim.account.old_lines = Listing::of_parent(
             change.workspaces().into(),

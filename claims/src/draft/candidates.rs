@@ -9,7 +9,7 @@ use super::DraftClaim;
 use crate::audit::checked::in_builds;
 use crate::base::analysis::Analysis;
 use crate::checks::context::{CheckContext, VisitedCode};
-use crate::checks::doubts::{Bearing, Doubt};
+use crate::checks::doubts::{Doubt, Relevance};
 use crate::checks::outcome::{Outcome, Status};
 use crate::checks::{check, doubts};
 use crate::internal::Evidence;
@@ -82,7 +82,7 @@ impl Trial {
             let persists = |own: Evidence| Rejection::Persists(own.located());
             return Err(failure(now).map_or(Rejection::Silent, persists));
         };
-        if let Some(found) = doubts.iter().find(|own| own.bearing >= Bearing::Found) {
+        if let Some(found) = doubts.iter().find(|own| own.relevance >= Relevance::Found) {
             return Err(Rejection::Persists(found.evidence.located()));
         }
         let workspaces = (before.workspace, after.workspace);
@@ -94,7 +94,9 @@ impl Trial {
         }
         Ok(Trial {
             claim: guarded(doubts::recorded(&doubts)),
-            is_proof: doubts.iter().all(|own| own.bearing == Bearing::Elsewhere),
+            is_proof: doubts
+                .iter()
+                .all(|own| own.relevance == Relevance::Elsewhere),
             remaining: doubts
                 .into_iter()
                 .find(|own| own.reaches_lock)

@@ -224,7 +224,7 @@ impl<'w> Change<'_, 'w> {
     }
 }
 
-/// Returns `true` if a function's new synchronisation may mend something. New locking does not, in
+/// Returns `true` if a function's new synchronisation may fix something. New locking does not, in
 /// a function that still deadlocks, or that is new and has no changed caller.
 fn may_be_fix(function: &FunctionChange<'_>, unfixed: &BTreeSet<String>) -> bool {
     let path = function.function().path;

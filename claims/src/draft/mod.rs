@@ -65,7 +65,7 @@ pub struct DraftClaim {
     pub symptom: Option<String>,
     /// The cause of the bug.
     pub root_cause: Option<String>,
-    /// The way in which the bug was mended.
+    /// The way in which the bug was fixed.
     pub fix: Option<String>,
     /// The commit that the claim comes from.
     pub origin: Option<String>,

@@ -18,11 +18,11 @@ use crate::{CheckKind, Method};
 const N_WORDS_MAX: usize = 50;
 const ACROSS_AWAIT: &str = "guard-across-await";
 
-/// Completes a claim that has told a fix from its parent. The bug lay in the `mended` functions.
+/// Completes a claim that has told a fix from its parent. The bug lay in the `fixed` functions.
 pub(super) fn told(
     change: &Change<'_, '_>,
     trial: &Trial,
-    mended: &[&FunctionChange<'_>],
+    fixed: &[&FunctionChange<'_>],
 ) -> DraftClaim {
     let (mut claim, found) = (trial.claim.clone(), &trial.counterexample);
     claim.title = plain_title(claim.check.unguarded()).unwrap_or(claim.title);
@@ -33,7 +33,7 @@ pub(super) fn told(
              line calls: read that code.",
             primary.file, primary.range.start.line
         )),
-        None => why_it_works(change, claim.check.unguarded(), found).or_else(|| edits(mended)),
+        None => why_it_works(change, claim.check.unguarded(), found).or_else(|| edits(fixed)),
     };
     // The manifest's reader has a report of the finding in `root_cause`, and needs no advice on it.
     (claim.notes, claim.assumption) = (None, None);
@@ -106,7 +106,7 @@ fn root_cause(found: &Evidence) -> String {
     found.message.clone() + &steps.collect::<String>()
 }
 
-/// Says how a bug of locks was mended.
+/// Says how a bug of locks was fixed.
 fn why_it_works(change: &Change<'_, '_>, check: &Method, found: &Evidence) -> Option<String> {
     let function = &check.symbol()?.pattern;
     let (held, wanted) = match check {

@@ -76,7 +76,7 @@ const SOURCES: [(Kind, Weight, Source); 7] = [
         change.removed_findings(LintGroup::Guards, is_cycle)
     }),
     (Kind::Finding, Weight::Warning, |change| {
-        change.removed_findings(LintGroup::Default, |own| change.mends(own))
+        change.removed_findings(LintGroup::Default, |own| change.fixes(own))
     }),
     (Kind::Lock, Weight::Hint, nestings::reentered),
     (Kind::Lock, Weight::Hint, nestings::reordered),
@@ -84,7 +84,7 @@ const SOURCES: [(Kind, Weight, Source); 7] = [
         change.removed_findings(LintGroup::Quiet, |own| {
             effects::effect(own.lint.id, "", "").is_some()
                 && change.touches(own)
-                && change.mends(own)
+                && change.fixes(own)
                 && !change.sweeps_away(own)
         })
     }),
@@ -240,7 +240,7 @@ impl Change<'_, '_> {
 
     /// Returns `false` if a finding's code does what it did, so that the lint has only lost sight of
     /// it. The lints that deny, and those about locks, go by more than the shape of the code.
-    fn mends(&self, finding: &Finding) -> bool {
+    fn fixes(&self, finding: &Finding) -> bool {
         let is_edited = |place: &interlock_lints::Place| {
             self.differences.iter().any(|own| {
                 let is_piece = own.before.is_some_and(|old| *old.path == *place.item)
@@ -291,9 +291,9 @@ impl Change<'_, '_> {
         let suspect = |finding: &Finding| {
             let mut items = findings::places(finding).map(|place| &place.item);
             let holder = &findings::places(finding).next()?.item;
-            let mended = items.find(|own| self.has_changed(own)).unwrap_or(holder);
+            let fixed = items.find(|own| self.has_changed(own)).unwrap_or(holder);
             Some(Suspect {
-                function: mended.clone(),
+                function: fixed.clone(),
                 is_cycle: is_cycle(finding),
                 locks: finding.locks.clone(),
                 at: Some(finding.primary.span),

@@ -18,7 +18,7 @@ struct Code<'t> {
 }
 
 /// The next thing that happens to a closure or future.
-enum Fate<'t> {
+enum NextUse<'t> {
     RunBy(Node<'t>),
     /// It becomes part of the values of these later expressions.
     HeldBy(Vec<Node<'t>>),
@@ -45,51 +45,51 @@ fn follow<'t>(code: Code<'t>, mut holders: Vec<Node<'t>>) -> Vec<Node<'t>> {
     let mut n_done = 0;
     while let Some(&holder) = holders.get(n_done) {
         n_done += 1;
-        match fate(code, holder) {
-            Fate::RunBy(runner) => found.push(runner),
-            Fate::HeldBy(mut next) => {
+        match next_use(code, holder) {
+            NextUse::RunBy(runner) => found.push(runner),
+            NextUse::HeldBy(mut next) => {
                 next.retain(|next| !holders.contains(next));
                 holders.extend(next);
             }
-            Fate::Gone => {}
+            NextUse::Gone => {}
         }
     }
     found
 }
 
-/// Returns the fate of `code`, which is part of the value of `holder`.
-fn fate<'t>(code: Code<'t>, holder: Node<'t>) -> Fate<'t> {
+/// Returns the next use of `code`, which is part of the value of `holder`.
+fn next_use<'t>(code: Code<'t>, holder: Node<'t>) -> NextUse<'t> {
     let Some(user) = holder.parent() else {
-        return Fate::Gone;
+        return NextUse::Gone;
     };
     let is_operand = user.operand() == Some(holder);
     match user.kind() {
-        NodeKind::Await | NodeKind::ValueCall => Fate::RunBy(user),
-        NodeKind::SelectArm if is_operand => Fate::RunBy(user),
+        NodeKind::Await | NodeKind::ValueCall => NextUse::RunBy(user),
+        NodeKind::SelectArm if is_operand => NextUse::RunBy(user),
         NodeKind::Function | NodeKind::Return if code.is_future => {
-            Fate::RunBy(user.ancestors().last().unwrap_or(user))
+            NextUse::RunBy(user.ancestors().last().unwrap_or(user))
         }
         NodeKind::Let | NodeKind::Matches | NodeKind::For | NodeKind::Match if is_operand => {
             let bindings = user.descendants().filter(|node| {
                 node.kind() == NodeKind::Binding && node.definition() == Some(holder)
             });
-            Fate::HeldBy(bindings.flat_map(Node::uses).collect())
+            NextUse::HeldBy(bindings.flat_map(Node::uses).collect())
         }
         NodeKind::Assign => stored_in(user.last_child(), user),
         NodeKind::Call | NodeKind::MethodCall | NodeKind::Macro => passed_to(user, code, holder),
-        NodeKind::Statement | NodeKind::Function | NodeKind::Return => Fate::Gone,
-        _ => Fate::HeldBy(vec![user]),
+        NodeKind::Statement | NodeKind::Function | NodeKind::Return => NextUse::Gone,
+        _ => NextUse::HeldBy(vec![user]),
     }
 }
 
-fn passed_to<'t>(call: Node<'t>, code: Code<'t>, holder: Node<'t>) -> Fate<'t> {
+fn passed_to<'t>(call: Node<'t>, code: Code<'t>, holder: Node<'t>) -> NextUse<'t> {
     use Behaviour::{
         BlocksOnFuture, Creates, MovesOut, PollsArguments, PollsOnce, SendsMessage, Stores,
     };
     let is_receiver = call.receiver() == Some(holder);
     let is_macro = call.kind() == NodeKind::Macro;
     if is_spawn(call) || call.does(SendsMessage) {
-        return Fate::Gone;
+        return NextUse::Gone;
     }
     if call.does(Stores) && !is_receiver {
         return stored_in(call.receiver(), call);
@@ -97,9 +97,9 @@ fn passed_to<'t>(call: Node<'t>, code: Code<'t>, holder: Node<'t>) -> Fate<'t> {
 
     if is_workspace_call(call) {
         return if may_run_in_callee(code, call, holder) {
-            Fate::RunBy(call)
+            NextUse::RunBy(call)
         } else {
-            Fate::Gone
+            NextUse::Gone
         };
     }
 
@@ -110,9 +110,9 @@ fn passed_to<'t>(call: Node<'t>, code: Code<'t>, holder: Node<'t>) -> Fate<'t> {
         call.does(BlocksOnFuture) || call.does(PollsOnce) || is_macro && call.does(PollsArguments)
     };
     if runs {
-        Fate::RunBy(call)
+        NextUse::RunBy(call)
     } else {
-        Fate::HeldBy(vec![call])
+        NextUse::HeldBy(vec![call])
     }
 }
 
@@ -144,10 +144,10 @@ fn is_run<'t>(code: Code<'t>, holders: Vec<Node<'t>>) -> bool {
 }
 
 /// Follows a value into a variable. One in a field is left for other code to run.
-fn stored_in<'t>(place: Option<Node<'t>>, store: Node<'t>) -> Fate<'t> {
+fn stored_in<'t>(place: Option<Node<'t>>, store: Node<'t>) -> NextUse<'t> {
     let uses = place
         .and_then(Node::binding)
         .into_iter()
         .flat_map(Node::uses);
-    Fate::HeldBy(uses.filter(|used| store.precedes(*used)).collect())
+    NextUse::HeldBy(uses.filter(|used| store.precedes(*used)).collect())
 }

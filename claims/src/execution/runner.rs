@@ -31,9 +31,9 @@ const VARIABLES: [&str; 6] = [
 ];
 
 /// The time after which a test that is kept at an earlier commit hangs: this many times as long as
-/// it takes today, and at least [`PATIENCE_MIN`].
-const PATIENCE_FACTOR: u32 = 10;
-const PATIENCE_MIN: Duration = Duration::from_secs(15);
+/// it takes today, and at least [`TIMEOUT_MIN`].
+const TIMEOUT_FACTOR: u32 = 10;
+const TIMEOUT_MIN: Duration = Duration::from_secs(15);
 
 /// The options for building and running models and tests.
 #[derive(Clone, Debug)]
@@ -81,7 +81,7 @@ pub(super) struct Site {
     pub(super) overlay: Option<Instrumentation>,
     pub(super) recorder: Option<Recorder>,
     /// The time after which a test hangs, even if it is busy.
-    pub(super) patience: Option<Duration>,
+    pub(super) timeout: Option<Duration>,
     /// `true` if the runs choose the tests for a manifest.
     pub(super) is_drafting: bool,
 }
@@ -277,9 +277,7 @@ impl Runner {
             let today = methods
                 .iter()
                 .filter_map(|own| self.tests.duration(&Request::of(own)?));
-            site.patience = today
-                .max()
-                .map(|own| PATIENCE_MIN.max(own * PATIENCE_FACTOR));
+            site.timeout = today.max().map(|own| TIMEOUT_MIN.max(own * TIMEOUT_FACTOR));
         }
         runner.prepare(methods, ControlMode::Skip);
         let observed = Vec::from_iter(methods.iter().map(|own| runner.observed(own, bug)));
@@ -432,7 +430,7 @@ impl Site {
             run,
             overlay: None,
             recorder: None,
-            patience: None,
+            timeout: None,
             is_drafting: false,
         })
     }

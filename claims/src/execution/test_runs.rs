@@ -276,7 +276,7 @@ fn run_repeatedly(site: &Site, built: &Built, request: &Request) -> (TestVerdict
         };
         if !is_open
             || site
-                .patience
+                .timeout
                 .is_none_or(|own| start.elapsed() + last.1 > own)
         {
             break;
@@ -289,9 +289,9 @@ fn run_repeatedly(site: &Site, built: &Built, request: &Request) -> (TestVerdict
 fn run_one(site: &Site, built: &Built, request: &Request) -> (TestVerdict, Duration) {
     let switch = request.switch.as_ref();
     let switch = switch.map(|(variable, bug)| (variable.as_str(), bug.as_str()));
-    let patience = site.patience.unwrap_or(Duration::MAX);
+    let timeout = site.timeout.unwrap_or(Duration::MAX);
     let options = RunOptions {
-        budget: site.run.budget.min(patience),
+        budget: site.run.budget.min(timeout),
         ..site.run.clone()
     };
 
@@ -304,8 +304,8 @@ fn run_one(site: &Site, built: &Built, request: &Request) -> (TestVerdict, Durat
         None => binaries.run(name, switch, &options),
     };
     match (verdict, start.elapsed()) {
-        (TestVerdict::NoResult(_), took) if took >= patience => {
-            let why = format!("hung: it did not end within {} s", patience.as_secs());
+        (TestVerdict::NoResult(_), took) if took >= timeout => {
+            let why = format!("hung: it did not end within {} s", timeout.as_secs());
             (TestVerdict::Hung(why), took)
         }
         ended => ended,

@@ -214,7 +214,7 @@ pub struct Claim {
     pub controls: Vec<Control>,
     /// The assumptions that a person vouches for.
     pub assumes: Vec<Assume>,
-    /// The way in which the bug was mended.
+    /// The way in which the bug was fixed.
     pub fix: Option<String>,
     /// The part of the title that the checks do not show, in the author's words.
     pub limits: Option<String>,

@@ -86,7 +86,7 @@ pub struct FixOutline {
     pub pieces: Vec<String>,
     /// The changed code that no check keeps in place.
     pub unguarded: Vec<Unguarded>,
-    /// The warnings that the fix brings. A manifest does not keep them, since later commits mend them.
+    /// The warnings that the fix brings. A manifest does not keep them, since later commits fix them.
     pub new_warnings: Vec<Evidence>,
     /// The tests that fail although the fix is in place, one fragment each.
     pub failing_tests: Vec<String>,

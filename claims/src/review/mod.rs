@@ -207,7 +207,7 @@ impl Review {
         self.n_notes = all.filter(|finding| !warns(finding)).count();
 
         for finding in before.findings.iter().filter(warns) {
-            // Giving up a guard or a wait is how a deadlock is mended.
+            // Giving up a guard or a wait is how a deadlock is fixed.
             self.items.retain(|item| {
                 let mut steps = finding.steps.iter();
                 !item.risk.is_loss() || !steps.any(|step| step.place.item == item.place.item)

@@ -19,7 +19,7 @@ use crate::checks::acquired_before::{self, Resolved};
 use crate::checks::call_absent_under_lock::may_be_callee;
 use crate::checks::check;
 use crate::checks::context::CheckContext;
-use crate::checks::doubts::{Bearing, Doubt};
+use crate::checks::doubts::{Doubt, Relevance};
 use crate::checks::lint_absent::{locks_of, touches};
 use crate::checks::outcome::Status;
 use crate::manifest::{EventName, subject};
@@ -87,9 +87,9 @@ impl Neighbours {
         context: &CheckContext<'_, '_>,
         (holder, at): (&str, Span),
         why: String,
-        bearing: Bearing,
+        relevance: Relevance,
     ) {
-        if context.vouches_for(holder) {
+        if context.assumes_harmless(holder) {
             return;
         }
         let certainty = Certainty::Assumed("the claim is about this code too".to_owned());
@@ -97,7 +97,7 @@ impl Neighbours {
         let assumption = Assumed::Call(holder.to_owned());
         let evidence = Evidence::new(certainty, place, why);
         let mut doubt = Doubt::new("a similar bug", evidence, Some(assumption));
-        doubt.bearing = bearing;
+        doubt.relevance = relevance;
         self.bugs.push(doubt);
     }
 
@@ -111,15 +111,15 @@ impl Neighbours {
         let takes_part = named.functions.iter().any(nests);
         let mut cycles = context.analysis.findings("lock-order-inversion");
         let locks = [first.to_string(), second.to_string()];
-        let bearing = match takes_part {
-            false => Bearing::Elsewhere,
+        let relevance = match takes_part {
+            false => Relevance::Elsewhere,
             true if cycles.any(|(own, _)| {
                 locks.iter().all(|lock| own.locks.contains(lock)) && touches(own, &named.functions)
             }) =>
             {
-                Bearing::Found
+                Relevance::Found
             }
-            true => Bearing::Open,
+            true => Relevance::Open,
         };
         let others = workspace.functions().iter();
         for other in others.filter(|own| !own.is_test && !named.functions.contains(own)) {
@@ -128,7 +128,7 @@ impl Neighbours {
                     "`{}` acquires `{first}` while it holds `{second}`",
                     other.path
                 );
-                self.add_bug(context, (&other.path, point.span), why, bearing);
+                self.add_bug(context, (&other.path, point.span), why, relevance);
             }
         }
     }
@@ -209,7 +209,7 @@ impl Neighbours {
                 let why = format!(
                     "the function may wait for `{class}`, which its caller `{caller}` holds"
                 );
-                self.add_bug(context, (caller, point.span), why, Bearing::Open);
+                self.add_bug(context, (caller, point.span), why, Relevance::Open);
             }
         }
     }
@@ -371,7 +371,7 @@ impl Neighbours {
                     context,
                     (&ring.primary.item, ring.primary.span),
                     why,
-                    Bearing::Open,
+                    Relevance::Open,
                 );
             }
         }
@@ -419,7 +419,7 @@ impl Neighbours {
                 };
                 if check::run_on(&aside, kind, &[namesake], *lock).status == Status::Fail {
                     let why = format!("the check fails for `{name}`, which has the same name");
-                    self.add_bug(context, (&name, namesake.span), why, Bearing::Elsewhere);
+                    self.add_bug(context, (&name, namesake.span), why, Relevance::Elsewhere);
                 }
                 self.namesakes.insert(format!(
                     "`{name}` has the same name as a checked item, but the claim does not cover it"
@@ -480,12 +480,12 @@ impl Neighbours {
                     .borrow()
                     .followed
                     .contains(&Name::new(&holder.item));
-                let bearing = match is_followed || touches(finding, functions) {
-                    true if is_same_bug && is_same_lock && runs(&holder.item) => Bearing::Found,
-                    true => Bearing::Open,
-                    false => Bearing::Elsewhere,
+                let relevance = match is_followed || touches(finding, functions) {
+                    true if is_same_bug && is_same_lock && runs(&holder.item) => Relevance::Found,
+                    true => Relevance::Open,
+                    false => Relevance::Elsewhere,
                 };
-                self.add_bug(context, (&holder.item, holder.span), why, bearing);
+                self.add_bug(context, (&holder.item, holder.span), why, relevance);
             }
         }
     }

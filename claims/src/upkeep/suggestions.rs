@@ -181,7 +181,7 @@ pub(crate) fn for_pattern(
     let (old, new) = renamed_in(workspace, function, pattern)?;
     let is_word = |c: char| c == '_' || c.is_alphanumeric();
     let pieces = pattern.split_inclusive(|c| !is_word(c));
-    let mended: String = pieces
+    let fixed: String = pieces
         .map(|piece| {
             if piece.trim_end_matches(|c| !is_word(c)) == old {
                 piece.replacen(&old, &new, 1)
@@ -191,7 +191,7 @@ pub(crate) fn for_pattern(
         })
         .collect();
     Some(format!(
-        "`{old}` seems to be `{new}` now: write `{key} = {mended:?}`"
+        "`{old}` seems to be `{new}` now: write `{key} = {fixed:?}`"
     ))
 }
 

@@ -62,14 +62,14 @@ pub(super) struct Scan {
     pub(super) state: State,
     /// For each block in `state`, the claim that covers all records that were read.
     claims: Vec<Claim>,
-    cut: Option<Cut>,
+    cut: Option<TruncationPoint>,
     /// `true` if the store ends before its mark does, which only a replica may.
     lacks_tail: bool,
 }
 
 /// The point at which recovery truncates the store. The data after this point either was never
 /// durable or will be restored from the raft log.
-struct Cut {
+struct TruncationPoint {
     /// The position of the block to truncate in the sorted list of blocks. All later blocks are
     /// removed.
     at: usize,
@@ -176,7 +176,7 @@ pub(super) fn scan(
 
         if end != End::Whole {
             let is_torn = end == End::Torn && unmet.is_none();
-            recovery.scan.cut = Some(Cut { at, bytes, is_torn });
+            recovery.scan.cut = Some(TruncationPoint { at, bytes, is_torn });
             break;
         }
     }
@@ -426,7 +426,12 @@ fn lowered_mark(mark: &Mark, kept: &[Claim]) -> Mark {
 
 /// Truncates the store at `cut`. Removes the newest block first, so that a crash never leaves a gap
 /// between blocks. Syncs the result, so that truncated data cannot reappear after later writes.
-fn cut_files(vfs: &dyn Vfs, files: &Files, state: &State, cut: &Cut) -> Result<(), StoreError> {
+fn cut_files(
+    vfs: &dyn Vfs,
+    files: &Files,
+    state: &State,
+    cut: &TruncationPoint,
+) -> Result<(), StoreError> {
     let n_kept = if cut.bytes == 0 { cut.at } else { cut.at + 1 };
     for number in files.numbers[n_kept..].iter().rev() {
         remove_file(vfs, &files.path(*number))?;

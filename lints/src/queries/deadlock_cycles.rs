@@ -399,7 +399,7 @@ impl Search<'_> {
         // A closure or future passed to external code may run on any thread, and is often passed
         // for that purpose.
         let is_given = |witness: &Witness| self.workspace.is_passed_to_external_code(witness.body);
-        // Two functions that each lock both themselves are worth mending before they meet.
+        // Two functions that each lock both themselves are worth fixing before they meet.
         let is_plain = self.rests_on(chosen, Premise::RunConcurrently)
             && chosen.iter().all(|witness| {
                 witness.acquired.chain.is_empty() && self.workspace.is_seen_to_run(witness.body)

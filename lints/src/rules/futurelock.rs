@@ -120,8 +120,8 @@ fn blocked_finding(blocked: &Blocked<'_>) -> Finding {
 /// Returns the pause of the future that the variable `poll` lends to a `select!` or `timeout`.
 fn paused_future(poll: Node<'_>) -> Option<Pause<'_>> {
     let binding = poll.binding()?;
-    let lent = poll.parent().filter(|user| user.does(Behaviour::Views));
-    let poller = lent.unwrap_or(poll).parent()?;
+    let borrowed = poll.parent().filter(|user| user.does(Behaviour::Views));
+    let poller = borrowed.unwrap_or(poll).parent()?;
     let is_polled_once = poller.does(Behaviour::PollsOnce);
     let mut meanwhile: Vec<Node<'_>> = match poller.kind() {
         NodeKind::SelectArm => other_branches(poller)
@@ -140,7 +140,7 @@ fn paused_future(poll: Node<'_>) -> Option<Pause<'_>> {
     let inside = || poll.enclosing().take_while(|outer| *outer != scope);
     let repeats = inside().find(|outer| outer.is_loop());
     let is_borrowed =
-        lent.or(repeats).is_some() || binding.uses().nth(1).is_some() || poll.is_borrowed();
+        borrowed.or(repeats).is_some() || binding.uses().nth(1).is_some() || poll.is_borrowed();
 
     let goes_on = |handler: &Node<'_>| match repeats {
         Some(_) => handler

@@ -127,10 +127,10 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             competes,
         );
         let (class, name) = (&lock.lock.class, call.name());
-        let is_lent = listens && matches!(class, LockClass::Param { .. });
+        let is_borrowed = listens && matches!(class, LockClass::Param { .. });
         let certainty = match opponent {
             Opponent::Surely(Some(_)) | Opponent::Perhaps(Some(_)) => Certainty::Derived,
-            _ if is_lent => Certainty::Assumed("the caller shares the lock".to_owned()),
+            _ if is_borrowed => Certainty::Assumed("the caller shares the lock".to_owned()),
             _ => continue,
         };
 

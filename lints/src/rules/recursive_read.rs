@@ -155,7 +155,7 @@ pub(crate) fn finding(
     // counts as one assumption, and so does an uncertain writer. Two assumptions lower the finding
     // to a note.
     let needs_two_runs = !is_named && opponent.is_named();
-    // Two reads in one function are worth mending anyway, because the first guard is at hand.
+    // Two reads in one function are worth fixing anyway, because the first guard is at hand.
     let is_at_hand = reentry.effect.chain.is_empty() && reentry.held.variable.is_some();
     let n_assumptions = reentry.n_assumptions + usize::from(needs_two_runs && !is_at_hand);
     let is_doubtful =

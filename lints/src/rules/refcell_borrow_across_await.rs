@@ -69,14 +69,14 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 .on(&borrow.lock)
                 .filter(|other| conflicts(workspace, body, held, other))
                 .min_by_key(|other| other.body.id == body.id);
-            let is_lent = matches!(borrow.lock.class, LockClass::Param { .. })
+            let is_borrowed = matches!(borrow.lock.class, LockClass::Param { .. })
                 && !workspace.is_called(body.id);
             let (other, step) = match conflict {
                 Some(other) => (
                     place(other.point.span, &other.body.item),
                     "another task may borrow it here meanwhile, and panics",
                 ),
-                None if is_lent => (
+                None if is_borrowed => (
                     place(body.span, &body.item),
                     "a caller that borrows the cell meanwhile panics",
                 ),

@@ -77,7 +77,7 @@ impl Loss {
 }
 
 /// The end of an error.
-enum Fate<'t> {
+enum FinalUse<'t> {
     /// The error is dropped by this code.
     Dropped(Node<'t>),
     /// The error is dropped, and only this test of the result remains.
@@ -168,8 +168,8 @@ fn follow<'t>(
     }
 
     let name = call.name();
-    let (message, end) = match fate(call) {
-        Fate::Returned if let Some(budget) = budget.enter(call.body().id) => {
+    let (message, end) = match final_use(call) {
+        FinalUse::Returned if let Some(budget) = budget.enter(call.body().id) => {
             let calls = trees.workspace().calls_of(call.body().id);
             let calls = calls.filter(|(body, _)| !trees.workspace().is_non_production(body));
             for outer in calls.filter_map(|(body, point)| trees.at(body.id, point)) {
@@ -177,8 +177,8 @@ fn follow<'t>(
             }
             return;
         }
-        Fate::Returned | Fate::Handled => return,
-        Fate::Dropped(by) => match success_after(by) {
+        FinalUse::Returned | FinalUse::Handled => return,
+        FinalUse::Dropped(by) => match success_after(by) {
             Some(end) => (
                 format!("the error of `{name}` is dropped, and success is reported"),
                 Some((end, Loss::Success)),
@@ -188,11 +188,11 @@ fn follow<'t>(
                 silent_loss(trees, (write, call), by),
             ),
         },
-        Fate::Tested(test) => (
+        FinalUse::Tested(test) => (
             format!("the error of `{name}` cannot be told from a timeout"),
             timed_wait(test).map(|end| (end, Loss::Timeout)),
         ),
-        Fate::Replaced(outcome) => (
+        FinalUse::Replaced(outcome) => (
             format!("the error of `{name}` is reported as `{}`", outcome.name()),
             Some((outcome, Loss::OtherOutcome)),
         ),
@@ -292,14 +292,14 @@ fn is_clean_up(call: Node<'_>) -> bool {
 }
 
 /// Returns the end of the error in the `Result` that `value` yields.
-fn fate(value: Node<'_>) -> Fate<'_> {
+fn final_use(value: Node<'_>) -> FinalUse<'_> {
     let Some(parent) = value.parent() else {
-        return Fate::Handled;
+        return FinalUse::Handled;
     };
     match (parent.kind(), parent.name()) {
-        (NodeKind::If | NodeKind::Match, _) if parent.child(0) != Some(value) => fate(parent),
+        (NodeKind::If | NodeKind::Match, _) if parent.child(0) != Some(value) => final_use(parent),
         (NodeKind::Await | NodeKind::Block | NodeKind::Arm, _)
-        | (_, "map" | "and_then" | "context" | "with_context") => fate(parent),
+        | (_, "map" | "and_then" | "context" | "with_context") => final_use(parent),
         (
             NodeKind::Try
             | NodeKind::Return
@@ -307,61 +307,61 @@ fn fate(value: Node<'_>) -> Fate<'_> {
             | NodeKind::Closure
             | NodeKind::Async,
             _,
-        ) => Fate::Returned,
-        (NodeKind::Statement, _) | (_, "drop") => Fate::Dropped(parent),
-        (_, "ok" | "is_ok" | "is_err" | "unwrap_or" | "unwrap_or_default") => match fate(parent) {
-            Fate::Returned => Fate::Tested(parent),
-            fate => fate,
+        ) => FinalUse::Returned,
+        (NodeKind::Statement, _) | (_, "drop") => FinalUse::Dropped(parent),
+        (_, "ok" | "is_ok" | "is_err" | "unwrap_or" | "unwrap_or_default") => match final_use(parent) {
+            FinalUse::Returned => FinalUse::Tested(parent),
+            final_use => final_use,
         },
         (_, "map_err") => match parent.last_child().and_then(replacement) {
-            Some(outcome) => Fate::Replaced(outcome),
-            None if parent.last_child().is_some_and(has_macro) => Fate::Handled,
-            None => fate(parent),
+            Some(outcome) => FinalUse::Replaced(outcome),
+            None if parent.last_child().is_some_and(has_macro) => FinalUse::Handled,
+            None => final_use(parent),
         },
         (NodeKind::Let, _) => match parent.child(1).map(|pattern| (pattern.kind(), pattern)) {
-            Some((NodeKind::Wildcard, _)) => Fate::Dropped(parent),
+            Some((NodeKind::Wildcard, _)) => FinalUse::Dropped(parent),
             Some((NodeKind::Binding, variable)) if variable.uses().next().is_none() => {
-                Fate::Dropped(parent)
+                FinalUse::Dropped(parent)
             }
-            _ => Fate::Handled,
+            _ => FinalUse::Handled,
         },
-        (NodeKind::Matches, _) => fate_in_test(parent).unwrap_or(Fate::Handled),
+        (NodeKind::Matches, _) => final_use_in_test(parent).unwrap_or(FinalUse::Handled),
         (NodeKind::Match, _) => {
             let is_error =
                 |arm: &Node<'_>| arm.child(0).is_some_and(|pattern| pattern.name() != "Ok");
             let last = parent.children().skip(1).filter(is_error).last();
-            last.map_or(Fate::Handled, |arm| fate_in_branch(arm, arm))
+            last.map_or(FinalUse::Handled, |arm| final_use_in_branch(arm, arm))
         }
-        _ => Fate::Handled,
+        _ => FinalUse::Handled,
     }
 }
 
 /// Returns the end of an error in an `if let`.
-fn fate_in_test(test: Node<'_>) -> Option<Fate<'_>> {
+fn final_use_in_test(test: Node<'_>) -> Option<FinalUse<'_>> {
     let choice = test
         .parent()
         .filter(|parent| parent.kind() == NodeKind::If)?;
     match (test.child(1)?.name(), choice.child(2)) {
-        ("Err", _) => Some(fate_in_branch(test, choice.child(1)?)),
-        (_, Some(otherwise)) => Some(fate_in_branch(otherwise, otherwise)),
+        ("Err", _) => Some(final_use_in_branch(test, choice.child(1)?)),
+        (_, Some(otherwise)) => Some(final_use_in_branch(otherwise, otherwise)),
         // Code that binds the value is after that value, and does without it on an error.
         (_, None) => {
-            (test.child(1)?.child(0)?.kind() != NodeKind::Binding).then_some(Fate::Dropped(choice))
+            (test.child(1)?.child(0)?.kind() != NodeKind::Binding).then_some(FinalUse::Dropped(choice))
         }
     }
 }
 
 /// Returns the end of the error that a pattern in `head` binds, and that `branch` handles.
-fn fate_in_branch<'t>(head: Node<'t>, branch: Node<'t>) -> Fate<'t> {
+fn final_use_in_branch<'t>(head: Node<'t>, branch: Node<'t>) -> FinalUse<'t> {
     let mut uses = head
         .descendants()
         .filter(|node| node.kind() == NodeKind::Binding)
         .flat_map(Node::uses);
     if uses.any(|error| !is_ignored(error)) || has_macro(branch) {
-        return Fate::Handled;
+        return FinalUse::Handled;
     }
     if let Some(outcome) = unrelated_outcome(branch) {
-        return Fate::Replaced(outcome);
+        return FinalUse::Replaced(outcome);
     }
 
     // A branch that does other work may retry, fall back or report the failure in its own way.
@@ -379,9 +379,9 @@ fn fate_in_branch<'t>(head: Node<'t>, branch: Node<'t>) -> Fate<'t> {
         .skip(1)
         .filter(|node| !is_conditional(*node));
     if always.all(is_inert) {
-        Fate::Dropped(branch)
+        FinalUse::Dropped(branch)
     } else {
-        Fate::Handled
+        FinalUse::Handled
     }
 }
 
@@ -434,7 +434,7 @@ pub(super) fn success_after(by: Node<'_>) -> Option<Node<'_>> {
     let is_success = |node: &Node<'_>| match (node.kind(), node.name()) {
         (NodeKind::Call, "Ok") => {
             let is_sent = node.parent().is_some_and(|outer| outer.name() == "send");
-            is_sent || matches!(fate(*node), Fate::Returned)
+            is_sent || matches!(final_use(*node), FinalUse::Returned)
         }
         (NodeKind::Call, "rename" | "remove_file") => !by.contains(*node),
         (NodeKind::MethodCall, name) => has_verb(name, ACK_VERBS),

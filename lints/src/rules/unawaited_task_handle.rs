@@ -2,7 +2,7 @@
 
 mod calls;
 mod collections;
-mod fates;
+mod dispositions;
 mod fields;
 mod holders;
 mod implicit_waits;
@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use interlock_source::internal::{Behaviour, call_does};
 use interlock_source::{Node, NodeKind, PointKind};
 
-use self::fates::{Cause, Loss};
+use self::dispositions::{Cause, Loss};
 use self::implicit_waits::is_in_awaited_local_set;
 use self::ownership::Ownership;
 use crate::findings::finding::{Finding, place_of};

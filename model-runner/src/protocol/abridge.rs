@@ -76,12 +76,12 @@ impl Failure {
     /// Returns one flag for each step: whether a table of about `max` steps shows it.
     pub(crate) fn chosen(&self, max: usize) -> Vec<bool> {
         let mut needed = self.needed();
-        let departure = self
+        let divergence = self
             .steps
             .iter()
             .position(|step| step.kind == StepKind::Overtaken);
-        needed.extend(departure.iter().flat_map(|at| self.around_departure(*at)));
-        let focus = departure.unwrap_or(usize::MAX);
+        needed.extend(divergence.iter().flat_map(|at| self.around_divergence(*at)));
+        let focus = divergence.unwrap_or(usize::MAX);
         let mut order: Vec<usize> = (0..self.steps.len()).collect();
         order.sort_by_key(|idx| {
             (
@@ -99,7 +99,7 @@ impl Failure {
 
     /// Returns the indices of the nearest steps of the task that is overtaken at `at`, and of the last
     /// steps.
-    fn around_departure(&self, at: usize) -> Vec<usize> {
+    fn around_divergence(&self, at: usize) -> Vec<usize> {
         let n_steps = self.steps.len();
         let is_overtaken = |idx: &usize| self.steps[*idx].task == self.steps[at].task;
         (0..at)

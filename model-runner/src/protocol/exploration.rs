@@ -6,7 +6,7 @@
 //! | `stopped` | `reason` | when the test's files cannot be kept private; the process ends likewise |
 //! | `updates` | `paths` | at the end, if every pass of a test has changed a file of the project |
 //! | `dropped` | `paths` | after an execution of a program that has changed further files |
-//! | `survey` | those of [`Survey`] | after the first execution, if the request asks for it |
+//! | `survey` | those of [`DryRun`] | after the first execution, if the request asks for it |
 //! | `control` | `token tried` | after the `end` of a failure: a schedule that passed, or null |
 //!
 //! The `end` of a counted search has the field `explore`, which is a [`CountedSearch`].
@@ -17,8 +17,8 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
+use crate::protocol::dry_run::DryRun;
 use crate::protocol::faults::FaultSearch;
-use crate::protocol::survey::Survey;
 
 /// The result of writing a passing run's changes to the user's files.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -63,7 +63,7 @@ pub struct Exploration {
     /// The port at which the search stopped, because another test was using it.
     pub(crate) collision: Option<String>,
     pub(crate) control: Option<Control>,
-    pub(crate) survey: Option<Survey>,
+    pub(crate) dry_run: Option<DryRun>,
     /// The processor time of the process and its descendants.
     pub(crate) cpu_ms: u64,
     /// `true` if the runner stopped the process at its time limit.

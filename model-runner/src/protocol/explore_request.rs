@@ -40,7 +40,7 @@ pub(crate) struct ExploreRequest {
     /// `true` if the first execution lists the statics, variables and files that it uses.
     pub(crate) lists_uses: bool,
     /// `true` if that execution is the only one, and notes which changed functions it enters.
-    pub(crate) only_surveys: bool,
+    pub(crate) is_dry_run: bool,
     /// The file with the addresses of the changed functions, at which a search aims.
     pub(crate) changes: Option<String>,
 }
@@ -60,7 +60,7 @@ impl Display for ExploreRequest {
         write_field(f, "first", tokens)?;
         write_field(f, "all_failures", [self.all_failures])?;
         write_field(f, "lists_uses", [self.lists_uses])?;
-        write_field(f, "only_surveys", [self.only_surveys])?;
+        write_field(f, "only_surveys", [self.is_dry_run])?;
         write_field(f, "changes", &self.changes)?;
         write_field(f, "faults", &self.faults)?;
         write_field(f, "tolerates_faults", [self.tolerates_faults])
@@ -98,7 +98,7 @@ impl ExploreRequest {
             "tolerates_faults" => self.tolerates_faults = value.parse().ok()?,
             "all_failures" => self.all_failures = value.parse().ok()?,
             "lists_uses" => self.lists_uses = value.parse().ok()?,
-            "only_surveys" => self.only_surveys = value.parse().ok()?,
+            "only_surveys" => self.is_dry_run = value.parse().ok()?,
             "changes" => self.changes = Some(value.to_owned()),
             _ => return None,
         }
@@ -135,7 +135,7 @@ mod tests {
             tolerates_faults: true,
             lists_uses: true,
             all_failures: true,
-            only_surveys: true,
+            is_dry_run: true,
             changes: Some("a file".to_owned()),
         };
         assert_eq!(request.to_string().parse(), Ok(request.clone()));

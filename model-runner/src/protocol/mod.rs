@@ -134,6 +134,7 @@
 
 pub(crate) mod abridge;
 pub(crate) mod bound;
+pub(crate) mod dry_run;
 pub(crate) mod exploration;
 pub(crate) mod explore_request;
 pub(crate) mod failure;
@@ -146,7 +147,6 @@ pub(crate) mod shard;
 pub(crate) mod step;
 pub(crate) mod story;
 pub(crate) mod subject;
-pub(crate) mod survey;
 pub(crate) mod verdict;
 
 use serde::{Deserialize, Deserializer};
@@ -205,7 +205,8 @@ pub(crate) enum Line {
         paths: Vec<std::path::PathBuf>,
     },
     Control(Control),
-    Survey(survey::Survey),
+    #[serde(rename = "survey")]
+    DryRun(dry_run::DryRun),
     #[serde(other)]
     Unknown,
 }

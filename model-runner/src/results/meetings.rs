@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::protocol::survey::{Resource, Survey, Use};
+use crate::protocol::dry_run::{DryRun, Resource, Use};
 
 /// The number of pairs that are listed for one resource.
 pub(crate) const PAIRS_MAX: usize = 1_000;
@@ -32,8 +32,8 @@ pub(crate) struct Meeting {
 }
 
 impl Footprint {
-    pub(crate) fn new(survey: &Survey, statics: &BTreeMap<u64, String>) -> Footprint {
-        let mut named = survey.uses.clone();
+    pub(crate) fn new(dry_run: &DryRun, statics: &BTreeMap<u64, String>) -> Footprint {
+        let mut named = dry_run.uses.clone();
         for used in &mut named {
             if let Resource::Address(address) = used.resource
                 && let Some(path) = statics.get(&address)
@@ -46,7 +46,7 @@ impl Footprint {
             .any(|used| used.resource.krate() == Some(SERIAL_CRATE));
         let first = named
             .iter()
-            .find(|used| used.writes && used.resource.is_own(&survey.crates));
+            .find(|used| used.writes && used.resource.is_own(&dry_run.crates));
         let turn = match first {
             _ if is_serial => Some(Resource::Static(SERIAL_CRATE.to_owned())),
             first => first
@@ -64,8 +64,8 @@ impl Footprint {
         Footprint {
             uses,
             turn,
-            crates: survey.crates.clone(),
-            work: survey.work,
+            crates: dry_run.crates.clone(),
+            work: dry_run.work,
         }
     }
 
@@ -191,12 +191,12 @@ mod tests {
                 writes: matches!(kind, "w" | "l"),
                 unlocks: u32::from(kind == "l"),
             });
-        let survey = Survey {
+        let dry_run = DryRun {
             uses: uses.collect(),
             crates: vec!["app".to_owned()],
-            ..Survey::default()
+            ..DryRun::default()
         };
-        Footprint::new(&survey, &BTreeMap::new())
+        Footprint::new(&dry_run, &BTreeMap::new())
     }
 
     fn likely_pairs(tests: &[&str]) -> Vec<Pair> {

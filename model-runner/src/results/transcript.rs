@@ -62,7 +62,7 @@ impl Transcript {
             Line::Stopped { reason } => self.halt = Some(reason.clone()),
             Line::Updates { paths } => self.exploration.updates.clone_from(paths),
             Line::Dropped { paths } => self.dropped.extend_from_slice(paths),
-            Line::Survey(survey) => self.exploration.survey = Some(survey.clone()),
+            Line::DryRun(dry_run) => self.exploration.dry_run = Some(dry_run.clone()),
             Line::Control(control) => self.exploration.control = Some(control.clone()),
             Line::Unknown => {}
         }

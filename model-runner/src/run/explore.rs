@@ -4,8 +4,8 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::dry_run::Reach;
 use super::plain::{BuildOrdinary, PlainRuns, n_tried_in_vain};
-use super::survey::Reach;
 use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job, updates};
 use crate::discover::{FoundModel, ModelId};
 use crate::protocol::explore_request::ExploreRequest;

@@ -1,10 +1,10 @@
 //! Runs models in parallel. Each model has its own process, and so does each twin (a rerun with a
 //! known bug switched on).
 
+pub(crate) mod dry_run;
 pub(crate) mod explore;
 pub(crate) mod pairs;
 pub(crate) mod replay;
-pub(crate) mod survey;
 pub(crate) mod test_run;
 
 mod confirm;

@@ -6,16 +6,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
+use super::dry_run::dry_run;
 use super::explore::{ExploreEvent, ExploreOptions, TestLimits, explore};
-use super::survey::survey;
 use super::{RunOptions, is_wanted};
 use crate::build::instrument::image::statics_at;
 use crate::discover::{FoundModel, ModelId};
 use crate::process::interrupt::is_interrupted;
+use crate::protocol::dry_run::{DryRun, Resource};
 use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
 use crate::protocol::subject::tests_of_pair;
-use crate::protocol::survey::{Resource, Survey};
 use crate::results::meetings::{Footprint, Meeting, PAIRS_MAX, Pair, meetings};
 use crate::results::test_result::{TestOutcome, TestResult};
 
@@ -63,7 +63,7 @@ pub struct PairCounts {
     pub has_more: bool,
     /// The things that those pairs share.
     pub left_on: BTreeSet<String>,
-    /// The paths of the tests that use more things than a survey can list.
+    /// The paths of the tests that use more things than a dry run can list.
     pub with_unlisted_uses: BTreeSet<String>,
 }
 
@@ -105,72 +105,72 @@ impl PairSearch<'_> {
         }
         let mut counts = PairCounts::default();
         for tests in binaries.into_values().filter(|tests| tests.len() > 1) {
-            let surveys = self.surveys(&tests, &results)?;
-            let cut = surveys.iter().filter(|(_, survey)| survey.has_more_uses);
+            let dry_runs = self.dry_runs(&tests, &results)?;
+            let cut = dry_runs.iter().filter(|(_, dry_run)| dry_run.has_more_uses);
             counts
                 .with_unlisted_uses
                 .extend(cut.map(|(test, _)| test.id.path.clone()));
-            let mut search = BinarySearch::new(self, &surveys, &results)?;
+            let mut search = BinarySearch::new(self, &dry_runs, &results)?;
             search.run(on_event);
             search.count(&mut counts);
         }
         Ok(counts)
     }
 
-    /// Returns the surveys of one binary's tests. Those of other shards are run only if they may be needed.
-    fn surveys<'t>(
+    /// Returns the dry runs of one binary's tests. Those of other shards are run only if they may be needed.
+    fn dry_runs<'t>(
         &self,
         tests: &[&'t FoundModel],
         results: &BTreeMap<&ModelId, &TestResult>,
-    ) -> io::Result<Vec<(&'t FoundModel, Survey)>> {
-        let (mut surveys, mut unknown) = (Vec::new(), Vec::new());
+    ) -> io::Result<Vec<(&'t FoundModel, DryRun)>> {
+        let (mut dry_runs, mut unknown) = (Vec::new(), Vec::new());
         for test in tests {
             let own = results
                 .get(&test.id)
-                .and_then(|result| result.run.exploration.survey.as_ref());
-            match own.or(self.search.reach.surveys.get(&test.id)) {
-                Some(survey) => surveys.push((*test, survey.clone())),
+                .and_then(|result| result.run.exploration.dry_run.as_ref());
+            match own.or(self.search.reach.dry_runs.get(&test.id)) {
+                Some(dry_run) => dry_runs.push((*test, dry_run.clone())),
                 None => unknown.push(*test),
             }
         }
-        if !unknown.is_empty() && footprints(&surveys)?.iter().any(Footprint::may_disturb) {
-            let mut further = survey(&unknown, &|_| None, self.options);
-            surveys.extend(
+        if !unknown.is_empty() && footprints(&dry_runs)?.iter().any(Footprint::may_disturb) {
+            let mut further = dry_run(&unknown, &|_| None, self.options);
+            dry_runs.extend(
                 unknown
                     .iter()
                     .filter_map(|test| Some((*test, further.remove(&test.id)?))),
             );
         }
-        surveys.retain(|(_, survey)| survey.passed && !survey.has_scenarios);
-        surveys.sort_by_key(|(test, _)| &test.id);
-        Ok(surveys)
+        dry_runs.retain(|(_, dry_run)| dry_run.passed && !dry_run.has_scenarios);
+        dry_runs.sort_by_key(|(test, _)| &test.id);
+        Ok(dry_runs)
     }
 }
 
-fn footprints(surveys: &[(&FoundModel, Survey)]) -> io::Result<Vec<Footprint>> {
-    let uses = surveys.iter().flat_map(|(_, survey)| &survey.uses);
+fn footprints(dry_runs: &[(&FoundModel, DryRun)]) -> io::Result<Vec<Footprint>> {
+    let uses = dry_runs.iter().flat_map(|(_, dry_run)| &dry_run.uses);
     let addresses = BTreeSet::from_iter(uses.filter_map(|used| match used.resource {
         Resource::Address(address) => Some(address),
         _ => None,
     }));
-    let statics = match surveys.first() {
+    let statics = match dry_runs.first() {
         Some((test, _)) if !addresses.is_empty() => statics_at(test.executable(), &addresses)?,
         _ => BTreeMap::new(),
     };
-    Ok(surveys
+    Ok(dry_runs
         .iter()
-        .map(|(_, survey)| Footprint::new(survey, &statics))
+        .map(|(_, dry_run)| Footprint::new(dry_run, &statics))
         .collect())
 }
 
 impl<'a> BinarySearch<'a> {
     fn new(
         request: &'a PairSearch<'a>,
-        surveys: &[(&'a FoundModel, Survey)],
+        dry_runs: &[(&'a FoundModel, DryRun)],
         results: &BTreeMap<&ModelId, &TestResult>,
     ) -> io::Result<BinarySearch<'a>> {
-        let tests = Vec::from_iter(surveys.iter().map(|(test, _)| *test));
-        let footprints = footprints(surveys)?;
+        let tests = Vec::from_iter(dry_runs.iter().map(|(test, _)| *test));
+        let footprints = footprints(dry_runs)?;
         let is_explored = Vec::from_iter(tests.iter().map(|test| results.contains_key(&test.id)));
         let searches = tests
             .iter()
@@ -363,12 +363,12 @@ impl<'a> BinarySearch<'a> {
     /// Returns `false` if a test fails by itself: over something that earlier executions have left, or under
     /// a schedule that it has not had yet.
     fn pass_alone(&self, pair: Pair, on_event: &mut dyn FnMut(ExploreEvent<'_>)) -> bool {
-        let again = survey(
+        let again = dry_run(
             &pair.map(|at| self.tests[at]),
             &|_| None,
             self.request.options,
         );
-        if again.values().any(|survey| !survey.passed) {
+        if again.values().any(|dry_run| !dry_run.passed) {
             return false;
         }
         let unexplored = pair.into_iter().filter(|at| !self.is_explored[*at]);

@@ -16,7 +16,7 @@ use crate::graph::drawing::markup::escaped;
 use crate::model::failure::{headline, helpful_remarks, output_lines, table_lines};
 use crate::model::result::model_result;
 use crate::model::words::{self as modelled, diagnosis_lines, lint_lines};
-use crate::story::words::{Row, Telling};
+use crate::story::words::{RenderedStory, Row};
 use crate::text::place::Files;
 
 /// A test or a model.
@@ -155,18 +155,18 @@ fn card(entry: &Entry<'_>) -> String {
 }
 
 fn story(story: &Story) -> String {
-    let telling = Telling::of(story);
+    let rendered = RenderedStory::of(story);
     let mut markup = String::new();
-    for sentence in &telling.sentences {
+    for sentence in &rendered.sentences {
         markup += &format!("<p class=\"cause\">{}</p>\n", with_code(sentence));
     }
-    let n_columns = telling.columns.len();
+    let n_columns = rendered.columns.len();
     markup += "<div class=\"story\"><div class=\"columns\"><table>\n<thead><tr><td></td>";
-    for name in &telling.columns {
+    for name in &rendered.columns {
         markup += &format!("<th scope=\"col\">{}</th>", escaped(name));
     }
     markup += "</tr></thead>\n<tbody>\n";
-    for (at, row) in telling.rows.iter().enumerate() {
+    for (at, row) in rendered.rows.iter().enumerate() {
         let mark = row.mark.map(|mark| format!(" <b>{mark}</b>"));
         markup += &format!(
             "<tr data-step=\"{at}\" class=\"{}\"><th scope=\"row\">{}</th>{}<td class=\"step\">{} <small>{}</small>{}</td>{}</tr>\n",
@@ -182,14 +182,14 @@ fn story(story: &Story) -> String {
     markup += "</tbody></table>\n<p class=\"remark scripted\">Select a step to see its source.</p></div>\n";
 
     markup += "<div class=\"sources\" aria-live=\"polite\">\n";
-    let others = (0..telling.rows.len()).filter(|at| !telling.excerpts.contains(at));
-    for at in others.chain(telling.excerpts.iter().copied()) {
-        let state = if telling.excerpts.contains(&at) {
+    let others = (0..rendered.rows.len()).filter(|at| !rendered.excerpts.contains(at));
+    for at in others.chain(rendered.excerpts.iter().copied()) {
+        let state = if rendered.excerpts.contains(&at) {
             "class=\"kept\""
         } else {
             "hidden"
         };
-        let source = source(&telling.rows[at]);
+        let source = source(&rendered.rows[at]);
         markup.extend(source.map(|it| format!("<div data-step=\"{at}\" {state}>{it}</div>\n")));
     }
     markup + "</div></div>\n"

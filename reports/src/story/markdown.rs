@@ -3,19 +3,19 @@
 use interlock_model_runner::internal::story::{Site, Story};
 
 use super::focus::focused;
-use super::words::Telling;
+use super::words::RenderedStory;
 use crate::text::markdown::{cell, code, listing, prose};
 
 /// Renders a story as blocks, each after an empty line.
 pub(crate) fn story_markdown(story: &Story) -> String {
-    blocks(&Telling::of(story))
+    blocks(&RenderedStory::of(story))
 }
 
 /// Renders the part of a story that bears on a fix, and points out the last step in its old code.
 pub(crate) fn story_of_fix(story: &Story, is_old_code: &dyn Fn(&Site) -> bool) -> String {
     let story = focused(story, &|step| step.calls.iter().any(is_old_code));
-    let mut telling = Telling::of(&story);
-    let taken = telling
+    let mut rendered = RenderedStory::of(&story);
+    let taken = rendered
         .rows
         .iter_mut()
         .rev()
@@ -23,7 +23,7 @@ pub(crate) fn story_of_fix(story: &Story, is_old_code: &dyn Fn(&Site) -> bool) -
     for row in taken {
         if let Some(site) = row.step.calls.iter().find(|site| is_old_code(site)) {
             let (number, function) = (&row.number, &site.function);
-            telling.sentences.push(format!(
+            rendered.sentences.push(format!(
                 "Step {number} is in `{function}`, which the fix changes."
             ));
             row.mark.get_or_insert("old code");
@@ -37,26 +37,26 @@ pub(crate) fn story_of_fix(story: &Story, is_old_code: &dyn Fn(&Site) -> bool) -
     };
     format!(
         "**{label}.** With the old code put back, one run went like this.\n{}",
-        blocks(&telling)
+        blocks(&rendered)
     )
 }
 
-fn blocks(telling: &Telling<'_>) -> String {
+fn blocks(rendered: &RenderedStory<'_>) -> String {
     let mut text = String::new();
-    for sentence in &telling.sentences {
+    for sentence in &rendered.sentences {
         text += &format!("\n{}\n", prose(sentence));
     }
 
     let names = String::from_iter(
-        telling
+        rendered
             .columns
             .iter()
             .map(|name| format!(" {} |", in_table(name))),
     );
-    let rule = " --- |".repeat(telling.columns.len());
+    let rule = " --- |".repeat(rendered.columns.len());
     text += &format!("\n| step | where |{names}\n| --: | --- |{rule}\n");
-    for row in &telling.rows {
-        let mut cells = vec![String::new(); telling.columns.len()];
+    for row in &rendered.rows {
+        let mut cells = vec![String::new(); rendered.columns.len()];
         cells[row.column] = in_table(&row.text);
         cells[row.column].extend(row.mark.map(|mark| format!(" **← {mark}**")));
         text += &format!(
@@ -67,7 +67,7 @@ fn blocks(telling: &Telling<'_>) -> String {
         );
     }
 
-    for row in telling.excerpts.iter().map(|at| &telling.rows[*at]) {
+    for row in rendered.excerpts.iter().map(|at| &rendered.rows[*at]) {
         let Some((site, _, lines)) = row.source() else {
             continue;
         };

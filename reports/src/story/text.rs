@@ -6,7 +6,7 @@ use interlock_model_runner::internal::story::Story;
 use interlock_source::{LineCol, TextRange};
 use miette::{GraphicalReportHandler, GraphicalTheme, Severity};
 
-use super::words::{Row, Telling};
+use super::words::{RenderedStory, Row};
 use crate::text::excerpt::{Excerpt, Listing};
 use crate::text::visible::{visible, visible_line};
 
@@ -19,11 +19,11 @@ const NEAR_LINES_MAX: u32 = 4;
 
 /// Renders a story in paragraphs, without a final line break.
 pub(crate) fn story_text(story: &Story) -> String {
-    let telling = Telling::of(story);
-    let sentences = Vec::from_iter(telling.sentences.iter().flat_map(|it| wrapped(it)));
-    let shown = Vec::from_iter(telling.excerpts.iter().map(|at| &telling.rows[*at]));
+    let rendered = RenderedStory::of(story);
+    let sentences = Vec::from_iter(rendered.sentences.iter().flat_map(|it| wrapped(it)));
+    let shown = Vec::from_iter(rendered.excerpts.iter().map(|at| &rendered.rows[*at]));
     let excerpts = shown.chunk_by(|a, b| are_near(a, b)).flat_map(excerpt);
-    let mut paragraphs = vec![sentences, steps(&telling), excerpts.collect()];
+    let mut paragraphs = vec![sentences, steps(&rendered), excerpts.collect()];
     paragraphs.retain(|lines| !lines.is_empty());
     Vec::from_iter(paragraphs.iter().map(|lines| lines.join("\n"))).join("\n\n")
 }
@@ -45,20 +45,20 @@ fn wrapped(sentence: &str) -> Vec<String> {
     lines
 }
 
-fn steps(telling: &Telling<'_>) -> Vec<String> {
-    let cells = Vec::from_iter(telling.rows.iter().map(|row| {
+fn steps(rendered: &RenderedStory<'_>) -> Vec<String> {
+    let cells = Vec::from_iter(rendered.rows.iter().map(|row| {
         let mark = row.mark.map(|mark| format!("  <- {mark}"));
         row.text.replace('`', "") + &mark.unwrap_or_default()
     }));
-    let places = telling.rows.iter().map(|row| width(&row.place));
+    let places = rendered.rows.iter().map(|row| width(&row.place));
     let place_width = places.max().unwrap_or(0);
     let room = WIDTH.saturating_sub(place_width + 7);
-    let rows = telling.rows.iter().zip(&cells);
+    let rows = rendered.rows.iter().zip(&cells);
     let fitting =
         rows.filter_map(|(row, cell)| room.saturating_sub(width(cell)).checked_div(row.column));
     let fitting = fitting.fold(COLUMN_WIDTH_MAX, usize::min);
     let widths = Vec::from_iter(
-        telling
+        rendered
             .columns
             .iter()
             .map(|name| fitting.max(width(name) + 2).max(8)),
@@ -74,9 +74,9 @@ fn steps(telling: &Telling<'_>) -> Vec<String> {
         );
         line.trim_end().to_owned()
     };
-    let header = Vec::from_iter(telling.columns.iter().map(String::as_str));
+    let header = Vec::from_iter(rendered.columns.iter().map(String::as_str));
     let mut lines = vec![line("", "", &header)];
-    for (row, cell) in telling.rows.iter().zip(&cells) {
+    for (row, cell) in rendered.rows.iter().zip(&cells) {
         let mut cells = vec!["·"; row.column];
         cells.push(cell);
         lines.push(line(&row.number, &row.place, &cells));

@@ -21,7 +21,7 @@ const FUNCTION_CHARS_MAX: usize = 12;
 type NumberedLine<'a> = (u32, &'a str);
 
 /// A story in words.
-pub(crate) struct Telling<'a> {
+pub(crate) struct RenderedStory<'a> {
     /// The race, or each wait with the reason why it never ends.
     pub(crate) sentences: Vec<String>,
     /// The names of the actors that have steps.
@@ -51,8 +51,8 @@ pub(crate) struct Row<'a> {
     starts_in_closure: bool,
 }
 
-impl<'a> Telling<'a> {
-    pub(crate) fn of(story: &'a Story) -> Telling<'a> {
+impl<'a> RenderedStory<'a> {
+    pub(crate) fn of(story: &'a Story) -> RenderedStory<'a> {
         let mut actors = Vec::from_iter(story.steps.iter().map(|step| step.actor));
         actors.sort_unstable();
         actors.dedup();
@@ -71,7 +71,7 @@ impl<'a> Telling<'a> {
             is_racing: story.race.is_some_and(|it| it.early == at || it.late == at),
             starts_in_closure: matches!(&step.calls[..], [.., called, _] if is_own_function(story, step, called)),
         });
-        Telling {
+        RenderedStory {
             sentences: sentences(story),
             columns: (actors.iter().map(|at| plain(&story.actors[*at].name))).collect(),
             rows: rows.collect(),

@@ -209,7 +209,7 @@ impl Execution {
         let (n_timers, n_steps) = match outcome.cycle {
             Certainty::None | Certainty::Possible => return,
             // A scenario is judged once all its calls have come to rest.
-            _ if self.director.is_running => return,
+            _ if self.coordinator.is_running => return,
             Certainty::Likely => (LIKELY_TIMERS, LIKELY_STEPS),
             Certainty::Certain => (1, CERTAIN_STEPS),
         };

@@ -5,7 +5,7 @@ use std::ffi::CStr;
 use super::Execution;
 use crate::cancel::Drain;
 use crate::class::{Owner, Role};
-use crate::faults::{Fact, FactKind, Fault, FaultKind, Point, Stack, Strike};
+use crate::faults::{Fact, FactKind, Fault, FaultKind, InjectedFault, Point, Stack};
 use crate::shared::{Actor, EventKind, FRAMES_MAX, Recording};
 use crate::sys;
 
@@ -28,9 +28,11 @@ impl Execution {
         self.shared.plan.faults.kinds.has(kind)
     }
 
-    pub(crate) fn has_struck(&self, kind: FaultKind) -> bool {
-        let strikes = &self.shared.faults.strikes;
-        strikes.iter().any(|strike| strike.fault.kind == kind)
+    pub(crate) fn has_injected(&self, kind: FaultKind) -> bool {
+        let injected_faults = &self.shared.faults.injected_faults;
+        injected_faults
+            .iter()
+            .any(|injected_fault| injected_fault.fault.kind == kind)
     }
 
     /// Returns the calls that lead here within the calling thread's task.
@@ -45,10 +47,10 @@ impl Execution {
         }
         let mut fault = self.shared.faults.visit(point);
         let last_variant = point.n_variants.checked_sub(1)?;
-        let strikes = &self.shared.faults.strikes;
-        if let Some(earlier) = strikes
+        let injected_faults = &self.shared.faults.injected_faults;
+        if let Some(earlier) = injected_faults
             .iter()
-            .find(|strike| strike.fault.point == fault.point)
+            .find(|injected_fault| injected_fault.fault.point == fault.point)
         {
             return fault
                 .kind
@@ -57,15 +59,15 @@ impl Execution {
         }
         fault.variant = self.given_fault(&fault)?.variant.min(last_variant);
 
-        let strike_idx = strikes.len() as u64;
+        let injected_fault_idx = injected_faults.len() as u64;
         let actor = self.actor(me);
-        self.shared.faults.strikes.push(Strike {
+        self.shared.faults.injected_faults.push(InjectedFault {
             fault,
             point: *point,
             actor,
         });
-        self.add_fact_at(actor, FactKind::Struck, strike_idx, &point.stack);
-        self.record(me, EventKind::Fault, strike_idx);
+        self.add_fact_at(actor, FactKind::Injected, injected_fault_idx, &point.stack);
+        self.record(me, EventKind::Fault, injected_fault_idx);
         sys::interlock_fault();
         Some(fault.variant)
     }
@@ -108,7 +110,7 @@ impl Execution {
             _ if self.shared.faults.facts.is_cut => return,
             Drain::NotBegun => FactKind::Panicked,
             Drain::Running => FactKind::PanickedInDrain,
-            Drain::Complete | Drain::Cut => return,
+            Drain::Complete | Drain::Truncated => return,
         };
         self.shared.faults.has_panic = !self.shared.plan.faults.kinds.is_empty();
 

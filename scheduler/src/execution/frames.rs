@@ -328,7 +328,7 @@ impl Execution {
         if self.code == Code::Patched {
             return self.publish_frame(me);
         }
-        // A trace and a survey look at every call.
+        // A trace and a dry run look at every call.
         if self.is_traced || self.shared.changes.are_watched {
             return;
         }

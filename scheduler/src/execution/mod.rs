@@ -115,7 +115,7 @@ pub(crate) struct Execution {
     sampler: Sampler,
     ranks: ranks::Ranks,
     entropy: entropy::Entropy,
-    director: scenario::Director,
+    coordinator: scenario::Coordinator,
 }
 
 /// Lets the scheduler pick the next thread. Returns when it is the calling thread's turn again.
@@ -191,7 +191,7 @@ impl Execution {
             run_stack: policy::RunStack::new(&plan),
             sampler: Sampler::new(&plan),
             ranks: ranks::Ranks::default(),
-            director: scenario::Director::default(),
+            coordinator: scenario::Coordinator::default(),
         };
         execution.choose_code();
         execution.add_thread();
@@ -206,7 +206,7 @@ impl Execution {
         self.shared.outcome.seen.has(seen)
     }
 
-    /// Ends the execution at a call that the scheduler cannot imitate.
+    /// Ends the execution at a call that the scheduler cannot emulate.
     pub(crate) fn unsupported(&mut self, call: &str) -> ! {
         self.shared.outcome.unsupported = CallName::new(call);
         self.stop(Stop::Unsupported)

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 
 use super::Execution;
 use super::threads::{State, Wait};
-use crate::shared::{Imitations, Seen, Stop};
+use crate::shared::{Emulation, Seen, Stop};
 use crate::sys::{self, Ports};
 
 const MILLISECOND_NS: u64 = 1_000_000;
@@ -115,11 +115,11 @@ impl Outside {
 }
 
 impl Execution {
-    /// Returns `true` if the schedule allows the imitations that change the steps of older tokens. The
+    /// Returns `true` if the schedule allows the emulations that change the steps of older tokens. The
     /// token of this execution then asks for them.
-    pub(crate) fn uses_extended_imitations(&mut self) -> bool {
-        let is_allowed = self.shared.plan.imitations != Imitations::Basic;
-        self.shared.outcome.has_extended_imitations |= is_allowed;
+    pub(crate) fn uses_extended_emulation(&mut self) -> bool {
+        let is_allowed = self.shared.plan.emulation != Emulation::Basic;
+        self.shared.outcome.has_extended_emulation |= is_allowed;
         is_allowed
     }
 
@@ -216,7 +216,7 @@ impl Execution {
         if !self.outside.sockets.contains(&descriptor) || !sys::has_unsent_data(descriptor) {
             return;
         }
-        if self.uses_extended_imitations() {
+        if self.uses_extended_emulation() {
             sys::push(descriptor);
         }
         if sys::has_unsent_data(descriptor)
@@ -242,7 +242,7 @@ impl Execution {
         if !self.outside.is_sending() {
             return false;
         }
-        if self.outside.has_given_up_on_sending || !self.uses_extended_imitations() {
+        if self.outside.has_given_up_on_sending || !self.uses_extended_emulation() {
             return true;
         }
 
@@ -307,7 +307,7 @@ impl Execution {
     /// another process has taken.
     pub(crate) fn catch_up(&mut self) {
         // The time of a process that only works would differ in each execution.
-        if !std::mem::take(&mut self.outside.has_waited) || !self.uses_extended_imitations() {
+        if !std::mem::take(&mut self.outside.has_waited) || !self.uses_extended_emulation() {
             return;
         }
         let time_ns = sys::monotonic_ns().wrapping_sub(self.outside.offset_ns);

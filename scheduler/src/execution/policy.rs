@@ -110,8 +110,8 @@ impl RunStack {
         }
     }
 
-    /// Charges a step at a call site to the time slice, and demotes the top thread at its end.
-    pub(super) fn charge(&mut self, site: u64, is_spinning: bool) {
+    /// Counts a step at a call site to the time slice, and demotes the top thread at its end.
+    pub(super) fn count_step(&mut self, site: u64, is_spinning: bool) {
         if self.sites.insert(site) {
             self.slice = SLICE_MAX;
             self.slice_left = SLICE_MAX;
@@ -188,9 +188,9 @@ mod tests {
     #[test]
     fn only_a_loop_uses_up_its_slice() {
         let mut stack = after_two_wakes(Policy::Newest);
-        (0..10_000).for_each(|site| stack.charge(site, false));
+        (0..10_000).for_each(|site| stack.count_step(site, false));
         assert_eq!(stack.threads(), [2, 3, 1]);
-        (0..2_048).for_each(|_| stack.charge(0, false));
+        (0..2_048).for_each(|_| stack.count_step(0, false));
         assert_eq!(stack.threads(), [1, 2, 3]);
     }
 }

@@ -11,7 +11,7 @@ use crate::sys;
 
 /// The exit code of a Rust program after a panic.
 pub(crate) const PANIC_CODE: i32 = 101;
-/// The work after which a program's set-up is charged, because it may be a loop without an end.
+/// The work after which a program's set-up is counted, because it may be a loop without an end.
 const SET_UP_WORK_MAX: u64 = 5_000_000;
 
 impl Execution {
@@ -20,7 +20,7 @@ impl Execution {
         // After a fault, the search decides which panics count.
         let is_scenario = self.has_seen(Seen::SCENARIOS);
         if (self.shared.subject != Subject::Program && !is_scenario)
-            || !self.shared.faults.strikes.is_empty()
+            || !self.shared.faults.injected_faults.is_empty()
         {
             return;
         }
@@ -40,7 +40,7 @@ impl Execution {
 
     pub(super) fn limit_set_up_of_program(&mut self) {
         let outcome = &mut self.shared.outcome;
-        if self.shared.subject == Subject::Program && outcome.whole_work() > SET_UP_WORK_MAX {
+        if self.shared.subject == Subject::Program && outcome.total_work() > SET_UP_WORK_MAX {
             outcome.end_set_up();
         }
     }

@@ -1,5 +1,5 @@
 //! The fixed orders of threads with which a failure is examined. Unlike a random walk, such an order
-//! goes on in the same way after two beginnings that differ only in steps which commute.
+//! goes on in the same way after two prefixes that differ only in steps which commute.
 
 use super::Execution;
 use crate::random::mix;

@@ -188,7 +188,7 @@ impl Sampler {
         }
     }
 
-    /// Returns `true` if this sample imitates idle processors: a yield does nothing there, and a thread that
+    /// Returns `true` if this sample emulates idle processors: a yield does nothing there, and a thread that
     /// has slept is slow to go on.
     fn has_slow_wakes(&self) -> bool {
         self.strategy == Strategy::Sites && self.salt.is_multiple_of(2)

@@ -28,7 +28,7 @@ const BACKGROUND_NS: u64 = 10_000_000_000;
 
 /// The progress of the scenario.
 #[derive(Default)]
-pub(super) struct Director {
+pub(super) struct Coordinator {
     /// `true` while the test's own thread waits for the calls.
     pub(super) is_running: bool,
     /// The number of calls that may start.
@@ -54,7 +54,7 @@ pub(crate) fn add_call_event(call_idx: usize, code: u8, result: &[u8]) {
         return;
     };
     if event == Event::Begins
-        && with(|execution, _| call_idx >= execution.director.n_released) == Some(true)
+        && with(|execution, _| call_idx >= execution.coordinator.n_released) == Some(true)
     {
         await_release(call_idx);
     }
@@ -64,17 +64,17 @@ pub(crate) fn add_call_event(call_idx: usize, code: u8, result: &[u8]) {
 /// Blocks the test's thread while the calls run. Returns the call to make again, if there is one.
 pub(crate) fn run_scenario() -> Option<usize> {
     with(|execution, _| {
-        execution.director.is_running = true;
+        execution.coordinator.is_running = true;
         execution.shared.faults.is_paused = false;
         // The first calls race with whatever the constructor has started.
-        if execution.director.n_released == 0 {
+        if execution.coordinator.n_released == 0 {
             execution.advance();
         }
     });
-    if with(|execution, _| execution.director.is_running)? {
+    if with(|execution, _| execution.coordinator.is_running)? {
         await_release(CALLS_MAX);
     }
-    with(|execution, _| execution.director.retried.take())?
+    with(|execution, _| execution.coordinator.retried.take())?
 }
 
 fn await_release(call_idx: usize) {
@@ -132,14 +132,14 @@ impl Execution {
         if pause != Pause::Step {
             self.take_fresh_call(me);
         }
-        self.director.lull.n_steps += match pause {
+        self.coordinator.lull.n_steps += match pause {
             Pause::Yields => YIELD_STEPS,
             _ if self.n_quiet_steps > u64::from(QUIET_STREAK_MAX) => QUIET_STEPS,
             _ => 1,
         };
-        let n_steps = self.director.lull.n_steps;
+        let n_steps = self.coordinator.lull.n_steps;
         if n_steps >= STEPS_MAX
-            && (n_steps >= PATIENT_STEPS_MAX || self.have_calls_ended() || self.loses_patience())
+            && (n_steps >= PATIENT_STEPS_MAX || self.have_calls_ended() || self.times_out())
         {
             self.advance();
         }
@@ -148,18 +148,18 @@ impl Execution {
     /// Acts on a moment at which no thread can run. Returns `true` if that may have changed.
     pub(super) fn direct_at_rest(&mut self, may_be_woken: bool) -> bool {
         if may_be_woken && self.have_calls_ended() && self.awaits_background_timer() {
-            self.director.lull.n_timers += 1;
+            self.coordinator.lull.n_timers += 1;
             return false;
         }
         if may_be_woken && !self.have_calls_ended() && self.next_start() != Start::AtPause {
             self.shared.scenario.history.has_slept = true;
-            self.director.lull.n_timers += 1;
+            self.coordinator.lull.n_timers += 1;
             let Lull {
                 since_ns, n_timers, ..
-            } = self.director.lull;
+            } = self.coordinator.lull;
             let is_certain =
                 n_timers > PATIENT_TIMERS_MAX || self.clock.now_ns - since_ns >= WAIT_MAX_NS;
-            if n_timers <= TIMERS_MAX || !(is_certain || self.loses_patience()) {
+            if n_timers <= TIMERS_MAX || !(is_certain || self.times_out()) {
                 return false;
             }
         }
@@ -175,7 +175,7 @@ impl Execution {
             Event::UsesKey | Event::UsesValue | Event::Keeps => {}
             Event::Panics => sys::exit(PANIC_CODE),
             Event::Begins | Event::Returns | Event::IsCancelled | Event::IsSkipped => {
-                self.director.fresh_calls[thread] = (event == Event::Begins).then_some(call_idx);
+                self.coordinator.fresh_calls[thread] = (event == Event::Begins).then_some(call_idx);
                 self.begin_lull();
             }
         }
@@ -184,7 +184,7 @@ impl Execution {
     /// Starts the next group, or else ends the scenario.
     fn advance(&mut self) {
         self.begin_lull();
-        let n_released = self.director.n_released;
+        let n_released = self.coordinator.n_released;
         let mut next = self
             .shared
             .plan
@@ -194,14 +194,14 @@ impl Execution {
             .find(|group| group.start == n_released);
         if !self.have_calls_ended() && self.next_start() == Start::Then {
             next = None;
-            self.director.retried = self.shared.plan.scenario.retried.take();
-            if self.director.retried.is_none() {
+            self.coordinator.retried = self.shared.plan.scenario.retried.take();
+            if self.coordinator.retried.is_none() {
                 self.stop(Stop::Deadlock);
             }
         }
         match &next {
-            Some(group) => self.director.n_released = group.end,
-            None => self.director.is_running = false,
+            Some(group) => self.coordinator.n_released = group.end,
+            None => self.coordinator.is_running = false,
         }
         let released = next.unwrap_or(CALLS_MAX..CALLS_MAX + 1);
         for thread in self.waiters(|wait| matches!(wait, Wait::Call(at) if released.contains(at))) {
@@ -210,7 +210,7 @@ impl Execution {
     }
 
     fn awaits_background_timer(&self) -> bool {
-        let rest = &self.shared.plan.scenario.calls.calls()[self.director.n_released..];
+        let rest = &self.shared.plan.scenario.calls.calls()[self.coordinator.n_released..];
         let n_timers = match rest.first() {
             Some(next) if next.operation == OperationId::INVARIANT => N_TIMERS_BEFORE_INVARIANT,
             _ if rest
@@ -221,7 +221,7 @@ impl Execution {
             }
             _ => 0,
         };
-        let lull = self.director.lull;
+        let lull = self.coordinator.lull;
         lull.n_timers < n_timers
             && self
                 .next_deadline_ns()
@@ -230,18 +230,18 @@ impl Execution {
 
     fn take_fresh_call(&mut self, me: usize) -> Option<usize> {
         let thread = self.scenario_thread(me)?;
-        self.director.fresh_calls[thread].take()
+        self.coordinator.fresh_calls[thread].take()
     }
 
     fn begin_lull(&mut self) {
-        self.director.lull = Lull {
+        self.coordinator.lull = Lull {
             since_ns: self.clock.now_ns,
             ..Lull::default()
         };
         self.reset_watchdog();
     }
 
-    fn loses_patience(&mut self) -> bool {
+    fn times_out(&mut self) -> bool {
         self.shared.scenario.was_impatient = !self.shared.plan.scenario.is_patient;
         self.shared.scenario.was_impatient
     }
@@ -250,13 +250,13 @@ impl Execution {
         self.shared
             .scenario
             .history
-            .has_ended(self.director.n_released)
+            .has_ended(self.coordinator.n_released)
     }
 
     fn next_start(&self) -> Start {
         let calls = self.shared.plan.scenario.calls.calls();
         calls
-            .get(self.director.n_released)
+            .get(self.coordinator.n_released)
             .map_or(Start::Then, |call| call.start)
     }
 }

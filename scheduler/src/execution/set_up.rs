@@ -1,6 +1,6 @@
 //! The set-up of a test: its part before a second thread, a task or a joined future exists.
 //!
-//! Nothing can race there, so it is not charged. A plan with a `set_up_seed` also runs it in one
+//! Nothing can race there, so it is not counted. A plan with a `set_up_seed` also runs it in one
 //! fixed way, up to the *fork point*: its end, or else the first runtime. Executions can then share it, and a
 //! replay that runs it again has the same steps.
 
@@ -11,7 +11,7 @@ use crate::class::Role;
 use crate::shared::{Granularity, Plan, Policy, Recording, Seen, Strategy};
 use crate::sys;
 
-/// The work from which a set-up is dearer than a fork of its memory.
+/// The work from which a set-up is more expensive than a fork of its memory.
 const FORK_WORK: u64 = 20_000;
 
 impl Plan {
@@ -43,7 +43,7 @@ impl Execution {
     #[cold]
     pub(crate) fn end_set_up(&mut self, me: usize) {
         if !self.has_seen(Seen::CONCURRENCY) && !self.is_within(me, Role::StartsWorkers) {
-            // A long set-up of a program is charged before its end.
+            // A long set-up of a program counts before its end.
             if self.shared.outcome.set_up.is_none() {
                 self.shared.outcome.end_set_up();
             }
@@ -63,14 +63,14 @@ impl Execution {
         }
     }
 
-    /// Adopts the real plan. After a dear set-up, this returns once in each execution that shares it.
+    /// Adopts the real plan. After an expensive set-up, this returns once in each execution that shares it.
     pub(crate) fn pass_fork_point(&mut self, me: usize) {
         let Some(mut plan) = self.later_plan.take() else {
             return;
         };
         let set_up_seed = self.shared.plan.seed;
         let mut outcome = self.shared.outcome;
-        let is_worth_a_fork = outcome.whole_work() >= FORK_WORK
+        let is_worth_a_fork = outcome.total_work() >= FORK_WORK
             && outcome.n_decisions == 0
             && outcome.n_panics == 0
             && !outcome.has_salted_numbers
@@ -79,7 +79,7 @@ impl Execution {
             && !outcome.seen.has_any(&[Seen::PROCESS, Seen::SOCKET]);
         self.shared.plan = plan;
         if is_worth_a_fork && let Some(thread) = sys::serve_from_here(self.shared) {
-            outcome.forked_work = outcome.whole_work();
+            outcome.forked_work = outcome.total_work();
             outcome.running_thread = thread;
             self.shared.outcome = outcome;
             plan = self.shared.plan;

@@ -129,7 +129,7 @@ pub(super) fn step() {
         sys::switch_to(|execution, me| execution.pick(me, Pause::Step));
     }
     sys::with_stale_frames(|execution, me| {
-        if execution.director.is_running {
+        if execution.coordinator.is_running {
             execution.note_step_of_call(me);
         }
         execution.threads[me].operation.event = execution.record(me, EventKind::Operation, 0)
@@ -282,7 +282,7 @@ impl Execution {
         sys::take_descriptor_activity()
             || outcome.seen.has_any(&[Seen::PROCESS, Seen::FOREIGN_THREAD])
             || outcome.n_steps.is_multiple_of(POLL_INTERVAL_STEPS)
-            || !self.uses_extended_imitations()
+            || !self.uses_extended_emulation()
     }
 
     fn next_thread(&mut self) -> usize {
@@ -343,7 +343,7 @@ impl Execution {
             self.clock.count_wait();
             self.shared.outcome.usage.n_idle_waits += 1;
         }
-        if self.director.is_running {
+        if self.coordinator.is_running {
             self.direct_at_step(me, pause);
         }
         // Tasks that spin would otherwise keep the waiter from ever going on.
@@ -384,7 +384,7 @@ impl Execution {
             self.next_check_of_work =
                 outcome.n_steps + 1 + (outcome.n_steps / CHECK_STEPS).min(CHECK_STEPS);
             outcome.is_cut |= (1..outcome.work()).contains(&plan.work_max)
-                || (1..outcome.charge()).contains(&plan.charge_max);
+                || (1..outcome.counted_steps()).contains(&plan.counted_steps_max);
         }
         let is_over = outcome.n_choices > CHOICES_MAX || outcome.n_steps > STEPS_MAX;
         let has_limit = if plan.limit_shift > 0 {
@@ -410,7 +410,7 @@ impl Execution {
                 self.run_stack.note_yield(thread);
             }
             let is_spinning = self.n_quiet_steps >= u64::from(QUIET_STREAK_MAX);
-            self.run_stack.charge(self.top(last).site, is_spinning);
+            self.run_stack.count_step(self.top(last).site, is_spinning);
 
             options.clear();
             options.extend(self.run_stack.threads());

@@ -225,7 +225,7 @@ impl Execution {
         {
             self.require_running_clock();
         }
-        if self.director.is_running
+        if self.coordinator.is_running
             && self.direct_at_rest(deadline_ns.is_some() || is_open || is_sending)
         {
             return;
@@ -267,7 +267,7 @@ impl Execution {
         if limit_ms > 0
             && let Some(quiet_ns) = self.wait_outside(until_ms.min(limit_ms))
         {
-            if has_peers && quiet_ns > 0 && self.uses_extended_imitations() {
+            if has_peers && quiet_ns > 0 && self.uses_extended_emulation() {
                 self.sleep_until(now_ns + quiet_ns);
                 self.catch_up();
             }

@@ -97,7 +97,7 @@ impl Execution {
     /// files by the millisecond, and steps alone are too quick to give two of them different names. The
     /// monotonic clock stays, so no timer fires because of this.
     pub(crate) fn add_lag(&mut self, me: usize) {
-        if !self.wall_clock.is_real && self.is_under_test(me) && self.uses_extended_imitations() {
+        if !self.wall_clock.is_real && self.is_under_test(me) && self.uses_extended_emulation() {
             self.wall_clock.epoch_ns += self.clock.take_lag_ns();
         }
     }

@@ -36,7 +36,7 @@ pub(super) fn write(runs: &mut Runs<'_>, run: &Run, names: Option<Names<'_>>) ->
 }
 
 fn record(runs: &mut Runs<'_>, run: &Run) -> Result<Vec<Row>, &'static str> {
-    runs.stream = Some(Rows::new(&mut runs.places, &run.strikes));
+    runs.stream = Some(Rows::new(&mut runs.places, &run.injected_faults));
     let again = runs.execute(&run.schedule, Recording::Streams);
     let mut rows = runs.stream.take().unwrap_or_default();
     if again.ok_or("the time limit struck")?.ending != run.ending {

@@ -1,4 +1,4 @@
-//! The budget of a search, in whole executions, [charge and work](crate::work).
+//! The budget of a search, in whole executions, [step count and work](crate::work).
 
 use super::judge::LIVELOCK_FACTOR;
 use crate::explore_request::ExploreRequest;
@@ -7,16 +7,16 @@ use crate::settings::Settings;
 /// The number of whole executions from which a test counts as explored: the default schedule twice,
 /// three extreme orders of the threads, and one in which they alternate wherever they meet. With
 /// fewer, a whole kind of race has not been tried.
-pub(super) const N_WHOLE_MIN: u64 = 6;
+pub(super) const N_COMPLETE_MIN: u64 = 6;
 /// The default of `--steps`.
 pub(super) const WORK_MAX: u64 = 10_000_000;
-/// The factor by which a sample of a dear test may cost more than the default schedule.
+/// The factor by which a sample of an expensive test may cost more than the default schedule.
 const SAMPLE_FACTOR: u64 = 8;
 /// The numbers of whole executions at which a search decides whether to go on. Work varies a little
 /// with dates, ports and the names of temporary files, which should not change the result.
 #[rustfmt::skip]
 const CHECKPOINTS: [u64; 27] = [
-    N_WHOLE_MIN, 8, 10, 12, 15, 20, 25, 30, 40, 50, 60, 70, 85, 100, 125, 150, 200, 250, 300, 400, 500, 700,
+    N_COMPLETE_MIN, 8, 10, 12, 15, 20, 25, 30, 40, 50, 60, 70, 85, 100, 125, 150, 200, 250, 300, 400, 500, 700,
     1_000, 1_250, 1_500, 2_000, 3_000,
 ];
 /// The work without a new order after which a search ends.
@@ -39,8 +39,8 @@ pub(super) enum Stage {
 /// The part of a budget that is used.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Spent {
-    pub(super) n_whole: u64,
-    pub(super) charge: u64,
+    pub(super) n_complete: u64,
+    pub(super) counted_steps: u64,
     pub(super) work: u64,
 }
 
@@ -49,9 +49,9 @@ pub(super) struct Spent {
 pub(super) struct Budget {
     /// The number of whole executions that the user asked for.
     pub(super) n_executions: Option<u64>,
-    /// The charge that [`N_WHOLE_MIN`] executions may have.
+    /// The step count that [`N_COMPLETE_MIN`] executions may have.
     pub(super) steps: u64,
-    /// The charge after which no further execution starts.
+    /// The step count after which no further execution starts.
     total_steps: u64,
     /// `true` if the sweep aims at changed functions.
     is_aimed: bool,
@@ -61,7 +61,11 @@ impl Stage {
     /// Returns numbers of whole executions, each with the work from which it is enough.
     fn enough(self) -> &'static [(u64, u64)] {
         match self {
-            Stage::OwnSites => &[(N_WHOLE_MIN, 5_000_000), (15, 2_500_000), (100, 1_500_000)],
+            Stage::OwnSites => &[
+                (N_COMPLETE_MIN, 5_000_000),
+                (15, 2_500_000),
+                (100, 1_500_000),
+            ],
             Stage::AllSites | Stage::Samples => &[
                 (10, 4_000_000),
                 (15, 1_000_000),
@@ -77,13 +81,17 @@ impl Stage {
 impl Spent {
     /// Returns `true` if the executions since `earlier` are a third of all, and have had some work.
     pub(super) fn is_long_after(&self, earlier: Spent) -> bool {
-        2 * self.n_whole >= 3 * earlier.n_whole && self.work >= earlier.work + STALE_WORK
+        2 * self.n_complete >= 3 * earlier.n_complete && self.work >= earlier.work + STALE_WORK
     }
 }
 
 impl Budget {
     pub(super) fn new(request: &ExploreRequest) -> Budget {
-        let n_shares = request.executions.unwrap_or(1).div_ceil(N_WHOLE_MIN).max(1);
+        let n_shares = request
+            .executions
+            .unwrap_or(1)
+            .div_ceil(N_COMPLETE_MIN)
+            .max(1);
         Budget {
             is_aimed: request.changes.is_some(),
             n_executions: request.executions,
@@ -101,7 +109,7 @@ impl Budget {
     }
 
     /// Returns the work after which an execution is cut, given that of the default schedule. It takes a
-    /// long execution to show that a test never ends, which a dear test cannot afford.
+    /// long execution to show that a test never ends, which an expensive test cannot afford.
     pub(super) fn work_per_execution(&self, work: u64) -> u64 {
         let spare_work = self.steps / 4 * 3;
         if 2 * LIVELOCK_FACTOR * work <= spare_work {
@@ -113,30 +121,32 @@ impl Budget {
 
     /// Returns `true` if no further execution starts. `novel` is the state at the last new order.
     pub(super) fn is_spent(&self, stage: Stage, spent: Spent, novel: Spent) -> bool {
-        if spent.charge >= self.total_steps {
+        if spent.counted_steps >= self.total_steps {
             return true;
         }
         if let Some(n_executions) = self.n_executions {
-            return spent.n_whole >= n_executions;
+            return spent.n_complete >= n_executions;
         }
-        let Ok(at) = CHECKPOINTS.binary_search(&spent.n_whole) else {
+        let Ok(at) = CHECKPOINTS.binary_search(&spent.n_complete) else {
             return false;
         };
         if self.is_aimed && stage == Stage::Samples {
             return true;
         }
         let mut enough = stage.enough().iter();
-        enough.any(|&(n, work)| spent.n_whole >= n && spent.work >= work)
+        enough.any(|&(n, work)| spent.n_complete >= n && spent.work >= work)
             || (stage == Stage::Samples && spent.is_long_after(novel))
             || CHECKPOINTS
                 .get(at + 1)
-                .is_none_or(|next| spent.charge / spent.n_whole * next > self.total_steps)
+                .is_none_or(|next| spent.counted_steps / spent.n_complete * next > self.total_steps)
     }
 
-    /// Returns a round value of `--steps` with which a test is explored, given the charge of one
+    /// Returns a round value of `--steps` with which a test is explored, given the step count of one
     /// execution. Samples switch more often than the default schedule, so it leaves them room.
-    pub(super) fn needed_for(&self, charge: u64) -> u64 {
-        let needed = (charge * N_WHOLE_MIN).max(self.steps).saturating_mul(2);
+    pub(super) fn needed_for(&self, counted_steps: u64) -> u64 {
+        let needed = (counted_steps * N_COMPLETE_MIN)
+            .max(self.steps)
+            .saturating_mul(2);
         let unit = 10_u64.pow(needed.max(1).ilog10());
         needed.div_ceil(unit).saturating_mul(unit)
     }
@@ -158,17 +168,17 @@ mod tests {
         work: u64,
         n_novel: u64,
     ) -> Option<u64> {
-        let after = |n_whole| Spent {
-            n_whole,
-            charge: n_whole * work,
-            work: n_whole * work,
+        let after = |n_complete| Spent {
+            n_complete,
+            counted_steps: n_complete * work,
+            work: n_complete * work,
         };
         let budget = Budget::new(request);
         (0..10_000).find(|n| budget.is_spent(stage, after(*n), after(n_novel.min(*n))))
     }
 
     #[test]
-    fn a_dearer_test_gets_fewer_executions() {
+    fn a_more_expensive_test_gets_fewer_executions() {
         let request = ExploreRequest::default();
         let works = [900, 4_000, 4_100, 30_000, 900_000, 1_600_000];
         assert_eq!(

@@ -1,16 +1,16 @@
 //! The running of a search's executions within their limits, and the effect of their judgement.
 
-use super::budget::{N_WHOLE_MIN, Spent};
+use super::budget::{N_COMPLETE_MIN, Spent};
 use super::judge::{Judgement, LIVELOCK_FACTOR, Record, judge};
 use super::runs::{Ending, Run};
 use super::token::Schedule;
-use super::verdict::Cut;
+use super::verdict::TruncationReason;
 use super::{Halt, Search, failure};
 use crate::execution::CHOICES_MAX;
 use crate::shared::{Plan, Rest, Seen, Strategy};
 
 /// The part of the budget that a sample may take which holds threads back while timers fire.
-const HOLDING_DIVISOR: u64 = N_WHOLE_MIN;
+const HOLDING_DIVISOR: u64 = N_COMPLETE_MIN;
 
 impl Search<'_> {
     /// Runs a schedule, and halts the search if it shows a failure or a limit.
@@ -59,7 +59,7 @@ impl Search<'_> {
         steady.plan.has_steady_clock = true;
         steady.plan.is_unlimited = true;
         steady.plan.work_max = limits.work_max;
-        steady.plan.charge_max = limits.charge_max;
+        steady.plan.counted_steps_max = limits.counted_steps_max;
         let was_working = run.outcome.seen.has(Seen::CLOCK_SKEW);
         if !(was_working && run.schedule.plan.is_unlimited) {
             steady.plan.steps_max = LIVELOCK_FACTOR * run.outcome.n_steps;
@@ -67,7 +67,7 @@ impl Search<'_> {
         let steady = self.runs.run(&steady).ok_or(Halt::OutOfTime)?;
         self.needs_steady_clock |= steady.ending == Ending::Passed;
         let is_out_of_work = (1..=steady.outcome.work()).contains(&limits.work_max)
-            || (1..=steady.outcome.charge()).contains(&limits.charge_max);
+            || (1..=steady.outcome.counted_steps()).contains(&limits.counted_steps_max);
         Ok(match steady.ending {
             Ending::Passed => Run {
                 schedule: run.schedule,
@@ -82,8 +82,8 @@ impl Search<'_> {
 
     pub(super) fn spent(&self) -> Spent {
         Spent {
-            n_whole: self.runs.totals.n_whole,
-            charge: self.runs.charge,
+            n_complete: self.runs.totals.n_complete,
+            counted_steps: self.runs.counted_steps,
             work: self.runs.work,
         }
     }
@@ -125,11 +125,11 @@ impl Search<'_> {
             copes_with_taken_port: self.coverage.copes_with_taken_port,
         };
         match judge(&record) {
-            Judgement::Whole => {
-                self.runs.totals.n_whole += 1;
+            Judgement::Complete => {
+                self.runs.totals.n_complete += 1;
                 self.longest = self.longest.max(Some(run.outcome.n_steps));
             }
-            Judgement::Cut => self.runs.totals.n_cut += 1,
+            Judgement::Truncated => self.runs.totals.n_truncated += 1,
             Judgement::Failed => return Err(Halt::Failed(Box::new(run))),
             Judgement::Late => {
                 self.coverage.late_failure = Some(failure::late(&mut self.runs, &run));
@@ -141,9 +141,9 @@ impl Search<'_> {
             }
             Judgement::Unsupported => {
                 let call = run.outcome.unsupported.name();
-                return Err(Halt::CutOff(Cut::Unsupported(call)));
+                return Err(Halt::CutOff(TruncationReason::Unsupported(call)));
             }
-            Judgement::WaitsOutside => return Err(Halt::CutOff(Cut::Outside)),
+            Judgement::WaitsOutside => return Err(Halt::CutOff(TruncationReason::Outside)),
         }
         Ok(run)
     }

@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use super::allowance::{Allowance, Cut};
-use super::budget::{self, N_WHOLE_MIN};
+use super::budget::{self, N_COMPLETE_MIN};
 use super::notes::Note;
+use super::probe_budget::{LimitReached, ProbeBudget};
 use super::runs::{Ending, Run, Runs};
 use super::signature::Signature;
 use super::steps::{Row, Rows, StepKind};
@@ -13,7 +13,7 @@ use super::symptom::Symptom;
 use super::table::{self, Names, Table};
 use super::token::Schedule;
 use super::{
-    all_steps, departure, faults, hang, nearby, one_thread, output, probe, protocol, scenarios,
+    all_steps, divergence, faults, hang, nearby, one_thread, output, probe, protocol, scenarios,
     task_order,
 };
 use crate::faults::FAULTS_MAX;
@@ -58,10 +58,10 @@ pub(super) fn begin_report(runs: &mut Runs<'_>, run: &Run) {
     }
     let default = Schedule::of(Plan {
         policy: Policy::RoundRobin,
-        work_max: (work / N_WHOLE_MIN).max(2 * run.outcome.work()),
+        work_max: (work / N_COMPLETE_MIN).max(2 * run.outcome.work()),
         ..run.schedule.plan
     });
-    runs.seems_endless = runs.totals.n_cut > 0
+    runs.seems_endless = runs.totals.n_truncated > 0
         || runs
             .run(&default)
             .is_some_and(|it| matches!(it.ending, Ending::Steps | Ending::Threads));
@@ -100,9 +100,9 @@ fn examine_and_write(runs: &mut Runs<'_>, run: &Run, first_output: &str, note: O
 pub(super) fn late(runs: &mut Runs<'_>, run: &Run) -> String {
     let message = message(run, &runs.server.output(), &runs.settings.test);
     let mut simple = run.clone();
-    let allowance = Allowance::new(runs, LATE_EXECUTIONS, DELAY_WORK);
+    let probe_budget = ProbeBudget::new(runs, LATE_EXECUTIONS, DELAY_WORK);
     // After a cut the delay is longer than it needs to be, but it still shows the failure.
-    let _ = remove_deviations(runs, allowance, &mut simple, None);
+    let _ = remove_deviations(runs, probe_budget, &mut simple, None);
     let delay_ms = simple.outcome.delay_ns.div_ceil(1_000_000);
     let summary = message.lines().next().unwrap_or_default();
     format!(
@@ -115,30 +115,30 @@ pub(super) fn simplify(
     runs: &mut Runs<'_>,
     run: &mut Run,
     signature: Option<Signature>,
-) -> Result<(), Cut> {
+) -> Result<(), LimitReached> {
     // Each check of a hang's signature records the execution.
     let share = if signature.is_some_and(|signature| signature.kind.needs_steps()) {
         4
     } else {
         1
     };
-    let allowance = Allowance::new(runs, FAULTS_MAX as u64, SIMPLIFY_WORK);
-    let reduced = remove_faults(runs, allowance, run, signature);
-    let allowance = Allowance::new(runs, SIMPLIFY_EXECUTIONS / share, SIMPLIFY_WORK / share);
-    let removed = remove_deviations(runs, allowance, run, signature);
-    let allowance = Allowance::new(runs, DELAY_EXECUTIONS / share, DELAY_WORK / share);
+    let probe_budget = ProbeBudget::new(runs, FAULTS_MAX as u64, SIMPLIFY_WORK);
+    let reduced = remove_faults(runs, probe_budget, run, signature);
+    let probe_budget = ProbeBudget::new(runs, SIMPLIFY_EXECUTIONS / share, SIMPLIFY_WORK / share);
+    let removed = remove_deviations(runs, probe_budget, run, signature);
+    let probe_budget = ProbeBudget::new(runs, DELAY_EXECUTIONS / share, DELAY_WORK / share);
     reduced
         .and(removed)
-        .and(shorten_delays(runs, allowance, run, signature))
+        .and(shorten_delays(runs, probe_budget, run, signature))
 }
 
 /// Removes each fault without which a schedule fails alike.
 fn remove_faults(
     runs: &mut Runs<'_>,
-    mut allowance: Allowance,
+    mut probe_budget: ProbeBudget,
     run: &mut Run,
     signature: Option<Signature>,
-) -> Result<(), Cut> {
+) -> Result<(), LimitReached> {
     let all = run.schedule.plan.faults.given;
     for fault in all.iter() {
         let mut schedule = run.schedule.clone();
@@ -151,7 +151,7 @@ fn remove_faults(
         if given.is_empty() {
             continue;
         }
-        let again = allowance.run(runs, &schedule)?;
+        let again = probe_budget.run(runs, &schedule)?;
         if fails_alike(runs, run, &again, signature) {
             *run = again;
         }
@@ -163,10 +163,10 @@ fn remove_faults(
 /// delta debugging: Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input" (2002).
 fn remove_deviations(
     runs: &mut Runs<'_>,
-    mut allowance: Allowance,
+    mut probe_budget: ProbeBudget,
     run: &mut Run,
     signature: Option<Signature>,
-) -> Result<(), Cut> {
+) -> Result<(), LimitReached> {
     let mut size = run.schedule.deviations.len();
     let mut end = size;
     loop {
@@ -183,7 +183,7 @@ fn remove_deviations(
         end = stop.saturating_sub(size);
         schedule.deviations.drain(end..stop);
         limit_steps(runs, run, &mut schedule);
-        let again = allowance.run(runs, &schedule)?;
+        let again = probe_budget.run(runs, &schedule)?;
         if fails_alike(runs, run, &again, signature) {
             *run = again;
         }
@@ -193,10 +193,10 @@ fn remove_deviations(
 /// Halves the longest delay of a failing schedule while it fails alike.
 fn shorten_delays(
     runs: &mut Runs<'_>,
-    mut allowance: Allowance,
+    mut probe_budget: ProbeBudget,
     run: &mut Run,
     signature: Option<Signature>,
-) -> Result<(), Cut> {
+) -> Result<(), LimitReached> {
     loop {
         let mut schedule = run.schedule.clone();
         let delays = schedule
@@ -208,7 +208,7 @@ fn shorten_delays(
         };
         longest.value /= 2;
         limit_steps(runs, run, &mut schedule);
-        let again = allowance.run(runs, &schedule)?;
+        let again = probe_budget.run(runs, &schedule)?;
         if !fails_alike(runs, run, &again, signature) {
             return Ok(());
         }
@@ -253,9 +253,9 @@ pub(super) fn examine(runs: &mut Runs<'_>, run: &Run) -> Result<(String, Table),
     let is_partial = shared.outcome.n_events < shared.tally.all;
     let threads = table::thread_names(shared, run, &runs.settings.test);
 
-    let departure = nearest.and_then(|nearest| departure::compare(runs, nearest, &rows));
-    let names = Names::new(&threads, &rows, departure.as_ref());
-    let mut table = table::render(&names, &rows, departure.as_ref());
+    let divergence = nearest.and_then(|nearest| divergence::compare(runs, nearest, &rows));
+    let names = Names::new(&threads, &rows, divergence.as_ref());
+    let mut table = table::render(&names, &rows, divergence.as_ref());
     let symptom = Symptom::of(run.ending, &output, &runs.settings.test);
     table.signature = Signature::of(&runs.places, run, &symptom, &rows);
     let cause = cause.unwrap_or_else(|| Cause::without_race(runs, run, &in_cycle(run, &rows)));
@@ -311,12 +311,13 @@ fn in_cycle(run: &Run, rows: &[Row]) -> Vec<Actor> {
 pub(super) fn write(runs: &mut Runs<'_>, run: &Run, output: &str, table: Table) {
     let symptom = Symptom::of_run(run, output, &runs.settings.test);
     // The table of a scenario's calls says who waits.
-    let stuck = if run.played.is_some() {
+    let stuck = if run.scenario_run.is_some() {
         &[]
     } else {
         &table.stuck[..]
     };
-    let message = symptom.message(stuck) + &faults::message_lines(&mut runs.places, &run.strikes);
+    let message =
+        symptom.message(stuck) + &faults::message_lines(&mut runs.places, &run.injected_faults);
     let token = match table.signature {
         Some(signature) => format!("{}~{signature}", run.schedule.token()),
         None => run.schedule.token(),
@@ -333,13 +334,13 @@ pub(super) fn write(runs: &mut Runs<'_>, run: &Run, output: &str, table: Table) 
     if let Some(story) = table.story {
         line["story"] = story;
     }
-    if run.played.is_some() {
+    if run.scenario_run.is_some() {
         line["scenario"] = json!(scenarios::report::describe(runs, run));
         line["further"] = json!(runs.scenarios.further_failures);
     }
     if let Some(harm) = run.harm() {
         line["harm"] = json!(harm.id());
-        line["faults"] = faults::strikes_to_json(&mut runs.places, &run.strikes);
+        line["faults"] = faults::injected_faults_to_json(&mut runs.places, &run.injected_faults);
     }
     if let Some(end) = output::end(output, &runs.settings.test) {
         line["output"] = json!(end);
@@ -352,7 +353,10 @@ pub(super) fn write(runs: &mut Runs<'_>, run: &Run, output: &str, table: Table) 
     if runs.n_executions == 1 && !runs.is_regression && runs.settings.token.is_none() {
         notes.push(Note::FirstExecution);
     }
-    if run.schedule.plan.varies_date && !seen.has(Seen::CONCURRENCY) && run.strikes.is_empty() {
+    if run.schedule.plan.varies_date
+        && !seen.has(Seen::CONCURRENCY)
+        && run.injected_faults.is_empty()
+    {
         notes.push(Note::ClockSeed);
     }
     notes.extend(runs.scenarios.shrinking_cut.map(Note::NotShrunk));

@@ -36,7 +36,7 @@ pub(super) enum Settled {
 
 impl Changing {
     pub(super) fn of(settings: &Settings) -> Changing {
-        let is_own_search = settings.token.is_none() && !settings.search.only_surveys;
+        let is_own_search = settings.token.is_none() && !settings.search.is_dry_run;
         match settings.subject {
             Subject::Test if is_own_search => Changing::Always(BTreeSet::new()),
             Subject::Program if !settings.only_confirms => Changing::Program(BTreeSet::new()),

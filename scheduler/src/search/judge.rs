@@ -32,9 +32,9 @@ pub(super) struct Record {
 /// The meaning of an execution to the search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Judgement {
-    Whole,
+    Complete,
     /// The execution shows neither a pass nor a failure.
-    Cut,
+    Truncated,
     Failed,
     /// A failure that needs a long delay, which is only a note.
     Late,
@@ -55,28 +55,28 @@ pub(super) fn judge(record: &Record) -> Judgement {
         && record.longest.is_some()
         && !record.copes_with_taken_port;
     match record.ending {
-        Ending::Passed => Judgement::Whole,
+        Ending::Passed => Judgement::Complete,
         Ending::NeedsCurrentThread => Judgement::NeedsCurrentThread,
         Ending::Unsupported => Judgement::Unsupported,
         // A cycle is a deadlock whatever delay it needs.
         _ if record.has_cycle => Judgement::Failed,
         _ if record.is_impossible => Judgement::Void,
-        _ if is_unlucky => Judgement::Cut,
-        Ending::Steps if record.is_cut => Judgement::Cut,
+        _ if is_unlucky => Judgement::Truncated,
+        Ending::Steps if record.is_cut => Judgement::Truncated,
         Ending::Steps | Ending::Threads | Ending::WaitsOutside if record.is_late => Judgement::Void,
         _ if record.is_late && record.seeks_cycle => Judgement::Void,
         _ if record.is_late => Judgement::Late,
         Ending::Steps if is_endless && !(is_skewed && record.is_long) => Judgement::Failed,
-        Ending::Steps | Ending::Threads => Judgement::Cut,
+        Ending::Steps | Ending::Threads => Judgement::Truncated,
         Ending::WaitsOutside => Judgement::WaitsOutside,
-        _ if is_skewed => Judgement::Cut,
+        _ if is_skewed => Judgement::Truncated,
         _ => Judgement::Failed,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Judgement::{Cut, Failed, Late, Void, Whole};
+    use super::Judgement::{Complete, Failed, Late, Truncated, Void};
     use super::*;
 
     const PANIC: Record = Record {
@@ -98,9 +98,9 @@ mod tests {
         let mut record = PANIC;
         assert_eq!(judge(&record), Failed);
         record.seen = Seen::CLOCK_SKEW;
-        assert_eq!(judge(&record), Cut);
+        assert_eq!(judge(&record), Truncated);
         record.ending = Ending::Passed;
-        assert_eq!(judge(&record), Whole);
+        assert_eq!(judge(&record), Complete);
     }
 
     #[test]
@@ -120,7 +120,7 @@ mod tests {
         let mut record = PANIC;
         record.ending = Ending::Steps;
         record.n_steps = 1_999;
-        assert_eq!(judge(&record), Cut);
+        assert_eq!(judge(&record), Truncated);
         record.n_steps = 2_000;
         assert_eq!(judge(&record), Failed);
         assert_eq!(
@@ -128,14 +128,14 @@ mod tests {
                 longest: None,
                 ..record
             }),
-            Cut
+            Truncated
         );
         assert_eq!(
             judge(&Record {
                 is_cut: true,
                 ..record
             }),
-            Cut
+            Truncated
         );
     }
 
@@ -143,7 +143,7 @@ mod tests {
     fn a_taken_port_excuses_only_a_test_that_has_passed_and_never_coped_with_one() {
         let mut record = PANIC;
         record.seen = Seen::TAKEN_PORT;
-        assert_eq!(judge(&record), Cut);
+        assert_eq!(judge(&record), Truncated);
         assert_eq!(
             judge(&Record {
                 longest: None,

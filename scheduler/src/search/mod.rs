@@ -1,12 +1,11 @@
 //! The search: it plans executions, judges them, and writes the lines of the model protocol.
 
 mod all_steps;
-mod allowance;
-mod beginnings;
 mod budget;
 mod checks;
 mod control;
-mod departure;
+mod divergence;
+mod dry_run;
 mod failure;
 mod faults;
 mod files;
@@ -19,10 +18,12 @@ mod notes;
 mod numbers;
 mod one_thread;
 mod output;
+mod partial_runs;
 mod paused;
 mod places;
 mod plans;
 mod probe;
+mod probe_budget;
 mod protocol;
 mod replay;
 mod runs;
@@ -33,7 +34,6 @@ mod signature;
 mod stages;
 mod steps;
 mod story;
-mod survey;
 mod sweep;
 mod symbolizer;
 mod symptom;
@@ -43,10 +43,10 @@ mod task_order;
 mod token;
 mod verdict;
 
-use budget::{Budget, N_WHOLE_MIN, Spent, Stage};
+use budget::{Budget, N_COMPLETE_MIN, Spent, Stage};
 use runs::{Run, Runs};
 use sweep::Sweep;
-use verdict::{Coverage, Cut};
+use verdict::{Coverage, TruncationReason};
 
 use crate::random::{Random, mix};
 use crate::settings::Settings;
@@ -58,8 +58,8 @@ enum Halt {
     /// A schedule that had passed failed when it was repeated.
     FailedAgain(Box<Run>),
     /// A limit was reached, or the test cannot be explored further, for this reason.
-    CutOff(Cut),
-    /// The outer limit on time has struck.
+    CutOff(TruncationReason),
+    /// The outer limit on time was reached.
     OutOfTime,
     /// The executions show no new orders, or the budget is spent.
     Saturated,
@@ -104,7 +104,7 @@ struct Search<'a> {
 /// Answers the runner's request.
 pub(crate) fn answer(settings: &Settings, server: ForkServer) {
     let mut runs = Runs::new(settings, server);
-    protocol::describe(settings, settings.search.least.unwrap_or(N_WHOLE_MIN));
+    protocol::describe(settings, settings.search.least.unwrap_or(N_COMPLETE_MIN));
     if let Some(token) = &settings.token {
         return replay::answer(&mut runs, token);
     }
@@ -133,14 +133,14 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
         work_max: 0,
         needs_steady_clock: false,
     };
-    let result = if settings.search.only_surveys {
-        search.only_survey()
+    let result = if settings.search.is_dry_run {
+        search.only_dry_run()
     } else if settings.roll_call.is_empty() {
         search.explore()
     } else {
         search.call_roll()
     };
-    search.runs.totals.charge = search.runs.charge;
+    search.runs.totals.counted_steps = search.runs.counted_steps;
     if matches!(result, Ok(()) | Err(Halt::Saturated | Halt::PassedOnce(_))) {
         search.runs.tell_updates();
     }
@@ -149,7 +149,9 @@ pub(crate) fn answer(settings: &Settings, server: ForkServer) {
         Err(Halt::PassedOnce(reason)) => {
             verdict::passed_once(&mut search.runs, &search.coverage, reason)
         }
-        Err(Halt::OutOfTime) => verdict::cut_off(&mut search.runs, &search.coverage, &Cut::Time),
+        Err(Halt::OutOfTime) => {
+            verdict::cut_off(&mut search.runs, &search.coverage, &TruncationReason::Time)
+        }
         Err(Halt::CutOff(reason)) => verdict::cut_off(&mut search.runs, &search.coverage, &reason),
         Err(Halt::FailedAgain(run)) => {
             let message = failure::message(&run, &search.runs.server.output(), &settings.test);

@@ -3,7 +3,7 @@
 //! A deviation names a decision by its index in a thread, so each step that logging or an edit adds
 //! moves that thread's later ones. The search moves the indices, and samples on from a prefix.
 
-use super::allowance::{Allowance, Cut};
+use super::probe_budget::{LimitReached, ProbeBudget};
 use super::runs::{Run, Runs};
 use super::signature::{Kind, Signature};
 use super::steps::Rows;
@@ -17,7 +17,7 @@ const EVENT_WORK: u64 = 20;
 
 /// The result of a search that did not find the failure.
 pub(super) struct Missed {
-    pub(super) cut: Cut,
+    pub(super) cut: LimitReached,
     pub(super) n_executions: u64,
     /// The first execution that failed in another way.
     pub(super) other: Option<Box<Run>>,
@@ -27,7 +27,7 @@ pub(super) struct Missed {
 /// signature, any failure will do. `exact` is the execution that `schedule` gives today.
 pub(super) fn find(
     runs: &mut Runs<'_>,
-    mut allowance: Allowance,
+    mut probe_budget: ProbeBudget,
     schedule: &Schedule,
     exact: &Run,
     wanted: Option<Signature>,
@@ -44,7 +44,7 @@ pub(super) fn find(
         } else {
             resampled(runs, &mut random, schedule, exact)
         };
-        let run = match allowance.run(runs, &candidate) {
+        let run = match probe_budget.run(runs, &candidate) {
             Ok(run) => run,
             Err(cut) => {
                 return Err(Missed {
@@ -65,7 +65,7 @@ pub(super) fn find(
         }
         // The signature of a hang has cost two further executions.
         if let n_events @ 1.. = runs.server.shared().outcome.n_events as u64 {
-            allowance.spend(2 * run.outcome.work() + n_events * EVENT_WORK);
+            probe_budget.spend(2 * run.outcome.work() + n_events * EVENT_WORK);
         }
         if other.is_none() && counts_as_failure(runs, &run) {
             other = Some(Box::new(run));
@@ -159,7 +159,7 @@ fn resampled(runs: &Runs<'_>, random: &mut Random, schedule: &Schedule, exact: &
         plan.seed = random.next();
     }
     // A fault's point stays valid under another schedule, and a token has only its index.
-    if exact.strikes.len() == plan.faults.given.len() {
+    if exact.injected_faults.len() == plan.faults.given.len() {
         plan.faults = exact.schedule.plan.faults;
     }
     plan.variant = random.next();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::allowance::Cut;
+use super::probe_budget::LimitReached;
 use crate::subject::Subject;
 
 /// The text for a test whose executions differ under one schedule.
@@ -35,13 +35,13 @@ pub(super) enum Note {
     UnsweptSites,
     FewSetUps(u64),
     UndecidedScenarios(u64),
-    NotShrunk(Cut),
+    NotShrunk(LimitReached),
     NotAllFailures,
     OpenPanic(String),
     LongLoop(Listing),
     TimedLoop(Listing, [u64; 2]),
     CutExecutions {
-        n_cut: u64,
+        n_truncated: u64,
         n_executions: u64,
     },
     /// The symbolizer's account of its failure.
@@ -57,10 +57,10 @@ pub(super) enum Note {
     MayAssumeOrder,
     NoTimeToRecord,
     NotRepeated,
-    NotSimplified(Cut),
-    NoLastChance(Cut),
+    NotSimplified(LimitReached),
+    NoLastChance(LimitReached),
     NoPair,
-    OrderUndecided(Cut),
+    OrderUndecided(LimitReached),
     /// A replay has left its token's schedule. Only a token with a signature names its failure.
     FoundNearby {
         is_same: bool,
@@ -131,7 +131,7 @@ impl Note {
             Note::KeptOrder => ("kept-order", "tasks on one thread ran only in tokio's own order, as your settings ask".into()),
             Note::OneThread => ("one-thread", "the tasks stayed on one thread, because the test fails whenever they run on others, as with a thread-local; their order was still varied".into()),
             Note::PausedClock => ("one-thread", "the tasks stayed on one thread, because the test steers tokio's paused clock, uses real time or blocking tasks beside it, or runs very long on it; their order was still varied".into()),
-            Note::CutExecutions { n_cut, n_executions } => ("cut-executions", format!("executions that reached the limit on steps before the {noun} ended, and so do not count: {n_cut} of {n_executions}")),
+            Note::CutExecutions { n_truncated, n_executions } => ("cut-executions", format!("executions that reached the limit on steps before the {noun} ended, and so do not count: {n_truncated} of {n_executions}")),
             Note::NoClients => ("no-clients", "to explore requests too, send some from a thread of an example or a test that starts the server".into()),
             Note::OneOrder => ("one-order", "no two threads, tasks or joined futures could ever go on at the same time, so every execution had the same order".into()),
             Note::UnsweptSites => ("unswept-sites", "the search ended before a thread had been held up at each call; --executions N gives it more".into()),

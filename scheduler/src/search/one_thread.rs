@@ -1,9 +1,9 @@
 //! The tests that fail as soon as their tasks leave their one thread, as one that reads a thread-local
 //! does. That failure is the scheduler's doing, but a race that comes before it is real.
 
-use super::allowance::{Allowance, Cut};
 use super::judge::LIVELOCK_FACTOR;
 use super::probe::well_past;
+use super::probe_budget::{LimitReached, ProbeBudget};
 use super::runs::{Ending, Run, Runs};
 use super::story::panics::Panics;
 use super::story::{self, Cause};
@@ -135,13 +135,13 @@ fn other_failure(runs: &mut Runs<'_>, failed: &Run, moved: &Run) -> Result<Optio
     });
     let first = has_failed(failed).then(|| failed.schedule.clone());
 
-    let mut allowance = Allowance::new(runs, EXECUTIONS, WORK);
+    let mut probe_budget = ProbeBudget::new(runs, EXECUTIONS, WORK);
     let mut examined = Vec::new();
     for schedule in first.into_iter().chain(samples) {
-        let run = match allowance.run(runs, &schedule) {
+        let run = match probe_budget.run(runs, &schedule) {
             Ok(run) => run,
-            Err(Cut::Budget) => break,
-            Err(Cut::TimeLimit) => return Err(Halt::OutOfTime),
+            Err(LimitReached::Budget) => break,
+            Err(LimitReached::TimeLimit) => return Err(Halt::OutOfTime),
         };
         if run.has_cycle() {
             return Ok(Some(run));

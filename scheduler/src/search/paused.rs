@@ -17,16 +17,19 @@ impl Search<'_> {
         if !self.coverage.starts_paused || !self.coverage.seen.has(Seen::TASKS) {
             return Ok(());
         }
-        let (spent, n_cut, work_max) = (self.spent(), self.runs.totals.n_cut, self.work_max);
+        let (spent, n_truncated, work_max) =
+            (self.spent(), self.runs.totals.n_truncated, self.work_max);
         let n_sampled = std::mem::take(&mut self.coverage.n_sampled);
         self.work_max = (self.budget.steps / WORK_DIVISOR).max(1);
         self.sample_paused(first)?;
 
         // The pass claims nothing about workers if an execution with them has not ended.
-        self.coverage.needs_own_clock |= self.runs.totals.n_cut > n_cut;
+        self.coverage.needs_own_clock |= self.runs.totals.n_truncated > n_truncated;
         self.coverage.n_sampled = n_sampled;
-        (self.runs.totals.n_whole, self.runs.totals.n_cut) = (spent.n_whole, n_cut);
-        (self.runs.work, self.runs.charge, self.work_max) = (spent.work, spent.charge, work_max);
+        (self.runs.totals.n_complete, self.runs.totals.n_truncated) =
+            (spent.n_complete, n_truncated);
+        (self.runs.work, self.runs.counted_steps, self.work_max) =
+            (spent.work, spent.counted_steps, work_max);
         Ok(())
     }
 

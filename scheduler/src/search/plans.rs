@@ -1,6 +1,6 @@
 //! The plans of sampled executions, and their order.
 
-use super::budget::N_WHOLE_MIN;
+use super::budget::N_COMPLETE_MIN;
 use super::runs::Run;
 use super::{Search, sweep};
 use crate::execution::{DEVIATIONS_MAX, LONG_CHOICES};
@@ -13,7 +13,7 @@ const HELD_NS: u64 = 86_400_000_000_000;
 /// The policies that put the threads into an extreme order.
 const EXTREME_POLICIES: [Policy; 3] = [Policy::Newest, Policy::Eager, Policy::Oldest];
 
-/// The first samples of a search, which may be all that a dear test gets. Each aims at a kind
+/// The first samples of a search, which may be all that an expensive test gets. Each aims at a kind
 /// of race that those before it miss.
 const OPENING: [Sample; 8] = [
     // Work that nobody waits for.
@@ -33,8 +33,8 @@ const OPENING: [Sample; 8] = [
 ];
 pub(super) const N_OPENING: u64 = OPENING.len() as u64;
 /// The part of the budget beyond which a test's first samples keep its runtime. Workers make an
-/// execution about three times as dear, and the test would not get enough whole ones.
-const PARALLEL_DIVISOR: u64 = 3 * N_WHOLE_MIN;
+/// execution about three times as expensive, and the test would not get enough whole ones.
+const PARALLEL_DIVISOR: u64 = 3 * N_COMPLETE_MIN;
 
 /// A kind of sample.
 #[derive(Clone, Copy)]
@@ -172,10 +172,10 @@ impl Search<'_> {
         let mut plan = self.draw_sample(sample);
         plan.set_up_seed = self.draw_set_up_seed(first);
         if !self.is_past_opening() || matches!(sample, Sample::Sweep(..)) {
-            let is_dear = self.stage.is_some()
-                && first.outcome.charge() > self.budget.steps / PARALLEL_DIVISOR;
-            plan.is_parallel =
-                self.is_parallel && (!is_dear || self.runs.totals.n_whole >= N_WHOLE_MIN);
+            let is_expensive = self.stage.is_some()
+                && first.outcome.counted_steps() > self.budget.steps / PARALLEL_DIVISOR;
+            plan.is_parallel = self.is_parallel
+                && (!is_expensive || self.runs.totals.n_complete >= N_COMPLETE_MIN);
             plan.granularity = Granularity::Operations;
         }
         // A stall before an unlock only makes the others wait.

@@ -1,15 +1,15 @@
-//! The question from which a failure is explained: can the test still pass after this beginning?
+//! The question from which a failure is explained: can the test still pass after this prefix?
 
-use super::allowance::{Allowance, Cut};
 use super::one_thread::has_only_moved;
 use super::places::Place;
+use super::probe_budget::{LimitReached, ProbeBudget};
 use super::runs::{Ending, Run, Runs};
 use super::story::panics::has_panic_at;
 use super::token::Schedule;
 use crate::random::mix;
 use crate::shared::{Ranking, Rest, Strategy};
 
-/// The ways in which a beginning is continued. If none passes, the failure counts as certain.
+/// The ways in which a prefix is continued. If none passes, the failure counts as certain.
 const CONTINUATIONS: [Strategy; 12] = [
     Strategy::Ranked(Ranking::Newest),
     Strategy::Ranked(Ranking::TestFirst),
@@ -24,16 +24,16 @@ const CONTINUATIONS: [Strategy; 12] = [
     Strategy::Pos,
     Strategy::Ranked(Ranking::Shuffled),
 ];
-/// The number of those that a dear test gets, and the work from which a test is dear.
-const N_DEAR_CONTINUATIONS: usize = 5;
-const DEAR_WORK: u64 = 50_000;
+/// The number of those that an expensive test gets, and the work from which a test is expensive.
+const N_EXPENSIVE_CONTINUATIONS: usize = 5;
+const EXPENSIVE_WORK: u64 = 50_000;
 const N_FURTHER_CONTINUATIONS: usize = 24;
 /// The number of steps beyond twice a failure's own after which an execution is well past it.
 const MARGIN_STEPS: u64 = 10_000;
 
 /// The executions that begin like a failure, or like a pass near it.
 pub(super) struct Probes {
-    allowance: Allowance,
+    probe_budget: ProbeBudget,
     /// The continuations with their seeds. The one that passed last comes first.
     continuations: Vec<(Strategy, u64)>,
     /// The number of steps after which an execution is cut, or 0.
@@ -50,7 +50,7 @@ pub(super) struct Probes {
 
 /// The first decisions of an execution.
 #[derive(Clone, Copy)]
-pub(super) struct Beginning<'a> {
+pub(super) struct Prefix<'a> {
     pub(super) of: &'a Run,
     pub(super) n_decisions: u64,
     /// The thread that runs next, if that is not left to the continuation.
@@ -67,15 +67,15 @@ pub(super) enum Tried {
 }
 
 impl Probes {
-    pub(super) fn new(runs: &Runs<'_>, failed: &Run, allowance: Allowance) -> Probes {
+    pub(super) fn new(runs: &Runs<'_>, failed: &Run, probe_budget: ProbeBudget) -> Probes {
         let mut continuations = Vec::from_iter(CONTINUATIONS.into_iter().zip(1..));
-        if failed.outcome.work() > DEAR_WORK {
-            continuations.truncate(N_DEAR_CONTINUATIONS);
+        if failed.outcome.work() > EXPENSIVE_WORK {
+            continuations.truncate(N_EXPENSIVE_CONTINUATIONS);
         }
         let is_livelock = failed.ending == Ending::Steps;
         let is_endless = runs.seems_endless && !is_livelock;
         Probes {
-            allowance,
+            probe_budget,
             continuations,
             steps_max: if is_endless || failed.outcome.is_cut {
                 well_past(failed)
@@ -91,7 +91,7 @@ impl Probes {
 
     /// Adds many more continuations.
     pub(super) fn deepen(&mut self) {
-        let rest = CONTINUATIONS[N_DEAR_CONTINUATIONS..]
+        let rest = CONTINUATIONS[N_EXPENSIVE_CONTINUATIONS..]
             .iter()
             .copied()
             .cycle();
@@ -100,14 +100,14 @@ impl Probes {
             .extend(rest.zip(seeds).take(N_FURTHER_CONTINUATIONS));
     }
 
-    /// Returns an execution that passes after a beginning.
+    /// Returns an execution that passes after a prefix.
     pub(super) fn pass(
         &mut self,
         runs: &mut Runs<'_>,
-        beginning: Beginning<'_>,
+        prefix: Prefix<'_>,
         tried: Tried,
-    ) -> Result<Option<Run>, Cut> {
-        let mut schedule = beginning.schedule();
+    ) -> Result<Option<Run>, LimitReached> {
+        let mut schedule = prefix.schedule();
         schedule.plan.steps_max = self.steps_max;
         schedule.plan.lingers = self.first_panic.is_some();
         let positions = match tried {
@@ -119,7 +119,7 @@ impl Probes {
             let (strategy, seed) = self.continuations[position];
             schedule.plan.strategy = strategy;
             schedule.plan.variant = mix(seed, 0);
-            let mut run = self.allowance.run(runs, &schedule)?;
+            let mut run = self.probe_budget.run(runs, &schedule)?;
             let has_passed = self.has_passed(&run) || has_only_moved(runs, &run);
             let panics = |place| has_panic_at(runs, place);
             if has_passed && !self.first_panic.as_ref().is_some_and(panics) {
@@ -146,7 +146,7 @@ impl Probes {
     }
 }
 
-impl Beginning<'_> {
+impl Prefix<'_> {
     fn schedule(self) -> Schedule {
         let deviations = self.of.deviations();
         let n_kept = deviations.partition_point(|decision| decision.number <= self.n_decisions);

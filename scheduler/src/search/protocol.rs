@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::time::Instant;
 
-use super::budget::N_WHOLE_MIN;
+use super::budget::N_COMPLETE_MIN;
 use super::notes::Note;
 use super::runs::Runs;
 use super::verdict::Ended;
@@ -77,7 +77,7 @@ fn counts(runs: &Runs<'_>) -> Value {
         Ended::Other => ("other", None),
     };
     json!({
-        "whole": totals.n_whole, "cut": totals.n_cut, "steps": totals.charge, "least": N_WHOLE_MIN,
+        "whole": totals.n_complete, "cut": totals.n_truncated, "steps": totals.counted_steps, "least": N_COMPLETE_MIN,
         "concurrent": !matches!(totals.ended, Ended::Sequential), "from_first": runs.is_regression,
         "ended": ended, "needs_steps": needs_steps, "wants_more": totals.wants_more, "work": runs.work,
         "scenarios": runs.scenarios.n_scenarios,

@@ -1,9 +1,9 @@
 //! The replay of a token. A user's replay also looks for a failure that has moved, and keeps all of
 //! the test's output.
 
-use super::allowance::{Allowance, Cut};
 use super::failure;
 use super::notes::Note;
+use super::probe_budget::{LimitReached, ProbeBudget};
 use super::runs::{Ending, Run, Runs};
 use super::signature::{Kind, Signature};
 use super::table::Table;
@@ -31,7 +31,7 @@ pub(super) fn answer(runs: &mut Runs<'_>, token: &str) {
         return run_exactly(runs, &schedule);
     };
 
-    // Only a carrier can share a set-up, without which the failure would be too dear to explain.
+    // Only a carrier can share a set-up, without which the failure would be too expensive to explain.
     runs.server.shared().has_carrier = schedule.plan.set_up_seed.is_some();
     let exact = runs.run(&schedule);
     let mut notes = Vec::from_iter(save_output(runs, replay));
@@ -51,8 +51,8 @@ pub(super) fn answer(runs: &mut Runs<'_>, token: &str) {
         return show(runs, replay, &exact, None);
     }
 
-    let allowance = Allowance::new(runs, NEARBY_EXECUTIONS, NEARBY_WORK);
-    let missed = match nearby::find(runs, allowance, &schedule, &exact, signature) {
+    let probe_budget = ProbeBudget::new(runs, NEARBY_EXECUTIONS, NEARBY_WORK);
+    let missed = match nearby::find(runs, probe_budget, &schedule, &exact, signature) {
         Ok((mut run, n_executions)) => {
             runs.n_executions += n_executions;
             // A cut only leaves the schedule longer.
@@ -75,7 +75,7 @@ pub(super) fn answer(runs: &mut Runs<'_>, token: &str) {
     }
 
     notes.extend(all_steps::write(runs, &exact, None));
-    let verdict = if missed.cut == Cut::TimeLimit {
+    let verdict = if missed.cut == LimitReached::TimeLimit {
         out_of_time()
     } else if exact.is_acceptable() {
         notes.push(Note::FailureGone(missed.n_executions));
@@ -148,8 +148,8 @@ fn save_backtraces(
         return save_output(runs, replay);
     }
     runs.report_work_max = u64::MAX;
-    let allowance = Allowance::new(runs, BACKTRACE_EXECUTIONS, NEARBY_WORK);
-    match nearby::find(runs, allowance, &run.schedule, &again, signature) {
+    let probe_budget = ProbeBudget::new(runs, BACKTRACE_EXECUTIONS, NEARBY_WORK);
+    match nearby::find(runs, probe_budget, &run.schedule, &again, signature) {
         Ok(_) => save_output(runs, replay).or(Some(Note::BacktracesNearby)),
         Err(_) => Some(Note::NoBacktraces),
     }
@@ -163,7 +163,7 @@ fn save_output(runs: &mut Runs<'_>, replay: &Replay) -> Option<Note> {
 }
 
 fn unsupported(runs: &mut Runs<'_>, run: &Run) {
-    let cut = verdict::Cut::Unsupported(run.outcome.unsupported.name());
+    let cut = verdict::TruncationReason::Unsupported(run.outcome.unsupported.name());
     verdict::cut_off(runs, &Coverage::default(), &cut);
 }
 

@@ -2,21 +2,21 @@
 
 use std::time::{Duration, Instant};
 
-use super::allowance::SOCKET_WAIT_WORK;
 use super::faults::{self, Account, Verdict};
 use super::files::{Changing, Settled};
 use super::one_thread::Outline;
 use super::places::Places;
+use super::probe_budget::SOCKET_WAIT_WORK;
 use super::protocol;
-use super::scenarios::{Knowledge, Played};
+use super::scenarios::{Knowledge, ScenarioRun};
 use super::steps::Rows;
 use super::token::Schedule;
 use super::verdict::Totals;
 use super::{numbers, output};
-use crate::faults::{FaultPlan, Strike};
+use crate::faults::{FaultPlan, InjectedFault};
 use crate::settings::Settings;
 use crate::shared::{
-    Backtraces, Certainty, DECISIONS_MAX, Decision, Deviation, Imitations, Numbers, Outcome, Plan,
+    Backtraces, Certainty, DECISIONS_MAX, Decision, Deviation, Emulation, Numbers, Outcome, Plan,
     REAL_DAY, Recording, ScenarioLog, Seen, Shared, Stop, Strategy, Tally,
 };
 use crate::subject::Subject;
@@ -29,7 +29,7 @@ const UNRECORDED_SET_UP_WORK: u64 = 200_000;
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct SetUpKey {
     seed: Option<u64>,
-    has_basic_imitations: bool,
+    has_basic_emulation: bool,
     numbers: Numbers,
     day: u16,
     backtraces: Backtraces,
@@ -45,9 +45,9 @@ pub(super) struct Runs<'a> {
     /// The number of executions of the search, without those that examine a failure.
     pub(super) n_executions: u64,
     pub(super) totals: Totals,
-    /// The work of all executions so far, without the set-ups that they share, and their charge.
+    /// The work of all executions so far, without the set-ups that they share, and their step count.
     pub(super) work: u64,
-    pub(super) charge: u64,
+    pub(super) counted_steps: u64,
     /// The work of those set-ups.
     pub(super) set_up_work: u64,
     /// The set-up after which the server forks, and its work.
@@ -85,12 +85,12 @@ pub(super) struct Run {
     pub(super) outcome: Outcome,
     pub(super) ending: Ending,
     pub(super) decisions: Vec<Decision>,
-    pub(super) strikes: Vec<Strike>,
+    pub(super) injected_faults: Vec<InjectedFault>,
     /// The seed of the new random numbers, if the test got any.
     pub(super) salt: u64,
-    /// The meaning of the ending, if a fault has struck. A recording has none.
+    /// The meaning of the ending, if a fault was injected. A recording has none.
     pub(super) verdict: Option<Verdict>,
-    pub(super) played: Option<Box<Played>>,
+    pub(super) scenario_run: Option<Box<ScenarioRun>>,
 }
 
 /// The way in which an execution ended.
@@ -127,7 +127,7 @@ impl<'a> Runs<'a> {
             n_executions: 0,
             totals: Totals::default(),
             work: 0,
-            charge: 0,
+            counted_steps: 0,
             set_up_work: 0,
             shared_set_up: None,
             is_regression: false,
@@ -150,7 +150,7 @@ impl<'a> Runs<'a> {
     pub(super) fn run(&mut self, schedule: &Schedule) -> Option<Run> {
         let run = self.execute(schedule, Recording::Off)?;
         let mut run = self.fix_numbers(run)?;
-        if !run.strikes.is_empty() {
+        if !run.injected_faults.is_empty() {
             run.verdict = Some(faults::judge(self, &run)?);
         } else if run.ending == Ending::Passed
             && run.outcome.delay_ns == 0
@@ -272,7 +272,7 @@ impl<'a> Runs<'a> {
         let shared = self.server.shared();
         let is_whole = status.success() && shared.outcome.stop == Stop::None;
         let has_passed = ending(&shared.outcome, status) == Ending::Passed;
-        let has_passed = has_passed && shared.faults.strikes.is_empty();
+        let has_passed = has_passed && shared.faults.injected_faults.is_empty();
         let files = self.settle_files(has_passed);
         if self.last_progress.elapsed() > Duration::from_millis(500) {
             self.last_progress = Instant::now();
@@ -283,10 +283,10 @@ impl<'a> Runs<'a> {
         if shared.outcome.starts_again || files == Settled::StartsAgain {
             return self.execute_unjudged(schedule, recording);
         }
-        self.work += shared.outcome.whole_work() - forked_work;
+        self.work += shared.outcome.total_work() - forked_work;
         self.set_up_work += if shares_set_up { 0 } else { forked_work };
-        self.charge += shared.outcome.charge();
-        if !shared.faults.strikes.is_empty()
+        self.counted_steps += shared.outcome.counted_steps();
+        if !shared.faults.injected_faults.is_empty()
             && shared.outcome.stop == Stop::Deadlock
             && shared.outcome.seen.has(Seen::SOCKET)
         {
@@ -312,7 +312,7 @@ impl SetUpKey {
     fn of(plan: &Plan, shared: &Shared) -> SetUpKey {
         SetUpKey {
             seed: plan.set_up_seed,
-            has_basic_imitations: plan.imitations == Imitations::Basic,
+            has_basic_emulation: plan.emulation == Emulation::Basic,
             numbers: plan.numbers,
             day: match plan.day {
                 _ if shared.has_real_date => REAL_DAY,
@@ -349,20 +349,23 @@ impl Run {
         } else {
             schedule.plan.day.max(shared.outcome.day)
         };
-        let imitations = if shared.outcome.has_extended_imitations {
-            Imitations::Extended
+        let emulation = if shared.outcome.has_extended_emulation {
+            Emulation::Extended
         } else {
-            schedule.plan.imitations
+            schedule.plan.emulation
         };
-        let strikes = shared.faults.strikes.to_vec();
+        let injected_faults = shared.faults.injected_faults.to_vec();
         let faults = FaultPlan {
-            given: strikes.iter().map(|strike| strike.fault).collect(),
+            given: injected_faults
+                .iter()
+                .map(|injected_fault| injected_fault.fault)
+                .collect(),
             ..schedule.plan.faults
         };
         let needs_set_up_seed = shared.outcome.forked_work > 0 || !schedule.plan.continues_set_up();
         // The deviations hold all that the sampler decided, so a replay needs no sampler.
         let plan = Plan {
-            imitations,
+            emulation,
             numbers,
             day,
             faults,
@@ -373,7 +376,7 @@ impl Run {
             n_choices: 0,
             steps_max: 0,
             work_max: 0,
-            charge_max: 0,
+            counted_steps_max: 0,
             set_up_seed: schedule.plan.set_up_seed.filter(|_| needs_set_up_seed),
             ..schedule.plan
         };
@@ -385,14 +388,14 @@ impl Run {
             outcome: shared.outcome,
             ending: ending(&shared.outcome, status),
             decisions,
-            strikes,
+            injected_faults,
             salt: shared.salt,
             verdict: None,
-            played: shared
+            scenario_run: shared
                 .outcome
                 .seen
                 .has(Seen::SCENARIOS)
-                .then(|| Box::new(Played::of(shared))),
+                .then(|| Box::new(ScenarioRun::of(shared))),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::budget::N_WHOLE_MIN;
+use super::budget::N_COMPLETE_MIN;
 use super::runs::Run;
 use super::token::Schedule;
 use super::{Halt, Search};
@@ -14,7 +14,7 @@ const SEEDS_MAX: u64 = 100;
 const SEEDS_WORK: u64 = 200_000;
 const STALE_SEEDS_MAX: u32 = 3;
 /// The numbers of executions of a test that reads the date, and the work for them.
-const N_TIMES: [u64; 5] = [200, 100, 50, 20, N_WHOLE_MIN];
+const N_TIMES: [u64; 5] = [200, 100, 50, 20, N_COMPLETE_MIN];
 const TIMES_WORK: u64 = 200_000;
 
 impl Search<'_> {
@@ -36,7 +36,7 @@ impl Search<'_> {
         }
         self.inject_faults(first)?;
         if self.coverage.has_choice
-            && !(seen.has(Seen::CLOCK_SEED) && self.runs.totals.n_whole >= N_WHOLE_MIN)
+            && !(seen.has(Seen::CLOCK_SEED) && self.runs.totals.n_complete >= N_COMPLETE_MIN)
         {
             return Err(Halt::PassedOnce("nothing in the test is concurrent"));
         }
@@ -45,7 +45,7 @@ impl Search<'_> {
 
     /// Repeats a test that may seed its random numbers from the clock, at other times of day.
     fn try_times(&mut self, first: &Run) -> Result<(), Halt> {
-        let n_affordable = TIMES_WORK / first.outcome.whole_work();
+        let n_affordable = TIMES_WORK / first.outcome.total_work();
         let n_executions = N_TIMES
             .into_iter()
             .find(|n| *n <= n_affordable)

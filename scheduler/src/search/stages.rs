@@ -1,13 +1,13 @@
 //! The stages of a test's search. Its budget is counted, and no decision reads the clock, so a seed gives
 //! the same executions on any machine and under any load.
 
-use super::budget::{N_WHOLE_MIN, Stage, WORK_MAX};
+use super::budget::{N_COMPLETE_MIN, Stage, WORK_MAX};
 use super::checks::limit_shift_for;
 use super::plans::{N_OPENING, PROBED_DELAYS_NS};
 use super::runs::{Ending, Run};
 use super::set_ups::SharedSetUp;
 use super::token::Schedule;
-use super::verdict::Cut;
+use super::verdict::TruncationReason;
 use super::{Halt, Search};
 use crate::shared::{Granularity, Plan, Rest, Seen, Sites};
 use crate::subject::Subject;
@@ -21,7 +21,7 @@ const N_UNSHARED_SAMPLES: u64 = 18;
 const N_AIMED: u64 = 6;
 /// The number of executions of the sweep for each random sample that follows in any case.
 const SWEPT_PER_SAMPLE: u64 = 4;
-/// The multiple of `--steps` at which an execution's work ends it, however little of that is charged.
+/// The multiple of `--steps` at which an execution's work ends it, however little of that is counted.
 const UNCHARGED_FACTOR: u64 = 3;
 
 impl Search<'_> {
@@ -36,10 +36,10 @@ impl Search<'_> {
             saved.partition(|it| request.all_failures && !it.plan.scenario.calls.is_empty());
         self.try_regressions(first)?;
 
-        self.begin_survey()?;
+        self.begin_dry_run()?;
         let first = self.measure()?;
-        self.end_survey(&first);
-        if first.played.is_some() && first.ending == Ending::Passed {
+        self.end_dry_run(&first);
+        if first.scenario_run.is_some() && first.ending == Ending::Passed {
             self.search_scenarios(&first)?;
             return self.try_regressions(later);
         }
@@ -54,9 +54,9 @@ impl Search<'_> {
             return self.search_one_thread(&first);
         }
         if first.ending != Ending::Passed
-            || first.outcome.charge() > self.budget.steps / N_WHOLE_MIN
+            || first.outcome.counted_steps() > self.budget.steps / N_COMPLETE_MIN
         {
-            return Err(Halt::CutOff(self.search_beginnings(&first)?));
+            return Err(Halt::CutOff(self.search_partial_runs(&first)?));
         }
 
         self.repeat(&first)?;
@@ -89,12 +89,16 @@ impl Search<'_> {
         if absent.is_empty() {
             return Err(Halt::PassedOnce("every known function was entered"));
         }
-        Err(Halt::CutOff(Cut::Unrecognised(absent)))
+        Err(Halt::CutOff(TruncationReason::Unrecognised(absent)))
     }
 
     /// Runs the schedules that once failed. Those that no longer do leave no trace in the search.
     fn try_regressions(&mut self, schedules: Vec<Schedule>) -> Result<(), Halt> {
-        let spent = (self.runs.work, self.runs.set_up_work, self.runs.charge);
+        let spent = (
+            self.runs.work,
+            self.runs.set_up_work,
+            self.runs.counted_steps,
+        );
         for mut schedule in schedules {
             // A known failure after a fault must not hide a new one without.
             if !schedule.plan.faults.kinds.is_empty() {
@@ -104,7 +108,7 @@ impl Search<'_> {
             // The program may have become a server since. If not, the search finds its hang again.
             schedule.plan.may_rest = self.runs.settings.subject == Subject::Program;
             schedule.plan.is_parallel &= self.is_parallel;
-            schedule.plan.charge_max = self.budget.steps.max(1);
+            schedule.plan.counted_steps_max = self.budget.steps.max(1);
             let run = self.runs.run(&schedule).ok_or(Halt::OutOfTime)?;
             let run = self.retry_with_steady_clock(run, &schedule.plan)?;
             if self.is_regression(&run)
@@ -117,7 +121,11 @@ impl Search<'_> {
                 return Err(Halt::Failed(Box::new(real)));
             }
         }
-        (self.runs.work, self.runs.set_up_work, self.runs.charge) = spent;
+        (
+            self.runs.work,
+            self.runs.set_up_work,
+            self.runs.counted_steps,
+        ) = spent;
         self.needs_steady_clock = false;
         self.runs.server.shared().forget_executions();
         Ok(())
@@ -150,7 +158,7 @@ impl Search<'_> {
     pub(super) fn measure(&mut self) -> Result<Run, Halt> {
         let mut plan = Plan {
             limit_shift: NO_LIMIT_SHIFT,
-            charge_max: (self.budget.steps / N_WHOLE_MIN).max(1),
+            counted_steps_max: (self.budget.steps / N_COMPLETE_MIN).max(1),
             may_rest: self.runs.settings.subject == Subject::Program,
             ..self.default_plan()
         };
@@ -166,10 +174,10 @@ impl Search<'_> {
             && (run.outcome.seen.has(Seen::SPED_UP) || !is_concurrent)
         {
             // A sequential test needs only this execution.
-            plan.charge_max *= if is_concurrent { 1 } else { N_WHOLE_MIN };
+            plan.counted_steps_max *= if is_concurrent { 1 } else { N_COMPLETE_MIN };
             plan.is_unlimited = true;
             plan.set_up_seed = run.schedule.plan.set_up_seed;
-            self.runs.charge = 0;
+            self.runs.counted_steps = 0;
             run = self.run_default(plan)?;
         }
         if run.outcome.forked_work > 0 {
@@ -196,7 +204,7 @@ impl Search<'_> {
         let least = u8::from(run.schedule.plan.is_unlimited);
         run.schedule.plan.limit_shift = limit_shift_for(run.outcome.n_steps).max(least);
         if run.ending == Ending::Passed && !run.outcome.seen.has(Seen::INSTRUMENTED) {
-            return Err(Halt::CutOff(Cut::NotInstrumented));
+            return Err(Halt::CutOff(TruncationReason::NotInstrumented));
         }
         result
     }
@@ -252,7 +260,7 @@ impl Search<'_> {
         // A given number of executions leaves room for each stage.
         let n_swept_max = self.budget.n_executions.map_or(u64::MAX, |n| n / 2);
         while let Some((sites, policy)) = self.sweep.next()
-            && self.runs.totals.n_whole < n_swept_max
+            && self.runs.totals.n_complete < n_swept_max
         {
             if sites == Sites::Stacks {
                 self.stage = Some(Stage::AllSites);
@@ -282,13 +290,13 @@ impl Search<'_> {
         }
         let spent = self.spent();
         for _ in 0..N_AIMED {
-            if self.runs.work < self.budget.steps / N_WHOLE_MIN {
+            if self.runs.work < self.budget.steps / N_COMPLETE_MIN {
                 let plan = self.draw_aimed(first);
                 self.run_and_check(&Schedule::of(plan))?;
             }
         }
-        self.runs.totals.n_whole = spent.n_whole;
-        self.runs.charge = spent.charge;
+        self.runs.totals.n_complete = spent.n_complete;
+        self.runs.counted_steps = spent.counted_steps;
         Ok(())
     }
 
@@ -339,14 +347,16 @@ impl Search<'_> {
         self.runs.totals.wants_more =
             is_spent && (self.sweep.next().is_some() || !spent.is_long_after(self.novel));
 
-        let least = self.runs.settings.search.least.unwrap_or(N_WHOLE_MIN);
-        if spent.n_whole >= least {
+        let least = self.runs.settings.search.least.unwrap_or(N_COMPLETE_MIN);
+        if spent.n_complete >= least {
             Ok(())
         } else if self.budget.n_executions.is_some_and(|n| n < least) {
-            Err(Halt::CutOff(Cut::Executions))
+            Err(Halt::CutOff(TruncationReason::Executions))
         } else {
-            let needed = self.budget.needed_for(spent.charge / spent.n_whole);
-            Err(Halt::CutOff(Cut::Work(needed)))
+            let needed = self
+                .budget
+                .needed_for(spent.counted_steps / spent.n_complete);
+            Err(Halt::CutOff(TruncationReason::Work(needed)))
         }
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::faults;
 use super::places::{Call, Effect, ObjectKind, Places};
 use super::runs::{Ending, Run, Runs};
-use crate::faults::Strike;
+use crate::faults::InjectedFault;
 use crate::shared::{Actor, Event, EventKind, LockEvent, Shared, Tally, apply_observed};
 use crate::waits::internal::{self as waits, Hold, Mode, Target, WaitGraph};
 
@@ -100,13 +100,13 @@ impl Row {
 
 impl Rows {
     /// Returns the empty steps of an execution with these strikes.
-    pub(super) fn new(places: &mut Places<'_>, strikes: &[Strike]) -> Rows {
+    pub(super) fn new(places: &mut Places<'_>, injected_faults: &[InjectedFault]) -> Rows {
         let mut rows = Rows::default();
-        for strike in strikes {
-            let origin = places.origin(&strike.point.stack);
+        for injected_fault in injected_faults {
+            let origin = places.origin(&injected_fault.point.stack);
             rows.faults.push(Call {
                 place: origin.map(|origin| origin.place).unwrap_or_default(),
-                operation: faults::describe(strike),
+                operation: faults::describe(injected_fault),
                 ..Call::default()
             });
         }
@@ -115,7 +115,7 @@ impl Rows {
 
     pub(super) fn of_last_execution(runs: &mut Runs<'_>) -> Rows {
         let shared = runs.server.shared();
-        let mut rows = Rows::new(&mut runs.places, &shared.faults.strikes);
+        let mut rows = Rows::new(&mut runs.places, &shared.faults.injected_faults);
         rows.add_events(&mut runs.places, &shared.events[..shared.outcome.n_events]);
         rows
     }

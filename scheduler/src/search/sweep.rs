@@ -11,7 +11,7 @@ const PASSES: [(Sites, Policy); 4] = [
     (Sites::Stacks, Policy::Eager),
     (Sites::Stacks, Policy::Oldest),
 ];
-/// The work that is spent on a site. A dearer execution has several stalls, one after the other.
+/// The work that is spent on a site. A more expensive execution has several stalls, one after the other.
 const SITE_WORK: u64 = 3_000;
 
 /// The state of each of the [`PASSES`].

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 
 use super::runs::{Ending, Run};
 use super::token::Schedule;
-use super::verdict::Cut;
+use super::verdict::TruncationReason;
 use super::{Halt, Search};
 use crate::shared::{Decision, Deviation, Granularity, Plan, Seen, Strategy};
 
@@ -61,11 +61,11 @@ impl Search<'_> {
         self.coverage.searched = Searched::Part;
         coarse?;
         if is_small {
-            let n_whole = self.runs.totals.n_whole;
+            let n_complete = self.runs.totals.n_complete;
             let n_left = self
                 .budget
                 .n_executions
-                .map_or(2 * n, |n| n.saturating_sub(n_whole));
+                .map_or(2 * n, |n| n.saturating_sub(n_complete));
             self.systematic(first, Granularity::Around, u32::MAX, n_left)?;
         }
         Ok(())
@@ -99,7 +99,7 @@ impl Search<'_> {
             let is_too_long =
                 matches!(run.ending, Ending::Steps | Ending::Threads) && !run.outcome.is_impossible;
             if bound < u32::MAX && is_too_long {
-                return Err(Halt::CutOff(Cut::Steps));
+                return Err(Halt::CutOff(TruncationReason::Steps));
             }
             frontier.extend(&run.decisions);
             self.coverage.searched = frontier.searched();

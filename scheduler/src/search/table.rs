@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::departure::Departure;
+use super::divergence::Divergence;
 use super::notes::Note;
 use super::places::{Effect, ObjectKind};
 use super::runs::Run;
@@ -91,17 +91,17 @@ pub(super) fn thread_names(shared: &Shared, run: &Run, test: &str) -> Vec<String
 }
 
 /// Renders the rows.
-pub(super) fn render(names: &Names<'_>, rows: &[Row], departure: Option<&Departure>) -> Table {
+pub(super) fn render(names: &Names<'_>, rows: &[Row], divergence: Option<&Divergence>) -> Table {
     let mut table = Table::default();
-    let (before, after) = rows.split_at(departure.map_or(0, |departure| departure.row));
+    let (before, after) = rows.split_at(divergence.map_or(0, |divergence| divergence.row));
     table
         .steps
         .extend(folded(before, |row| names.step(row, rows)));
-    if let Some(departure) = departure {
+    if let Some(divergence) = divergence {
         let marker = Row {
             kind: StepKind::Overtaken,
             holders: Vec::new(),
-            ..departure.overtaken.clone()
+            ..divergence.overtaken.clone()
         };
         table.steps.push(names.step(&marker, rows));
     }
@@ -151,7 +151,7 @@ impl<'a> Names<'a> {
     pub(super) fn new(
         threads: &'a [String],
         rows: &'a [Row],
-        departure: Option<&Departure>,
+        divergence: Option<&Divergence>,
     ) -> Names<'a> {
         let mut names = Names {
             threads,
@@ -159,7 +159,7 @@ impl<'a> Names<'a> {
             n_namesakes: BTreeMap::new(),
             locks: BTreeMap::new(),
         };
-        let passing = departure.map(|departure| &departure.overtaken);
+        let passing = divergence.map(|divergence| &divergence.overtaken);
         for actor in BTreeSet::from_iter(rows.iter().chain(passing).map(|row| row.actor)) {
             names.add_actor(actor);
         }

@@ -1,7 +1,7 @@
 //! The tests that rely on the order in which a current-thread runtime polls tasks.
 
-use super::allowance::{Allowance, Cut};
 use super::notes::OrderChange;
+use super::probe_budget::{LimitReached, ProbeBudget};
 use super::runs::{Run, Runs};
 use super::token::Schedule;
 use crate::random::mix;
@@ -31,9 +31,9 @@ pub(super) fn change(run: &Run) -> Option<OrderChange> {
 
 /// Returns `true` if a failure goes away while tasks keep their order, and is no hang that a timeout
 /// has ended.
-pub(super) fn settles(runs: &mut Runs<'_>, run: &Run) -> Result<bool, Cut> {
+pub(super) fn settles(runs: &mut Runs<'_>, run: &Run) -> Result<bool, LimitReached> {
     use Strategy::{Given, Pct, Pos, Random};
-    let mut allowance = Allowance::new(runs, EXECUTIONS, WORK);
+    let mut probe_budget = ProbeBudget::new(runs, EXECUTIONS, WORK);
     let strategies = [Given, Pct, Pos, Pct, Random].into_iter().cycle();
     for (variant, strategy) in (0..EXECUTIONS).zip(strategies) {
         let plan = Plan {
@@ -45,7 +45,7 @@ pub(super) fn settles(runs: &mut Runs<'_>, run: &Run) -> Result<bool, Cut> {
             n_choices: run.outcome.n_choices,
             ..run.schedule.plan
         };
-        let again = allowance.run(runs, &Schedule::of(plan))?;
+        let again = probe_budget.run(runs, &Schedule::of(plan))?;
         if again.ending == run.ending || (has_elapsed(run) && !has_elapsed(&again)) {
             return Ok(false);
         }

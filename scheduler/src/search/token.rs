@@ -5,7 +5,7 @@
 //! `u` lifts the limit on steps, and `c` keeps time from speeding up. A further letter names a
 //! policy other than round robin, and a number is the plan's `limit_shift`.
 //!
-//! The seed may be followed by `x`, for the extended imitations; by `n` for new random numbers, with
+//! The seed may be followed by `x`, for the extended emulations; by `n` for new random numbers, with
 //! their salt if the failure needs it; and by a dot and the day of the date, or `r` for the real one.
 //! Before it, `o` marks a build with optimised libraries, and the seed of a shared set-up ends in `+`.
 //! After the `o`, `t` varies the time of day, and `w` lets a program wait for ever.
@@ -18,7 +18,7 @@
 use crate::faults::{Fault, FaultKind, FaultPlan};
 use crate::script::Scenario;
 use crate::shared::{
-    Choice, Deviation, Granularity, Imitations, Key, Numbers, Plan, Policy, REAL_DAY, ScenarioPlan,
+    Choice, Deviation, Emulation, Granularity, Key, Numbers, Plan, Policy, REAL_DAY, ScenarioPlan,
 };
 
 const VERSION: &str = "is1";
@@ -128,14 +128,14 @@ impl Schedule {
             Some((set_up, seed)) => (Some(u64::from_str_radix(set_up, 16).ok()?), seed),
             None => (None, seed),
         };
-        let (seed, imitations, numbers, day) = split_surroundings(seed)?;
+        let (seed, emulation, numbers, day) = split_surroundings(seed)?;
         let plan = Plan {
             scenario,
             set_up_seed,
             is_optimised,
             varies_date,
             may_rest,
-            imitations,
+            emulation,
             numbers,
             day,
             faults,
@@ -212,7 +212,7 @@ fn split_scenario(seed: &str) -> Option<(ScenarioPlan, &str)> {
 }
 
 fn format_surroundings(plan: &Plan) -> String {
-    let mut text = String::from_iter((plan.imitations == Imitations::Extended).then_some('x'));
+    let mut text = String::from_iter((plan.emulation == Emulation::Extended).then_some('x'));
     match plan.numbers {
         Numbers::Any | Numbers::Seeded => {}
         Numbers::Fresh => text += "n",
@@ -226,8 +226,8 @@ fn format_surroundings(plan: &Plan) -> String {
     text
 }
 
-/// Returns the digits of a token's seed, and the imitations, numbers and day that follow them.
-fn split_surroundings(seed: &str) -> Option<(&str, Imitations, Numbers, u16)> {
+/// Returns the digits of a token's seed, and the emulations, numbers and day that follow them.
+fn split_surroundings(seed: &str) -> Option<(&str, Emulation, Numbers, u16)> {
     let (seed, day) = seed.split_once('.').unwrap_or((seed, "0"));
     let day = if day == "r" {
         REAL_DAY
@@ -240,8 +240,8 @@ fn split_surroundings(seed: &str) -> Option<(&str, Imitations, Numbers, u16)> {
         Some((seed, salt)) => (seed, Numbers::Salted(u64::from_str_radix(salt, 16).ok()?)),
     };
     Some(match seed.strip_suffix('x') {
-        Some(seed) => (seed, Imitations::Extended, numbers, day),
-        None => (seed, Imitations::Basic, numbers, day),
+        Some(seed) => (seed, Emulation::Extended, numbers, day),
+        None => (seed, Emulation::Basic, numbers, day),
     })
 }
 
@@ -335,7 +335,7 @@ mod tests {
             let plan = Plan {
                 seed: random.next(),
                 set_up_seed: random.one_in(2).then(|| random.next()),
-                imitations: random.among(&[Imitations::Basic, Imitations::Extended]),
+                emulation: random.among(&[Emulation::Basic, Emulation::Extended]),
                 numbers: random.among(&[Numbers::Seeded, Numbers::Fresh, Numbers::Salted(0xa7)]),
                 day: random.among(&[0, 20_817, REAL_DAY]),
                 granularity: random.among(&GRANULARITIES).0,

@@ -53,7 +53,7 @@ pub(super) struct Coverage {
     pub(super) timed_loop: Option<(Listing, [u64; 2])>,
     /// The message of a panic after which the test has not ended within the budget.
     pub(super) open_panic: Option<String>,
-    /// The number of shared set-ups after the first, and whether more were too dear.
+    /// The number of shared set-ups after the first, and whether more were too expensive.
     pub(super) n_further_set_ups: u64,
     pub(super) lacks_set_ups: bool,
     pub(super) searched: Searched,
@@ -71,10 +71,10 @@ pub(super) struct Coverage {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Totals {
     /// The number of executions that reached the test's end and passed.
-    pub(super) n_whole: u64,
+    pub(super) n_complete: u64,
     /// The number of executions that a limit ended.
-    pub(super) n_cut: u64,
-    pub(super) charge: u64,
+    pub(super) n_truncated: u64,
+    pub(super) counted_steps: u64,
     /// `true` if the budget has ended a search that still had sites or new orders to try.
     pub(super) wants_more: bool,
     pub(super) ended: Ended,
@@ -99,7 +99,7 @@ pub(super) enum Ended {
 
 /// The reason why a search did less than was asked.
 #[derive(Debug)]
-pub(super) enum Cut {
+pub(super) enum TruncationReason {
     Time,
     Executions,
     /// An execution reached the limit on steps.
@@ -116,8 +116,8 @@ pub(super) enum Cut {
     /// A program has come to rest, in this many executions.
     Rest(Rest, u64),
     /// The default schedule does not pass while its fault points are listed.
-    NoSurvey,
-    /// The scheduler cannot imitate this call.
+    NoDryRun,
+    /// The scheduler cannot emulate this call.
     Unsupported(String),
     /// The canary did not enter these known functions.
     Unrecognised(Vec<&'static str>),
@@ -129,19 +129,25 @@ pub(super) enum Cut {
     UndecidedScenarios,
 }
 
-impl Cut {
+impl TruncationReason {
     /// Returns the protocol's `reason`.
     fn reason(&self, coverage: &Coverage) -> String {
         match self {
-            Cut::Time => "budget".into(),
-            Cut::Executions => "executions".into(),
-            Cut::Steps | Cut::Work(_) => "steps".into(),
-            Cut::Threads => "threads".into(),
-            Cut::Outside => gap(coverage),
-            Cut::TaskOrder => "the order of tasks on one thread was not explored".into(),
-            Cut::NotInstrumented => "the test was built without instrumentation".into(),
-            Cut::LostChanges => "the list of changed functions could not be read".into(),
-            Cut::Rest(rest, n_executions) => {
+            TruncationReason::Time => "budget".into(),
+            TruncationReason::Executions => "executions".into(),
+            TruncationReason::Steps | TruncationReason::Work(_) => "steps".into(),
+            TruncationReason::Threads => "threads".into(),
+            TruncationReason::Outside => gap(coverage),
+            TruncationReason::TaskOrder => {
+                "the order of tasks on one thread was not explored".into()
+            }
+            TruncationReason::NotInstrumented => {
+                "the test was built without instrumentation".into()
+            }
+            TruncationReason::LostChanges => {
+                "the list of changed functions could not be read".into()
+            }
+            TruncationReason::Rest(rest, n_executions) => {
                 let state = match rest {
                     Rest::Clients => "only waits for clients",
                     Rest::Signal => "only waits for a signal",
@@ -150,17 +156,19 @@ impl Cut {
                 let plural = if *n_executions == 1 { "" } else { "s" };
                 format!("no failure in {n_executions} start{plural}, after which it {state}")
             }
-            Cut::UntriedPairs(n_pairs) => format!(
+            TruncationReason::UntriedPairs(n_pairs) => format!(
                 "the budget left {n_pairs} of the pairs of operations untried; raise --steps or --executions"
             ),
-            Cut::NeverReturns(name) => format!("`{name}` has not returned in any scenario"),
-            Cut::UndecidedScenarios => {
+            TruncationReason::NeverReturns(name) => {
+                format!("`{name}` has not returned in any scenario")
+            }
+            TruncationReason::UndecidedScenarios => {
                 "the same calls give other results each time, so most waits could not be judged"
                     .into()
             }
-            Cut::NoSurvey => "no fault was tried: the test did not pass again".into(),
-            Cut::Unsupported(call) => format!("not supported: {call}"),
-            Cut::Unrecognised(names) => {
+            TruncationReason::NoDryRun => "no fault was tried: the test did not pass again".into(),
+            TruncationReason::Unsupported(call) => format!("not supported: {call}"),
+            TruncationReason::Unrecognised(names) => {
                 format!("no function is recognised as `{}`", names.join("`, `"))
             }
         }
@@ -168,11 +176,11 @@ impl Cut {
 
     fn ended(&self) -> Ended {
         match self {
-            Cut::Time => Ended::TimeLimit,
-            Cut::Executions => Ended::Executions,
-            Cut::Work(needed) => Ended::Work(*needed),
-            Cut::Threads => Ended::Threads,
-            Cut::Unsupported(_) => Ended::Unsupported,
+            TruncationReason::Time => Ended::TimeLimit,
+            TruncationReason::Executions => Ended::Executions,
+            TruncationReason::Work(needed) => Ended::Work(*needed),
+            TruncationReason::Threads => Ended::Threads,
+            TruncationReason::Unsupported(_) => Ended::Unsupported,
             _ => Ended::Other,
         }
     }
@@ -201,13 +209,13 @@ fn gap(coverage: &Coverage) -> String {
 pub(super) fn passed(runs: &mut Runs<'_>, coverage: &Coverage) {
     let seen = coverage.seen;
     if seen.has(Seen::FOREIGN_THREAD) {
-        return cut_off(runs, coverage, &Cut::Outside);
+        return cut_off(runs, coverage, &TruncationReason::Outside);
     }
     if coverage.open_panic.is_some() {
-        return cut_off(runs, coverage, &Cut::Steps);
+        return cut_off(runs, coverage, &TruncationReason::Steps);
     }
     if seen.has(Seen::LOCAL_TASKS) && !seen.has(Seen::RUN_QUEUE) && !runs.keeps_order() {
-        return cut_off(runs, coverage, &Cut::TaskOrder);
+        return cut_off(runs, coverage, &TruncationReason::TaskOrder);
     }
     runs.totals.ended = if coverage.is_complete() {
         Ended::Complete
@@ -222,7 +230,7 @@ pub(super) fn passed(runs: &mut Runs<'_>, coverage: &Coverage) {
             json!({"kind": "nothing-explored"})
         }
         _ if coverage.is_complete() => json!({"kind": "complete"}),
-        (None, _) => json!({"kind": "sampled", "schedules": runs.totals.n_whole}),
+        (None, _) => json!({"kind": "sampled", "schedules": runs.totals.n_complete}),
         (Some(_), _) if coverage.is_nondeterministic => {
             json!({"kind": "not-deterministic", "cause": NONDETERMINISM})
         }
@@ -230,7 +238,7 @@ pub(super) fn passed(runs: &mut Runs<'_>, coverage: &Coverage) {
         (Some(bound), Searched::UpTo(done)) if done >= bound => {
             json!({"kind": "complete-up-to", "preemptions": bound})
         }
-        (Some(_), _) => return cut_off(runs, coverage, &Cut::Executions),
+        (Some(_), _) => return cut_off(runs, coverage, &TruncationReason::Executions),
     };
     protocol::end(runs, &verdict, &notes);
 }
@@ -244,13 +252,13 @@ pub(super) fn passed_once(runs: &mut Runs<'_>, coverage: &Coverage, reason: &'st
     protocol::describe(runs.settings, 1);
     protocol::end(
         runs,
-        &json!({"kind": "sampled", "schedules": runs.totals.n_whole}),
+        &json!({"kind": "sampled", "schedules": runs.totals.n_complete}),
         &notes,
     );
 }
 
 /// Ends a search that did less than was asked.
-pub(super) fn cut_off(runs: &mut Runs<'_>, coverage: &Coverage, cut: &Cut) {
+pub(super) fn cut_off(runs: &mut Runs<'_>, coverage: &Coverage, cut: &TruncationReason) {
     let done = match coverage.searched {
         Searched::UpTo(done)
             if runs.settings.search.preemptions.is_some() && !coverage.is_nondeterministic =>
@@ -261,7 +269,7 @@ pub(super) fn cut_off(runs: &mut Runs<'_>, coverage: &Coverage, cut: &Cut) {
     };
     let reason = cut.reason(coverage);
     let mut verdict = json!({"kind": "cut-off", "reason": reason, "preemptions_done": done});
-    if let Cut::Unsupported(call) = cut {
+    if let TruncationReason::Unsupported(call) = cut {
         verdict["unsupported"] = json!(call);
     }
     runs.totals.ended = cut.ended();
@@ -287,7 +295,7 @@ fn notes(runs: &mut Runs<'_>, coverage: &Coverage) -> Vec<Note> {
     let is_bounded = runs.settings.search.preemptions.is_some();
     let max_delay = Duration::from_nanos(runs.settings.max_delay_ns);
     let cut = Note::CutExecutions {
-        n_cut: runs.totals.n_cut,
+        n_truncated: runs.totals.n_truncated,
         n_executions: runs.n_executions,
     };
     let candidates = [
@@ -336,7 +344,7 @@ fn notes(runs: &mut Runs<'_>, coverage: &Coverage) -> Vec<Note> {
         ),
         (coverage.has_unswept_sites, Note::UnsweptSites),
         (
-            runs.totals.n_cut > 0 && coverage.long_loop.is_none() && !coverage.has_rested,
+            runs.totals.n_truncated > 0 && coverage.long_loop.is_none() && !coverage.has_rested,
             cut,
         ),
     ];

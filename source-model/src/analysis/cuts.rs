@@ -106,12 +106,12 @@ impl<'w> CallBudget<'w> {
 
 /// The searches of one workspace that were cut short.
 #[derive(Debug, Default)]
-pub(crate) struct Cuts {
+pub(crate) struct TruncatedSearches {
     /// The locations by the subject of the search. No other lock is taken under this one.
     places: Mutex<BTreeMap<&'static str, BTreeSet<Span>>>,
 }
 
-impl Cuts {
+impl TruncatedSearches {
     pub(crate) fn count(&self, subject: &'static str, at: Span) {
         let mut places = self.places.lock().unwrap_or_else(PoisonError::into_inner);
         places.entry(subject).or_default().insert(at);

@@ -138,7 +138,7 @@ pub fn feasibility(
                 .or_else(|| identity::test_of_identity(trees, held, &condition, calls));
             verdict = verdict.min(special.unwrap_or_else(|| decide(trees, &condition, calls)));
             if verdict == Feasibility::Possible {
-                verdict = known_state::test_of_lent_data(held, &condition)
+                verdict = known_state::test_of_borrowed_data(held, &condition)
                     .or_else(|| known_state::test_of_new_value(trees, &condition, calls))
                     .unwrap_or(verdict);
             }

@@ -35,7 +35,7 @@ mod names;
 mod sources;
 mod type_arguments;
 
-use crate::analysis::cuts::Cuts;
+use crate::analysis::cuts::TruncatedSearches;
 use crate::analysis::objects::aliases::PathAliases;
 use crate::analysis::objects::holdings::Holdings;
 use crate::analysis::objects::names::Names;
@@ -78,7 +78,7 @@ pub enum Aliasing {
 }
 
 impl Objects {
-    pub(crate) fn of(index: &Index, bodies: &[BuiltBody], cuts: &Cuts) -> Objects {
+    pub(crate) fn of(index: &Index, bodies: &[BuiltBody], cuts: &TruncatedSearches) -> Objects {
         let made = Constructions::of(bodies);
         let objects = Objects {
             names: Names::of(&made, index),

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use rayon::prelude::*;
 use rustc_hash::FxHashMap as HashMap;
 
-use crate::analysis::cuts::Cuts;
+use crate::analysis::cuts::TruncatedSearches;
 use crate::analysis::effects::{AcquisitionView, CallPath, Entries, Entry};
 use crate::analysis::guards::callbacks::Callback;
 use crate::analysis::guards::orders::{self, Order};
@@ -131,7 +131,7 @@ impl Summaries {
         objects: &Objects,
         declared: &Arc<Declared>,
         ignored: Ignored,
-        cuts: &Cuts,
+        cuts: &TruncatedSearches,
     ) -> Summaries {
         let mut summaries = Summaries {
             ignored,

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crate::analysis::call_graph::{CallIndex, Follow};
-use crate::analysis::cuts::Cuts;
+use crate::analysis::cuts::TruncatedSearches;
 use crate::analysis::gates::Gates;
 use crate::analysis::lazy_statics::{LazyStatic, lazy_statics};
 use crate::analysis::objects::Objects;
@@ -95,7 +95,7 @@ pub struct Workspace {
 
     /// The tables of the layer `verify`, whose type is unknown here.
     pub(crate) verifier_tables: std::sync::OnceLock<Box<dyn Tables>>,
-    pub(crate) cuts: Cuts,
+    pub(crate) cuts: TruncatedSearches,
     pub(crate) suspended: crate::analysis::suspended_conditions::Suspended,
     cache_notes: Vec<String>,
     features_hint: Option<String>,
@@ -390,7 +390,7 @@ pub(crate) fn analyse_built(sources: Sources, index: Index, mut built: Built) ->
     let generic_types = generic.map(|data| data.path).collect();
 
     let knows_objects = !sources.ignored.has(Condition::Objects);
-    let (lowered, cuts) = (&built.bodies, Cuts::default());
+    let (lowered, cuts) = (&built.bodies, TruncatedSearches::default());
     let objects = || {
         if knows_objects {
             Objects::of(&index, lowered, &cuts)

@@ -480,11 +480,11 @@ fn an_edit_that_fails_does_not_stop_the_others() {
         .package(&text)
         .fix(&["--fail-on", "warn"])
         .assert_exit(1, "fixed: 2, not fixed: 1");
-    let mended = text.replace(
+    let fixed = text.replace(
         "_ = A.lock();\n    drop(C",
         "_guard = A.lock();\n    drop(C",
     );
-    assert_eq!(scratch.text_of("src/lib.rs"), mended);
+    assert_eq!(scratch.text_of("src/lib.rs"), fixed);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Compares two versions of a workspace by line, and ranks the changes by their bearing on a claim.
+//! Compares two versions of a workspace by line, and ranks the changes by their relevance on a claim.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

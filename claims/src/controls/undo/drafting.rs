@@ -133,7 +133,7 @@ impl Undo {
         .within_limits()
     }
 
-    /// Returns the edit that gives a function its present code again, once it has been mended.
+    /// Returns the edit that gives a function its present code again, once it has been fixed.
     pub(crate) fn of_function(workspace: &Workspace, function: &Function, symbol: &str) -> Undo {
         let code = OldCode::Function(without_comments(workspace.text(function.span)));
         Undo::new(

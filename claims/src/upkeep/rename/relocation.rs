@@ -95,7 +95,7 @@ pub(crate) fn meant_functions<'w>(
                 }
         });
     }
-    // The file comes before the code: a copy of the mended function must not stand in for it.
+    // The file comes before the code: a copy of the fixed function must not stand in for it.
     let signs: [&dyn Fn(&Function) -> bool; 3] =
         [&|function| !function.is_test, &is_in_file, &is_recognised];
     for sign in signs {

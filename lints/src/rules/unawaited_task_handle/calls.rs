@@ -5,13 +5,13 @@ use interlock_source::internal::{
 };
 use interlock_source::{BodyId, Node, NodeId, NodeKind};
 
-use super::fates::{Cause, Fate};
+use super::dispositions::{Cause, Disposition};
 use super::ownership::{Handle, Ownership, is_in_drop};
 use super::paths::Start;
 use crate::queries::calls::{N_NEAR_CALLS, function_of};
 use crate::queries::handle_moves::{Move, move_of, parameters_for};
 
-/// The facts about its callers on which the fate of an argument depends. All calls that agree in
+/// The facts about its callers on which the disposition of an argument depends. All calls that agree in
 /// them share one search of the callee.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Entry {
@@ -31,24 +31,24 @@ impl Entry {
 }
 
 impl<'t> Ownership<'t> {
-    /// Returns the fate of an argument of `call`, which runs a function of the workspace.
-    pub(super) fn given(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Fate<'t> {
+    /// Returns the disposition of an argument of `call`, which runs a function of the workspace.
+    pub(super) fn given(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Disposition<'t> {
         let Some(parameters) = parameters_for(self.trees, call, handle.value) else {
-            return Fate::lost(Cause::Unfollowed, call);
+            return Disposition::lost(Cause::Unfollowed, call);
         };
         // A receiver may be borrowed without a `&`.
         let is_owned = handle.is_owned && call.receiver() != Some(handle.value);
         parameters
             .into_iter()
-            .fold(Fate::default(), |fate, parameter| {
-                fate.and(if handle.value.binding() == Some(parameter) {
+            .fold(Disposition::default(), |disposition, parameter| {
+                disposition.and(if handle.value.binding() == Some(parameter) {
                     // The other uses of the parameter say what the recursive call does.
-                    Fate {
+                    Disposition {
                         is_released: is_owned,
-                        ..Fate::default()
+                        ..Disposition::default()
                     }
                 } else if self.entered.contains(&parameter) {
-                    Fate::lost(Cause::Unfollowed, call)
+                    Disposition::lost(Cause::Unfollowed, call)
                 } else {
                     self.in_parameter(
                         &Handle {
@@ -61,7 +61,7 @@ impl<'t> Ownership<'t> {
             })
     }
 
-    fn in_parameter(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Fate<'t> {
+    fn in_parameter(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Disposition<'t> {
         let function = handle.value.scope();
         let entry = Entry {
             function: function.starts(),
@@ -70,18 +70,18 @@ impl<'t> Ownership<'t> {
         };
         let outer = std::mem::replace(&mut self.entry, entry);
         self.entered.push(handle.value);
-        let mut fate = self.in_variable(handle, Start::Bound);
+        let mut disposition = self.in_variable(handle, Start::Bound);
         self.entered.pop();
         self.entry = outer;
 
-        for result in std::mem::take(&mut fate.returned) {
-            fate = fate.and(self.in_results(&result, function, vec![call]));
+        for result in std::mem::take(&mut disposition.returned) {
+            disposition = disposition.and(self.in_results(&result, function, vec![call]));
         }
-        fate
+        disposition
     }
 
-    /// Returns the fate of a handle that is stored in a parameter, which may be the caller's.
-    pub(super) fn in_callers(&mut self, handle: &Handle<'t>, parameter: Node<'t>) -> Fate<'t> {
+    /// Returns the disposition of a handle that is stored in a parameter, which may be the caller's.
+    pub(super) fn in_callers(&mut self, handle: &Handle<'t>, parameter: Node<'t>) -> Disposition<'t> {
         let own = self.in_variable(&Handle::borrowed(parameter), Start::Shared);
         let position = parameter
             .scope()
@@ -89,24 +89,24 @@ impl<'t> Ownership<'t> {
             .position(|own| own == parameter);
         let calls = self.calls_of(parameter.body().id);
         if own.is_released || !own.returned.is_empty() || calls.is_empty() {
-            return Fate::released().and(own);
+            return Disposition::released().and(own);
         }
 
         self.remembered(&handle.moved_to(parameter), |search| {
-            calls.into_iter().fold(Fate::default(), |fate, call| {
+            calls.into_iter().fold(Disposition::default(), |disposition, call| {
                 match position.and_then(|position| call.child(position)) {
                     Some(argument) => {
                         let own = search.stored(handle, argument, once_successful(call));
-                        fate.and(own.reported_at(call))
+                        disposition.and(own.reported_at(call))
                     }
-                    None => fate.and(Fate::lost(Cause::Unfollowed, call)),
+                    None => disposition.and(Disposition::lost(Cause::Unfollowed, call)),
                 }
             })
         })
     }
 
-    /// Returns the fate of a handle that a function, closure or async block returns.
-    pub(super) fn returned(&mut self, handle: &Handle<'t>, body: Node<'t>) -> Fate<'t> {
+    /// Returns the disposition of a handle that a function, closure or async block returns.
+    pub(super) fn returned(&mut self, handle: &Handle<'t>, body: Node<'t>) -> Disposition<'t> {
         let Some(id) = body.starts().filter(|_| body.kind() == NodeKind::Function) else {
             let awaited = body.parent().filter(|user| user.kind() == NodeKind::Await);
             return match (awaited, move_of(body)) {
@@ -114,43 +114,43 @@ impl<'t> Ownership<'t> {
                 (None, Move::Library(HandleEffect::Collects | HandleEffect::Stores, _)) => {
                     self.follow(&handle.moved_to(body))
                 }
-                _ => Fate::lost(Cause::Unfollowed, handle.value),
+                _ => Disposition::lost(Cause::Unfollowed, handle.value),
             };
         };
 
         // An argument that is returned goes back only to the call that passed it.
         if self.entry.function == Some(id) {
-            return Fate {
+            return Disposition {
                 is_released: handle.is_owned,
                 returned: vec![handle.moved_to(body)],
-                ..Fate::default()
+                ..Disposition::default()
             };
         }
 
         let calls = self.calls_of(id);
         if calls.is_empty() {
             let unknown = self.unknown_caller(body);
-            return unknown.map_or_else(Fate::released, |at| Fate::lost(Cause::Unfollowed, at));
+            return unknown.map_or_else(Disposition::released, |at| Disposition::lost(Cause::Unfollowed, at));
         }
         self.in_results(handle, body, calls)
     }
 
-    /// Returns the fate of a handle that the function `body` returns to these calls.
+    /// Returns the disposition of a handle that the function `body` returns to these calls.
     fn in_results(
         &mut self,
         handle: &Handle<'t>,
         body: Node<'t>,
         calls: Vec<Node<'t>>,
-    ) -> Fate<'t> {
-        calls.into_iter().fold(Fate::default(), |fate, call| {
+    ) -> Disposition<'t> {
+        calls.into_iter().fold(Disposition::default(), |disposition, call| {
             // The future of an `async fn` may be spawned or raced before it yields the handle.
             let result = match call.parent().filter(|user| user.kind() == NodeKind::Await) {
                 Some(result) if body.is_in_async_function() => result,
-                _ if call.is_future() => return fate.and(Fate::lost(Cause::Unfollowed, call)),
+                _ if call.is_future() => return disposition.and(Disposition::lost(Cause::Unfollowed, call)),
                 _ => call,
             };
             let own = self.follow(&handle.moved_to(result));
-            fate.and(match handle.is_owned {
+            disposition.and(match handle.is_owned {
                 true => own.ended(Cause::Discarded, call).reported_at(call),
                 false => own,
             })

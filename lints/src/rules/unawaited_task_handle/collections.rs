@@ -3,7 +3,7 @@
 use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts};
 use interlock_source::{Node, NodeKind, Trees};
 
-use super::fates::{Cause, Fate, Use};
+use super::dispositions::{Cause, Disposition, Use};
 use super::holders::{place_behind, root_of};
 use super::panics::{has_other_errors, is_join_result};
 use crate::queries::handle_moves::{Move, has_handle, move_of};
@@ -15,10 +15,10 @@ pub(super) fn is_never_consumed(adapter: Node<'_>) -> bool {
 }
 
 /// Returns the loss of the other handles in a variable, if it has several and only one is taken out.
-pub(super) fn lost_after_one_removal<'t>(binding: Node<'t>, uses: &[Use<'t>]) -> Fate<'t> {
-    let releases = Vec::from_iter(uses.iter().filter(|(_, fate)| fate.is_released));
+pub(super) fn lost_after_one_removal<'t>(binding: Node<'t>, uses: &[Use<'t>]) -> Disposition<'t> {
+    let releases = Vec::from_iter(uses.iter().filter(|(_, disposition)| disposition.is_released));
     let [(only, _)] = releases[..] else {
-        return Fate::default();
+        return Disposition::default();
     };
     let is_repeated = |node: Node<'t>| {
         let mut around = node
@@ -32,7 +32,7 @@ pub(super) fn lost_after_one_removal<'t>(binding: Node<'t>, uses: &[Use<'t>]) ->
         .ancestors()
         .find(|call| !call.does(Behaviour::Iterates));
     let Some(removal) = user.filter(|call| takes_one(call) && !is_repeated(*call)) else {
-        return Fate::default();
+        return Disposition::default();
     };
 
     let calls = uses.iter().filter_map(|(used, _)| used.parent());
@@ -47,22 +47,22 @@ pub(super) fn lost_after_one_removal<'t>(binding: Node<'t>, uses: &[Use<'t>]) ->
         .iter()
         .any(|add| is_repeated(*add) || adds.iter().any(|other| add.precedes(*other)));
     match has_several {
-        true => Fate::lost(Cause::Rest, removal),
-        false => Fate::default(),
+        true => Disposition::lost(Cause::Rest, removal),
+        false => Disposition::default(),
     }
 }
 
 /// Returns the loss of the handles that a loop of joins leaves in their variable.
-pub(super) fn left_in_variable<'t>(binding: Node<'t>, uses: &[Use<'t>]) -> Fate<'t> {
-    let loss = |(used, fate): &Use<'t>| {
-        let exit = fate.exit?;
+pub(super) fn left_in_variable<'t>(binding: Node<'t>, uses: &[Use<'t>]) -> Disposition<'t> {
+    let loss = |(used, disposition): &Use<'t>| {
+        let exit = disposition.exit?;
         let ends_scope = exit.scope() == binding.scope()
             && matches!(
                 exit.kind(),
                 NodeKind::Macro | NodeKind::Return | NodeKind::Try
             );
-        let is_joined_later = uses.iter().any(|(wait, fate)| {
-            fate.is_released && used.precedes(*wait) && (!ends_scope || wait.precedes(exit))
+        let is_joined_later = uses.iter().any(|(wait, disposition)| {
+            disposition.is_released && used.precedes(*wait) && (!ends_scope || wait.precedes(exit))
         });
         let may_resume = !ends_scope
             && used.ancestors().any(|outer| {
@@ -75,32 +75,32 @@ pub(super) fn left_in_variable<'t>(binding: Node<'t>, uses: &[Use<'t>]) -> Fate<
         } else {
             Cause::Skipped
         };
-        (!is_joined_later).then(|| Fate::lost(cause, exit))
+        (!is_joined_later).then(|| Disposition::lost(cause, exit))
     };
     uses.iter().find_map(loss).unwrap_or_default()
 }
 
 /// Returns the loss of the handles that a loop of joins leaves in a field. If their owner lives on,
 /// it may join them later.
-pub(super) fn left_in_field<'t>(uses: &[Use<'t>]) -> Fate<'t> {
+pub(super) fn left_in_field<'t>(uses: &[Use<'t>]) -> Disposition<'t> {
     let has_full_join = uses
         .iter()
-        .any(|(_, fate)| fate.is_released && fate.exit.is_none());
-    let loss = |(used, fate): &Use<'t>| {
-        let exit = fate.exit?;
+        .any(|(_, disposition)| disposition.is_released && disposition.exit.is_none());
+    let loss = |(used, disposition): &Use<'t>| {
+        let exit = disposition.exit?;
         let is_moved = !used.is_borrowed()
             && used
                 .parent()
                 .is_some_and(|user| user.kind() == NodeKind::For || user.does(Behaviour::Regroups));
         let owner = root_of(used.definition().unwrap_or(*used));
         match is_moved || !has_full_join && owner.is_consumed_receiver() {
-            true => Some(Fate::lost(Cause::Skipped, exit)),
-            false => (!has_full_join).then(|| Fate::lost(Cause::MaybeSkipped, exit)),
+            true => Some(Disposition::lost(Cause::Skipped, exit)),
+            false => (!has_full_join).then(|| Disposition::lost(Cause::MaybeSkipped, exit)),
         }
     };
     uses.iter()
         .filter_map(loss)
-        .fold(Fate::default(), Fate::and)
+        .fold(Disposition::default(), Disposition::and)
 }
 
 /// Returns the call that ends an iteration at the first error, if the closure of `adapter` joins

@@ -9,7 +9,7 @@ use interlock_source::internal::{NodeFacts, is_public_field};
 use interlock_source::{LockClass, Node, NodeId, NodeKind, Trees};
 
 use super::collections::left_in_field;
-use super::fates::{Cause, Fate};
+use super::dispositions::{Cause, Disposition};
 use super::ownership::{Handle, Ownership};
 use super::paths::Start;
 use super::patterns::Position;
@@ -30,11 +30,11 @@ pub(super) struct Field {
     name: String,
 }
 
-/// The fate of the handles in a field, with all the uses that it comes from.
+/// The disposition of the handles in a field, with all the uses that it comes from.
 #[derive(Clone)]
-pub(super) struct FieldFate<'t> {
-    all: Fate<'t>,
-    uses: Rc<[(Node<'t>, Fate<'t>)]>,
+pub(super) struct FieldDisposition<'t> {
+    all: Disposition<'t>,
+    uses: Rc<[(Node<'t>, Disposition<'t>)]>,
 }
 
 /// The field accesses, paths and patterns of a workspace by their names, indexed on first use.
@@ -175,22 +175,22 @@ fn index(trees: &Trees<'_>) -> BTreeMap<&'static str, Vec<NodeId>> {
 }
 
 impl<'t> Ownership<'t> {
-    /// Returns the fate of the handles in a field, to which `store` adds one.
-    pub(super) fn fate_of_field(&mut self, field: &Field, store: Node<'t>) -> Fate<'t> {
-        if !self.field_fates.contains_key(field) {
-            // A handle that is put back has no new fate.
-            let (all, uses) = (Fate::released(), Rc::default());
-            self.field_fates
-                .insert(field.clone(), FieldFate { all, uses });
+    /// Returns the disposition of the handles in a field, to which `store` adds one.
+    pub(super) fn disposition_of_field(&mut self, field: &Field, store: Node<'t>) -> Disposition<'t> {
+        if !self.field_dispositions.contains_key(field) {
+            // A handle that is put back has no new disposition.
+            let (all, uses) = (Disposition::released(), Rc::default());
+            self.field_dispositions
+                .insert(field.clone(), FieldDisposition { all, uses });
             let outer = (take(&mut self.entry), take(&mut self.entered));
-            let fate = self.follow_field(field);
+            let disposition = self.follow_field(field);
             (self.entry, self.entered) = outer;
-            self.field_fates.insert(field.clone(), fate);
+            self.field_dispositions.insert(field.clone(), disposition);
         }
 
-        let FieldFate { all, uses } = self.field_fates[field].clone();
+        let FieldDisposition { all, uses } = self.field_dispositions[field].clone();
         let late = self.awaited_after_replacement(&all, store);
-        let mut fate = all
+        let mut disposition = all
             .and(late)
             .and(self.lost_before_replacement(&uses, store));
         let workspace = self.trees.workspace();
@@ -198,15 +198,15 @@ impl<'t> Ownership<'t> {
             workspace.owner_of(store.span().file).kind == "lib"
                 && is_public_field(workspace, field.owner, &field.name)
         };
-        if fate.losses.is_empty()
+        if disposition.losses.is_empty()
             && let Some(join) = self.join_that_only_makes_room(&uses, store)
             && !is_exported()
         {
-            fate = fate.and(Fate::lost(Cause::LastInField, join));
+            disposition = disposition.and(Disposition::lost(Cause::LastInField, join));
         }
-        match !fate.is_released && fate.abort.is_none() && is_exported() {
-            true => fate.and(Fate::lost(Cause::Unfollowed, store)),
-            false => fate,
+        match !disposition.is_released && disposition.abort.is_none() && is_exported() {
+            true => disposition.and(Disposition::lost(Cause::Unfollowed, store)),
+            false => disposition,
         }
     }
 
@@ -224,28 +224,28 @@ impl<'t> Ownership<'t> {
         !self.trees.workspace().find_functions(&path).is_empty()
     }
 
-    fn follow_field(&mut self, field: &Field) -> FieldFate<'t> {
+    fn follow_field(&mut self, field: &Field) -> FieldDisposition<'t> {
         let uses = Vec::from_iter(self.field_uses.of(field).into_iter().map(|used| {
-            let fate = match used.kind() {
+            let disposition = match used.kind() {
                 NodeKind::Binding => self.in_variable(&Handle::borrowed(used), Start::Bound),
                 _ => self.follow(&Handle::borrowed(used)),
             };
             // A race in a loop may be repeated until the task ends.
-            match fate.race.is_some_and(|race| {
+            match disposition.race.is_some_and(|race| {
                 race.enclosing()
                     .any(|outer| matches!(outer.kind(), NodeKind::Loop | NodeKind::While))
             }) {
-                true => (used, fate.and(Fate::released())),
-                false => (used, fate),
+                true => (used, disposition.and(Disposition::released())),
+                false => (used, disposition),
             }
         }));
 
         let mut all = self.lost_by_overwrites(&uses).and(left_in_field(&uses));
         if let Some(unread) = self.field_uses.unread_use(field) {
-            all = all.and(Fate::lost(Cause::Unfollowed, unread));
+            all = all.and(Disposition::lost(Cause::Unfollowed, unread));
         }
-        FieldFate {
-            all: all.and(Fate::of_uses(&uses)),
+        FieldDisposition {
+            all: all.and(Disposition::of_uses(&uses)),
             uses: uses.into(),
         }
     }

@@ -3,16 +3,16 @@
 use interlock_source::internal::{CallBudget, HandleEffect, NodeFacts};
 use interlock_source::{Node, NodeKind};
 
-use super::fates::Fate;
+use super::dispositions::Disposition;
 use super::holders::{Holder, holder_of, last_use, place_behind};
 use super::ownership::{Ownership, overwritten_by};
 use crate::queries::handle_moves::{Move, move_of};
 
 impl<'t> Ownership<'t> {
     /// Follows a new struct to the fields that store it, and returns the losses of its predecessors.
-    pub(super) fn lost_with_object(&self, object: Node<'t>, budget: &CallBudget<'_>) -> Fate<'t> {
+    pub(super) fn lost_with_object(&self, object: Node<'t>, budget: &CallBudget<'_>) -> Disposition<'t> {
         let follow = |next: Node<'t>| self.lost_with_object(next, budget);
-        let fate = match move_of(object) {
+        let disposition = match move_of(object) {
             _ if object.is_borrowed() || is_shared(object) => None,
             Move::Yielded(next) | Move::Library(HandleEffect::Passes, next) => Some(follow(next)),
             Move::Library(_, result) if result.kind() == NodeKind::Await => Some(follow(result)),
@@ -30,20 +30,20 @@ impl<'t> Ownership<'t> {
             }
             _ => None,
         };
-        fate.unwrap_or_default()
+        disposition.unwrap_or_default()
     }
 
-    fn lost_in_callers(&self, function: Node<'t>, budget: &CallBudget<'_>) -> Option<Fate<'t>> {
+    fn lost_in_callers(&self, function: Node<'t>, budget: &CallBudget<'_>) -> Option<Disposition<'t>> {
         let id = function.starts()?;
         let budget = budget.enter(id)?;
         let calls = self.calls_of(id).into_iter();
         calls
             .map(|call| self.lost_with_object(call, &budget))
-            .reduce(Fate::and)
+            .reduce(Disposition::and)
     }
 
     /// Returns the loss of the struct that `store` may overwrite, if `target` is a field.
-    fn lost_at(&self, store: Node<'t>, target: Node<'t>) -> Option<Fate<'t>> {
+    fn lost_at(&self, store: Node<'t>, target: Node<'t>) -> Option<Disposition<'t>> {
         let Holder::Field(field) = holder_of(target) else {
             return None;
         };
@@ -54,7 +54,7 @@ impl<'t> Ownership<'t> {
             .into_iter()
             .map(|used| match used == place {
                 true => (used, overwritten_by(store)),
-                false => (used, Fate::default()),
+                false => (used, Disposition::default()),
             });
         Some(self.lost_by_overwrites(&Vec::from_iter(uses)))
     }

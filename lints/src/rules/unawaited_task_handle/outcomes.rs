@@ -92,7 +92,7 @@ impl<'t> Walk<'_, 't> {
     /// Returns `true` if a tested value may tell, in an unknown way, that a race was won, and a
     /// further wait can follow.
     pub(super) fn may_tell_of_race(&self, value: Node<'t>) -> bool {
-        let mut races = self.uses.iter().filter(|(_, fate)| fate.is_raced());
+        let mut races = self.uses.iter().filter(|(_, disposition)| disposition.is_raced());
         races.any(|(raced, _)| {
             let is_set_by_race = |used: Node<'t>| {
                 is_changed(used)
@@ -160,8 +160,8 @@ impl<'t> Walk<'_, 't> {
 
     /// Returns the outcome of a constant, a constructor, or a call that uses the variable.
     fn own_outcome(&self, value: Node<'t>) -> Option<Outcome> {
-        let of_use = self.uses.iter().find_map(|(used, fate)| {
-            if fate.race == Some(value) && value.kind() != NodeKind::Select {
+        let of_use = self.uses.iter().find_map(|(used, disposition)| {
+            if disposition.race == Some(value) && value.kind() != NodeKind::Select {
                 return Some(Outcome::Variant("Err"));
             }
             match move_of(value.receiver().filter(|own| own == used)?) {
@@ -217,7 +217,7 @@ impl<'t> Walk<'_, 't> {
         let mut races = self
             .uses
             .iter()
-            .filter(|(_, fate)| fate.is_joined_in_branch());
+            .filter(|(_, disposition)| disposition.is_joined_in_branch());
         races.any(|(raced, _)| {
             raced
                 .enclosing()

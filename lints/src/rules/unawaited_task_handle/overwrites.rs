@@ -3,7 +3,7 @@
 use interlock_source::internal::{CallBudget, NodeFacts, derivation};
 use interlock_source::{BodyId, Node, NodeKind};
 
-use super::fates::{Cause, Fate, Use};
+use super::dispositions::{Cause, Disposition, Use};
 use super::holders::{root_of, stored_value};
 use super::ownership::{Ownership, is_in_drop};
 use super::state_tests::{is_guarded_by_state, is_test_without_effect};
@@ -13,25 +13,25 @@ use crate::queries::recurrence::Recurrence;
 
 impl<'t> Ownership<'t> {
     /// Returns the losses of the handles that the uses of a field overwrite or clear.
-    pub(super) fn lost_by_overwrites(&self, uses: &[Use<'t>]) -> Fate<'t> {
-        let mut all = Fate::default();
-        for (used, fate) in uses.iter().filter(|(used, _)| !has_type(*used, "JoinSet")) {
-            for overwrite in &fate.overwrites {
-                let mut aborts = uses.iter().filter(|(_, fate)| !fate.is_released);
+    pub(super) fn lost_by_overwrites(&self, uses: &[Use<'t>]) -> Disposition<'t> {
+        let mut all = Disposition::default();
+        for (used, disposition) in uses.iter().filter(|(used, _)| !has_type(*used, "JoinSet")) {
+            for overwrite in &disposition.overwrites {
+                let mut aborts = uses.iter().filter(|(_, disposition)| !disposition.is_released);
                 let abort =
-                    aborts.find_map(|(_, fate)| fate.abort.filter(|own| own.precedes(*overwrite)));
+                    aborts.find_map(|(_, disposition)| disposition.abort.filter(|own| own.precedes(*overwrite)));
                 let is_joined = |abort: Node<'t>| {
-                    let mut joins = uses.iter().filter(|(_, fate)| fate.is_released);
+                    let mut joins = uses.iter().filter(|(_, disposition)| disposition.is_released);
                     joins.any(|(join, _)| abort.precedes(*join))
                 };
                 let budget = CallBudget::new(self.trees.workspace(), "callers", used.span());
                 let loss = match abort {
-                    Some(abort) if !is_joined(abort) => Fate::lost(Cause::Aborted, abort),
+                    Some(abort) if !is_joined(abort) => Disposition::lost(Cause::Aborted, abort),
                     None if may_repeat_key(*overwrite)
                         && self.may_be_occupied(uses, (*used, *overwrite), &budget)
                         && Recurrence::of(self.trees, *overwrite) != Recurrence::Once =>
                     {
-                        Fate::lost(Cause::Overwritten, *overwrite)
+                        Disposition::lost(Cause::Overwritten, *overwrite)
                     }
                     _ => continue,
                 };
@@ -57,7 +57,7 @@ impl<'t> Ownership<'t> {
             return root.kind() == NodeKind::Path;
         };
         // The one `start` of a typestate cannot be called again.
-        let stores = uses.iter().flat_map(|(_, fate)| &fate.overwrites);
+        let stores = uses.iter().flat_map(|(_, disposition)| &disposition.overwrites);
         if root.is_consumed_receiver()
             && stores.map(|store| is_fill(*store)).eq([true])
             && !at.ancestors().any(Node::is_loop)
@@ -88,10 +88,10 @@ impl<'t> Ownership<'t> {
 
     /// Returns `true` if the code before `at` looks at the field, itself or in a callee.
     fn is_prepared(&self, uses: &[Use<'t>], object: Node<'t>, at: Node<'t>) -> bool {
-        let looks = uses.iter().filter(|(used, fate)| {
+        let looks = uses.iter().filter(|(used, disposition)| {
             *used != object
-                && (fate.is_released
-                    || fate.overwrites.is_empty() && !is_test_without_effect(*used, at))
+                && (disposition.is_released
+                    || disposition.overwrites.is_empty() && !is_test_without_effect(*used, at))
         });
         let looks = Vec::from_iter(looks.map(|(used, _)| *used));
         let does_look = |callee: BodyId| {

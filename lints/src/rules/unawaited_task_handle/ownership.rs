@@ -15,8 +15,8 @@ use super::collections::{
     is_never_consumed, is_winner, keeps_running_tasks, left_in_variable, lost_after_one_removal,
     stop_at_error,
 };
-use super::fates::{Cause, Fate, Loss};
-use super::fields::{Field, FieldFate, FieldUses};
+use super::dispositions::{Cause, Disposition, Loss};
+use super::fields::{Field, FieldDisposition, FieldUses};
 use super::holders::{Holder, holder_of, place_behind};
 use super::implicit_waits::is_polled_to_the_end;
 use super::objects::is_shared;
@@ -50,8 +50,8 @@ type Key = (NodeId, bool, Vec<Position>, Entry);
 pub(super) struct Ownership<'t> {
     pub(super) trees: &'t Trees<'t>,
     pub(super) field_uses: FieldUses<'t>,
-    pub(super) field_fates: BTreeMap<Field, FieldFate<'t>>,
-    fates: BTreeMap<Key, Fate<'t>>,
+    pub(super) field_dispositions: BTreeMap<Field, FieldDisposition<'t>>,
+    dispositions: BTreeMap<Key, Disposition<'t>>,
     pub(super) entry: Entry,
     /// The parameters through which the handle has been passed down, innermost last.
     pub(super) entered: Vec<Node<'t>>,
@@ -109,8 +109,8 @@ impl<'t> Ownership<'t> {
             trees,
             sets,
             field_uses: FieldUses::new(trees),
-            field_fates: BTreeMap::new(),
-            fates: BTreeMap::new(),
+            field_dispositions: BTreeMap::new(),
+            dispositions: BTreeMap::new(),
             entered: Vec::new(),
             entry: Entry::default(),
             spawn: None,
@@ -123,15 +123,15 @@ impl<'t> Ownership<'t> {
     pub(super) fn losses(&mut self, spawn: Node<'t>) -> Vec<Loss<'t>> {
         (self.spawn, self.n_moves_in_all) = (Some(spawn), 0);
         let handle = Handle::owned(spawn);
-        let fate = match spawn.receiver() {
+        let disposition = match spawn.receiver() {
             Some(set) if !has_type(spawn, "JoinHandle") => self.stored(&handle, set, spawn),
             _ => self.received(&handle),
         };
-        fate.reported_at(spawn).losses
+        disposition.reported_at(spawn).losses
     }
 
-    /// Returns the fate of a value at its use.
-    pub(super) fn follow(&mut self, handle: &Handle<'t>) -> Fate<'t> {
+    /// Returns the disposition of a value at its use.
+    pub(super) fn follow(&mut self, handle: &Handle<'t>) -> Disposition<'t> {
         let value = handle.value;
         let handle = Handle {
             is_owned: handle.is_owned && !value.is_borrowed(),
@@ -140,12 +140,12 @@ impl<'t> Ownership<'t> {
         self.remembered(&handle, |search| search.step(&handle))
     }
 
-    /// Returns the fate of a handle, which `find` computes once, if the budget allows it.
+    /// Returns the disposition of a handle, which `find` computes once, if the budget allows it.
     pub(super) fn remembered(
         &mut self,
         handle: &Handle<'t>,
-        find: impl FnOnce(&mut Self) -> Fate<'t>,
-    ) -> Fate<'t> {
+        find: impl FnOnce(&mut Self) -> Disposition<'t>,
+    ) -> Disposition<'t> {
         let value = handle.value;
         let key = (
             value.id(),
@@ -153,36 +153,36 @@ impl<'t> Ownership<'t> {
             handle.positions.clone(),
             self.entry,
         );
-        if let Some(known) = self.fates.get(&key) {
+        if let Some(known) = self.dispositions.get(&key) {
             return known.clone();
         }
         let (workspace, spawn) = (self.trees.workspace(), self.spawn.unwrap_or(value));
         let fits = |spent| may_go_on(workspace, spent, "owners of handles", spawn.span());
         if !fits((self.n_moves, MAX_MOVES)) || !fits((self.n_moves_in_all, MAX_MOVES_IN_ALL)) {
             // With a place, the note stays even if another branch joins the task.
-            return Fate::lost(Cause::Unfollowed, value).reported_at(spawn);
+            return Disposition::lost(Cause::Unfollowed, value).reported_at(spawn);
         }
 
-        // A handle that comes back here has no new fate.
-        self.fates.insert(key.clone(), Fate::released());
+        // A handle that comes back here has no new disposition.
+        self.dispositions.insert(key.clone(), Disposition::released());
         self.n_moves_in_all += 1;
         self.n_moves += 1;
-        let fate = find(self);
+        let disposition = find(self);
         self.n_moves -= 1;
-        self.fates.insert(key, fate.clone());
-        fate
+        self.dispositions.insert(key, disposition.clone());
+        disposition
     }
 
-    /// Returns the fate of the result of a call, which nothing else holds.
-    fn received(&mut self, handle: &Handle<'t>) -> Fate<'t> {
-        let fate = self.follow(handle).ended(Cause::Discarded, handle.value);
-        fate.reported_at(handle.value)
+    /// Returns the disposition of the result of a call, which nothing else holds.
+    fn received(&mut self, handle: &Handle<'t>) -> Disposition<'t> {
+        let disposition = self.follow(handle).ended(Cause::Discarded, handle.value);
+        disposition.reported_at(handle.value)
     }
 
-    fn step(&mut self, handle: &Handle<'t>) -> Fate<'t> {
+    fn step(&mut self, handle: &Handle<'t>) -> Disposition<'t> {
         let value = handle.value;
         match move_of(value) {
-            Move::Discarded => Fate::default(),
+            Move::Discarded => Disposition::default(),
             Move::Yielded(next) => self.follow(&handle.moved_to(next)),
             Move::Grouped(tuple) => {
                 let mut grouped = handle.moved_to(tuple);
@@ -198,11 +198,11 @@ impl<'t> Ownership<'t> {
             Move::Built(object) => match Field::built(object, value) {
                 Some(field) if self.is_wrapper(&field) => self.follow(&handle.somewhere_in(object)),
                 Some(field) => self.built(handle, field, object),
-                None => Fate::lost(Cause::Unfollowed, object),
+                None => Disposition::lost(Cause::Unfollowed, object),
             },
             Move::Given(call) => self.given(handle, call),
             Move::Library(effect, call) => self.in_library(handle, effect, call),
-            Move::Unknown => Fate::lost(Cause::Unfollowed, value.parent().unwrap_or(value)),
+            Move::Unknown => Disposition::lost(Cause::Unfollowed, value.parent().unwrap_or(value)),
         }
     }
 
@@ -211,48 +211,48 @@ impl<'t> Ownership<'t> {
         handle: &Handle<'t>,
         effect: HandleEffect,
         call: Node<'t>,
-    ) -> Fate<'t> {
+    ) -> Disposition<'t> {
         let value = handle.value;
         let is_itself = value.primitive().is_some() || value.kind() == NodeKind::Field;
         match effect {
             HandleEffect::Joins => self.joined(handle, call),
             HandleEffect::JoinsOne => self.joined_one(handle, call),
             HandleEffect::Inspects | HandleEffect::TestsEmpty(_) if is_polled_to_the_end(call) => {
-                Fate::released()
+                Disposition::released()
             }
             HandleEffect::Inspects if call.does(Behaviour::Retains) => self.retained(call),
             // To drop a guard or a reference says nothing about the handles behind it.
-            HandleEffect::Detaches if handle.is_owned || is_itself => Fate::released(),
-            HandleEffect::Races if !can_lose(value, call) => Fate::released(),
-            HandleEffect::Races if handle.is_owned => Fate::lost(Cause::Raced, call),
-            HandleEffect::Races if is_one_handle(value) => Fate {
+            HandleEffect::Detaches if handle.is_owned || is_itself => Disposition::released(),
+            HandleEffect::Races if !can_lose(value, call) => Disposition::released(),
+            HandleEffect::Races if handle.is_owned => Disposition::lost(Cause::Raced, call),
+            HandleEffect::Races if is_one_handle(value) => Disposition {
                 race: Some(call),
-                ..Fate::default()
+                ..Disposition::default()
             },
-            HandleEffect::Races => Fate::released(),
-            HandleEffect::Aborts if self.is_reached_from_drop(call) => Fate::released(),
-            HandleEffect::Aborts => Fate {
+            HandleEffect::Races => Disposition::released(),
+            HandleEffect::Aborts if self.is_reached_from_drop(call) => Disposition::released(),
+            HandleEffect::Aborts => Disposition {
                 abort: Some(call),
-                ..Fate::default()
+                ..Disposition::default()
             },
             HandleEffect::Detaches | HandleEffect::Inspects | HandleEffect::TestsEmpty(_) => {
-                Fate::default()
+                Disposition::default()
             }
             HandleEffect::Lends => self.follow(&Handle::borrowed(call)),
-            HandleEffect::Takes if is_winner(call) => Fate::default(),
+            HandleEffect::Takes if is_winner(call) => Disposition::default(),
             HandleEffect::Takes => self.received(&Handle::owned(call)),
             HandleEffect::Passes => self.follow(&handle.moved_to(call)),
             HandleEffect::Collects if call.does(Behaviour::Reshapes) => {
                 self.follow(&handle.somewhere_in(call))
             }
             HandleEffect::Collects => self.follow(&handle.in_elements_of(call)),
-            HandleEffect::Applies if is_never_consumed(call) => Fate::default(),
+            HandleEffect::Applies if is_never_consumed(call) => Disposition::default(),
             HandleEffect::Applies => self.applied(handle, call),
             HandleEffect::Stores => self.stored(handle, call.child(0).unwrap_or(call), call),
             HandleEffect::Clears => overwritten_by(call),
-            HandleEffect::Replaces if !has_handle(call) => Fate::default(),
+            HandleEffect::Replaces if !has_handle(call) => Disposition::default(),
             HandleEffect::Replaces => match self.follow(&Handle::owned(call)) {
-                old if old.is_released || old.abort.is_some() => Fate {
+                old if old.is_released || old.abort.is_some() => Disposition {
                     // Only the replaced handle was cared for, and the new one stays.
                     is_released: false,
                     ..old.ended(Cause::Discarded, call).reported_at(call)
@@ -262,24 +262,24 @@ impl<'t> Ownership<'t> {
         }
     }
 
-    /// Returns the fate of a handle that becomes a field of the new struct `object`.
-    fn built(&mut self, handle: &Handle<'t>, field: Field, object: Node<'t>) -> Fate<'t> {
+    /// Returns the disposition of a handle that becomes a field of the new struct `object`.
+    fn built(&mut self, handle: &Handle<'t>, field: Field, object: Node<'t>) -> Disposition<'t> {
         let is_lost_with_object = !self.has_drop(&field)
             && has_type(handle.value, "JoinHandle")
             && !is_shared(handle.value);
-        let fate = self.in_field(handle, field, handle.value);
-        if !handle.is_owned || !is_lost_with_object || !fate.losses.is_empty() {
-            return fate;
+        let disposition = self.in_field(handle, field, handle.value);
+        if !handle.is_owned || !is_lost_with_object || !disposition.losses.is_empty() {
+            return disposition;
         }
         let budget = CallBudget::new(self.trees.workspace(), "callers", object.span());
-        fate.and(self.lost_with_object(object, &budget))
+        disposition.and(self.lost_with_object(object, &budget))
     }
 
-    /// Returns the fate of the handles that `retain` rejects, if its test aborts or ignores them.
-    fn retained(&self, call: Node<'t>) -> Fate<'t> {
+    /// Returns the disposition of the handles that `retain` rejects, if its test aborts or ignores them.
+    fn retained(&self, call: Node<'t>) -> Disposition<'t> {
         let test = Vec::from_iter(call.last_child().into_iter().flat_map(Node::children));
         let [.., element, body] = test[..] else {
-            return Fate::default();
+            return Disposition::default();
         };
         let mut handles = body.descendants().filter(|own| has_handle(*own));
         let abort = handles.find_map(|own| match move_of(own) {
@@ -287,15 +287,15 @@ impl<'t> Ownership<'t> {
             _ => None,
         });
         match abort {
-            Some(abort) if self.is_reached_from_drop(abort) => Fate::default(),
-            Some(abort) if !keeps_running_tasks(body) => Fate::lost(Cause::Aborted, abort),
+            Some(abort) if self.is_reached_from_drop(abort) => Disposition::default(),
+            Some(abort) if !keeps_running_tasks(body) => Disposition::lost(Cause::Aborted, abort),
             None if element.kind() == NodeKind::Wildcard => overwritten_by(call),
-            _ => Fate::default(),
+            _ => Disposition::default(),
         }
     }
 
-    /// Returns the fate of the handles that a call such as `select_all` does not wait for.
-    fn joined_one(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Fate<'t> {
+    /// Returns the disposition of the handles that a call such as `select_all` does not wait for.
+    fn joined_one(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Disposition<'t> {
         let value = handle.value;
         let is_owned = handle.is_owned || value.kind() == NodeKind::Field && !value.is_borrowed();
         let rest = match move_of(call) {
@@ -308,8 +308,8 @@ impl<'t> Ownership<'t> {
                     positions: vec![Position::LAST_OF_THREE],
                 })
             }
-            Move::Library(HandleEffect::Races, race) if is_owned => Fate::lost(Cause::Raced, race),
-            _ => Fate::lost(Cause::Unfollowed, call),
+            Move::Library(HandleEffect::Races, race) if is_owned => Disposition::lost(Cause::Raced, race),
+            _ => Disposition::lost(Cause::Unfollowed, call),
         };
         match is_owned {
             true => rest.ended(Cause::Rest, call),
@@ -317,7 +317,7 @@ impl<'t> Ownership<'t> {
         }
     }
 
-    fn projected(&mut self, handle: &Handle<'t>, part: Node<'t>) -> Fate<'t> {
+    fn projected(&mut self, handle: &Handle<'t>, part: Node<'t>) -> Disposition<'t> {
         let mut positions = handle.positions.clone();
         let is_handle = match (positions.pop(), part.name().parse::<usize>()) {
             (Some(position), Ok(idx)) => position.idx == idx,
@@ -331,39 +331,39 @@ impl<'t> Ownership<'t> {
                 positions,
                 ..Handle::borrowed(part)
             }),
-            false => Fate::default(),
+            false => Disposition::default(),
         }
     }
 
-    fn matched(&mut self, handle: &Handle<'t>, patterns: &[Node<'t>]) -> Fate<'t> {
-        let mut fate = Fate::default();
+    fn matched(&mut self, handle: &Handle<'t>, patterns: &[Node<'t>]) -> Disposition<'t> {
+        let mut disposition = Disposition::default();
         for pattern in patterns {
             let Some(bindings) = receivers(*pattern, &handle.positions) else {
-                return Fate::lost(Cause::Unfollowed, handle.value);
+                return Disposition::lost(Cause::Unfollowed, handle.value);
             };
             for (binding, positions) in bindings {
                 let bound = Handle {
                     positions,
                     ..handle.moved_to(binding)
                 };
-                fate = fate.and(self.in_variable(&bound, Start::Bound));
+                disposition = disposition.and(self.in_variable(&bound, Start::Bound));
             }
         }
-        fate
+        disposition
     }
 
-    fn iterated(&mut self, handle: &Handle<'t>, pattern: Node<'t>) -> Fate<'t> {
-        let fate = self.matched(handle, &[pattern]);
-        let repeat = pattern.parent().filter(|_| fate.is_released);
+    fn iterated(&mut self, handle: &Handle<'t>, pattern: Node<'t>) -> Disposition<'t> {
+        let disposition = self.matched(handle, &[pattern]);
+        let repeat = pattern.parent().filter(|_| disposition.is_released);
         left_at(
             handle,
-            fate,
+            disposition,
             repeat.and_then(|repeat| lost_with_the_rest(self.trees, repeat)),
         )
     }
 
-    /// Returns the fate of handles that an adapter such as `map` passes to its closure.
-    fn applied(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Fate<'t> {
+    /// Returns the disposition of handles that an adapter such as `map` passes to its closure.
+    fn applied(&mut self, handle: &Handle<'t>, call: Node<'t>) -> Disposition<'t> {
         let closure = call.last_child();
         let closure = closure.filter(|own| own.kind() == NodeKind::Closure);
         let parameter = closure.and_then(|closure| closure.child(0));
@@ -374,20 +374,20 @@ impl<'t> Ownership<'t> {
         };
         match parameter.filter(gets_handle) {
             Some(parameter) => {
-                let fate = self.matched(&handle.somewhere_in(handle.value), &[parameter]);
-                left_at(handle, fate, stop_at_error(self.trees, call))
+                let disposition = self.matched(&handle.somewhere_in(handle.value), &[parameter]);
+                left_at(handle, disposition, stop_at_error(self.trees, call))
             }
-            None => Fate::lost(Cause::Unfollowed, call),
+            None => Disposition::lost(Cause::Unfollowed, call),
         }
     }
 
-    /// Returns the fate of a handle that `store` puts into `target`.
+    /// Returns the disposition of a handle that `store` puts into `target`.
     pub(super) fn stored(
         &mut self,
         handle: &Handle<'t>,
         target: Node<'t>,
         store: Node<'t>,
-    ) -> Fate<'t> {
+    ) -> Disposition<'t> {
         match holder_of(target) {
             Holder::Field(field) => self.in_field(handle, field, target),
             Holder::Variable(binding) => {
@@ -398,45 +398,45 @@ impl<'t> Ownership<'t> {
                 self.in_variable(&handle.somewhere_in(binding), start)
             }
             Holder::Parameter(binding) => self.in_callers(handle, binding),
-            Holder::Unknown => Fate::lost(Cause::Unfollowed, store),
+            Holder::Unknown => Disposition::lost(Cause::Unfollowed, store),
         }
     }
 
-    fn in_field(&mut self, handle: &Handle<'t>, field: Field, store: Node<'t>) -> Fate<'t> {
-        let fate = Fate {
+    fn in_field(&mut self, handle: &Handle<'t>, field: Field, store: Node<'t>) -> Disposition<'t> {
+        let disposition = Disposition {
             overwrites: Vec::new(),
             exit: None,
-            ..self.fate_of_field(&field, store)
+            ..self.disposition_of_field(&field, store)
         };
         match handle.is_owned {
-            true => fate.ended(Cause::UnjoinedField, store),
-            false => fate,
+            true => disposition.ended(Cause::UnjoinedField, store),
+            false => disposition,
         }
     }
 
-    /// Returns the fate of the handles in a variable, whose binding is the value of `handle`.
-    pub(super) fn in_variable(&mut self, handle: &Handle<'t>, start: Start<'t>) -> Fate<'t> {
+    /// Returns the disposition of the handles in a variable, whose binding is the value of `handle`.
+    pub(super) fn in_variable(&mut self, handle: &Handle<'t>, start: Start<'t>) -> Disposition<'t> {
         let binding = handle.value;
         let mut code = binding.scope().descendants();
         if let Some(unread) = code.find(|node| node.may_use(binding.name())) {
-            return Fate::lost(Cause::Unfollowed, unread);
+            return Disposition::lost(Cause::Unfollowed, unread);
         }
 
         let uses = Vec::from_iter(binding.uses());
-        let fates = Vec::from_iter(uses.iter().map(|used| {
+        let dispositions = Vec::from_iter(uses.iter().map(|used| {
             // The compiler allows no use after a move, so an earlier use only borrows.
             let is_last = !uses.iter().any(|later| used.precedes(*later));
-            let fate = self.follow(&Handle {
+            let disposition = self.follow(&Handle {
                 is_owned: handle.is_owned && is_last,
                 ..handle.moved_to(*used)
             });
-            (*used, fate)
+            (*used, disposition)
         }));
-        let mut all = Fate::of_uses(&fates);
+        let mut all = Disposition::of_uses(&dispositions);
         if !handle.is_owned {
             return all;
         }
-        all.awaited_aborts.extend(awaited_aborts(&fates));
+        all.awaited_aborts.extend(awaited_aborts(&dispositions));
         if let Start::Stored(store) = start {
             let late = self.awaited_after_replacement(&all, store);
             all = all.and(late);
@@ -448,28 +448,28 @@ impl<'t> Ownership<'t> {
             .iter()
             .any(|used| has_type(*used, "JoinSet") || is_spawn(used));
         let is_lost = all.losses.iter().any(|loss| loss.cause == Cause::Raced);
-        let has_wait = fates.iter().any(|(used, fate)| {
-            fate.is_released
-                || fate.is_joined_in_branch()
-                || fate.is_raced() && is_waited_for_again(*used, &fates)
+        let has_wait = dispositions.iter().any(|(used, disposition)| {
+            disposition.is_released
+                || disposition.is_joined_in_branch()
+                || disposition.is_raced() && is_waited_for_again(*used, &dispositions)
         });
         if has_wait && !is_set && !is_lost {
-            all = Fate::released().and(all);
-            all = all.and(lost_on_a_path(self.trees, binding, start, &fates));
-            all = all.and(left_in_variable(binding, &fates));
-            all = all.and(lost_after_one_removal(binding, &fates));
+            all = Disposition::released().and(all);
+            all = all.and(lost_on_a_path(self.trees, binding, start, &dispositions));
+            all = all.and(left_in_variable(binding, &dispositions));
+            all = all.and(lost_after_one_removal(binding, &dispositions));
         }
         all.ended(Cause::UnjoinedVariable, binding)
     }
 }
 
-/// Returns the fate of a collection whose elements each have `fate`, until `exit` ends the iteration.
-fn left_at<'t>(handle: &Handle<'t>, fate: Fate<'t>, exit: Option<Node<'t>>) -> Fate<'t> {
+/// Returns the disposition of a collection whose elements each have `disposition`, until `exit` ends the iteration.
+fn left_at<'t>(handle: &Handle<'t>, disposition: Disposition<'t>, exit: Option<Node<'t>>) -> Disposition<'t> {
     match exit {
         // The elements that are left are dropped with the iterator.
-        Some(exit) if handle.is_owned => fate.and(Fate::lost(Cause::Skipped, exit)),
-        Some(_) if !fate.is_unfollowed() => Fate { exit, ..fate },
-        _ => fate,
+        Some(exit) if handle.is_owned => disposition.and(Disposition::lost(Cause::Skipped, exit)),
+        Some(_) if !disposition.is_unfollowed() => Disposition { exit, ..disposition },
+        _ => disposition,
     }
 }
 
@@ -484,9 +484,9 @@ pub(super) fn is_in_drop(node: Node<'_>) -> bool {
     owner_and_name(node.body()).1 == "drop"
 }
 
-pub(super) fn overwritten_by(node: Node<'_>) -> Fate<'_> {
-    Fate {
+pub(super) fn overwritten_by(node: Node<'_>) -> Disposition<'_> {
+    Disposition {
         overwrites: vec![node],
-        ..Fate::default()
+        ..Disposition::default()
     }
 }

@@ -7,7 +7,7 @@ use interlock_source::internal::{
 };
 use interlock_source::{Node, NodeId, NodeKind, Trees};
 
-use super::fates::{Cause, Fate, Use};
+use super::dispositions::{Cause, Disposition, Use};
 use super::outcomes::{Outcome, is_changed};
 use super::panics::is_join_result;
 use super::races::never_ends;
@@ -57,14 +57,14 @@ pub(super) fn lost_on_a_path<'t>(
     trees: &'t Trees<'t>,
     binding: Node<'t>,
     start: Start<'t>,
-    uses: &[(Node<'t>, Fate<'t>)],
-) -> Fate<'t> {
+    uses: &[(Node<'t>, Disposition<'t>)],
+) -> Disposition<'t> {
     let region = region_of(binding);
     let is_inside = |node: Node<'t>| region.iter().any(|part| part.contains(node));
-    let mut releases = uses.iter().filter(|(_, fate)| fate.is_released);
+    let mut releases = uses.iter().filter(|(_, disposition)| disposition.is_released);
     // A later condition of the same `if` lies outside the region.
     if start == Start::Shared || !releases.all(|(used, _)| is_inside(*used)) {
-        return Fate::default();
+        return Disposition::default();
     }
 
     let store = match start {
@@ -75,17 +75,17 @@ pub(super) fn lost_on_a_path<'t>(
     let at_end = walk.sequence(region.iter().copied(), Held::Yes.only_if(store.is_none()));
     walk.lose(at_end, Cause::Skipped, binding);
     let Some((cause, at)) = walk.loss else {
-        return Fate::default();
+        return Disposition::default();
     };
     // An abort that no wait follows is the plainer cause.
-    let aborts = uses.iter().filter_map(|(_, fate)| fate.abort);
+    let aborts = uses.iter().filter_map(|(_, disposition)| disposition.abort);
     let mut unawaited = aborts.filter(|abort| {
-        let mut waits = uses.iter().filter(|(_, fate)| fate.is_released);
+        let mut waits = uses.iter().filter(|(_, disposition)| disposition.is_released);
         !waits.any(|(wait, _)| abort.precedes(*wait) && (at == binding || wait.precedes(at)))
     });
     match unawaited.find(|abort| at == binding || abort.precedes(at)) {
-        Some(abort) if !cause.is_undecided() => Fate::lost(Cause::Aborted, abort),
-        _ => Fate::lost(cause, at),
+        Some(abort) if !cause.is_undecided() => Disposition::lost(Cause::Aborted, abort),
+        _ => Disposition::lost(cause, at),
     }
 }
 
@@ -162,7 +162,7 @@ impl<'a, 't> Walk<'a, 't> {
             .leave_at(node, after)
             .max(self.at_jumps(node, NodeKind::Break));
 
-        let mut overwrites = self.uses.iter().flat_map(|(_, fate)| &fate.overwrites);
+        let mut overwrites = self.uses.iter().flat_map(|(_, disposition)| &disposition.overwrites);
         // The key of an insertion may be new.
         let has_key = node.kind() == NodeKind::MethodCall && node.args().count() == 2
             || node
@@ -249,8 +249,8 @@ impl<'a, 't> Walk<'a, 't> {
 
     /// Walks a closure or async block, which runs at an unknown time, as one step.
     fn nested(&mut self, code: Node<'t>, held: Held) -> Held {
-        let waits = self.uses.iter().filter(|(_, fate)| {
-            fate.is_released || fate.race.is_some_and(|race| code.contains(race))
+        let waits = self.uses.iter().filter(|(_, disposition)| {
+            disposition.is_released || disposition.race.is_some_and(|race| code.contains(race))
         });
         let (inner, outer): (Vec<_>, Vec<_>) = waits
             .map(|(used, _)| *used)
@@ -468,8 +468,8 @@ impl<'a, 't> Walk<'a, 't> {
     }
 
     fn is_released_in(&self, code: Node<'t>, is_wanted: impl Fn(Node<'t>) -> bool) -> bool {
-        self.uses.iter().any(|(used, fate)| {
-            (fate.is_released || fate.is_joined_in_branch())
+        self.uses.iter().any(|(used, disposition)| {
+            (disposition.is_released || disposition.is_joined_in_branch())
                 && code.contains(*used)
                 && is_wanted(*used)
         })
@@ -499,12 +499,12 @@ fn merged(before: Held, ends: &[Held]) -> Held {
 }
 
 /// Returns `true` if a timeout is repeated, or is followed by a wait.
-pub(super) fn is_waited_for_again<'t>(race: Node<'t>, uses: &[(Node<'t>, Fate<'t>)]) -> bool {
+pub(super) fn is_waited_for_again<'t>(race: Node<'t>, uses: &[(Node<'t>, Disposition<'t>)]) -> bool {
     let is_repeated = |outer: Node<'t>| {
         matches!(outer.kind(), NodeKind::Loop | NodeKind::While)
             && race.binding().is_some_and(|own| !outer.contains(own))
     };
-    let mut waits = uses.iter().filter(|(_, fate)| fate.is_released);
+    let mut waits = uses.iter().filter(|(_, disposition)| disposition.is_released);
     race.enclosing().any(is_repeated) || waits.any(|(wait, _)| race.precedes(*wait))
 }
 

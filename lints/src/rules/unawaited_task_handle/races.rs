@@ -3,7 +3,7 @@
 use interlock_source::internal::{Behaviour, HandleEffect, LibraryCall, NodeFacts};
 use interlock_source::{Node, NodeKind};
 
-use super::fates::{Cause, Fate};
+use super::dispositions::{Cause, Disposition};
 use super::holders::last_use;
 use super::ownership::{Handle, Ownership};
 use super::panics::has_other_errors;
@@ -12,16 +12,16 @@ use crate::queries::handle_moves::{Move, move_of};
 use crate::queries::looping_tasks::exits;
 
 impl<'t> Ownership<'t> {
-    /// Returns the fate of the handles that `wait` joins.
-    pub(super) fn joined(&self, handle: &Handle<'t>, wait: Node<'t>) -> Fate<'t> {
+    /// Returns the disposition of the handles that `wait` joins.
+    pub(super) fn joined(&self, handle: &Handle<'t>, wait: Node<'t>) -> Disposition<'t> {
         // A method blocks, or leaves the handles in their collection.
         let takes_handles = handle.is_owned
             && wait.kind() != NodeKind::MethodCall
             && !wait.does(Behaviour::Blocks)
             && !handle.value.does(Behaviour::PollsNext);
         match takes_handles.then(|| self.race_around(wait)).flatten() {
-            Some(race) => Fate::lost(Cause::Raced, race),
-            None => Fate::released(),
+            Some(race) => Disposition::lost(Cause::Raced, race),
+            None => Disposition::released(),
         }
     }
 

@@ -3,7 +3,7 @@
 use interlock_source::internal::{CallBudget, CallGraph, HandleEffect, NodeFacts, inputs};
 use interlock_source::{Node, NodeKind};
 
-use super::fates::{Cause, Fate, Use};
+use super::dispositions::{Cause, Disposition, Use};
 use super::holders::{root_of, stored_value};
 use super::ownership::Ownership;
 use crate::queries::calls::{direct_chains, function_of, gaps};
@@ -13,9 +13,9 @@ use crate::queries::looping_tasks::exits;
 impl<'t> Ownership<'t> {
     /// Returns the losses of the tasks that are aborted in their field, if `store` then adds another
     /// task and no join runs in between.
-    pub(super) fn lost_before_replacement(&self, uses: &[Use<'t>], store: Node<'t>) -> Fate<'t> {
-        let (joins, others): (Vec<_>, Vec<_>) = uses.iter().partition(|(_, fate)| fate.is_released);
-        let aborts = others.iter().filter_map(|(_, fate)| fate.abort);
+    pub(super) fn lost_before_replacement(&self, uses: &[Use<'t>], store: Node<'t>) -> Disposition<'t> {
+        let (joins, others): (Vec<_>, Vec<_>) = uses.iter().partition(|(_, disposition)| disposition.is_released);
+        let aborts = others.iter().filter_map(|(_, disposition)| disposition.abort);
         let unawaited = aborts.filter(|abort| {
             let between = gaps(self.trees, *abort, store);
             between
@@ -28,7 +28,7 @@ impl<'t> Ownership<'t> {
         );
         let is_lost = uses
             .iter()
-            .any(|(_, fate)| fate.overwrites.iter().any(|own| own.contains(store)));
+            .any(|(_, disposition)| disposition.overwrites.iter().any(|own| own.contains(store)));
         match returns_old && !is_lost {
             true => losses_at(Cause::AwaitedLate, unawaited),
             false => losses_at(Cause::Aborted, unawaited),
@@ -37,7 +37,7 @@ impl<'t> Ownership<'t> {
 
     /// Returns the losses of a holder's tasks, if the task of `store` starts before the wait that
     /// follows their abort. `store` is an assignment, a call, or the target of one.
-    pub(super) fn awaited_after_replacement(&self, holder: &Fate<'t>, store: Node<'t>) -> Fate<'t> {
+    pub(super) fn awaited_after_replacement(&self, holder: &Disposition<'t>, store: Node<'t>) -> Disposition<'t> {
         let value = stored_value(store).or_else(|| stored_value(store.parent()?));
         let sources = value
             .filter(|_| !holder.awaited_aborts.is_empty())
@@ -75,7 +75,7 @@ impl<'t> Ownership<'t> {
 
         let waits = uses
             .iter()
-            .filter(|(_, fate)| fate.is_released || fate.is_raced());
+            .filter(|(_, disposition)| disposition.is_released || disposition.is_raced());
         let mut joins = waits.map(|(used, _)| *used);
         let budget = CallBudget::new(self.trees.workspace(), "callers", target.span());
         // An owner that drops each earlier handle detaches its tasks on purpose.
@@ -107,10 +107,10 @@ impl<'t> Ownership<'t> {
 
 /// Returns each abort of a variable's tasks with the first wait that follows it.
 pub(super) fn awaited_aborts<'t>(uses: &[Use<'t>]) -> Vec<(Node<'t>, Node<'t>)> {
-    let with_wait = |(used, fate): &Use<'t>| {
-        let abort = fate.abort.filter(|_| !fate.is_released)?;
+    let with_wait = |(used, disposition): &Use<'t>| {
+        let abort = disposition.abort.filter(|_| !disposition.is_released)?;
         let mut later = uses.iter().filter(|(later, _)| used.precedes(*later));
-        let (wait, _) = later.find(|(_, fate)| fate.is_released || fate.is_raced())?;
+        let (wait, _) = later.find(|(_, disposition)| disposition.is_released || disposition.is_raced())?;
         (!is_detached(*wait)).then_some((abort, *wait))
     };
     uses.iter().filter_map(with_wait).collect()
@@ -156,9 +156,9 @@ fn always_follows<'t>(first: Node<'t>, last: Node<'t>) -> bool {
 }
 
 /// Returns losses that do not release their holder.
-fn losses_at<'t>(cause: Cause, places: impl Iterator<Item = Node<'t>>) -> Fate<'t> {
-    Fate {
-        losses: places.flat_map(|at| Fate::lost(cause, at).losses).collect(),
-        ..Fate::default()
+fn losses_at<'t>(cause: Cause, places: impl Iterator<Item = Node<'t>>) -> Disposition<'t> {
+    Disposition {
+        losses: places.flat_map(|at| Disposition::lost(cause, at).losses).collect(),
+        ..Disposition::default()
     }
 }

@@ -36,7 +36,7 @@ pub(super) struct LockBox {
     pub(super) width: i32,
 }
 
-/// The course of an arrow.
+/// The path of an arrow.
 #[derive(Debug)]
 pub(super) struct Route {
     /// The index in `Diagram::arrows`.
@@ -135,7 +135,7 @@ fn group(locks: &[usize], arrows: &[(usize, &Arrow)], widths: &[i32]) -> Group {
         .collect();
 
     let mut lanes = BTreeMap::new();
-    let mut courses = Vec::new();
+    let mut all_waypoints = Vec::new();
     for &(arrow_idx, arrow) in arrows {
         let (left, right) = pair(arrow);
         let is_backward = position[&arrow.from] == right;
@@ -145,11 +145,11 @@ fn group(locks: &[usize], arrows: &[(usize, &Arrow)], widths: &[i32]) -> Group {
             _ if !arrow.is_certain => Bundle::LeavingDashed(left),
             _ => busier_end(&pairs, (left, right)),
         };
-        let course = match arrow.is_implied || n_columns > N_COLUMNS_MAX {
+        let waypoints = match arrow.is_implied || n_columns > N_COLUMNS_MAX {
             true => vec![left, right],
             false => thread(&mut cells, &mut lanes, bundle, (left, right)),
         };
-        courses.push((arrow_idx, course, is_backward));
+        all_waypoints.push((arrow_idx, waypoints, is_backward));
     }
 
     let lock_widths: Vec<i32> = locks.iter().map(|lock| widths[*lock]).collect();
@@ -163,8 +163,8 @@ fn group(locks: &[usize], arrows: &[(usize, &Arrow)], widths: &[i32]) -> Group {
             width: right.0 - left.0,
         });
 
-    let route = |(arrow_idx, course, is_backward): (usize, Vec<usize>, bool)| {
-        let hops = course.windows(2);
+    let route = |(arrow_idx, waypoints, is_backward): (usize, Vec<usize>, bool)| {
+        let hops = waypoints.windows(2);
         Route {
             arrow_idx,
             points: hops
@@ -173,7 +173,7 @@ fn group(locks: &[usize], arrows: &[(usize, &Arrow)], widths: &[i32]) -> Group {
             is_backward,
         }
     };
-    let mut routes: Vec<Route> = courses.into_iter().map(route).collect();
+    let mut routes: Vec<Route> = all_waypoints.into_iter().map(route).collect();
     let all = routes.iter_mut().zip(arrows);
     let in_rings = all.filter(|(_, (_, arrow))| arrow.in_ring && !arrow.is_implied);
     spread_ends(in_rings.map(|(route, _)| route).collect());
@@ -217,22 +217,22 @@ fn thread(
         Bundle::Alone(_) => 2.0 * LANE_HEIGHT,
         _ => LANE_HEIGHT,
     };
-    let mut course = vec![left];
+    let mut waypoints = vec![left];
     for column_idx in cells[left].column_idx + 1..cells[right].column_idx {
-        course.push(*lanes.entry((bundle, column_idx)).or_insert_with(|| {
+        waypoints.push(*lanes.entry((bundle, column_idx)).or_insert_with(|| {
             cells.push(cell(column_idx, height));
             cells.len() - 1
         }));
     }
-    course.push(right);
+    waypoints.push(right);
 
-    for hop in course.windows(2) {
+    for hop in waypoints.windows(2) {
         if !cells[hop[0]].right.contains(&hop[1]) {
             cells[hop[0]].right.push(hop[1]);
             cells[hop[1]].left.push(hop[0]);
         }
     }
-    course
+    waypoints
 }
 
 /// Returns the middles of each cell's left and right side, and the size of the group. The first

@@ -31,7 +31,7 @@ impl Execution {
         }
         let (stack, n_calls) = self.follow_position(me, caller);
         let log = self.cancel_log();
-        if log.phase != Phase::NotStruck || log.drain != Drain::NotBegun {
+        if log.phase != Phase::NotInjected || log.drain != Drain::NotBegun {
             return false;
         }
         for poll_idx in (0..log.polls.len()).rev() {
@@ -57,7 +57,7 @@ impl Execution {
                 ..Point::new(poll.scope.operation, stack)
             };
             if self.fault_point(me, &point).is_some() {
-                self.cancel_log().phase = Phase::Struck;
+                self.cancel_log().phase = Phase::Injected;
                 self.cancel_log().target = poll;
                 return true;
             }

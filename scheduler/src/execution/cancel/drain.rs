@@ -113,7 +113,7 @@ impl Execution {
             self.shared.outcome.is_cut = true;
             self.stop(Stop::Steps);
         }
-        self.end_drain(Drain::Cut);
+        self.end_drain(Drain::Truncated);
     }
 
     fn end_drain(&mut self, end: Drain) {

@@ -213,7 +213,7 @@ impl Execution {
             // Another `timeout` has the frame now.
             log.target.stack = 0;
         }
-        if log.phase != Phase::NotStruck {
+        if log.phase != Phase::NotInjected {
             return false;
         }
 
@@ -243,7 +243,7 @@ impl Execution {
     pub(crate) fn end_poll(&mut self, me: usize, is_pending: bool) {
         let stack = self.polling_frame(me);
         let log = self.cancel_log();
-        if log.phase == Phase::Struck && (log.target.thread, log.target.stack) == (me, stack) {
+        if log.phase == Phase::Injected && (log.target.thread, log.target.stack) == (me, stack) {
             let mut polls = log.polls.iter().copied();
             match polls.find(|poll| poll.number == log.target.number) {
                 Some(poll) if is_pending => self.hold(poll),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{FaultNote, Harm, Verdict, cancel, describe, rules};
-use crate::faults::{FaultKind, FaultKinds, Reached, Strike};
+use crate::faults::{FaultKind, FaultKinds, InjectedFault, Reached};
 use crate::json::{Value, json};
 use crate::search::places::{Place, Places};
 use crate::search::runs::{Ending, Run};
@@ -51,8 +51,11 @@ impl Account {
             }
             _ => {}
         }
-        self.tried
-            .extend(run.strikes.iter().map(|strike| strike.fault.point));
+        self.tried.extend(
+            run.injected_faults
+                .iter()
+                .map(|injected_fault| injected_fault.fault.point),
+        );
     }
 
     fn add_note(&mut self, places: &mut Places<'_>, run: &Run, note: &FaultNote) {
@@ -64,12 +67,12 @@ impl Account {
         schedule.plan.faults.is_tolerated = true;
         let would_fail = run.ending != Ending::Passed
             && !run.has_shrunk()
-            && !cancel::excuses_again(&run.strikes, note);
+            && !cancel::excuses_again(&run.injected_faults, note);
         let token = would_fail.then(|| schedule.token());
         let (file, line) = note.place.clone().unzip();
         self.notes.push(json!({
             "kind": note.id, "file": file, "line": line, "text": note.text,
-            "faults": strikes_to_json(places, &run.strikes), "token": token,
+            "faults": injected_faults_to_json(places, &run.injected_faults), "token": token,
         }));
     }
 
@@ -104,28 +107,34 @@ impl Harm {
     }
 }
 
-pub(in crate::search) fn strikes_to_json(places: &mut Places<'_>, strikes: &[Strike]) -> Value {
+pub(in crate::search) fn injected_faults_to_json(
+    places: &mut Places<'_>,
+    injected_faults: &[InjectedFault],
+) -> Value {
     let mut faults = Vec::new();
-    for strike in strikes {
-        let (kind, operation) = strike.point.operation.kind_and_id();
+    for injected_fault in injected_faults {
+        let (kind, operation) = injected_fault.point.operation.kind_and_id();
         let (file, line) = places
-            .origin(&strike.point.stack)
+            .origin(&injected_fault.point.stack)
             .map(|origin| origin.place)
             .unzip();
         faults.push(json!({
             "kind": kind.id(), "operation": operation, "file": file, "line": line,
-            "text": describe(strike),
+            "text": describe(injected_fault),
         }));
     }
     Value::Array(faults)
 }
 
 /// Returns the lines that name the faults at the end of a failure's message.
-pub(in crate::search) fn message_lines(places: &mut Places<'_>, strikes: &[Strike]) -> String {
+pub(in crate::search) fn message_lines(
+    places: &mut Places<'_>,
+    injected_faults: &[InjectedFault],
+) -> String {
     let mut text = String::new();
-    for strike in strikes {
-        text += &format!("\nafter the fault: {}", describe(strike));
-        if let Some(origin) = places.origin(&strike.point.stack) {
+    for injected_fault in injected_faults {
+        text += &format!("\nafter the fault: {}", describe(injected_fault));
+        if let Some(origin) = places.origin(&injected_fault.point.stack) {
             let (file, line) = origin.place;
             text += &format!(" ({file}:{line})");
         }

@@ -8,7 +8,7 @@
 use super::record::{ControlRun, Observation, Record};
 use super::{Evidence, FaultNote, Harm, Rules, Verdict, Victim};
 use crate::cancel::{Control, Drain, Phase, Position, ScopePoll, Task, TaskState};
-use crate::faults::{FactKind, FaultKind, Operation, Point, Strike};
+use crate::faults::{FactKind, FaultKind, InjectedFault, Operation, Point};
 use crate::search::places::{Locations, Place};
 use crate::search::runs::Ending;
 use crate::shared::Actor;
@@ -20,7 +20,7 @@ pub(super) struct Cancel;
 
 /// The state of the cancel and of the tasks at the end of an execution.
 #[derive(Clone)]
-pub(super) struct Aftermath {
+pub(super) struct FinalState {
     pub(super) phase: Phase,
     /// The last poll of the struck scope. It has no meaning without a strike.
     pub(super) target: ScopePoll,
@@ -30,8 +30,8 @@ pub(super) struct Aftermath {
 }
 
 impl Rules for Cancel {
-    fn describe(&self, strike: &Strike) -> String {
-        let cause = match strike.point.operation {
+    fn describe(&self, injected_fault: &InjectedFault) -> String {
+        let cause = match injected_fault.point.operation {
             Operation::Timeout => "a `timeout` elapses",
             Operation::Select => "another branch of `select!` wins",
             Operation::Abort => "the task is aborted",
@@ -50,18 +50,19 @@ impl Rules for Cancel {
     }
 
     fn handed_to(&self, evidence: &Evidence<'_>) -> Vec<Actor> {
-        let strikes = evidence.run.strikes.iter();
-        strikes
-            .filter(|strike| strike.fault.kind == FaultKind::Cancel)
-            .filter(|strike| {
-                strike.point.operation == Operation::Call || evidence.is_part_of_test(strike.actor)
+        let injected_faults = evidence.run.injected_faults.iter();
+        injected_faults
+            .filter(|injected_fault| injected_fault.fault.kind == FaultKind::Cancel)
+            .filter(|injected_fault| {
+                injected_fault.point.operation == Operation::Call
+                    || evidence.is_part_of_test(injected_fault.actor)
             })
-            .map(|strike| strike.actor)
+            .map(|injected_fault| injected_fault.actor)
             .collect()
     }
 }
 
-/// Judges an execution in which a cancel has struck. `general` gives the verdict of the rules that all
+/// Judges an execution in which a cancel was injected. `general` gives the verdict of the rules that all
 /// kinds share.
 pub(super) fn judge(
     record: &Record<'_>,
@@ -91,8 +92,10 @@ pub(super) fn judge(
 }
 
 /// Returns `true` if the controls would excuse a note's hang even in a test that tolerates faults.
-pub(super) fn excuses_again(strikes: &[Strike], note: &FaultNote) -> bool {
-    let mut kinds = strikes.iter().map(|strike| strike.fault.kind);
+pub(super) fn excuses_again(injected_faults: &[InjectedFault], note: &FaultNote) -> bool {
+    let mut kinds = injected_faults
+        .iter()
+        .map(|injected_fault| injected_fault.fault.kind);
     note.id == DOUBTFUL_HANG && kinds.any(|kind| kind == FaultKind::Cancel)
 }
 
@@ -108,7 +111,7 @@ fn needs_controls(run: &Observation, verdict: &Verdict) -> bool {
 
 /// Returns `true` if a call of the test is stuck after a `timeout` of the code under test. That code
 /// must cope with its timeout, however little the future has done.
-fn is_mishandled_timeout(target: &ScopePoll, after: &Aftermath) -> bool {
+fn is_mishandled_timeout(target: &ScopePoll, after: &FinalState) -> bool {
     // A service is left in any hang, so only the siblings of the task that timed out count.
     let is_stuck = after.main.is_in_tested_code
         || after.left().any(|task| {
@@ -171,7 +174,7 @@ fn compare(record: &Record<'_>, verdict: Verdict) -> Result<Verdict, ControlRun>
         suspects.retain(|task| uncancelled.cancel.spares(task, after));
     }
     let mut is_final = run.is_final();
-    if !suspects.is_empty() && after.drain == Drain::Cut {
+    if !suspects.is_empty() && after.drain == Drain::Truncated {
         let later = record.control(ControlRun::Cancel(Control::LongDrain))?;
         suspects.retain(|task| later.cancel.left().any(|left| left.number == task.number));
         is_final = later.is_final();
@@ -233,7 +236,7 @@ impl Observation {
     }
 }
 
-impl Aftermath {
+impl FinalState {
     /// Returns the tasks that have reached the workspace's code, and have not ended.
     fn left(&self) -> impl Iterator<Item = &Task> {
         let tasks = self.tasks.iter();
@@ -242,9 +245,9 @@ impl Aftermath {
 
     /// Returns `true` if a task that is left in `after` ends in this control. Like tasks may swap their
     /// fates, so none that is spawned by the same call may be left, and fewer at the same await.
-    fn spares(&self, task: &Task, after: &Aftermath) -> bool {
+    fn spares(&self, task: &Task, after: &FinalState) -> bool {
         let mut siblings = self.tasks.iter().filter(|other| other.spawn == task.spawn);
-        matches!(self.phase, Phase::NotStruck | Phase::Cancelled)
+        matches!(self.phase, Phase::NotInjected | Phase::Cancelled)
             && siblings
                 .clone()
                 .all(|other| other.state != TaskState::Alive)

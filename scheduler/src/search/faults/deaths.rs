@@ -13,7 +13,7 @@ use crate::trace_roles::{End, Use};
 /// Returns `false` if the test's own failure shows that it has noticed something. After a cancel it
 /// fails anyway, for want of the result.
 pub(super) fn may_go_unnoticed(run: &Observation) -> bool {
-    run.ending == Ending::Passed || run.has_struck(FaultKind::Cancel)
+    run.ending == Ending::Passed || run.has_injected(FaultKind::Cancel)
 }
 
 /// Returns an actor that has died unnoticed. Adds a note for each death that may have been noticed.
@@ -21,7 +21,7 @@ pub(super) fn find(evidence: &Evidence<'_>, notes: &mut Vec<FaultNote>) -> Optio
     if !may_go_unnoticed(evidence.run) {
         return None;
     }
-    let facts = evidence.aftermath();
+    let facts = evidence.final_state();
     let mut is_test_over = false;
     for (fact_idx, panic) in facts.iter().enumerate() {
         if !panic.kind.is_panic() {
@@ -80,15 +80,16 @@ fn may_be_expected(run: &Observation) -> bool {
     run.is_tolerated
         || run.has_shrunk()
         || run
-            .strikes
+            .injected_faults
             .iter()
-            .any(|strike| strike.point.operation == Operation::Reset)
+            .any(|injected_fault| injected_fault.point.operation == Operation::Reset)
 }
 
 /// Returns `true` if a panic directly follows a send whose receiver was dropped with the cancelled future.
 fn has_answered_cancelled_caller(evidence: &Evidence<'_>, panic: &Fact) -> bool {
-    let mut strikes = evidence.run.strikes.iter();
-    let cancel = strikes.find(|strike| strike.fault.kind == FaultKind::Cancel);
+    let mut injected_faults = evidence.run.injected_faults.iter();
+    let cancel =
+        injected_faults.find(|injected_fault| injected_fault.fault.kind == FaultKind::Cancel);
     let (Some(history), Some(cancel)) = (evidence.history, cancel) else {
         return false;
     };

@@ -6,7 +6,7 @@ use crate::search::history::History;
 use crate::search::places::{Locations, Origin};
 use crate::shared::Actor;
 
-/// All that is known of an execution in which a fault has struck.
+/// All that is known of an execution in which a fault was injected.
 pub(super) struct Evidence<'a> {
     pub(super) run: &'a Observation,
     /// The facts of the same schedule without faults, if the execution was traced.
@@ -25,12 +25,12 @@ impl<'a> Evidence<'a> {
     }
 
     /// Returns the facts from the first strike on.
-    pub(super) fn aftermath(&self) -> &'a [Fact] {
+    pub(super) fn final_state(&self) -> &'a [Fact] {
         let first = self
             .run
             .facts
             .iter()
-            .position(|fact| fact.kind == FactKind::Struck);
+            .position(|fact| fact.kind == FactKind::Injected);
         &self.run.facts[first.unwrap_or(self.run.facts.len())..]
     }
 

@@ -16,7 +16,7 @@ use crate::trace::Object;
 use crate::trace_roles::{End, Use};
 use crate::waits::internal::{ActorStatus, Mode, Signal, Target};
 
-/// The party that a hang is due to.
+/// The participant that a hang is due to.
 pub(super) enum Blame {
     Code,
     Test,
@@ -122,7 +122,7 @@ fn unclear(place: Option<Place>) -> Blame {
 
 /// Returns the parts of the test that have panicked after a fault, or have ended at an error.
 fn parts_that_gave_up(evidence: &Evidence<'_>) -> Vec<Actor> {
-    let facts = evidence.aftermath();
+    let facts = evidence.final_state();
     let mut parts = Vec::new();
     for panic in facts.iter().filter(|fact| fact.kind == FactKind::Panicked) {
         let is_in_test = evidence
@@ -175,7 +175,7 @@ fn is_owed_an_answer(
         return true;
     }
     // The only part that saw an error has gone on, so nobody has given up.
-    if handed.iter().eq([&actor]) && !evidence.run.has_struck(FaultKind::Cancel) {
+    if handed.iter().eq([&actor]) && !evidence.run.has_injected(FaultKind::Cancel) {
         return true;
     }
     if reset::has_only_lost_server(evidence, history, handed, actor) {
@@ -190,14 +190,14 @@ fn is_owed_an_answer(
             .any(|other| *other != actor && are_siblings(history, *other, actor))
 }
 
-/// Returns `true` if test code has reached a site through the function in which a fault has struck.
+/// Returns `true` if test code has reached a site through the function in which a fault was injected.
 fn is_in_failed_function(evidence: &Evidence<'_>, site: usize) -> bool {
     let entry = entry_function(evidence, &evidence.stack_of_site(site));
-    let strikes = evidence.run.strikes.iter();
+    let injected_faults = evidence.run.injected_faults.iter();
     entry.is_some()
-        && strikes
-            .filter(|strike| !strike.fault.kind.is_lasting())
-            .any(|strike| entry == entry_function(evidence, &strike.point.stack))
+        && injected_faults
+            .filter(|injected_fault| !injected_fault.fault.kind.is_lasting())
+            .any(|injected_fault| entry == entry_function(evidence, &injected_fault.point.stack))
 }
 
 /// Returns `true` if the same calls have spawned both actors.

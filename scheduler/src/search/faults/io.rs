@@ -3,7 +3,7 @@
 
 use super::evidence::Evidence;
 use super::{FaultNote, Harm, Rules, Victim, hangs, reset};
-use crate::faults::{Fact, FactKind, FaultKind, Operation, Point, Strike};
+use crate::faults::{Fact, FactKind, FaultKind, InjectedFault, Operation, Point};
 use crate::search::places::{Locations, Place};
 use crate::search::runs::Ending;
 use crate::shared::Actor;
@@ -28,9 +28,9 @@ const PANICS_WITH_ERROR: [&str; 3] = [
 pub(super) struct Io;
 
 impl Rules for Io {
-    fn describe(&self, strike: &Strike) -> String {
-        let operation = strike.point.operation;
-        let (_, error) = error_of(strike);
+    fn describe(&self, injected_fault: &InjectedFault) -> String {
+        let operation = injected_fault.point.operation;
+        let (_, error) = error_of(injected_fault);
         match operation {
             Operation::Reset => "a connection is reset".to_owned(),
             Operation::Accept => format!("an `accept` fails with {error}"),
@@ -53,7 +53,7 @@ impl Rules for Io {
     }
 
     fn handed_to(&self, evidence: &Evidence<'_>) -> Vec<Actor> {
-        let facts = evidence.aftermath().iter();
+        let facts = evidence.final_state().iter();
         let mut handed = Vec::from_iter(facts.filter_map(|fact| recipient(evidence, fact)));
         handed.extend(parts_that_panic_at_text(evidence));
         if has_received_text(evidence) {
@@ -166,7 +166,7 @@ fn has_received_text(evidence: &Evidence<'_>) -> bool {
     else {
         return false;
     };
-    let facts = evidence.aftermath();
+    let facts = evidence.final_state();
     let channels = hangs::channels_awaited_by_test(evidence, history, evidence.main());
     channels
         .into_iter()
@@ -186,7 +186,7 @@ fn parts_that_panic_at_text(evidence: &Evidence<'_>) -> Vec<Actor> {
             .iter()
             .any(|path| function.starts_with(path))
     };
-    let facts = evidence.aftermath();
+    let facts = evidence.final_state();
     let mut parts = Vec::new();
     for (fact_idx, pair) in facts.windows(2).enumerate() {
         if let [panic, unwinding] = pair
@@ -225,7 +225,7 @@ fn is_print_by_tested_code(evidence: &Evidence<'_>, fact: &Fact) -> bool {
 
 /// Returns the note on the error of a file, which the test was not handed.
 fn lost_error(evidence: &Evidence<'_>) -> Option<FaultNote> {
-    let mut facts = evidence.aftermath().iter();
+    let mut facts = evidence.final_state().iter();
     let drop = facts.rfind(|fact| DROPS.contains(&fact.kind));
     let is_reported = is_reported(evidence);
     let text = match drop.map(|drop| drop.kind) {
@@ -268,12 +268,12 @@ fn is_reported(evidence: &Evidence<'_>) -> bool {
 
 /// Returns `true` if the code under test has printed the error, or would have with a logger.
 fn is_logged(evidence: &Evidence<'_>) -> bool {
-    let mut facts = evidence.aftermath().iter();
+    let mut facts = evidence.final_state().iter();
     facts.any(|fact| is_print_by_tested_code(evidence, fact)) || has_reached_log_macro(evidence)
 }
 
 fn has_reached_log_macro(evidence: &Evidence<'_>) -> bool {
-    let facts = evidence.aftermath();
+    let facts = evidence.final_state();
     let mut holders = facts
         .iter()
         .filter(|fact| matches!(fact.kind, FactKind::CallFailed | FactKind::ErrorDropped));
@@ -292,26 +292,26 @@ fn is_dropped_result(fact: &Fact) -> bool {
 }
 
 fn operation(evidence: &Evidence<'_>) -> Option<Operation> {
-    Some(strike(evidence)?.point.operation)
+    Some(injected_fault(evidence)?.point.operation)
 }
 
-fn strike<'a>(evidence: &Evidence<'a>) -> Option<&'a Strike> {
-    let mut strikes = evidence.run.strikes.iter();
-    strikes.find(|strike| strike.fault.kind == FaultKind::Io)
+fn injected_fault<'a>(evidence: &Evidence<'a>) -> Option<&'a InjectedFault> {
+    let mut injected_faults = evidence.run.injected_faults.iter();
+    injected_faults.find(|injected_fault| injected_fault.fault.kind == FaultKind::Io)
 }
 
-fn error_of(strike: &Strike) -> (i32, &'static str) {
-    sys::errors_of(strike.point.operation)[usize::from(strike.fault.variant)]
+fn error_of(injected_fault: &InjectedFault) -> (i32, &'static str) {
+    sys::errors_of(injected_fault.point.operation)[usize::from(injected_fault.fault.variant)]
 }
 
 fn place_of_failed_call(evidence: &Evidence<'_>) -> Option<Place> {
     let stack = match first(evidence, FactKind::CallFailed) {
         Some(call) => &call.stack,
-        None => &strike(evidence)?.point.stack,
+        None => &injected_fault(evidence)?.point.stack,
     };
     Some(evidence.origin(stack)?.place)
 }
 
 fn first<'a>(evidence: &Evidence<'a>, kind: FactKind) -> Option<&'a Fact> {
-    evidence.aftermath().iter().find(|fact| fact.kind == kind)
+    evidence.final_state().iter().find(|fact| fact.kind == kind)
 }

@@ -1,4 +1,4 @@
-//! The search with faults, and the verdict on an execution in which one has struck. Each kind of fault
+//! The search with faults, and the verdict on an execution in which one was injected. Each kind of fault
 //! adds its [`Rules`].
 //!
 //! Only `stages`, `observer` and `account` see executions. The rules are functions of a `record`.
@@ -18,19 +18,19 @@ mod stages;
 mod tests;
 mod verdict;
 
-pub(super) use account::{Account, message_lines, strikes_to_json};
+pub(super) use account::{Account, injected_faults_to_json, message_lines};
 use evidence::Evidence;
 pub(super) use observer::judge;
 pub(super) use verdict::Verdict;
 
 use super::places::{Locations, Place};
-use crate::faults::{Fact, FaultKind, Point, Strike};
+use crate::faults::{Fact, FaultKind, InjectedFault, Point};
 use crate::shared::Actor;
 
-/// The knowledge of one kind of fault. Evidence is only shown to the kinds that have struck.
+/// The knowledge of one kind of fault. Evidence is only shown to the kinds that were injected.
 trait Rules {
     /// Says what a fault did, without its line.
-    fn describe(&self, strike: &Strike) -> String;
+    fn describe(&self, injected_fault: &InjectedFault) -> String;
 
     /// Returns `false` if a fault at this point could say nothing about the code under test.
     fn is_worth_trying(&self, _locations: &Locations, _point: &Point) -> bool {
@@ -97,8 +97,8 @@ pub(super) struct FaultNote {
 }
 
 /// Says what a fault did, without its line.
-pub(super) fn describe(strike: &Strike) -> String {
-    rules(strike.fault.kind).describe(strike)
+pub(super) fn describe(injected_fault: &InjectedFault) -> String {
+    rules(injected_fault.fault.kind).describe(injected_fault)
 }
 
 fn rules(kind: FaultKind) -> &'static dyn Rules {

@@ -1,7 +1,7 @@
 //! The link between executions and the rules. It writes the record, and makes the control runs that the
 //! rules ask for.
 
-use super::cancel::Aftermath;
+use super::cancel::FinalState;
 use super::record::{ControlRun, Observation, Record};
 use super::verdict::{self, FAILED_ASSERTION};
 use super::{Harm, Verdict, Victim};
@@ -29,9 +29,9 @@ impl Run {
     }
 
     pub(super) fn has_shrunk(&self) -> bool {
-        self.strikes
+        self.injected_faults
             .iter()
-            .any(|strike| strike.fault.kind == FaultKind::Capacity)
+            .any(|injected_fault| injected_fault.fault.kind == FaultKind::Capacity)
     }
 
     /// Returns `true` if the test has passed, and nothing is noted.
@@ -119,16 +119,19 @@ fn observe(runs: &mut Runs<'_>, run: &Run, recording: Recording) -> Observation 
         // The oracle of a scenario has shown that the error does not explain the wait.
         is_tolerated: run.schedule.plan.faults.is_tolerated
             || (run.violation().is_some()
-                && run.strikes.iter().all(|it| it.fault.kind == FaultKind::Io)),
+                && run
+                    .injected_faults
+                    .iter()
+                    .all(|it| it.fault.kind == FaultKind::Io)),
         has_cycle: run.has_cycle(),
         is_cut: run.outcome.is_cut,
         is_at_limit: is_at_limit(run),
-        strikes: run.strikes.clone(),
+        injected_faults: run.injected_faults.clone(),
         facts: log.facts.to_vec(),
         lacks_facts: log.facts.is_cut,
         trace: trace.map(<[_]>::to_vec),
         start_of_code: shared.trace.start_of_code,
-        cancel: Aftermath {
+        cancel: FinalState {
             phase: log.cancel.phase,
             target: log.cancel.target,
             drain: log.cancel.drain,

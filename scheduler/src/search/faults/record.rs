@@ -1,14 +1,14 @@
 //! The input of the verdict on a fault. It is plain data, so a test can write it down.
 
-use super::cancel::Aftermath;
+use super::cancel::FinalState;
 use crate::cancel::Control;
-use crate::faults::{Fact, FaultKind, Strike};
+use crate::faults::{Fact, FaultKind, InjectedFault};
 use crate::search::places::Locations;
 use crate::search::runs::Ending;
 use crate::shared::Actor;
 use crate::trace::Entry;
 
-/// An execution in which a fault has struck, and the control runs that the rules have asked for.
+/// An execution in which a fault was injected, and the control runs that the rules have asked for.
 pub(super) struct Record<'a> {
     pub(super) run: &'a Observation,
     pub(super) controls: &'a [(ControlRun, Observation)],
@@ -38,14 +38,14 @@ pub(super) struct Observation {
     pub(super) is_cut: bool,
     /// `true` if the ending may be due to the scheduler.
     pub(super) is_at_limit: bool,
-    pub(super) strikes: Vec<Strike>,
+    pub(super) injected_faults: Vec<InjectedFault>,
     pub(super) facts: Vec<Fact>,
     /// `true` if some facts found no room.
     pub(super) lacks_facts: bool,
     /// The trace, if one was written and had room. Its calls are offsets from `start_of_code`.
     pub(super) trace: Option<Vec<Entry>>,
     pub(super) start_of_code: usize,
-    pub(super) cancel: Aftermath,
+    pub(super) cancel: FinalState,
 }
 
 impl<'a> Record<'a> {
@@ -57,12 +57,14 @@ impl<'a> Record<'a> {
 }
 
 impl Observation {
-    pub(super) fn has_struck(&self, kind: FaultKind) -> bool {
-        self.strikes.iter().any(|strike| strike.fault.kind == kind)
+    pub(super) fn has_injected(&self, kind: FaultKind) -> bool {
+        self.injected_faults
+            .iter()
+            .any(|injected_fault| injected_fault.fault.kind == kind)
     }
 
     pub(super) fn has_shrunk(&self) -> bool {
-        self.has_struck(FaultKind::Capacity)
+        self.has_injected(FaultKind::Capacity)
     }
 
     pub(super) fn has_background_panic(&self) -> bool {
@@ -72,7 +74,10 @@ impl Observation {
 
     /// Returns every address of code that a rule may ask about.
     pub(super) fn addresses(&self) -> impl Iterator<Item = usize> {
-        let points = self.strikes.iter().map(|strike| &strike.point.stack);
+        let points = self
+            .injected_faults
+            .iter()
+            .map(|injected_fault| &injected_fault.point.stack);
         let stacks = points.chain(self.facts.iter().map(|fact| &fact.stack));
         let entries = self.trace.iter().flatten();
         let offsets = entries.flat_map(|entry| entry.calls.iter().take_while(|call| **call != 0));

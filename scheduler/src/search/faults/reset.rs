@@ -27,9 +27,9 @@ pub(super) fn has_only_lost_server(
     gave_up: &BTreeSet<Actor>,
     actor: Actor,
 ) -> bool {
-    let mut strikes = evidence.run.strikes.iter();
+    let mut injected_faults = evidence.run.injected_faults.iter();
     let mut others = gave_up.iter().filter(|other| **other != actor);
-    strikes.any(|strike| strike.point.operation == Operation::Reset)
+    injected_faults.any(|injected_fault| injected_fault.point.operation == Operation::Reset)
         && awaits_answer(evidence, history, actor)
         && others.all(|other| is_mock_server(evidence, history, *other))
 }

@@ -1,6 +1,6 @@
 //! The stages of the search with faults. It follows an ordinary search that has passed.
 //!
-//! A *survey* is a passing execution that lists its points. Its schedule is then repeated with a fault,
+//! A *dry run* is a passing execution that lists its points. Its schedule is then repeated with a fault,
 //! so the point is reached again, and the fault is the only difference. Each stage has a budget of its
 //! own, so that many points do not crowd out the combinations.
 
@@ -12,7 +12,7 @@ use crate::search::budget::{Spent, Stage};
 use crate::search::runs::{Ending, Run};
 use crate::search::stages::is_sequential;
 use crate::search::token::Schedule;
-use crate::search::verdict::Cut;
+use crate::search::verdict::TruncationReason;
 use crate::search::{Halt, Search};
 use crate::shared::Seen;
 
@@ -26,7 +26,7 @@ const N_PER_SAMPLE: usize = 4;
 const STRIDE: u64 = 2_654_435_761;
 
 /// A passing execution with its points, in the order in which they are tried.
-struct Survey {
+struct DryRun {
     schedule: Schedule,
     points: Vec<Reached>,
 }
@@ -40,25 +40,27 @@ impl Search<'_> {
         self.runs.faults.kinds = self.runs.settings.faults.kinds;
         let budget = self.budget;
         self.work_max = budget
-            .work_per_execution(first.outcome.whole_work())
-            .max(2 * first.outcome.whole_work());
+            .work_per_execution(first.outcome.total_work())
+            .max(2 * first.outcome.total_work());
         self.try_saved_faults()?;
 
         let mut schedule = first.schedule.clone();
         schedule.plan.faults = self.runs.settings.faults;
-        let survey = self.survey(schedule)?.ok_or(Halt::CutOff(Cut::NoSurvey))?;
-        let harmless = self.try_each_point(&survey, budget.steps)?;
+        let dry_run = self
+            .dry_run(schedule)?
+            .ok_or(Halt::CutOff(TruncationReason::NoDryRun))?;
+        let harmless = self.try_each_point(&dry_run, budget.steps)?;
 
         let share = budget.steps / STAGE_DIVISOR;
-        let lasting = self.combine_lasting(&survey, &harmless, share)?;
-        self.try_beside_lasting(&survey, &lasting, share)?;
+        let lasting = self.combine_lasting(&dry_run, &harmless, share)?;
+        self.try_beside_lasting(&dry_run, &lasting, share)?;
         if self.runs.settings.faults.is_tolerated {
-            self.try_further_visits(&survey, u64::MAX, budget.steps)?;
+            self.try_further_visits(&dry_run, u64::MAX, budget.steps)?;
         } else {
-            self.try_further_visits(&survey, N_FURTHER, share)?;
+            self.try_further_visits(&dry_run, N_FURTHER, share)?;
         }
         if !is_sequential(first) {
-            self.sample_faults(first, &survey, &lasting)?;
+            self.sample_faults(first, &dry_run, &lasting)?;
         }
         Ok(())
     }
@@ -76,9 +78,9 @@ impl Search<'_> {
             schedule.plan.faults = self.runs.settings.faults;
             if self.runs.work >= until {
                 self.runs.faults.n_untried_combinations += 1;
-            } else if let Some(survey) = self.survey(schedule)? {
-                for fault in self.draw_faults(&survey, &mut known) {
-                    self.try_faults(&survey, &[fault])?;
+            } else if let Some(dry_run) = self.dry_run(schedule)? {
+                for fault in self.draw_faults(&dry_run, &mut known) {
+                    self.try_faults(&dry_run, &[fault])?;
                 }
             }
         }
@@ -119,15 +121,15 @@ impl Search<'_> {
     }
 
     /// Tries each point once. Returns the lasting faults under which the test passes.
-    fn try_each_point(&mut self, survey: &Survey, work: u64) -> Result<Vec<Fault>, Halt> {
+    fn try_each_point(&mut self, dry_run: &DryRun, work: u64) -> Result<Vec<Fault>, Halt> {
         let until = self.runs.work.saturating_add(work);
         let mut harmless = Vec::new();
-        for point in &survey.points {
+        for point in &dry_run.points {
             if self.runs.work >= until {
                 break;
             }
             let fault = nth_fault(point, 0);
-            if self.try_faults(survey, &[fault])?.is_unaffected() && fault.kind.is_lasting() {
+            if self.try_faults(dry_run, &[fault])?.is_unaffected() && fault.kind.is_lasting() {
                 harmless.push(fault);
             }
         }
@@ -138,7 +140,7 @@ impl Search<'_> {
     /// hang or failure would hide the effect of any further fault.
     fn combine_lasting(
         &mut self,
-        survey: &Survey,
+        dry_run: &DryRun,
         harmless: &[Fault],
         work: u64,
     ) -> Result<Vec<Fault>, Halt> {
@@ -150,7 +152,7 @@ impl Search<'_> {
                 continue;
             }
             combined.push(*fault);
-            if combined.len() > 1 && !self.try_faults(survey, &combined)?.is_unaffected() {
+            if combined.len() > 1 && !self.try_faults(dry_run, &combined)?.is_unaffected() {
                 combined.pop();
             }
         }
@@ -160,7 +162,7 @@ impl Search<'_> {
     /// Tries each other point together with the lasting faults, which may lead to new points.
     fn try_beside_lasting(
         &mut self,
-        survey: &Survey,
+        dry_run: &DryRun,
         lasting: &[Fault],
         work: u64,
     ) -> Result<(), Halt> {
@@ -168,12 +170,12 @@ impl Search<'_> {
             return Ok(());
         }
         let until = self.runs.work.saturating_add(work);
-        let Some(survey) = self.survey(with_faults(&survey.schedule, lasting))? else {
+        let Some(dry_run) = self.dry_run(with_faults(&dry_run.schedule, lasting))? else {
             return Ok(());
         };
-        for point in &survey.points {
+        for point in &dry_run.points {
             if self.runs.work < until {
-                self.try_faults(&survey, &[nth_fault(point, 0)])?;
+                self.try_faults(&dry_run, &[nth_fault(point, 0)])?;
             } else {
                 self.runs.faults.n_untried_combinations += 1;
             }
@@ -182,17 +184,17 @@ impl Search<'_> {
     }
 
     /// Tries the other variants and visits of the points, in rounds.
-    fn try_further_visits(&mut self, survey: &Survey, n_max: u64, work: u64) -> Result<(), Halt> {
+    fn try_further_visits(&mut self, dry_run: &DryRun, n_max: u64, work: u64) -> Result<(), Halt> {
         let until = self.runs.work.saturating_add(work);
-        let n_all: u64 = survey
+        let n_all: u64 = dry_run
             .points
             .iter()
             .map(|point| count_faults(point) - 1)
             .sum();
-        let n_rounds = survey.points.iter().map(count_faults).max().unwrap_or(0);
+        let n_rounds = dry_run.points.iter().map(count_faults).max().unwrap_or(0);
         let mut n_tried = 0;
         for round in 1..n_rounds {
-            for point in survey
+            for point in dry_run
                 .points
                 .iter()
                 .filter(|point| round < count_faults(point))
@@ -201,7 +203,7 @@ impl Search<'_> {
                     self.runs.faults.n_untried_combinations += n_all - n_tried;
                     return Ok(());
                 }
-                self.try_faults(survey, &[nth_fault(point, round)])?;
+                self.try_faults(dry_run, &[nth_fault(point, round)])?;
                 n_tried += 1;
             }
         }
@@ -212,7 +214,7 @@ impl Search<'_> {
     fn sample_faults(
         &mut self,
         first: &Run,
-        default: &Survey,
+        default: &DryRun,
         lasting: &[Fault],
     ) -> Result<(), Halt> {
         let budget = self.budget.part(STAGE_DIVISOR);
@@ -225,8 +227,8 @@ impl Search<'_> {
         loop {
             let work = self.runs.work - work_before;
             let spent = Spent {
-                n_whole: n_executions,
-                charge: work,
+                n_complete: n_executions,
+                counted_steps: work,
                 work,
             };
             if budget.is_spent(Stage::Faults, spent, spent) {
@@ -248,24 +250,24 @@ impl Search<'_> {
             if self.random.one_in(3) {
                 plan.faults.given = lasting.iter().copied().collect();
             }
-            let Some(survey) = self.survey(Schedule::of(plan))? else {
+            let Some(dry_run) = self.dry_run(Schedule::of(plan))? else {
                 continue;
             };
-            for fault in self.draw_faults(&survey, &mut known).into_iter().rev() {
-                pending.push(with_faults(&survey.schedule, &[fault]));
+            for fault in self.draw_faults(&dry_run, &mut known).into_iter().rev() {
+                pending.push(with_faults(&dry_run.schedule, &[fault]));
             }
         }
         Ok(())
     }
 
-    fn draw_faults(&mut self, survey: &Survey, known: &mut BTreeSet<u64>) -> Vec<Fault> {
-        let new = survey.points.iter().filter(|point| known.insert(point.id));
+    fn draw_faults(&mut self, dry_run: &DryRun, known: &mut BTreeSet<u64>) -> Vec<Fault> {
+        let new = dry_run.points.iter().filter(|point| known.insert(point.id));
         let mut faults = Vec::from_iter(new.map(|point| nth_fault(point, 0)));
-        if survey.points.is_empty() {
+        if dry_run.points.is_empty() {
             return faults;
         }
         for _ in 0..N_PER_SAMPLE {
-            let point = self.random.among(&survey.points);
+            let point = self.random.among(&dry_run.points);
             let fault = nth_fault(&point, self.random.next() % count_faults(&point));
             if !faults.contains(&fault) {
                 faults.push(fault);
@@ -276,7 +278,7 @@ impl Search<'_> {
 
     /// Runs a schedule, and lists its points if it passes. Beside lasting faults, only the points of
     /// other kinds are listed.
-    fn survey(&mut self, schedule: Schedule) -> Result<Option<Survey>, Halt> {
+    fn dry_run(&mut self, schedule: Schedule) -> Result<Option<DryRun>, Halt> {
         let run = self.run_and_judge(schedule)?;
         if !run.is_unaffected() {
             return Ok(None);
@@ -291,7 +293,7 @@ impl Search<'_> {
         let mut ranked = BTreeMap::new();
         for reached in log.points.iter() {
             let kind = reached.point.kind();
-            if (kind.is_lasting() && !run.strikes.is_empty())
+            if (kind.is_lasting() && !run.injected_faults.is_empty())
                 || log.cancel.rules_out(&reached.point)
                 || !self.runs.faults.add_point(places, reached)
             {
@@ -304,14 +306,14 @@ impl Search<'_> {
             let turn = count(&mut n_of_kind, (kind, round));
             ranked.insert((round, turn, kind), *reached);
         }
-        Ok(Some(Survey {
+        Ok(Some(DryRun {
             schedule: run.schedule,
             points: ranked.into_values().collect(),
         }))
     }
 
-    fn try_faults(&mut self, survey: &Survey, faults: &[Fault]) -> Result<Run, Halt> {
-        self.run_and_judge(with_faults(&survey.schedule, faults))
+    fn try_faults(&mut self, dry_run: &DryRun, faults: &[Fault]) -> Result<Run, Halt> {
+        self.run_and_judge(with_faults(&dry_run.schedule, faults))
     }
 
     /// Runs a schedule, and halts the search if it fails.
@@ -321,7 +323,7 @@ impl Search<'_> {
         if run.harm().is_some() {
             return Err(Halt::Failed(Box::new(run)));
         }
-        if run.strikes.is_empty() && run.ending != Ending::Passed {
+        if run.injected_faults.is_empty() && run.ending != Ending::Passed {
             self.check_without_faults(&run)?;
             self.runs.faults.n_unjudged += 1;
         }
@@ -345,7 +347,7 @@ impl Search<'_> {
         let mut run = self.runs.run(&schedule).ok_or(Halt::OutOfTime)?;
         self.runs.n_executions += 1;
         self.runs.faults.n_executions += 1;
-        if run.strikes.is_empty() || run.harm() == Some(Harm::Assertion) {
+        if run.injected_faults.is_empty() || run.harm() == Some(Harm::Assertion) {
             run = self.retry_with_steady_clock(run, &schedule.plan)?;
         }
         let is_unlucky =

@@ -1,4 +1,4 @@
-//! The verdict on an execution in which a fault has struck. The test's own result says little, because
+//! The verdict on an execution in which a fault was injected. The test's own result says little, because
 //! a test that is handed an error usually fails.
 
 use std::collections::BTreeSet;
@@ -7,7 +7,7 @@ use super::evidence::Evidence;
 use super::hangs::Blame;
 use super::record::{ControlRun, Observation, Record};
 use super::{FaultNote, Harm, Rules, Victim, cancel, deaths, hangs, rules};
-use crate::faults::{FactKind, FaultKind, Strike};
+use crate::faults::{FactKind, FaultKind, InjectedFault};
 use crate::search::history::History;
 use crate::search::runs::Ending;
 use crate::sys::Signal;
@@ -29,12 +29,14 @@ pub(in crate::search) enum Verdict {
 /// Returns the verdict on a record, or the control run that the record still lacks for that.
 pub(super) fn judge(record: &Record<'_>) -> Result<Verdict, ControlRun> {
     // After an edit, a token may name another point.
-    for strike in &record.run.strikes {
-        if !rules(strike.fault.kind).is_worth_trying(record.locations, &strike.point) {
+    for injected_fault in &record.run.injected_faults {
+        if !rules(injected_fault.fault.kind)
+            .is_worth_trying(record.locations, &injected_fault.point)
+        {
             return Ok(Verdict::Survives(Vec::new()));
         }
     }
-    if record.run.has_struck(FaultKind::Cancel) {
+    if record.run.has_injected(FaultKind::Cancel) {
         cancel::judge(record, judge_ending)
     } else {
         judge_ending(record)
@@ -59,7 +61,8 @@ fn judge_ending(record: &Record<'_>) -> Result<Verdict, ControlRun> {
         };
         baseline = Some(record.control(faultless)?);
         let traced = record.control(ControlRun::Traced)?;
-        if traced.ending != run.ending || traced.strikes.len() != run.strikes.len() {
+        if traced.ending != run.ending || traced.injected_faults.len() != run.injected_faults.len()
+        {
             return Ok(Verdict::Unknown);
         }
         run = traced;
@@ -82,20 +85,24 @@ fn judge_ending(record: &Record<'_>) -> Result<Verdict, ControlRun> {
 fn needs_trace(run: &Observation) -> bool {
     run.ending.is_hang()
         || (run.has_background_panic() && deaths::may_go_unnoticed(run))
-        || rules_of(&run.strikes).any(|rules| rules.needs_trace(&run.facts))
+        || rules_of(&run.injected_faults).any(|rules| rules.needs_trace(&run.facts))
 }
 
-/// Returns the rules of the kinds that have struck.
-fn rules_of(strikes: &[Strike]) -> impl Iterator<Item = &'static dyn Rules> {
+/// Returns the rules of the kinds that were injected.
+fn rules_of(injected_faults: &[InjectedFault]) -> impl Iterator<Item = &'static dyn Rules> {
     FaultKind::ALL
         .into_iter()
-        .filter(|kind| strikes.iter().any(|strike| strike.fault.kind == *kind))
+        .filter(|kind| {
+            injected_faults
+                .iter()
+                .any(|injected_fault| injected_fault.fault.kind == *kind)
+        })
         .map(rules)
 }
 
 fn weigh(evidence: &Evidence<'_>) -> Verdict {
     let run = evidence.run;
-    let kinds = Vec::from_iter(rules_of(&run.strikes));
+    let kinds = Vec::from_iter(rules_of(&run.injected_faults));
     if let Some(victim) = kinds.iter().find_map(|rules| rules.victim(evidence)) {
         return Verdict::Harms(victim);
     }
@@ -135,7 +142,7 @@ fn weigh(evidence: &Evidence<'_>) -> Verdict {
 /// Returns the note on a test that has failed without being told of the fault.
 fn failed_assertion(evidence: &Evidence<'_>) -> FaultNote {
     let panics = evidence
-        .aftermath()
+        .final_state()
         .iter()
         .filter(|fact| fact.kind == FactKind::Panicked);
     let origin = panics

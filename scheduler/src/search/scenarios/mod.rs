@@ -8,12 +8,12 @@ mod shrink;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-pub(super) use self::ruling::{Knowledge, Played};
+pub(super) use self::ruling::{Knowledge, ScenarioRun};
 use self::shrink::Identity;
 use super::runs::{Ending, Run};
 use super::sweep::Sweep;
 use super::token::Schedule;
-use super::verdict::Cut;
+use super::verdict::TruncationReason;
 use super::{Halt, Search};
 use crate::script::{Drawer, List, OperationId, State};
 use crate::shared::{Plan, ScenarioPlan};
@@ -25,13 +25,13 @@ const SCHEDULES_MAX: u64 = 60;
 const STALE_SCHEDULES_MAX: u64 = 5;
 /// One scenario in so many gets a sweep of its call sites.
 const SWEEP_PERIOD: usize = 5;
-/// The numbers of scenarios for each pair of operations: that a dear test makes room for, and at most.
+/// The numbers of scenarios for each pair of operations: that an expensive test makes room for, and at most.
 const ROUNDS_MIN: u64 = 3;
 const ROUNDS_MAX: u64 = 60;
 /// The number of executions of a test that has only one scenario.
 const N_EXECUTIONS_OF_ONE: u64 = 500;
-/// The number of scenarios for each operation from which a survey learns what the list executes.
-const N_SURVEYED: usize = 4;
+/// The number of scenarios for each operation from which a dry run learns what the list executes.
+const N_DRY_RUNS: usize = 4;
 
 /// The search of one list.
 struct Campaign {
@@ -50,7 +50,9 @@ struct Campaign {
 impl Search<'_> {
     /// Searches a list. `first` is the execution that has shown it.
     pub(super) fn search_scenarios(&mut self, first: &Run) -> Result<(), Halt> {
-        let unreadable = Halt::CutOff(Cut::Unsupported("a newer interlock-scenarios".to_owned()));
+        let unreadable = Halt::CutOff(TruncationReason::Unsupported(
+            "a newer interlock-scenarios".to_owned(),
+        ));
         let list = self.runs.list().ok_or(unreadable)?;
         let n_pairs = Drawer::default().n_untried_pairs(&list) as u64;
         let mut campaign = Campaign {
@@ -64,7 +66,7 @@ impl Search<'_> {
         };
         self.set_up = None;
         self.work_max = self.budget.steps;
-        self.runs.totals.n_whole = 0;
+        self.runs.totals.n_complete = 0;
 
         let searched = self.run_campaign(first, &mut campaign, n_pairs);
         let has_untried_pairs =
@@ -92,11 +94,11 @@ impl Search<'_> {
         }
     }
 
-    /// Runs a few scenarios, so that a survey sees the functions which the operations execute.
-    pub(super) fn survey_scenarios(&mut self, first: &Run) -> Option<()> {
+    /// Runs a few scenarios, so that a dry run sees the functions which the operations execute.
+    pub(super) fn dry_run_scenarios(&mut self, first: &Run) -> Option<()> {
         let (list, mut drawer) = (self.runs.list()?, Drawer::default());
         self.set_up = None;
-        for _ in 0..N_SURVEYED * list.operations.len() {
+        for _ in 0..N_DRY_RUNS * list.operations.len() {
             let calls = drawer.draw(&list, &mut |n| self.random.below(n));
             let plan = self.draw_schedule(
                 first,
@@ -213,17 +215,19 @@ impl Search<'_> {
     }
 
     fn learn_from(&mut self, campaign: &mut Campaign, run: &Run) -> Result<(), Halt> {
-        let Some(played) = &run.played else {
+        let Some(scenario_run) = &run.scenario_run else {
             return Ok(());
         };
-        campaign.drawer.learn(run.scenario(), &played.log.history);
-        self.runs.scenarios.n_undecided += u64::from(played.is_undecided);
+        campaign
+            .drawer
+            .learn(run.scenario(), &scenario_run.log.history);
+        self.runs.scenarios.n_undecided += u64::from(scenario_run.is_undecided);
         // An operation that is merely slow would seem to wait in each reference too.
-        let waiting = played.log.history.calls_in(State::Running);
+        let waiting = scenario_run.log.history.calls_in(State::Running);
         let waiting = BTreeSet::from_iter(waiting.map(|at| run.scenario().calls()[at].operation));
-        if played.log.was_impatient && !waiting.is_subset(&campaign.long_waiters) {
+        if scenario_run.log.was_impatient && !waiting.is_subset(&campaign.long_waiters) {
             campaign.long_waiters.extend(waiting);
-            campaign.is_patient = self.runs.needs_patience(run).ok_or(Halt::OutOfTime)?;
+            campaign.is_patient = self.runs.needs_longer_timeout(run).ok_or(Halt::OutOfTime)?;
         }
         Ok(())
     }
@@ -256,14 +260,16 @@ impl Search<'_> {
             .find(|id| !drawer.has_returned(*id))
             .and_then(|id| list.name(id));
         let cut = match (drawer.n_untried_pairs(list), stuck) {
-            _ if self.runs.totals.n_whole < super::N_WHOLE_MIN => Cut::Executions,
-            _ if 2 * self.runs.scenarios.n_undecided > self.runs.totals.n_whole => {
-                Cut::UndecidedScenarios
+            _ if self.runs.totals.n_complete < super::N_COMPLETE_MIN => {
+                TruncationReason::Executions
+            }
+            _ if 2 * self.runs.scenarios.n_undecided > self.runs.totals.n_complete => {
+                TruncationReason::UndecidedScenarios
             }
             _ if list.only.is_some() => return Ok(()),
             (0, None) => return Ok(()),
-            (0, Some(name)) => Cut::NeverReturns(name.to_owned()),
-            (n_pairs, _) => Cut::UntriedPairs(n_pairs),
+            (0, Some(name)) => TruncationReason::NeverReturns(name.to_owned()),
+            (n_pairs, _) => TruncationReason::UntriedPairs(n_pairs),
         };
         Err(Halt::CutOff(cut))
     }

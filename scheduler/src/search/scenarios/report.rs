@@ -9,9 +9,12 @@ use crate::shared::Actor;
 
 /// Describes the scenario of the last execution, if it has one.
 pub(in crate::search) fn describe(runs: &mut Runs<'_>, run: &Run) -> Option<Value> {
-    let (played, scenario) = (run.played.as_ref()?, run.scenario());
-    let (list, history) = (runs.list()?, &played.log.history);
-    let violation = played.violation.as_ref().map(|(violation, _)| violation);
+    let (scenario_run, scenario) = (run.scenario_run.as_ref()?, run.scenario());
+    let (list, history) = (runs.list()?, &scenario_run.log.history);
+    let violation = scenario_run
+        .violation
+        .as_ref()
+        .map(|(violation, _)| violation);
     let mut calls = Vec::new();
     for (group_idx, group) in scenario.groups().enumerate() {
         for at in group.filter(|at| history.records[*at].is_made()) {
@@ -25,7 +28,9 @@ pub(in crate::search) fn describe(runs: &mut Runs<'_>, run: &Run) -> Option<Valu
                 (Some(ViolationKind::Wait), _) => "stuck",
                 (_, State::Returned) => "returned",
                 (_, State::Cancelled) => "cancelled",
-                _ if played.panicker == Some(Actor::Thread(played.log.threads[thread])) => {
+                _ if scenario_run.panicker
+                    == Some(Actor::Thread(scenario_run.log.threads[thread])) =>
+                {
                     "panicked"
                 }
                 _ if run.ending == Ending::Deadlock || violation.is_some() => "waiting",

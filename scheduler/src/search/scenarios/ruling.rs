@@ -9,8 +9,8 @@ use super::LIMIT_SHIFT;
 use crate::execution::PANIC_CODE;
 use crate::json::Value;
 use crate::script::{self, History, List, Scenario, State, Verdict, Violation, ViolationKind};
-use crate::search::allowance::Cut;
 use crate::search::budget::work_of;
+use crate::search::probe_budget::LimitReached;
 use crate::search::runs::{Ending, Run, Runs};
 use crate::search::token::Schedule;
 use crate::shared::{
@@ -29,7 +29,7 @@ pub(in crate::search) struct Knowledge {
     /// The number of the search's executions on which the oracle has no verdict.
     pub(in crate::search) n_undecided: u64,
     /// The reason why a smaller scenario may fail too.
-    pub(in crate::search) shrinking_cut: Option<Cut>,
+    pub(in crate::search) shrinking_cut: Option<LimitReached>,
     /// The reports of the failures after the first.
     pub(in crate::search) further_failures: Vec<Value>,
     /// `true` if the search for those was cut short.
@@ -38,7 +38,7 @@ pub(in crate::search) struct Knowledge {
 
 /// The scenario of a finished execution.
 #[derive(Clone, Default)]
-pub(in crate::search) struct Played {
+pub(in crate::search) struct ScenarioRun {
     pub(super) log: ScenarioLog,
     /// The call that no reference explains, with the failure's message.
     pub(in crate::search) violation: Option<(Violation, String)>,
@@ -53,10 +53,10 @@ enum Ruling {
     Fails(Violation),
     Unknown,
     /// The calls go on if they get more time.
-    NeedsPatience,
+    NeedsLongerTimeout,
 }
 
-impl Played {
+impl ScenarioRun {
     /// Returns `true` for a thread that makes the scenario's calls.
     pub(in crate::search) fn is_caller(&self, actor: Actor) -> bool {
         matches!(actor, Actor::Thread(thread @ 1..) if self.log.threads.contains(&thread))
@@ -67,34 +67,35 @@ impl Played {
         self.log.history != History::default()
     }
 
-    pub(in crate::search) fn of(shared: &Shared) -> Played {
+    pub(in crate::search) fn of(shared: &Shared) -> ScenarioRun {
         let panic = shared
             .faults
             .facts
             .iter()
             .rfind(|fact| fact.kind.is_panic());
-        Played {
+        ScenarioRun {
             log: shared.scenario,
             panicker: panic.map(|panic| panic.actor),
-            ..Played::default()
+            ..ScenarioRun::default()
         }
     }
 }
 
 impl Run {
     pub(in crate::search) fn violation(&self) -> Option<&(Violation, String)> {
-        self.played.as_ref()?.violation.as_ref()
+        self.scenario_run.as_ref()?.violation.as_ref()
     }
 
     /// Returns the thread whose wait is the failure of a hang.
     pub(in crate::search) fn main_waiter(&self) -> Actor {
-        let in_scenario = self.played.as_ref().and_then(|played| {
-            let violating = played
+        let in_scenario = self.scenario_run.as_ref().and_then(|scenario_run| {
+            let violating = scenario_run
                 .violation
                 .as_ref()
                 .map(|(violation, _)| violation.call_idx);
-            let call_idx = violating.or(played.log.history.calls_in(State::Running).next())?;
-            Some(played.log.threads[usize::from(self.scenario().calls()[call_idx].thread)])
+            let call_idx =
+                violating.or(scenario_run.log.history.calls_in(State::Running).next())?;
+            Some(scenario_run.log.threads[usize::from(self.scenario().calls()[call_idx].thread)])
         });
         Actor::Thread(in_scenario.unwrap_or(self.outcome.test_thread))
     }
@@ -104,16 +105,16 @@ impl Run {
     }
 
     pub(super) fn history(&self) -> History {
-        self.played
+        self.scenario_run
             .as_ref()
-            .map_or_else(History::default, |played| played.log.history)
+            .map_or_else(History::default, |scenario_run| scenario_run.log.history)
     }
 
     /// Returns `true` if the scenario's calls have all ended or come to rest.
     fn has_come_to_rest(&self) -> bool {
-        self.played
+        self.scenario_run
             .as_ref()
-            .is_some_and(|played| played.has_begun())
+            .is_some_and(|scenario_run| scenario_run.has_begun())
             && matches!(self.ending, Ending::Passed | Ending::Deadlock)
     }
 }
@@ -158,7 +159,7 @@ impl Runs<'_> {
             (
                 run.schedule.plan.scenario,
                 digest(&history),
-                run.strikes.len(),
+                run.injected_faults.len(),
             ),
             self.work,
         );
@@ -167,12 +168,12 @@ impl Runs<'_> {
             None => self.rule(&list, &run)?,
         };
         self.scenarios.rulings.insert(key, ruling);
-        let played = run.played.as_mut()?;
+        let scenario_run = run.scenario_run.as_mut()?;
         run.ending = match ruling {
-            Ruling::NeedsPatience => return self.execute(&patient(&run), recording),
+            Ruling::NeedsLongerTimeout => return self.execute(&patient(&run), recording),
             Ruling::Passes | Ruling::Unknown => Ending::Passed,
             Ruling::Fails(violation) => {
-                played.violation =
+                scenario_run.violation =
                     Some((violation, violation.message(&list, &key.0.calls, &history)));
                 match violation.kind {
                     ViolationKind::Wait => Ending::Deadlock,
@@ -180,7 +181,7 @@ impl Runs<'_> {
                 }
             }
         };
-        played.is_undecided = ruling == Ruling::Unknown;
+        scenario_run.is_undecided = ruling == Ruling::Unknown;
 
         // The caller may read the output and the shared memory of the last execution.
         let is_read = run.ending != Ending::Passed
@@ -193,11 +194,11 @@ impl Runs<'_> {
     }
 
     /// Returns `true` if an execution's calls get further when they are awaited for longer.
-    pub(super) fn needs_patience(&mut self, run: &Run) -> Option<bool> {
+    pub(super) fn needs_longer_timeout(&mut self, run: &Run) -> Option<bool> {
         if run
-            .played
+            .scenario_run
             .as_ref()
-            .is_none_or(|played| !played.log.was_impatient)
+            .is_none_or(|scenario_run| !scenario_run.log.was_impatient)
         {
             return Some(false);
         }
@@ -215,8 +216,8 @@ impl Runs<'_> {
         };
         let mut verdict = self.ask_oracle(list, run, plan)?;
         if matches!(verdict, Verdict::Fails(_) | Verdict::FailsIfRetryReturns(_)) {
-            if self.needs_patience(run)? {
-                return Some(Ruling::NeedsPatience);
+            if self.needs_longer_timeout(run)? {
+                return Some(Ruling::NeedsLongerTimeout);
             }
             // The type may draw on chance, as for the keys of its hashes.
             (plan.seed, plan.scenario.is_patient) = (run.schedule.plan.seed, true);
@@ -236,7 +237,7 @@ impl Runs<'_> {
 
     fn ask_oracle(&mut self, list: &List, run: &Run, mut plan: Plan) -> Option<Verdict> {
         let mut has_time = true;
-        let judge = if run.strikes.is_empty() {
+        let judge = if run.injected_faults.is_empty() {
             script::judge
         } else {
             script::judge_after_fault

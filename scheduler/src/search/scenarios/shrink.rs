@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use crate::script::{Call, Cancel, List, OperationId, Scenario};
-use crate::search::allowance::{Allowance, Cut};
 use crate::search::budget::WORK_MAX;
 use crate::search::faults::Harm;
 use crate::search::one_thread::Outline;
+use crate::search::probe_budget::{LimitReached, ProbeBudget};
 use crate::search::runs::{Run, Runs};
 use crate::search::token::Schedule;
 use crate::search::{Search, failure};
@@ -62,9 +62,14 @@ impl Search<'_> {
         run
     }
 
-    fn shrink_in_place(&mut self, first: &Run, list: &List, run: &mut Run) -> Result<(), Cut> {
-        let mut allowance = Allowance::new(&self.runs, EXECUTIONS, WORK_MAX);
-        let again = allowance.run(&mut self.runs, &run.schedule)?;
+    fn shrink_in_place(
+        &mut self,
+        first: &Run,
+        list: &List,
+        run: &mut Run,
+    ) -> Result<(), LimitReached> {
+        let mut probe_budget = ProbeBudget::new(&self.runs, EXECUTIONS, WORK_MAX);
+        let again = probe_budget.run(&mut self.runs, &run.schedule)?;
         let identity = Identity::of_last_execution(&mut self.runs, &again);
         if again.ending != run.ending {
             return Ok(());
@@ -79,7 +84,7 @@ impl Search<'_> {
                 schedule.plan.scenario.calls = smaller;
                 self.restart_sweep();
                 for n_earlier in 0..n_schedules {
-                    let attempt = allowance.run(&mut self.runs, &schedule)?;
+                    let attempt = probe_budget.run(&mut self.runs, &schedule)?;
                     if Identity::of_last_execution(&mut self.runs, &attempt) == identity
                         && !self.is_late(&attempt)
                         && !attempt.outcome.seen.has(Seen::CLOCK_SKEW)

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::course::{Action, Course, Peer, Step, Stuck};
+use super::execution::{Action, ExecutionTrace, Peer, Step, Stuck};
 use super::frames::Code;
 use super::reader::Reading;
 use crate::search::history::History;
@@ -14,10 +14,10 @@ use crate::trace::{Awaited, Object};
 use crate::trace_roles::{End, Use};
 use crate::waits::internal::{self as waits, ActorStatus, Signal, Target, Wait};
 
-/// The number of parties whose waits are followed, and of those that are added on suspicion.
+/// The number of participants whose waits are followed, and of those that are added on suspicion.
 const FOLLOWED_MAX: usize = 8;
 const SUSPECTS_MAX: usize = 3;
-/// The number of waits of one party, and of peers of one wait.
+/// The number of waits of one participant, and of peers of one wait.
 const ALIKE_MAX: usize = 3;
 
 /// The actors whose waits are told beside the test's.
@@ -30,9 +30,9 @@ pub(super) enum Involved<'a> {
     Cycle(&'a [Actor]),
 }
 
-/// The end of a failing course.
+/// The end of a failing execution.
 #[derive(Default)]
-pub(super) struct Finale {
+pub(super) struct FinalState {
     /// The steps in which the failure shows.
     pub(super) steps: BTreeSet<usize>,
     /// The steps that a reader needs as well, but not their causes.
@@ -48,10 +48,10 @@ struct Follower<'a> {
     has_local_tasks: bool,
     /// `true` in a scenario, whose table of calls says what the others have done.
     follows_only_holders: bool,
-    finale: Finale,
+    final_state: FinalState,
 }
 
-/// Removes the steps that follow the failure from a course, and returns its end. `panicked_at` is the
+/// Removes the steps that follow the failure from an execution, and returns its end. `panicked_at` is the
 /// place in the failure's message.
 pub(super) fn read(
     reading: &mut Reading,
@@ -59,13 +59,13 @@ pub(super) fn read(
     run: &Run,
     involved: Involved<'_>,
     panicked_at: Option<&Place>,
-) -> Finale {
+) -> FinalState {
     let mut follower = Follower {
         reading,
         history,
         has_local_tasks: run.outcome.seen.has(Seen::LOCAL_TASKS),
-        follows_only_holders: run.played.is_some(),
-        finale: Finale::default(),
+        follows_only_holders: run.scenario_run.is_some(),
+        final_state: FinalState::default(),
     };
     let test = run.main_waiter();
     match (run.victim(), involved) {
@@ -82,96 +82,99 @@ pub(super) fn read(
         }
         _ => follower.follow(vec![test], follower.suspects()),
     }
-    let mut finale = follower.finale;
+    let mut final_state = follower.final_state;
 
-    let course = &mut reading.course;
-    for stuck in &finale.stuck {
-        let step = &mut course.steps[stuck.step];
+    let execution = &mut reading.execution;
+    for stuck in &final_state.stuck {
+        let step = &mut execution.steps[stuck.step];
         step.object = stuck.object.or(step.object);
     }
     if run.victim().is_none() && run.violation().is_none() && !run.ending.is_hang() {
-        finale
+        final_state
             .steps
-            .extend(cut_at_failure(course, run.ending, panicked_at));
+            .extend(cut_at_failure(execution, run.ending, panicked_at));
     }
-    if let Some(last) = course
+    if let Some(last) = execution
         .steps
         .last()
         .filter(|it| it.action == Action::Fail && matches!(run.ending, Ending::Failed(_)))
     {
-        finale
+        final_state
             .context
-            .extend(course.last_step(last.party, |it| it.action == Action::PassError));
+            .extend(execution.last_step(last.participant, |it| it.action == Action::PassError));
     }
-    let all = || (0..).zip(&course.steps);
+    let all = || (0..).zip(&execution.steps);
     let first_panic = all().find(|(_, step)| step.action == Action::Panic);
-    finale.steps.extend(first_panic.map(|(at, _)| at));
-    let mut strikes = BTreeSet::new();
+    final_state.steps.extend(first_panic.map(|(at, _)| at));
+    let mut injected_faults = BTreeSet::new();
     for (at, step) in all() {
-        if matches!(step.action, Action::Fault(strike) if strikes.insert(strike)) {
-            finale.steps.insert(at);
+        if matches!(step.action, Action::Fault(injected_fault) if injected_faults.insert(injected_fault))
+        {
+            final_state.steps.insert(at);
         }
     }
-    finale
+    final_state
 }
 
-/// Makes the failure a course's last step, and returns that.
+/// Makes the failure an execution's last step, and returns that.
 fn cut_at_failure(
-    course: &mut Course,
+    execution: &mut ExecutionTrace,
     ending: Ending,
     panicked_at: Option<&Place>,
 ) -> Option<usize> {
     let is_killed = matches!(ending, Ending::Killed(_));
-    let panic = course.last_step(course.test, |step| step.action == Action::Panic);
+    let panic = execution.last_step(execution.test, |step| step.action == Action::Panic);
     // A scope catches the test's panic, and raises it again when its threads have ended.
-    let reported = course.steps.iter().rposition(|step| {
+    let reported = execution.steps.iter().rposition(|step| {
         let line = step.stack.first().map(|frame| frame.line);
         step.action == Action::Panic
-            && (step.party == course.test || course.parties[step.party].is_branch)
+            && (step.participant == execution.test
+                || execution.participants[step.participant].is_branch)
             && line == panicked_at.map(|(_, line)| *line)
     });
     let in_branch = || {
-        course
-            .steps
-            .iter()
-            .rposition(|step| step.action == Action::Panic && course.parties[step.party].is_branch)
+        execution.steps.iter().rposition(|step| {
+            step.action == Action::Panic && execution.participants[step.participant].is_branch
+        })
     };
     // A program ends at the panic of any thread.
-    let last = course
+    let last = execution
         .steps
         .len()
         .checked_sub(1)
-        .filter(|at| course.steps[*at].action == Action::Panic);
+        .filter(|at| execution.steps[*at].action == Action::Panic);
     if let Some(panic) = reported
         .or(panic)
         .or_else(in_branch)
         .or(last)
         .filter(|_| !is_killed)
     {
-        course.steps.truncate(first_raise(course, panic) + 1);
+        execution.steps.truncate(first_raise(execution, panic) + 1);
     } else {
         // A test that has ended has returned an error. Otherwise its process ends in the last turn.
-        let end = course.last_step(course.test, |step| step.action == Action::End);
-        course.steps.truncate(end.map_or(usize::MAX, |end| end + 1));
-        course.steps.push(Step {
-            party: course.steps.last()?.party,
+        let end = execution.last_step(execution.test, |step| step.action == Action::End);
+        execution
+            .steps
+            .truncate(end.map_or(usize::MAX, |end| end + 1));
+        execution.steps.push(Step {
+            participant: execution.steps.last()?.participant,
             action: Action::Fail,
             ..Step::default()
         });
     }
-    let n_steps = course.steps.len();
-    for turn in &mut course.turns {
+    let n_steps = execution.steps.len();
+    for turn in &mut execution.turns {
         turn.steps.retain(|step| *step < n_steps);
     }
     Some(n_steps - 1)
 }
 
 /// Returns the step that has begun a panic, which is seen again after a drop has interrupted it.
-fn first_raise(course: &Course, panic: usize) -> usize {
-    let last = &course.steps[panic];
+fn first_raise(execution: &ExecutionTrace, panic: usize) -> usize {
+    let last = &execution.steps[panic];
     let line = |step: &Step| step.stack.first().map(|frame| frame.line);
-    let own = (0..panic).rev().map(|at| (at, &course.steps[at]));
-    let mut own = own.filter(|(_, step)| step.party == last.party);
+    let own = (0..panic).rev().map(|at| (at, &execution.steps[at]));
+    let mut own = own.filter(|(_, step)| step.participant == last.participant);
     let before = own.find(|(_, step)| !step.is_minor() && step.action != Action::Unlock);
     match before {
         Some((at, step)) if step.action == Action::Panic && line(step) == line(last) => at,
@@ -217,7 +220,7 @@ impl Follower<'_> {
         let mut steps = peers.filter_map(|peer| self.step_of(peer.site?));
         matches!(wait.target, Target::Signal(..))
             || steps.any(|at| {
-                self.reading.course.steps[at]
+                self.reading.execution.steps[at]
                     .callee
                     .method
                     .ends_with("_owned")
@@ -227,7 +230,9 @@ impl Follower<'_> {
     /// Returns the user's threads and tasks that have failed, and then those that wait.
     fn suspects(&self) -> Vec<Actor> {
         let is_own = |site: &usize| {
-            let step = self.step_of(*site).map(|at| &self.reading.course.steps[at]);
+            let step = self
+                .step_of(*site)
+                .map(|at| &self.reading.execution.steps[at]);
             step.is_some_and(|step| step.stack.iter().any(|it| it.code != Code::Dependency))
         };
         let (mut failed, mut waiting) = (Vec::new(), Vec::new());
@@ -247,26 +252,30 @@ impl Follower<'_> {
 
     /// Adds the steps that say how an actor has ended, or what it does instead of waiting.
     fn add_fate(&mut self, actor: Actor) -> Option<()> {
-        let course = &self.reading.course;
-        let (party, life) = (self.party_of(actor)?, self.history.actors.get(&actor)?);
+        let execution = &self.reading.execution;
+        let (participant, life) = (
+            self.participant_of(actor)?,
+            self.history.actors.get(&actor)?,
+        );
         let mut sites = vec![life.timeout.map(|(timeout, _)| timeout)];
         match self.history.graph.status(actor) {
             ActorStatus::Ended(_) => {
                 sites.extend([life.panic, life.passed_error, life.cancelled_wait]);
                 sites.push(life.failed_call.filter(|_| life.passed_error.is_some()));
-                let cancel = course.last_step(party, |step| step.action == Action::Cancel);
-                let end = course.last_step(party, |step| step.action == Action::End);
-                self.finale.steps.extend(cancel.or(end));
+                let cancel = execution.last_step(participant, |step| step.action == Action::Cancel);
+                let end = execution.last_step(participant, |step| step.action == Action::End);
+                self.final_state.steps.extend(cancel.or(end));
             }
             ActorStatus::Running => {
-                let step =
-                    course.last_step(party, |it| !it.is_minor() && it.action != Action::Unlock)?;
+                let step = execution.last_step(participant, |it| {
+                    !it.is_minor() && it.action != Action::Unlock
+                })?;
                 self.add_stuck(step, None, Vec::new());
             }
             ActorStatus::Waiting => {}
         }
         let steps = Vec::from_iter(sites.into_iter().filter_map(|site| self.step_of(site?)));
-        self.finale.context.extend(steps);
+        self.final_state.context.extend(steps);
         Some(())
     }
 
@@ -299,18 +308,20 @@ impl Follower<'_> {
         let found = ranked.into_iter().take(ALIKE_MAX);
         let mut found = Vec::from_iter(found.map(|peer| (peer.actor, peer.site, false)));
         // The graph has no edge to a blocking task, nor to one that had not been polled yet.
-        let course = &self.reading.course;
-        let joined = course
-            .joined_task(&course.steps[step])
+        let execution = &self.reading.execution;
+        let joined = execution
+            .joined_task(&execution.steps[step])
             .filter(|_| found.is_empty());
-        found.extend(joined.and_then(|task| Some((course.parties[task].actor?, None, false))));
+        found.extend(
+            joined.and_then(|task| Some((execution.participants[task].actor?, None, false))),
+        );
         let unpolled = history.unpolled_waiter(wait.target);
         found.extend(unpolled.map(|(actor, site)| (actor, Some(site), true)));
 
         let mut peers = Vec::new();
         for &(actor, site, has_left_future) in &found {
-            peers.extend(self.party_of(actor).map(|party| Peer {
-                party,
+            peers.extend(self.participant_of(actor).map(|participant| Peer {
+                participant,
                 step: site.and_then(|site| self.step_of(site)),
                 status: history.graph.status(actor),
                 has_left_future,
@@ -320,7 +331,7 @@ impl Follower<'_> {
         if let Target::Signal(channel, Signal::Message) = wait.target {
             let clones = history.users(channel, Use::Clone(End::Sender));
             let steps = Vec::from_iter(clones.filter_map(|(_, site)| self.step_of(site)));
-            self.finale
+            self.final_state
                 .context
                 .extend(steps.into_iter().take(ALIKE_MAX));
         }
@@ -329,13 +340,14 @@ impl Follower<'_> {
             _ => None,
         };
         // A future keeps its waker some steps before it is suspended.
-        let steps = &course.steps;
-        let suspended =
-            course.last_step(steps[step].party, |it| matches!(it.action, Action::Wait(_)));
+        let steps = &execution.steps;
+        let suspended = execution.last_step(steps[step].participant, |it| {
+            matches!(it.action, Action::Wait(_))
+        });
         let suspended =
             suspended.filter(|it| *it > step && steps[step].action == Action::KeepWaker);
         self.add_stuck(suspended.unwrap_or(step), object, peers);
-        self.finale
+        self.final_state
             .steps
             .insert(self.awaited_future(step).unwrap_or(step));
         // The own wait of a task that cannot run says nothing.
@@ -351,10 +363,10 @@ impl Follower<'_> {
 
     /// Returns the wait of the future for which an executor such as `block_on` parks its thread.
     fn awaited_future(&self, parked: usize) -> Option<usize> {
-        let steps = &self.reading.course.steps;
+        let steps = &self.reading.execution.steps;
         let executor = &steps[parked];
         let is_wait = |step: &Step| {
-            step.party == executor.party
+            step.participant == executor.participant
                 && matches!(step.action, Action::Wait(_) | Action::KeepWaker)
         };
         let earlier = steps[..parked].iter().rposition(is_wait)?;
@@ -368,7 +380,7 @@ impl Follower<'_> {
         let entries = self.history.entries;
         let step = self
             .step_of(wait.site)
-            .map(|at| &self.reading.course.steps[at]);
+            .map(|at| &self.reading.execution.steps[at]);
         self.has_local_tasks
             && step
                 .and_then(Step::object_kind)
@@ -377,10 +389,10 @@ impl Follower<'_> {
     }
 
     fn add_stuck(&mut self, step: usize, object: Option<Object>, peers: Vec<Peer>) {
-        if self.finale.steps.insert(step) {
+        if self.final_state.steps.insert(step) {
             let uses = peers.iter().filter_map(|peer| peer.step);
-            self.finale.context.extend(uses);
-            self.finale.stuck.push(Stuck {
+            self.final_state.context.extend(uses);
+            self.final_state.stuck.push(Stuck {
                 step,
                 object,
                 peers,
@@ -392,8 +404,8 @@ impl Follower<'_> {
         self.reading.step_of_entry[site]
     }
 
-    fn party_of(&self, actor: Actor) -> Option<usize> {
-        let mut parties = self.reading.course.parties.iter();
-        parties.rposition(|party| party.actor == Some(actor))
+    fn participant_of(&self, actor: Actor) -> Option<usize> {
+        let mut participants = self.reading.execution.participants.iter();
+        participants.rposition(|participant| participant.actor == Some(actor))
     }
 }

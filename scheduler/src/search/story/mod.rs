@@ -1,8 +1,8 @@
 //! The story of a failure: who raced with whom and on what, or who waits for whom, and the steps that
 //! lead there. It has facts only; `reports` has the words.
 
-mod course;
 mod ending;
+mod execution;
 mod focus;
 mod frames;
 pub(super) mod panics;
@@ -11,20 +11,20 @@ mod reader;
 mod slice;
 mod writer;
 
-use self::course::{Action, Course};
-use self::ending::{Finale, Involved};
+use self::ending::{FinalState, Involved};
+use self::execution::{Action, ExecutionTrace};
 use self::frames::{Code, Frames, Stack};
 use self::race::{Pair, Race};
 use self::reader::{Branches, Reading};
 use self::writer::Writer;
-use super::allowance::{Allowance, Cut};
-use super::departure::{self, Nearest};
+use super::divergence::{self, Nearest};
 use super::history::History;
 use super::judge::LIVELOCK_FACTOR;
 use super::notes::{Note, OrderChange};
 use super::probe::Probes;
+use super::probe_budget::{LimitReached, ProbeBudget};
 use super::runs::{Ending, Run, Runs};
-use super::scenarios::Played;
+use super::scenarios::ScenarioRun;
 use super::symptom::Symptom;
 use super::table::Names;
 use crate::json::{Value, json};
@@ -39,9 +39,9 @@ const WORK: u64 = 9_000_000;
 pub(super) struct Cause {
     pub(super) nearest: Option<Nearest>,
     /// The reason why the search for a race has not finished.
-    cut: Option<Cut>,
+    cut: Option<LimitReached>,
     /// The failing execution, unless it is too long to trace or did not recur.
-    failure: Option<(Course, Finale)>,
+    failure: Option<(ExecutionTrace, FinalState)>,
     race: Option<Race>,
 }
 
@@ -65,10 +65,15 @@ impl Cause {
         }
     }
 
-    fn search(&mut self, runs: &mut Runs<'_>, frames: &mut Frames, run: &Run) -> Result<(), Cut> {
-        let mut probes = Probes::new(runs, run, Allowance::new(runs, EXECUTIONS, WORK));
+    fn search(
+        &mut self,
+        runs: &mut Runs<'_>,
+        frames: &mut Frames,
+        run: &Run,
+    ) -> Result<(), LimitReached> {
+        let mut probes = Probes::new(runs, run, ProbeBudget::new(runs, EXECUTIONS, WORK));
         probes.first_panic =
-            (self.failure.as_ref()).and_then(|(_, finale)| finale.earlier_panic.clone());
+            (self.failure.as_ref()).and_then(|(_, final_state)| final_state.earlier_panic.clone());
         let mut found = self.find_pair(runs, frames, &mut probes, run)?;
         // A panic that no order avoids is a part of the test.
         if self.nearest.is_none() && probes.first_panic.take().is_some() {
@@ -83,35 +88,41 @@ impl Cause {
             probes.deepen();
             found = self.find_pair(runs, frames, &mut probes, run)?;
         }
-        let (Some((pair, passing)), Some((course, finale))) = (found, &mut self.failure) else {
+        let (Some((pair, passing)), Some((execution, final_state))) = (found, &mut self.failure)
+        else {
             return Ok(());
         };
-        self.race = race::locate(course, &passing, pair);
+        self.race = race::locate(execution, &passing, pair);
 
         if let Some(race) = self.race.filter(|_| run.ending.is_hang()) {
-            let parties = [race.early, race.late].map(|at| &course.parties[course.steps[at].party]);
-            let actors = Vec::from_iter(parties.iter().filter_map(|party| party.actor));
-            let n_steps = course.steps.len() - usize::from(race.is_late_missing);
+            let participants = [race.early, race.late]
+                .map(|at| &execution.participants[execution.steps[at].participant]);
+            let actors = Vec::from_iter(
+                participants
+                    .iter()
+                    .filter_map(|participant| participant.actor),
+            );
+            let n_steps = execution.steps.len() - usize::from(race.is_late_missing);
             if let Some((again, with_race)) =
                 read_failure(runs, frames, run, Involved::Racing(&actors))
                 && again.steps.len() == n_steps
             {
-                course.steps.splice(..n_steps, again.steps);
-                *finale = with_race;
+                execution.steps.splice(..n_steps, again.steps);
+                *final_state = with_race;
             }
         }
         Ok(())
     }
 
-    /// Returns the racing steps, and the passing course that has the late one.
+    /// Returns the racing steps, and the passing execution that has the late one.
     fn find_pair(
         &mut self,
         runs: &mut Runs<'_>,
         frames: &mut Frames,
         probes: &mut Probes,
         run: &Run,
-    ) -> Result<Option<(Pair, Course)>, Cut> {
-        self.nearest = departure::nearest(runs, probes, run, self.nearest.take())?;
+    ) -> Result<Option<(Pair, ExecutionTrace)>, LimitReached> {
+        self.nearest = divergence::nearest(runs, probes, run, self.nearest.take())?;
         let (Some(nearest), Some((failing, _))) = (&self.nearest, &self.failure) else {
             return Ok(None);
         };
@@ -119,8 +130,8 @@ impl Cause {
         let Some(passing) = read(runs, frames, &nearest.run, steps_max, branches_of(run)) else {
             return Ok(None);
         };
-        let pair = race::find(runs, probes, nearest, failing, &passing.course)?;
-        Ok(pair.zip(Some(passing.course)))
+        let pair = race::find(runs, probes, nearest, failing, &passing.execution)?;
+        Ok(pair.zip(Some(passing.execution)))
     }
 
     /// Returns the reason why no race is named, although there may be one. A delay has its own note.
@@ -140,26 +151,26 @@ impl Cause {
 
     /// Returns the note for a failure that tokio's own order of tasks does not have.
     pub(super) fn note_on_order(&self, change: OrderChange) -> Option<Note> {
-        let (race, (course, _)) = self.race.as_ref().zip(self.failure.as_ref())?;
-        if race.is_assumed_by_test(course) {
+        let (race, (execution, _)) = self.race.as_ref().zip(self.failure.as_ref())?;
+        if race.is_assumed_by_test(execution) {
             Some(Note::AssumesOrder)
         } else {
             // A slow future in a join has a note of its own.
-            (change != OrderChange::Branch && race.is_observed_by_test(course))
+            (change != OrderChange::Branch && race.is_observed_by_test(execution))
                 .then_some(Note::MayAssumeOrder)
         }
     }
 
     pub(super) fn story(&self, runs: &Runs<'_>, run: &Run, names: &Names<'_>) -> Option<Value> {
-        let (course, finale) = self.failure.as_ref()?;
-        let mut rows = slice::rows(course, finale, self.race.as_ref());
+        let (execution, final_state) = self.failure.as_ref()?;
+        let mut rows = slice::rows(execution, final_state, self.race.as_ref());
         // The missing step is shown where it was still due.
         if let [.., failure, missing] = &mut rows[..]
             && self
                 .race
                 .is_some_and(|race| race.is_late_missing && race.early != failure.step)
             && matches!(
-                course.steps[failure.step].action,
+                execution.steps[failure.step].action,
                 Action::Panic | Action::Fail
             )
         {
@@ -167,13 +178,13 @@ impl Cause {
         }
         let writer = Writer {
             subject: runs.settings.subject,
-            course,
-            finale,
+            execution,
+            final_state,
             race: self.race.as_ref(),
             rows: &rows,
             names,
             hints: &runs.places.hints,
-            strikes: &run.strikes,
+            injected_faults: &run.injected_faults,
         };
         let mut story = writer.story();
         if let (Some(_), Some(nearest)) = (self.race, &self.nearest) {
@@ -188,7 +199,7 @@ pub(super) fn is_in_order_of(runs: &mut Runs<'_>, failed: &Run, passed: &Run) ->
     let mut frames = Frames::default();
     let [failed, passed] =
         [failed, passed].map(|run| read(runs, &mut frames, run, 0, Branches::WithTask));
-    (failed.zip(passed)).is_some_and(|(a, b)| b.course.order().starts_with(&a.course.order()))
+    (failed.zip(passed)).is_some_and(|(a, b)| b.execution.order().starts_with(&a.execution.order()))
 }
 
 fn read_failure(
@@ -196,7 +207,7 @@ fn read_failure(
     frames: &mut Frames,
     run: &Run,
     involved: Involved<'_>,
-) -> Option<(Course, Finale)> {
+) -> Option<(ExecutionTrace, FinalState)> {
     let steps_max = match run.ending {
         _ if run.goes_on_beside_cycle() => run.outcome.cycle_step,
         // Twice as long as any execution that ends.
@@ -207,10 +218,10 @@ fn read_failure(
     let symptom = Symptom::of(run.ending, &runs.server.output(), &runs.settings.test);
     let (_, panicked_at) = *symptom.causes().first()?;
     let history = History::of(runs.server.shared().trace.entries()?);
-    let mut finale = ending::read(&mut reading, &history, run, involved, panicked_at);
+    let mut final_state = ending::read(&mut reading, &history, run, involved, panicked_at);
     // A test may panic on purpose, to see what the code makes of it.
     let first = reading
-        .course
+        .execution
         .steps
         .iter()
         .find(|step| step.action == Action::Panic);
@@ -218,8 +229,8 @@ fn read_failure(
         .and_then(|step| step.stack.first())
         .is_some_and(|it| it.code == Code::Test);
     let panics = panics::Panics::of_last_execution(runs, run);
-    finale.earlier_panic = panics.first_other.filter(|_| !is_own);
-    Some((reading.course, finale))
+    final_state.earlier_panic = panics.first_other.filter(|_| !is_own);
+    Some((reading.execution, final_state))
 }
 
 /// Tells joined futures apart if a failure needs a slow one. The waits of a hang are known only by task.
@@ -254,22 +265,22 @@ fn read(
         run.outcome.test_thread,
         branches,
     )?;
-    reading.course.mark_lock_wrappers(&runs.places.hints);
-    if let Some(played) = &run.played {
-        hide_harness(&mut reading.course, played);
+    reading.execution.mark_lock_wrappers(&runs.places.hints);
+    if let Some(scenario_run) = &run.scenario_run {
+        hide_harness(&mut reading.execution, scenario_run);
     }
     Some(reading)
 }
 
 /// Makes minor steps of those that only build a scenario's value, start its threads and end them.
-fn hide_harness(course: &mut Course, played: &Played) {
-    for step in &mut course.steps {
+fn hide_harness(execution: &mut ExecutionTrace, scenario_run: &ScenarioRun) {
+    for step in &mut execution.steps {
         let is_hidden = match step.action {
             Action::Panic | Action::Fault(_) => false,
-            Action::End => course.parties[step.party]
+            Action::End => execution.participants[step.participant]
                 .actor
-                .is_some_and(|it| played.is_caller(it)),
-            _ => step.party == course.test && played.has_begun(),
+                .is_some_and(|it| scenario_run.is_caller(it)),
+            _ => step.participant == execution.test && scenario_run.has_begun(),
         };
         if is_hidden {
             step.stack = Stack::default();

@@ -5,32 +5,32 @@
 //! the *late* step: just before it no continuation passes, and just after it one does. Compare Choi and
 //! Zeller, "Isolating failure-inducing thread schedules" (2002).
 
-use super::course::{Action, Course, Party, Step, Turn};
+use super::execution::{Action, ExecutionTrace, Participant, Step, Turn};
 use super::frames::{Code, Frame};
-use crate::search::allowance::Cut;
-use crate::search::departure::Nearest;
-use crate::search::probe::{Beginning, Probes, Tried};
+use crate::search::divergence::Nearest;
+use crate::search::probe::{Prefix, Probes, Tried};
+use crate::search::probe_budget::LimitReached;
 use crate::search::runs::Runs;
 use crate::shared::Choice;
 use crate::trace::{Awaited, Object};
 
 /// The number of steps that are compared after a change in the order of one thread's tasks.
 const COMPARED_MAX: usize = 1_000;
-/// The number of a party's last steps whose objects it is still using.
+/// The number of a participant's last steps whose objects it is still using.
 const N_RECENT_STEPS: usize = 3;
 
-/// Two steps of a failure's course, in whose other order the test has passed.
+/// Two steps of a failure's execution, in whose other order the test has passed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Race {
     pub(super) early: usize,
     pub(super) late: usize,
-    /// `true` if the failure comes before the late step, which is then the course's last.
+    /// `true` if the failure comes before the late step, which is then the execution's last.
     pub(super) is_late_missing: bool,
     /// A location that both use.
     pub(super) location: Option<Object>,
 }
 
-/// A step of the failing course, a step of the passing one, and a location that both use.
+/// A step of the failing execution, a step of the passing one, and a location that both use.
 #[derive(Clone, Copy)]
 pub(super) struct Pair {
     early: usize,
@@ -52,9 +52,9 @@ pub(super) fn find(
     runs: &mut Runs<'_>,
     probes: &mut Probes,
     nearest: &Nearest,
-    failing: &Course,
-    passing: &Course,
-) -> Result<Option<Pair>, Cut> {
+    failing: &ExecutionTrace,
+    passing: &ExecutionTrace,
+) -> Result<Option<Pair>, LimitReached> {
     let first_turn = passing.turn_after(nearest.decision);
     // The turn before is the same in both, at least up to the decision.
     let before = passing.turns.get(first_turn.saturating_sub(1));
@@ -69,9 +69,9 @@ fn pair_of_turns(
     runs: &mut Runs<'_>,
     probes: &mut Probes,
     nearest: &Nearest,
-    failing: &Course,
-    passing: &Course,
-) -> Result<Option<Pair>, Cut> {
+    failing: &ExecutionTrace,
+    passing: &ExecutionTrace,
+) -> Result<Option<Pair>, LimitReached> {
     let Some(early) = failing.turns.get(failing.turn_after(nearest.decision)) else {
         return Ok(None);
     };
@@ -85,12 +85,12 @@ fn pair_of_turns(
         conflicts.first().copied()
     }));
     let mut passes_after = |turn: usize, tried: Tried| {
-        let beginning = Beginning {
+        let prefix = Prefix {
             of: &nearest.run,
             n_decisions: others[turn + 1].n_decided - 1,
             then: Some(early.thread),
         };
-        Ok(probes.pass(runs, beginning, tried)?.is_some())
+        Ok(probes.pass(runs, prefix, tried)?.is_some())
     };
 
     let Some(mut late) = others.len().checked_sub(1) else {
@@ -124,16 +124,16 @@ fn pair_of_turns(
     Ok(conflicts[late].or_else(unrelated))
 }
 
-fn waits_for_lock(course: &Course, turn: &Turn) -> bool {
-    let last = turn.steps.last().map(|at| course.steps[*at].action);
+fn waits_for_lock(execution: &ExecutionTrace, turn: &Turn) -> bool {
+    let last = turn.steps.last().map(|at| execution.steps[*at].action);
     matches!(last, Some(Action::Wait(Awaited::Lock(..))))
 }
 
 /// Returns the first candidate that holds, if all after it do. It is usually an early one.
 fn first_that(
     candidates: &[usize],
-    holds: &mut impl FnMut(usize) -> Result<bool, Cut>,
-) -> Result<Option<usize>, Cut> {
+    holds: &mut impl FnMut(usize) -> Result<bool, LimitReached>,
+) -> Result<Option<usize>, LimitReached> {
     let (mut low, mut high) = (0, candidates.len());
     while low < high {
         let middle = (4 * low).min(low.midpoint(high));
@@ -148,13 +148,17 @@ fn first_that(
 
 /// Compares the two stretches that have changed places after a timer, or among one thread's tasks. They
 /// cannot be interleaved, so an object is named only if they have no other in common.
-fn pair_of_stretches(failing: &Course, passing: &Course, fork: usize) -> Option<Pair> {
-    let rest = |course: &Course| {
+fn pair_of_stretches(
+    failing: &ExecutionTrace,
+    passing: &ExecutionTrace,
+    fork: usize,
+) -> Option<Pair> {
+    let rest = |execution: &ExecutionTrace| {
         let is_told = |at: &usize| {
-            let step = &course.steps[*at];
+            let step = &execution.steps[*at];
             !step.is_minor() && !matches!(step.action, Action::Delay { .. })
         };
-        Vec::from_iter((fork..course.steps.len()).filter(is_told))
+        Vec::from_iter((fork..execution.steps.len()).filter(is_told))
     };
     let (early, late) = (rest(failing), rest(passing));
     let n_alike = early.iter().zip(&late).take_while(|(a, b)| {
@@ -169,9 +173,9 @@ fn pair_of_stretches(failing: &Course, passing: &Course, fork: usize) -> Option<
         early = &early[1..];
     }
 
-    let until = |course: &Course, steps: &[usize], lineage: u64| {
+    let until = |execution: &ExecutionTrace, steps: &[usize], lineage: u64| {
         let steps = steps.iter().copied().take(COMPARED_MAX);
-        Vec::from_iter(steps.take_while(|step| course.lineage(*step) != lineage))
+        Vec::from_iter(steps.take_while(|step| execution.lineage(*step) != lineage))
     };
     let late = until(passing, late, failing.lineage(early[0]));
     let mut early = until(failing, early, overtaken);
@@ -189,7 +193,12 @@ fn pair_of_stretches(failing: &Course, passing: &Course, fork: usize) -> Option<
 }
 
 /// Returns the pairs of steps that do not commute, those of bookkeeping last.
-fn conflicts(failing: &Course, early: &[usize], passing: &Course, late: &[usize]) -> Vec<Pair> {
+fn conflicts(
+    failing: &ExecutionTrace,
+    early: &[usize],
+    passing: &ExecutionTrace,
+    late: &[usize],
+) -> Vec<Pair> {
     // Two spawns share only the state of their runtime.
     let is_spawn = |step: &Step| matches!(step.action, Action::Spawn(_));
     let mut pairs = Vec::new();
@@ -214,14 +223,18 @@ fn conflicts(failing: &Course, early: &[usize], passing: &Course, late: &[usize]
 }
 
 /// Returns the step that stands for a turn.
-fn main_step(course: &Course, steps: &[usize]) -> Option<usize> {
+fn main_step(execution: &ExecutionTrace, steps: &[usize]) -> Option<usize> {
     let steps = steps.iter().copied();
-    let placed = steps.filter(|step| !course.steps[*step].stack.is_empty());
-    placed.min_by_key(|step| course.steps[*step].is_minor())
+    let placed = steps.filter(|step| !execution.steps[*step].stack.is_empty());
+    placed.min_by_key(|step| execution.steps[*step].is_minor())
 }
 
-/// Finds the late step in the failing course, or else adds it.
-pub(super) fn locate(failing: &mut Course, passing: &Course, pair: Pair) -> Option<Race> {
+/// Finds the late step in the failing execution, or else adds it.
+pub(super) fn locate(
+    failing: &mut ExecutionTrace,
+    passing: &ExecutionTrace,
+    pair: Pair,
+) -> Option<Race> {
     let Pair {
         early,
         late,
@@ -240,9 +253,9 @@ pub(super) fn locate(failing: &mut Course, passing: &Course, pair: Pair) -> Opti
     if location.is_none() && (failing.ends_task(early) || passing.ends_task(late)) {
         return None;
     }
-    let is_alike = |course: &Course, at: usize| {
-        let step = &course.steps[at];
-        course.lineage(at) == lineage
+    let is_alike = |execution: &ExecutionTrace, at: usize| {
+        let step = &execution.steps[at];
+        execution.lineage(at) == lineage
             && (&step.stack, &step.callee) == (&wanted.stack, &wanted.callee)
             && (!wanted.callee.method.is_empty() || step.action == wanted.action)
     };
@@ -255,13 +268,13 @@ pub(super) fn locate(failing: &mut Course, passing: &Course, pair: Pair) -> Opti
 
     if found.is_none() {
         let action = match wanted.action {
-            Action::Spawn(other) => Action::Spawn(adopt(failing, &passing.parties[other])),
-            Action::Join(other) => Action::Join(adopt(failing, &passing.parties[other])),
+            Action::Spawn(other) => Action::Spawn(adopt(failing, &passing.participants[other])),
+            Action::Join(other) => Action::Join(adopt(failing, &passing.participants[other])),
             action => action,
         };
-        let party = adopt(failing, &passing.parties[wanted.party]);
+        let participant = adopt(failing, &passing.participants[wanted.participant]);
         failing.steps.push(Step {
-            party,
+            participant,
             action,
             ..wanted.clone()
         });
@@ -274,63 +287,69 @@ pub(super) fn locate(failing: &mut Course, passing: &Course, pair: Pair) -> Opti
     })
 }
 
-/// Returns the index of a party of another course.
-fn adopt(course: &mut Course, party: &Party) -> usize {
-    let known = (course.parties.iter()).position(|it| it.lineage == party.lineage);
+/// Returns the index of a participant of another execution.
+fn adopt(execution: &mut ExecutionTrace, participant: &Participant) -> usize {
+    let known = (execution.participants.iter()).position(|it| it.lineage == participant.lineage);
     known.unwrap_or_else(|| {
-        course.parties.push(Party {
+        execution.participants.push(Participant {
             actor: None,
-            ..party.clone()
+            ..participant.clone()
         });
-        course.parties.len() - 1
+        execution.participants.len() - 1
     })
 }
 
 impl Race {
     /// Returns `true` if the test's own function races, and its assertion is the first to fail. Only the
     /// contract of the code under test says whether the test has looked at the wrong moment.
-    pub(super) fn is_observed_by_test(&self, course: &Course) -> bool {
-        let panic = course
+    pub(super) fn is_observed_by_test(&self, execution: &ExecutionTrace) -> bool {
+        let panic = execution
             .steps
             .iter()
             .find(|step| step.action == Action::Panic);
         [self.early, self.late]
             .iter()
-            .any(|at| course.steps[*at].party == course.test)
+            .any(|at| execution.steps[*at].participant == execution.test)
             && panic.is_some_and(|it| {
-                it.party == course.test && it.stack.iter().all(|frame| frame.code == Code::Test)
+                it.participant == execution.test
+                    && it.stack.iter().all(|frame| frame.code == Code::Test)
             })
     }
 
     /// Returns `true` if only test code could have assumed the order: it makes both steps and the first
-    /// panic, neither party has relied on other code to order them, and neither is interrupted in its use
+    /// panic, neither participant has relied on other code to order them, and neither is interrupted in its use
     /// of the object, as in a lost update.
-    pub(super) fn is_assumed_by_test(&self, course: &Course) -> bool {
+    pub(super) fn is_assumed_by_test(&self, execution: &ExecutionTrace) -> bool {
         let is_test_code = |step: &Step| {
             !step.stack.is_empty() && step.stack.iter().all(|frame| frame.code == Code::Test)
         };
         let is_midway = |step: &Step| {
-            let earlier = course.steps[..self.early].iter().rev();
-            let own = earlier.filter(|it| it.party == step.party && !it.is_minor());
+            let earlier = execution.steps[..self.early].iter().rev();
+            let own = earlier.filter(|it| it.participant == step.participant && !it.is_minor());
             own.take(N_RECENT_STEPS).any(|it| {
                 matches!(it.action, Action::Atomic { .. } | Action::Lock(_))
                     && it.object == step.object
             })
         };
         let is_spawned_by_test = |step: &Step| {
-            let mut frames = course.parties[step.party].spawned_at.iter();
+            let mut frames = execution.participants[step.participant].spawned_at.iter();
             frames.all(|frame| frame.code == Code::Test)
         };
-        let (early, late) = (&course.steps[self.early], &course.steps[self.late]);
-        let mut later = course.steps[self.early..].iter();
+        let (early, late) = (&execution.steps[self.early], &execution.steps[self.late]);
+        let mut later = execution.steps[self.early..].iter();
         let panic = later.find(|step| step.action == Action::Panic);
-        let is_racing = |party: usize| party == early.party || party == late.party;
-        let mut since_spawn = (course.steps.iter().take(self.late))
+        let is_racing = |participant: usize| {
+            participant == early.participant || participant == late.participant
+        };
+        let mut since_spawn = (execution.steps.iter().take(self.late))
             .skip_while(|step| match step.action {
                 Action::Spawn(child) => !is_racing(child),
-                _ => !(course.parties[step.party].is_branch && is_racing(step.party)),
+                _ => {
+                    !(execution.participants[step.participant].is_branch
+                        && is_racing(step.participant))
+                }
             })
-            .filter(|step| is_racing(step.party) && !step.is_minor());
+            .filter(|step| is_racing(step.participant) && !step.is_minor());
         panic.is_some_and(is_test_code)
             && !since_spawn.any(|step| step.stack.iter().any(|it| it.code == Code::Tested))
             && [early, late].into_iter().all(is_test_code)

@@ -1,4 +1,4 @@
-//! The reading of a trace with details into a [`Course`].
+//! The reading of a trace with details into a [`ExecutionTrace`].
 //!
 //! An operation has several entries: its beginning, and then what the scheduler has learnt of it, such
 //! as the lock that it got. They become one step.
@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::course::{Action, Course, Party, Step, Touch, Turn};
+use super::execution::{Action, ExecutionTrace, Participant, Step, Touch, Turn};
 use super::frames::{Frames, Stack};
 use crate::random::mix;
 use crate::search::places::{Effect, ObjectKind, Places};
@@ -17,13 +17,13 @@ use crate::trace_roles::{End, TraceRole, Use};
 /// The number of locations that are kept of one operation.
 const TOUCHES_MAX: usize = 64;
 
-/// A course, and the step of each entry of its trace.
+/// An execution, and the step of each entry of its trace.
 pub(super) struct Reading {
-    pub(super) course: Course,
+    pub(super) execution: ExecutionTrace,
     pub(super) step_of_entry: Vec<Option<usize>>,
 }
 
-/// The parties to which the steps of joined futures belong.
+/// The participants to which the steps of joined futures belong.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Branches {
     WithTask,
@@ -31,7 +31,7 @@ pub(super) enum Branches {
 }
 
 struct Reader<'a, 'p> {
-    course: Course,
+    execution: ExecutionTrace,
     step_of_entry: Vec<Option<usize>>,
     places: &'a mut Places<'p>,
     frames: &'a mut Frames,
@@ -39,18 +39,18 @@ struct Reader<'a, 'p> {
     progress: Vec<Progress>,
     by_actor: BTreeMap<Actor, usize>,
     by_header: BTreeMap<usize, usize>,
-    /// The blocking task that each thread runs, and the party for which it has run last.
+    /// The blocking task that each thread runs, and the participant for which it has run last.
     blocking: BTreeMap<usize, usize>,
     running: BTreeMap<usize, usize>,
     branches: Branches,
-    /// The parties of the joined futures by their addresses, and the futures that each task is polling.
+    /// The participants of the joined futures by their addresses, and the futures that each task is polling.
     by_branch: BTreeMap<usize, usize>,
     polled: BTreeMap<usize, Vec<(usize, usize)>>,
-    /// The step in which a party has acquired a lock.
+    /// The step in which a participant has acquired a lock.
     guards: BTreeMap<(usize, usize), usize>,
 }
 
-/// The state of a party.
+/// The state of a participant.
 #[derive(Default)]
 struct Progress {
     last_step: Option<usize>,
@@ -71,7 +71,7 @@ pub(super) fn read(
     let (entries, accesses) = (trace.entries()?, trace.accesses.all()?);
     let turns = trace.turns.all()?;
     let mut reader = Reader {
-        course: Course::default(),
+        execution: ExecutionTrace::default(),
         step_of_entry: Vec::with_capacity(entries.len()),
         places,
         frames,
@@ -94,16 +94,16 @@ pub(super) fn read(
     let whose = whose.chain(turns.iter().map(|turn| (turn.thread, turn.n_decided)));
     for ((thread, n_decided), end) in whose.zip(ends) {
         let steps = reader.add_turn(thread, entries, start.0..end.0, &accesses[start.1..end.1]);
-        reader.course.turns.push(Turn {
+        reader.execution.turns.push(Turn {
             thread,
             n_decided,
             steps,
         });
         start = end;
     }
-    reader.course.test = reader.party_of(Actor::Thread(test_thread));
+    reader.execution.test = reader.participant_of(Actor::Thread(test_thread));
     Some(Reading {
-        course: reader.course,
+        execution: reader.execution,
         step_of_entry: reader.step_of_entry,
     })
 }
@@ -133,16 +133,16 @@ impl Reader<'_, '_> {
         steps.dedup();
         // Code without a step can race too, on plain memory.
         if steps.is_empty() {
-            let party = self.party_of(Actor::Thread(thread));
-            let party = *self.running.get(&thread).unwrap_or(&party);
+            let participant = self.participant_of(Actor::Thread(thread));
+            let participant = *self.running.get(&thread).unwrap_or(&participant);
             // A worker marks its task as finished some turns after that has returned.
-            if let Some(last) = self.progress[party].last_step
-                && self.course.ends_task(last)
+            if let Some(last) = self.progress[participant].last_step
+                && self.execution.ends_task(last)
             {
                 return vec![last];
             }
-            steps.push(self.course.steps.len());
-            self.course.steps.push(self.resumption(party));
+            steps.push(self.execution.steps.len());
+            self.execution.steps.push(self.resumption(participant));
         }
         steps
     }
@@ -151,7 +151,7 @@ impl Reader<'_, '_> {
         let Some(step) = self.step_of_entry[access.operation as usize] else {
             return;
         };
-        let step = &mut self.course.steps[step];
+        let step = &mut self.execution.steps[step];
         let Access { before, after, .. } = *access;
         // A `Once` changes its state in precompiled code.
         let initialises = matches!(step.action, Action::Lock(_))
@@ -179,18 +179,18 @@ impl Reader<'_, '_> {
         if let EntryKind::Detail(Detail::Poll(header)) = entry.kind {
             self.begin_poll(entry, header)?;
         }
-        let party = match self.blocking.get(&entry.thread) {
-            Some(party) if entry.task == 0 => *party,
-            _ => self.party_of(Actor::of(entry.thread, entry.task)),
+        let participant = match self.blocking.get(&entry.thread) {
+            Some(participant) if entry.task == 0 => *participant,
+            _ => self.participant_of(Actor::of(entry.thread, entry.task)),
         };
-        let party = self.follow_branches(entry, party)?;
-        self.running.insert(entry.thread, party);
+        let participant = self.follow_branches(entry, participant)?;
+        self.running.insert(entry.thread, participant);
         if entry.kind == EntryKind::Step {
             return None;
         }
 
         let step = Step {
-            party,
+            participant,
             stack: (self.frames).stack(self.places, self.start_of_code, &entry.calls),
             ..Step::default()
         };
@@ -208,15 +208,19 @@ impl Reader<'_, '_> {
             EntryKind::Used { usage, object, .. } => {
                 let at = self.refine(step, Action::Use(usage), Some(object));
                 let changes = matches!(usage, Use::Drop(_) | Use::Transfer(End::Sender));
-                self.course.steps[at].touch(rough(object, changes));
+                self.execution.steps[at].touch(rough(object, changes));
                 at
             }
             EntryKind::Wait(awaited) => self.add_wait(step, awaited),
-            EntryKind::Release(_) if self.is_in_condvar(&step) => self.progress[party].last_step?,
-            EntryKind::Acquire(lock, _) if self.is_in_condvar(&step) => self.relock(party, lock)?,
+            EntryKind::Release(_) if self.is_in_condvar(&step) => {
+                self.progress[participant].last_step?
+            }
+            EntryKind::Acquire(lock, _) if self.is_in_condvar(&step) => {
+                self.relock(participant, lock)?
+            }
             EntryKind::Acquire(lock, mode) | EntryKind::Convert(lock, mode) => {
                 let at = self.refine(step, Action::Lock(mode), Some(Object::at(lock)));
-                self.guards.insert((party, lock), at);
+                self.guards.insert((participant, lock), at);
                 at
             }
             EntryKind::Release(lock) => self.add_unlock(step, lock),
@@ -226,21 +230,21 @@ impl Reader<'_, '_> {
             EntryKind::Panic => self.add(plain(Action::Panic)),
             EntryKind::Cancel => self.add(Step {
                 action: Action::Cancel,
-                ..self.resumption(party)
+                ..self.resumption(participant)
             }),
-            EntryKind::End => self.add_end(party),
+            EntryKind::End => self.add_end(participant),
             _ => return None,
         })
     }
 
-    /// Returns the party of a task's entry, or `None` if the entry only says which future is polled.
+    /// Returns the participant of a task's entry, or `None` if the entry only says which future is polled.
     fn follow_branches(&mut self, entry: &Entry, task: usize) -> Option<usize> {
         let polled = self.polled.entry(task).or_default();
-        let party = polled.last().map_or(task, |(_, party)| *party);
+        let participant = polled.last().map_or(task, |(_, participant)| *participant);
         match entry.kind {
             EntryKind::Detail(Detail::EnterBranch(address)) => {
                 if self.branches == Branches::Apart {
-                    let branch = self.branch_at(entry, party, address);
+                    let branch = self.branch_at(entry, participant, address);
                     self.polled.entry(task).or_default().push((address, branch));
                 }
             }
@@ -252,9 +256,9 @@ impl Reader<'_, '_> {
             // A panic unwinds through the polls.
             EntryKind::Panic => {
                 polled.clear();
-                return Some(party);
+                return Some(participant);
             }
-            _ => return Some(party),
+            _ => return Some(participant),
         }
         None
     }
@@ -264,18 +268,18 @@ impl Reader<'_, '_> {
             return *known;
         }
         let join = Step {
-            party: parent,
+            participant: parent,
             stack: (self.frames).stack(self.places, self.start_of_code, &entry.calls),
             ..Step::default()
         };
         let branch = self.add_child(&join, true);
-        self.course.parties[branch].is_branch = true;
+        self.execution.participants[branch].is_branch = true;
         self.by_branch.insert(address, branch);
         branch
     }
 
     fn add_detail(&mut self, entry: &Entry, detail: Detail, mut step: Step) -> usize {
-        let party = step.party;
+        let participant = step.participant;
         match detail {
             Detail::Operation { callee } => {
                 step.callee = self.frames.callee(self.places, callee);
@@ -291,8 +295,8 @@ impl Reader<'_, '_> {
                 self.open(step)
             }
             Detail::Resume | Detail::TimeOut => self.add_end_of_wait(step, detail),
-            Detail::Suspend { callee } => match self.progress[party].last_step {
-                Some(last) if matches!(self.course.steps[last].action, Action::Wait(_)) => last,
+            Detail::Suspend { callee } => match self.progress[participant].last_step {
+                Some(last) if matches!(self.execution.steps[last].action, Action::Wait(_)) => last,
                 _ => {
                     step.callee = self.frames.callee(self.places, callee);
                     step.action = Action::Wait(Awaited::Unknown);
@@ -303,20 +307,20 @@ impl Reader<'_, '_> {
             Detail::SpawnTask(header) => {
                 let child = self.add_child(&step, true);
                 self.by_header.insert(header.address, child);
-                self.course.parties[child].header = Some(header);
+                self.execution.participants[child].header = Some(header);
                 self.refine(step, Action::Spawn(child), None)
             }
             Detail::Poll(_) => {
-                let mut step = self.resumption(party);
-                step.touch(exact(self.life_of(party), false));
+                let mut step = self.resumption(participant);
+                step.touch(exact(self.life_of(participant), false));
                 self.add(step)
             }
             Detail::EndBlockingTask => {
                 self.blocking.remove(&entry.thread);
-                self.add_end(party)
+                self.add_end(participant)
             }
             Detail::Joined(thread) => {
-                let joined = self.party_of(Actor::Thread(thread));
+                let joined = self.participant_of(Actor::Thread(thread));
                 step.action = Action::Join(joined);
                 step.touch(rough(self.life_of(joined), false));
                 self.add(step)
@@ -325,8 +329,8 @@ impl Reader<'_, '_> {
                 step.action = Action::Delay { ns };
                 self.add_aside(step)
             }
-            Detail::Fault(strike) => {
-                step.action = Action::Fault(strike);
+            Detail::Fault(injected_fault) => {
+                step.action = Action::Fault(injected_fault);
                 self.add_aside(step)
             }
             Detail::EnterBranch(_) | Detail::LeaveBranch { .. } => {
@@ -337,9 +341,10 @@ impl Reader<'_, '_> {
     }
 
     fn add_wait(&mut self, step: Step, awaited: Awaited) -> usize {
-        let open = &mut self.progress[step.party].open_step;
-        if let Some(kept) = open.take_if(|at| self.course.steps[*at].action == Action::KeepWaker) {
-            self.course.steps[kept].stack = step.stack;
+        let open = &mut self.progress[step.participant].open_step;
+        if let Some(kept) = open.take_if(|at| self.execution.steps[*at].action == Action::KeepWaker)
+        {
+            self.execution.steps[kept].stack = step.stack;
             return kept;
         }
         let object = match awaited {
@@ -351,10 +356,12 @@ impl Reader<'_, '_> {
     }
 
     /// Makes the end of the wait on a condition variable an acquisition, which it is in precompiled code.
-    fn relock(&mut self, party: usize, lock: usize) -> Option<usize> {
-        let last = self.progress[party].last_step?;
-        let steps = &mut self.course.steps;
-        let own = (0..=last).rev().filter(|at| steps[*at].party == party);
+    fn relock(&mut self, participant: usize, lock: usize) -> Option<usize> {
+        let last = self.progress[participant].last_step?;
+        let steps = &mut self.execution.steps;
+        let own = (0..=last)
+            .rev()
+            .filter(|at| steps[*at].participant == participant);
         let mut in_wait = own.take_while(|at| steps[*at].stack == steps[last].stack);
         let end = in_wait.find(|at| steps[*at].action != Action::Call);
         let resumed = end.filter(|at| {
@@ -363,7 +370,7 @@ impl Reader<'_, '_> {
                 Action::Resume | Action::Use(Use::AwaitCondvar)
             )
         });
-        let Some((resumed, first)) = resumed.zip(self.guards.get(&(party, lock))) else {
+        let Some((resumed, first)) = resumed.zip(self.guards.get(&(participant, lock))) else {
             return Some(last);
         };
         let first = steps[*first].clone();
@@ -373,14 +380,14 @@ impl Reader<'_, '_> {
             .touches
             .into_iter()
             .for_each(|touch| step.touch(touch));
-        self.progress[party].open_step = None;
+        self.progress[participant].open_step = None;
         Some(resumed)
     }
 
     /// Adds a release. If a dependency's helper has returned the guard, its caller counts as the taker.
     fn add_unlock(&mut self, step: Step, lock: usize) -> usize {
-        if let Some(taken) = self.guards.remove(&(step.party, lock)) {
-            let stack = &mut self.course.steps[taken].stack;
+        if let Some(taken) = self.guards.remove(&(step.participant, lock)) {
+            let stack = &mut self.execution.steps[taken].stack;
             if let [helper, caller, ..] = &stack[..]
                 && helper
                     .package()
@@ -398,8 +405,8 @@ impl Reader<'_, '_> {
 
     /// Adds the end of a blocking wait, which depends on whoever has changed the awaited object.
     fn add_end_of_wait(&mut self, mut step: Step, detail: Detail) -> usize {
-        if let Some(wait) = self.progress[step.party].last_step {
-            let wait = &self.course.steps[wait];
+        if let Some(wait) = self.progress[step.participant].last_step {
+            let wait = &self.execution.steps[wait];
             step.callee = wait.callee.clone();
             step.object = wait.object;
             step.touches = Vec::from_iter(wait.touches.iter().map(|touch| Touch {
@@ -420,7 +427,7 @@ impl Reader<'_, '_> {
         let location = Object::at(io.identity as usize);
         let is_file = io.file_name().is_some();
         let at = self.refine(step, Action::Io(io), is_file.then_some(location));
-        self.course.steps[at].touch(Touch {
+        self.execution.steps[at].touch(Touch {
             location,
             changes: !matches!(io.verb, IoVerb::Inspect | IoVerb::Open | IoVerb::Read),
             is_rough: !is_file,
@@ -428,59 +435,66 @@ impl Reader<'_, '_> {
         at
     }
 
-    /// Gives a step without source the call that has spawned its party, as for the work of `tokio::fs`.
+    /// Gives a step without source the call that has spawned its participant, as for the work of `tokio::fs`.
     fn place_at_spawn(&self, step: &mut Step) {
         if step.stack.is_empty() {
-            step.stack = self.course.parties[step.party].spawned_at.clone();
+            step.stack = self.execution.participants[step.participant]
+                .spawned_at
+                .clone();
         }
     }
 
-    fn add_end(&mut self, party: usize) -> usize {
+    fn add_end(&mut self, participant: usize) -> usize {
         self.add(Step {
-            party,
+            participant,
             action: Action::End,
-            stack: self.course.parties[party].spawned_at.clone(),
-            touches: vec![exact(self.life_of(party), true)],
+            stack: self.execution.participants[participant].spawned_at.clone(),
+            touches: vec![exact(self.life_of(participant), true)],
             ..Step::default()
         })
     }
 
-    /// Returns the step with which a party starts, or goes on from its last one.
-    fn resumption(&self, party: usize) -> Step {
-        let (action, stack) = match self.progress[party].last_step {
-            Some(last) => (Action::Resume, &self.course.steps[last].stack),
-            None => (Action::Start, &self.course.parties[party].spawned_at),
+    /// Returns the step with which a participant starts, or goes on from its last one.
+    fn resumption(&self, participant: usize) -> Step {
+        let (action, stack) = match self.progress[participant].last_step {
+            Some(last) => (Action::Resume, &self.execution.steps[last].stack),
+            None => (
+                Action::Start,
+                &self.execution.participants[participant].spawned_at,
+            ),
         };
         Step {
-            party,
+            participant,
             action,
             stack: stack.clone(),
             ..Step::default()
         }
     }
 
-    /// Returns the location that says whether a party has ended. No memory has a party's number.
-    fn life_of(&self, party: usize) -> Object {
-        (self.course.parties[party].header).unwrap_or(Object::at(party + 1))
+    /// Returns the location that says whether a participant has ended. No memory has a participant's number.
+    fn life_of(&self, participant: usize) -> Object {
+        (self.execution.participants[participant].header).unwrap_or(Object::at(participant + 1))
     }
 
     /// Returns `true` in the wait on a condition variable, whose guard lives on.
     fn is_in_condvar(&self, step: &Step) -> bool {
-        self.progress[step.party].last_step.is_some_and(|last| {
-            let last = &self.course.steps[last];
-            last.callee.effect == Effect::Waits && last.stack == step.stack
-        })
+        self.progress[step.participant]
+            .last_step
+            .is_some_and(|last| {
+                let last = &self.execution.steps[last];
+                last.callee.effect == Effect::Waits && last.stack == step.stack
+            })
     }
 
     /// Says what the running operation does, or adds a step if that is known already.
     fn refine(&mut self, step: Step, action: Action, object: Option<Object>) -> usize {
-        let open = self.progress[step.party].open_step.take();
+        let open = self.progress[step.participant].open_step.take();
         let open = open.filter(|open| {
-            let open = &self.course.steps[*open];
+            let open = &self.execution.steps[*open];
             open.stack == step.stack && open.callee.atomic.is_none()
         });
         let at = open.unwrap_or_else(|| self.add(step));
-        let step = &mut self.course.steps[at];
+        let step = &mut self.execution.steps[at];
         step.action = action;
         step.object = object.or(step.object);
         // The user's code holds the guard of a map's shard, so the lock goes by the map.
@@ -495,63 +509,67 @@ impl Reader<'_, '_> {
     }
 
     fn open(&mut self, step: Step) -> usize {
-        let party = step.party;
+        let participant = step.participant;
         let at = self.add(step);
-        self.progress[party].open_step = Some(at);
+        self.progress[participant].open_step = Some(at);
         at
     }
 
     fn add(&mut self, step: Step) -> usize {
-        let progress = &mut self.progress[step.party];
-        progress.last_step = Some(self.course.steps.len());
+        let progress = &mut self.progress[step.participant];
+        progress.last_step = Some(self.execution.steps.len());
         progress.open_step = None;
         self.add_aside(step)
     }
 
     /// Adds a step that leaves the running operation open.
     fn add_aside(&mut self, step: Step) -> usize {
-        self.course.steps.push(step);
-        self.course.steps.len() - 1
+        self.execution.steps.push(step);
+        self.execution.steps.len() - 1
     }
 
     /// Returns `None` for a task whose spawn was not traced, such as a runtime's worker.
     fn begin_poll(&mut self, entry: &Entry, header: usize) -> Option<()> {
-        let party = *self.by_header.get(&header)?;
+        let participant = *self.by_header.get(&header)?;
         if entry.task == 0 {
-            self.blocking.insert(entry.thread, party);
-            self.course.parties[party].actor = Some(Actor::Thread(entry.thread));
+            self.blocking.insert(entry.thread, participant);
+            self.execution.participants[participant].actor = Some(Actor::Thread(entry.thread));
         } else {
-            self.name(party, Actor::Task(entry.task));
+            self.name(participant, Actor::Task(entry.task));
         }
         Some(())
     }
 
-    fn party_of(&mut self, actor: Actor) -> usize {
-        if let Some(party) = self.by_actor.get(&actor) {
-            return *party;
+    fn participant_of(&mut self, actor: Actor) -> usize {
+        if let Some(participant) = self.by_actor.get(&actor) {
+            return *participant;
         }
-        let lineage = self.course.parties.len() as u64;
-        let party = self.add_party(lineage, matches!(actor, Actor::Task(_)), Stack::default());
-        self.name(party, actor);
-        party
+        let lineage = self.execution.participants.len() as u64;
+        let participant =
+            self.add_participant(lineage, matches!(actor, Actor::Task(_)), Stack::default());
+        self.name(participant, actor);
+        participant
     }
 
-    fn name(&mut self, party: usize, actor: Actor) {
-        self.by_actor.insert(actor, party);
-        self.course.parties[party].actor = Some(actor);
+    fn name(&mut self, participant: usize, actor: Actor) {
+        self.by_actor.insert(actor, participant);
+        self.execution.participants[participant].actor = Some(actor);
     }
 
     /// Counts threads and tasks apart, because a pool starts a thread only if none is idle.
     fn add_child(&mut self, spawn: &Step, is_task: bool) -> usize {
-        let n_children = &mut self.progress[spawn.party].n_children[usize::from(is_task)];
+        let n_children = &mut self.progress[spawn.participant].n_children[usize::from(is_task)];
         *n_children += 1;
         let position = 2 * *n_children + u64::from(is_task);
-        let lineage = mix(self.course.parties[spawn.party].lineage, position);
-        self.add_party(lineage, is_task, spawn.stack.clone())
+        let lineage = mix(
+            self.execution.participants[spawn.participant].lineage,
+            position,
+        );
+        self.add_participant(lineage, is_task, spawn.stack.clone())
     }
 
-    fn add_party(&mut self, lineage: u64, is_task: bool, spawned_at: Stack) -> usize {
-        self.course.parties.push(Party {
+    fn add_participant(&mut self, lineage: u64, is_task: bool, spawned_at: Stack) -> usize {
+        self.execution.participants.push(Participant {
             lineage,
             is_task,
             is_branch: false,

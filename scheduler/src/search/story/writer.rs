@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use super::course::{Action, Course, Peer, Step};
-use super::ending::Finale;
+use super::ending::FinalState;
+use super::execution::{Action, ExecutionTrace, Peer, Step};
 use super::frames::{Code, Frame, ValueType};
 use super::race::Race;
 use super::slice::Row;
-use crate::faults::Strike;
+use crate::faults::InjectedFault;
 use crate::json::{Value, json};
 use crate::search::faults;
 use crate::search::hints::Hints;
@@ -29,34 +29,35 @@ const DECIMAL_MAX: u64 = 99_999;
 /// All that a story is written from.
 pub(super) struct Writer<'a> {
     pub(super) subject: Subject,
-    pub(super) course: &'a Course,
-    pub(super) finale: &'a Finale,
+    pub(super) execution: &'a ExecutionTrace,
+    pub(super) final_state: &'a FinalState,
     pub(super) race: Option<&'a Race>,
     pub(super) rows: &'a [Row],
     pub(super) names: &'a Names<'a>,
     pub(super) hints: &'a Hints,
-    pub(super) strikes: &'a [Strike],
+    pub(super) injected_faults: &'a [InjectedFault],
 }
 
 /// The things that the steps refer to by position.
 #[derive(Default)]
 struct Cast {
-    parties: Vec<usize>,
+    participants: Vec<usize>,
     objects: Vec<Object>,
     pointers: Vec<u64>,
 }
 
 impl Writer<'_> {
     pub(super) fn story(&self) -> Value {
-        let steps = &self.course.steps;
-        let parties = BTreeSet::from_iter(self.rows.iter().map(|row| steps[row.step].party));
+        let steps = &self.execution.steps;
+        let participants =
+            BTreeSet::from_iter(self.rows.iter().map(|row| steps[row.step].participant));
         let mut cast = Cast {
-            parties: parties.into_iter().collect(),
+            participants: participants.into_iter().collect(),
             ..Cast::default()
         };
         let rows = Vec::from_iter(self.rows.iter().map(|row| self.step(row, &mut cast)));
         let mut stuck = Vec::new();
-        for wait in &self.finale.stuck {
+        for wait in &self.final_state.stuck {
             let peers = Vec::from_iter(wait.peers.iter().map(|it| self.peer(it, &mut cast)));
             stuck.push(json!({"step": self.row_of(wait.step), "peers": peers}));
         }
@@ -65,7 +66,7 @@ impl Writer<'_> {
             json!({"early": self.row_of(race.early), "late": self.row_of(race.late), "object": object})
         });
         json!({
-            "actors": Vec::from_iter(cast.parties.iter().map(|party| self.actor(*party))),
+            "actors": Vec::from_iter(cast.participants.iter().map(|participant| self.actor(*participant))),
             "objects": Vec::from_iter(cast.objects.iter().map(|object| self.object(*object))),
             "steps": rows, "race": race, "stuck": stuck, "subject": self.subject.id(),
         })
@@ -83,14 +84,15 @@ impl Writer<'_> {
     }
 
     fn is_between_calls(&self, race: &Race) -> bool {
-        self.racing_rows(race).all(|row| row.is_call(self.course))
+        self.racing_rows(race)
+            .all(|row| row.is_call(self.execution))
     }
 
     /// Returns a step's object. The two racing calls may begin at different atomics of theirs.
     fn object_of(&self, step: &Step) -> Option<Object> {
         let object = step.object?;
         let contested = self.race.and_then(|race| {
-            let objects = [race.early, race.late].map(|at| self.course.steps[at].object);
+            let objects = [race.early, race.late].map(|at| self.execution.steps[at].object);
             let is_its_channel = |it: &Object| {
                 object.address == 0 && object.made == it.made && self.is_between_calls(race)
             };
@@ -101,14 +103,14 @@ impl Writer<'_> {
     }
 
     fn step(&self, row: &Row, cast: &mut Cast) -> Value {
-        let step = &self.course.steps[row.step];
+        let step = &self.execution.steps[row.step];
         let is_missing = (self.race).is_some_and(|it| it.is_late_missing && it.late == row.step);
         let mut value = json!({
-            "actor": position(&mut cast.parties, step.party),
+            "actor": position(&mut cast.participants, step.participant),
             "calls": Vec::from_iter(step.stack[row.n_hidden..].iter().map(site)),
             "missing": is_missing,
         });
-        if row.is_call(self.course) {
+        if row.is_call(self.execution) {
             value["action"] = match step.action {
                 Action::Wait(_) => json!({"kind": "wait", "until": "wake-up"}),
                 _ => json!({"kind": "call"}),
@@ -121,7 +123,7 @@ impl Writer<'_> {
             Action::Atomic { .. } if is_missing && step.callee.method != "store" => {
                 json!({"kind": "call"})
             }
-            _ if self.course.forgets_permit(row.step) => json!({"kind": "call"}),
+            _ if self.execution.forgets_permit(row.step) => json!({"kind": "call"}),
             _ => self.action(step, row, cast),
         };
         value["method"] = json!(step.callee.method);
@@ -135,7 +137,7 @@ impl Writer<'_> {
     }
 
     fn action(&self, step: &Step, row: &Row, cast: &mut Cast) -> Value {
-        let mut actor = |party: usize| position(&mut cast.parties, party);
+        let mut actor = |participant: usize| position(&mut cast.participants, participant);
         let kind = match step.action {
             Action::Atomic { ty, before, after } => {
                 let [before, after] = [before, after].map(|it| cast.value(ty, it));
@@ -147,7 +149,7 @@ impl Writer<'_> {
             Action::Lock(mode) => {
                 return json!({"kind": "lock", "mode": mode_id(mode), "brief": row.is_brief});
             }
-            Action::Wait(_) if self.course.joined_task(step).is_some() => {
+            Action::Wait(_) if self.execution.joined_task(step).is_some() => {
                 return json!({"kind": "wait", "until": "end"});
             }
             Action::Wait(awaited) => return json!({"kind": "wait", "until": awaited_id(awaited)}),
@@ -158,8 +160,11 @@ impl Writer<'_> {
                 let error = io::Error::from_raw_os_error(errno);
                 return json!({"kind": "error", "text": error.to_string()});
             }
-            Action::Fault(strike) => {
-                let text = self.strikes.get(strike).map(faults::describe);
+            Action::Fault(injected_fault) => {
+                let text = self
+                    .injected_faults
+                    .get(injected_fault)
+                    .map(faults::describe);
                 return json!({"kind": "fault", "text": text.unwrap_or_default()});
             }
             Action::Delay { ns } => {
@@ -194,38 +199,42 @@ impl Writer<'_> {
             ActorStatus::Running => "runs",
         };
         json!({
-            "actor": position(&mut cast.parties, peer.party),
+            "actor": position(&mut cast.participants, peer.participant),
             "step": peer.step.and_then(|step| self.row_of(step)), "fate": fate,
         })
     }
 
-    fn actor(&self, party_idx: usize) -> Value {
-        let party = &self.course.parties[party_idx];
-        let given = party.actor.filter(|_| !party.is_task);
+    fn actor(&self, participant_idx: usize) -> Value {
+        let participant = &self.execution.participants[participant_idx];
+        let given = participant.actor.filter(|_| !participant.is_task);
         let given = given.and_then(|actor| self.names.given_name(actor));
         // An address or a number says less than a function.
         let given = given.filter(|name| name.contains(char::is_alphabetic));
-        let (kind, name) = match party.is_task {
-            _ if party_idx == self.course.test && self.subject == Subject::Test => {
+        let (kind, name) = match participant.is_task {
+            _ if participant_idx == self.execution.test && self.subject == Subject::Test => {
                 ("test", Some("test"))
             }
-            _ if party.is_branch => ("future", self.function_of(party_idx)),
-            true => ("task", self.function_of(party_idx)),
-            false => ("thread", given.or(self.function_of(party_idx))),
+            _ if participant.is_branch => ("future", self.function_of(participant_idx)),
+            true => ("task", self.function_of(participant_idx)),
+            false => ("thread", given.or(self.function_of(participant_idx))),
         };
         json!({
             "kind": kind, "name": name.unwrap_or_default(),
-            "task": party.actor.and_then(|actor| self.names.actors.get(&actor)),
-            "spawned": Vec::from_iter(party.spawned_at.iter().map(site)),
+            "task": participant.actor.and_then(|actor| self.names.actors.get(&actor)),
+            "spawned": Vec::from_iter(participant.spawned_at.iter().map(site)),
         })
     }
 
-    /// Returns the function that a party runs. A closure goes by the only function of the workspace in
+    /// Returns the function that a participant runs. A closure goes by the only function of the workspace in
     /// which it has steps.
-    fn function_of(&self, party: usize) -> Option<&str> {
-        let spawners = &self.course.parties[party].spawned_at;
+    fn function_of(&self, participant: usize) -> Option<&str> {
+        let spawners = &self.execution.participants[participant].spawned_at;
         let mut functions = BTreeSet::new();
-        let own = self.course.steps.iter().filter(|step| step.party == party);
+        let own = self
+            .execution
+            .steps
+            .iter()
+            .filter(|step| step.participant == participant);
         for step in own.filter(|step| !step.is_minor() && step.action != Action::End) {
             let is_closure = |frame: &&Frame| spawners.iter().any(|it| it.is_in_function_of(frame));
             let called = step.stack.iter().rev().find(|frame| !is_closure(frame));
@@ -249,15 +258,15 @@ impl Writer<'_> {
         {
             let calls = self
                 .racing_rows(race)
-                .map(|row| &self.course.steps[row.step].stack[row.n_hidden]);
+                .map(|row| &self.execution.steps[row.step].stack[row.n_hidden]);
             return json!({"uses": Vec::from_iter(calls.map(site))});
         }
 
-        let stuck = self.finale.stuck.iter().map(|stuck| stuck.step);
+        let stuck = self.final_state.stuck.iter().map(|stuck| stuck.step);
         let shown = stuck
             .chain(self.rows.iter().map(|row| row.step))
-            .map(|at| &self.course.steps[at]);
-        let steps = shown.chain(self.course.steps.iter().rev());
+            .map(|at| &self.execution.steps[at]);
+        let steps = shown.chain(self.execution.steps.iter().rev());
         let (mut kind, mut name, mut uses) = (None, None, Vec::new());
         for step in steps.filter(|step| self.object_of(step) == Some(object)) {
             match step.action {

@@ -118,7 +118,7 @@ pub(crate) use {call_with_return_address_and_stack, call_with_stack};
 /// The arguments must be valid for the call.
 pub(crate) unsafe fn system_call(number: c_long, arguments: [usize; 6]) -> isize {
     let result;
-    // SAFETY: this is the kernel's calling convention, and the caller vouches for the arguments.
+    // SAFETY: this is the kernel's calling convention, and the caller guarantees the arguments.
     unsafe {
         asm!(
             "syscall",

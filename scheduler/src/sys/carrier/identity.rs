@@ -79,7 +79,7 @@ extern "C" fn gettid() -> c::pid_t {
 /// # Safety
 /// The call must be sound.
 pub(in crate::sys) unsafe fn before_system_call(number: c_long, arguments: Arguments) {
-    // SAFETY: the caller vouches for the path.
+    // SAFETY: the caller guarantees the path.
     let opens_file = number == c::SYS_openat && unsafe { is_about_thread(arguments[1]) };
     if opens_file || concerns_thread(number) {
         use_kernel_threads();

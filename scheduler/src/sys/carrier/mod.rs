@@ -89,7 +89,7 @@ pub(super) unsafe fn end(me: usize) {
     if me == 0 {
         go_back(me);
     } else {
-        // SAFETY: the caller vouches for `me`.
+        // SAFETY: the caller guarantees that `me` is valid.
         unsafe { switch(me, 0) };
     }
     ARRIVAL.wait();

@@ -158,7 +158,7 @@ pub(super) fn copy_out_of_the_way(descriptor: i32) -> Result<usize> {
 /// The call must be sound. A pointer that the kernel would refuse is allowed.
 #[inline]
 pub(super) unsafe fn before_call(number: c_long, arguments: Arguments) {
-    // SAFETY: the caller vouches for the arguments.
+    // SAFETY: the caller guarantees the arguments.
     unsafe {
         match number {
             c::SYS_bind if redirect::is_active() => sockets::before_bind(arguments),

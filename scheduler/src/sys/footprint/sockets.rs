@@ -14,7 +14,7 @@ use crate::sys::linux::network::{Address, allow_reuse};
 /// # Safety
 /// The call must be sound.
 pub(super) unsafe fn before_bind(arguments: Arguments) {
-    // SAFETY: the caller vouches for the address.
+    // SAFETY: the caller guarantees the address.
     let Some(address) = (unsafe { Address::of_call(arguments) }) else {
         return;
     };
@@ -37,7 +37,7 @@ pub(super) unsafe fn before_bind(arguments: Arguments) {
 /// # Safety
 /// The call must be sound.
 pub(super) unsafe fn before_connect(arguments: Arguments) {
-    // SAFETY: the caller vouches for the address.
+    // SAFETY: the caller guarantees the address.
     if let Some(port) = unsafe { Address::of_call(arguments) }.and_then(|peer| peer.port()) {
         claim_port(port, claims::share);
         // The port that this socket is given may be the fixed port of a later test.

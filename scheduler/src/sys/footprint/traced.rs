@@ -48,7 +48,7 @@ pub(in crate::sys) unsafe fn io_of(number: c_long, arguments: Arguments) -> Opti
         (c::SYS_statx, _) => IoVerb::Inspect,
         _ => return None,
     };
-    // SAFETY: the caller vouches for the path.
+    // SAFETY: the caller guarantees the path.
     unsafe { redirect::with_name(operand, |name| Io::new(verb, name)) }
 }
 

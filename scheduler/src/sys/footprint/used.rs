@@ -29,7 +29,7 @@ pub(in crate::sys) unsafe fn note_paths(number: c_long, arguments: Arguments, no
             (_, intent) if intent.changes() => Effect::Writes,
             _ => continue,
         };
-        // SAFETY: the caller vouches for the path.
+        // SAFETY: the caller guarantees the path.
         unsafe { note_path(operand, effect, note_use) };
     }
 }
@@ -49,6 +49,6 @@ unsafe fn note_path(operand: Operand, effect: Effect, note_use: NoteUse) {
             note_use(ResourceKind::Directory, b"", Effect::Reads);
         }
     };
-    // SAFETY: the caller vouches for the path.
+    // SAFETY: the caller guarantees the path.
     unsafe { redirect::with_name(operand, note) };
 }

@@ -14,7 +14,7 @@ const SIGNAL_SET_BYTES: usize = 8;
 
 /// Makes a system call, and reports an error as the C library does: by -1 and `errno`.
 pub(super) unsafe fn call<const N: usize>(number: c_long, arguments: [usize; N]) -> isize {
-    // SAFETY: the caller vouches for the arguments.
+    // SAFETY: the caller guarantees the arguments.
     match unsafe { shims::system_call(number, kernel::pad(arguments)) } {
         Ok(value) => value as isize,
         Err(errno) => {
@@ -39,7 +39,7 @@ macro_rules! system_calls {
     ($($number:ident: fn $name:ident($($parameter:ident: $type:ty),*) -> $result:ty;)*) => {$(
         replace! {
             fn $name($($parameter: $type),*) -> $result {
-                // SAFETY: the caller vouches for the arguments.
+                // SAFETY: the caller guarantees the arguments.
                 unsafe { call(c::$number, [$($parameter as usize),*]) as $result }
             }
         }
@@ -84,7 +84,7 @@ system_calls! {
     SYS_writev: fn writev(file: c_int, buffers: *const iovec, n: c_int) -> isize;
 }
 
-// These calls are not imitated, but the scheduler must know that they may make a descriptor ready.
+// These calls are not emulated, but the scheduler must know that they may make a descriptor ready.
 system_calls! {
     SYS_close: fn close(descriptor: c_int) -> c_int;
     SYS_epoll_ctl: fn epoll_ctl(epoll: c_int, operation: c_int, descriptor: c_int, event: *mut epoll_event) -> c_int;
@@ -95,12 +95,12 @@ replace! {
     fn poll(start: *mut pollfd, n: c_ulong, timeout_ms: c_int) -> c_int {
         let mut timeout = timespec::from_ms(timeout_ms);
         let arguments = [start as usize, n as usize, kernel::address_of(&mut timeout)];
-        // SAFETY: the caller vouches for the descriptors.
+        // SAFETY: the caller guarantees the descriptors.
         unsafe { call(c::SYS_ppoll, arguments) as c_int }
     }
 
     fn ppoll(start: *mut pollfd, n: c_ulong, timeout: *const timespec, signals: *const sigset_t) -> c_int {
-        // SAFETY: the caller vouches for the arguments. The kernel writes to the timeout, so it gets a copy.
+        // SAFETY: the caller guarantees the arguments. The kernel writes to the timeout, so it gets a copy.
         unsafe {
             let mut timeout = timeout.as_ref().copied();
             let timeout = kernel::address_of(&mut timeout);
@@ -115,7 +115,7 @@ replace! {
             Errno(c::EBADF).set_last();
             return -1;
         }
-        // SAFETY: the caller vouches for the times. A null path names the descriptor (utimensat(2)).
+        // SAFETY: the caller guarantees the times. A null path names the descriptor (utimensat(2)).
         unsafe { call(c::SYS_utimensat, [file as usize, 0, times as usize]) as c_int }
     }
 
@@ -125,7 +125,7 @@ replace! {
             return -1;
         }
         let arguments = [folder as usize, path as usize, times as usize, flags as usize];
-        // SAFETY: the caller vouches for the arguments.
+        // SAFETY: the caller guarantees the arguments.
         unsafe { call(c::SYS_utimensat, arguments) as c_int }
     }
 
@@ -139,7 +139,7 @@ replace! {
         let timeout = timeout as usize;
         let signals = signals as usize;
         let arguments = [epoll as usize, events as usize, n as usize, timeout, signals, SIGNAL_SET_BYTES];
-        // SAFETY: the caller vouches for the arguments.
+        // SAFETY: the caller guarantees the arguments.
         unsafe { call(c::SYS_epoll_pwait2, arguments) as c_int }
     }
 
@@ -150,7 +150,7 @@ replace! {
             return c::EINVAL;
         }
         let arguments = [clock as usize, flags as usize, time as usize, left as usize, 0, 0];
-        // SAFETY: the caller vouches for the arguments.
+        // SAFETY: the caller guarantees the arguments.
         match unsafe { shims::system_call(c::SYS_clock_nanosleep, arguments) } {
             Ok(_) => 0,
             Err(errno) => errno.0,
@@ -183,7 +183,7 @@ unsafe extern "C" fn syscall(
     e: usize,
     f: usize,
 ) -> c_long {
-    // SAFETY: the caller vouches for the arguments.
+    // SAFETY: the caller guarantees the arguments.
     unsafe { call(number, [a, b, c, d, e, f]) as c_long }
 }
 
@@ -191,7 +191,7 @@ unsafe extern "C" fn syscall(
 #[unsafe(no_mangle)]
 unsafe extern "C" fn fcntl(descriptor: c_int, command: c_int, argument: usize) -> c_int {
     static ORIGINAL: Original = Original::new(c"fcntl");
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     unsafe {
         if matches!(command, c::F_SETLKW | c::F_OFD_SETLKW | c::F_DUPFD_CLOEXEC) {
             return call(

@@ -14,7 +14,7 @@ use crate::uses::{Effect, ResourceKind};
 /// The name must be null or a C string.
 pub(super) unsafe fn note_variable(name: *const c_char, effect: Effect) {
     if !name.is_null() {
-        // SAFETY: the caller vouches for the name.
+        // SAFETY: the caller guarantees the name.
         let name = unsafe { CStr::from_ptr(name) }.to_bytes();
         with(|execution, me| execution.note_use(me, ResourceKind::Variable, name, effect));
     }
@@ -23,7 +23,7 @@ pub(super) unsafe fn note_variable(name: *const c_char, effect: Effect) {
 #[unsafe(no_mangle)]
 unsafe extern "C" fn setenv(name: *const c_char, value: *const c_char, overwrites: c_int) -> c_int {
     static ORIGINAL: Original = Original::new(c"setenv");
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     unsafe {
         note_variable(name, Effect::Writes);
         ORIGINAL.get::<unsafe extern "C" fn(_, _, _) -> c_int>()(name, value, overwrites)

@@ -20,7 +20,7 @@ macro_rules! watch {
     ($(fn $name:ident($($parameter:ident: $type:ty),*) = $number:ident($($argument:expr),*);)*) => {$(
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($($parameter: $type),*) -> c_int {
-            // SAFETY: the caller vouches for the arguments.
+            // SAFETY: the caller guarantees the arguments.
             unsafe { super::c_library::call(c::$number, [$($argument as usize),*]) as c_int }
         }
     )*};
@@ -56,7 +56,7 @@ macro_rules! direct {
     (@ $name:ident($($parameter:ident: $type:ty),*) = $number:ident($($argument:expr),*)) => {
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($($parameter: $type),*) -> isize {
-            // SAFETY: the caller vouches for the arguments. One that expects an `int` reads the lower half.
+            // SAFETY: the caller guarantees the arguments. One that expects an `int` reads the lower half.
             unsafe { unscheduled(c::$number, [$($argument as usize),*]) }
         }
     };
@@ -116,7 +116,7 @@ macro_rules! with_original {
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($($parameter: $type),*) -> $result {
             static ORIGINAL: Original = Original::new(c_string(concat!(stringify!($name), "\0")));
-            // SAFETY: the original has this signature, and the caller vouches for the arguments.
+            // SAFETY: the original has this signature, and the caller guarantees the arguments.
             let result = unsafe {
                 redirect::with_path($operand, |replacement| {
                     let $path = replacement.map_or($path, |own| own.as_ptr().cast());
@@ -158,7 +158,7 @@ macro_rules! with_pattern {
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($pattern: *mut c_char $(, $parameter: c_int)*) -> $result {
             static ORIGINAL: Original = Original::new(c_string(concat!(stringify!($name), "\0")));
-            // SAFETY: the original has this signature, and the caller vouches for the pattern.
+            // SAFETY: the original has this signature, and the caller guarantees the pattern.
             let result = unsafe {
                 create_unique($pattern, |pattern| {
                     ORIGINAL.get::<unsafe extern "C" fn(_ $(, ignore!($parameter, c_int))*) -> $result>()(pattern $(, $parameter)*) as usize
@@ -186,7 +186,7 @@ with_pattern! {
 /// Sets the times of an open file, which the test may have opened only for reading.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn futimes(file: c_int, times: Pointer) -> c_int {
-    // SAFETY: the caller vouches for the times. A null path names the descriptor.
+    // SAFETY: the caller guarantees the times. A null path names the descriptor.
     unsafe { futimesat(file.max(-1), std::ptr::null(), times) }
 }
 
@@ -196,7 +196,7 @@ unsafe extern "C" fn realpath(path: Name, buffer: *mut c_char) -> *mut c_char {
     // `dlsym` may find the old version of this function, which needs a buffer.
     static INTO_BUFFER: Original = Original::new(c"realpath");
     static ONTO_HEAP: Original = Original::new(c"canonicalize_file_name");
-    // SAFETY: the originals have these signatures, and the caller vouches for the arguments.
+    // SAFETY: the originals have these signatures, and the caller guarantees the arguments.
     let result = unsafe {
         redirect::with_real_name(path as usize, |name| {
             Ok(match name {
@@ -229,7 +229,7 @@ unsafe extern "C" fn canonicalize_file_name(path: Name) -> *mut c_char {
 #[unsafe(no_mangle)]
 unsafe extern "C" fn shm_open(name: Name, flags: c_int, mode: c_uint) -> c_int {
     let flags = (flags | c::O_NOFOLLOW | c::O_CLOEXEC) as usize;
-    // SAFETY: the caller vouches for the name.
+    // SAFETY: the caller guarantees the name.
     unsafe {
         with_shared_memory(name, |path| {
             unscheduled(
@@ -242,7 +242,7 @@ unsafe extern "C" fn shm_open(name: Name, flags: c_int, mode: c_uint) -> c_int {
 
 #[unsafe(no_mangle)]
 unsafe extern "C" fn shm_unlink(name: Name) -> c_int {
-    // SAFETY: the caller vouches for the name.
+    // SAFETY: the caller guarantees the name.
     unsafe {
         with_shared_memory(name, |path| {
             unscheduled(c::SYS_unlinkat, [c::AT_FDCWD as usize, path])
@@ -289,7 +289,7 @@ unsafe extern "C" fn dlopen(path: Name, flags: c_int) -> Pointer {
 
 /// Makes a system call that the scheduler need not see, and reports an error by -1 and `errno`.
 pub(super) unsafe fn unscheduled<const N: usize>(number: c_long, arguments: [usize; N]) -> isize {
-    // SAFETY: the caller vouches for the arguments.
+    // SAFETY: the caller guarantees the arguments.
     let result = unsafe { redirect::real_call(number, kernel::pad(arguments)) };
     result
         .inspect_err(|errno| errno.set_last())
@@ -298,7 +298,7 @@ pub(super) unsafe fn unscheduled<const N: usize>(number: c_long, arguments: [usi
 
 /// Copies a name, which a null byte follows, into a buffer that is large enough, or else onto the heap.
 pub(super) unsafe fn give_name(name: &[u8], buffer: *mut c_char) -> *mut c_char {
-    // SAFETY: the caller vouches for both.
+    // SAFETY: the caller guarantees both.
     unsafe {
         if buffer.is_null() {
             return c::strdup(name.as_ptr().cast());
@@ -313,7 +313,7 @@ fn here(path: Name, intent: Intent) -> Operand {
 }
 
 unsafe fn listing(path: Name) -> Operand {
-    // SAFETY: the caller vouches for the path.
+    // SAFETY: the caller guarantees the path.
     unsafe { shims::threads::before_opening(path as usize) };
     here(path, Intent::Read)
 }
@@ -321,7 +321,7 @@ unsafe fn listing(path: Name) -> Operand {
 /// # Safety
 /// The mode must be a C string.
 unsafe fn stream(path: Name, mode: Name) -> Operand {
-    // SAFETY: the caller vouches for the mode.
+    // SAFETY: the caller guarantees the mode.
     let mode = unsafe { CStr::from_ptr(mode) }.to_bytes();
     let letters = mode.split(|byte| *byte == b',').next().unwrap_or_default();
     let flags = match letters {
@@ -335,7 +335,7 @@ unsafe fn stream(path: Name, mode: Name) -> Operand {
 
 /// Calls a function such as `mkstemp` with a redirected pattern, and gives the caller the chosen name.
 unsafe fn create_unique(pattern: *mut c_char, create: impl FnOnce(*mut c_char) -> usize) -> Result {
-    // SAFETY: the caller vouches for the pattern. Its replacement ends in the same name, and is this call's own.
+    // SAFETY: the caller guarantees the pattern. Its replacement ends in the same name, and is this call's own.
     unsafe {
         // The pattern is not the name that is created, so it may be taken.
         redirect::with_path(here(pattern, Intent::Replace), |replacement| {
@@ -367,7 +367,7 @@ unsafe fn create_unique(pattern: *mut c_char, create: impl FnOnce(*mut c_char) -
 unsafe fn with_shared_memory(name: Name, call: impl FnOnce(usize) -> isize) -> c_int {
     const FOLDER: &[u8] = b"/dev/shm/";
     const NAME_BYTES_MAX: usize = 255;
-    // SAFETY: the caller vouches for the name.
+    // SAFETY: the caller guarantees the name.
     let mut name = unsafe { CStr::from_ptr(name) }.to_bytes();
     while let [b'/', rest @ ..] = name {
         name = rest;

@@ -40,16 +40,16 @@ unsafe extern "C" fn pthread_getattr_np(
     {
         return c::ENOSYS;
     }
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     unsafe { ORIGINAL.get::<unsafe extern "C" fn(_, _) -> c_int>()(thread, attributes) }
 }
 
 /// Returns `true` if the terminal is hidden from this caller.
 fn hide_terminal(execution: &mut Execution, me: usize) -> bool {
-    if !is_harness(execution, me) || !execution.uses_extended_imitations() {
+    if !is_harness(execution, me) || !execution.uses_extended_emulation() {
         return false;
     }
-    // A seed then gives the test the numbers that it gives with the basic imitations in a terminal.
+    // A seed then gives the test the numbers that it gives with the basic emulations in a terminal.
     for _ in 0..HASH_KEY_BYTES {
         execution.random_byte(me);
     }

@@ -14,7 +14,7 @@ macro_rules! failing {
         unsafe extern "C" fn $name($($parameter: $type),*) -> $result {
             static ORIGINAL: Original = Original::new($symbol);
             let arguments = kernel::pad([$($parameter as usize),*]);
-            // SAFETY: the original has this signature, and the caller vouches for the arguments.
+            // SAFETY: the original has this signature, and the caller guarantees the arguments.
             let result = unsafe {
                     inject(c::$number, arguments).unwrap_or_else(|| {
                         let original = ORIGINAL.get::<unsafe extern "C" fn($($type),*) -> $result>();
@@ -53,6 +53,6 @@ assert_signature!(posix_fallocate(c_int, i64, i64) -> c_int);
 unsafe extern "C" fn __xpg_strerror_r(errno: c_int, text: *mut c_char, size: usize) -> c_int {
     static ORIGINAL: Original = Original::new(c"__xpg_strerror_r");
     with_stale_frames(|execution, me| execution.note_error_text(me, errno));
-    // SAFETY: the original has this signature, and the caller vouches for the buffer.
+    // SAFETY: the original has this signature, and the caller guarantees the buffer.
     unsafe { ORIGINAL.get::<unsafe extern "C" fn(_, _, _) -> c_int>()(errno, text, size) }
 }

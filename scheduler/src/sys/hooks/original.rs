@@ -62,7 +62,7 @@ impl Original {
             assert!(address != 0, "no library defines {:?}", self.name);
             self.address.store(address, Ordering::Release);
         }
-        // SAFETY: the caller vouches for the type.
+        // SAFETY: the caller guarantees the type.
         unsafe { std::mem::transmute_copy(&address) }
     }
 }

@@ -33,7 +33,7 @@ macro_rules! wrapped {
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($($parameter: $type),*) -> $result {
             static ORIGINAL: Original = Original::new(c_string(concat!(stringify!($name), "\0")));
-            // SAFETY: the original has this signature, and the caller vouches for the arguments.
+            // SAFETY: the original has this signature, and the caller guarantees the arguments.
             unsafe {
                 let original = ORIGINAL.get::<unsafe extern "C" fn($($type),*) -> $result>();
                 $wrapper(|| original($($parameter),*))

@@ -10,7 +10,7 @@ use crate::sys::shims::time::{deadline_of_condition, deadline_on_clock};
 type Unary = unsafe extern "C" fn(*mut c_void) -> c_int;
 
 /// Returns `true` if every thread that could end a wait is scheduled.
-pub(super) fn is_imitated() -> bool {
+pub(super) fn is_emulated() -> bool {
     with(|execution, _| !execution.has_seen(Seen::FOREIGN_THREAD)) == Some(true)
 }
 
@@ -21,7 +21,7 @@ pub(super) fn wake(address: usize, n: usize) {
 #[unsafe(no_mangle)]
 unsafe extern "C" fn pthread_mutex_lock(mutex: *mut pthread_mutex_t) -> c_int {
     static ORIGINAL: Original = Original::new(c"pthread_mutex_lock");
-    // SAFETY: the original has this signature, and the caller vouches for the mutex.
+    // SAFETY: the original has this signature, and the caller guarantees the mutex.
     unsafe { lock(mutex, None).unwrap_or_else(|| ORIGINAL.get::<Unary>()(mutex)) }
 }
 
@@ -31,7 +31,7 @@ macro_rules! waking {
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name(object: *mut $type) -> c_int {
             static ORIGINAL: Original = $original;
-            // SAFETY: the original has this signature, and the caller vouches for the object.
+            // SAFETY: the original has this signature, and the caller guarantees the object.
             let result = unsafe { ORIGINAL.get::<Unary>()(object) };
             wake(object as usize, $n);
             result
@@ -51,9 +51,9 @@ unsafe extern "C" fn pthread_cond_wait(
     mutex: *mut pthread_mutex_t,
 ) -> c_int {
     static ORIGINAL: Original = Original::of_condition(c"pthread_cond_wait");
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     unsafe {
-        if !is_imitated() {
+        if !is_emulated() {
             return ORIGINAL.get::<unsafe extern "C" fn(_, _) -> c_int>()(condition, mutex);
         }
         wait(condition, mutex, None)
@@ -67,9 +67,9 @@ unsafe extern "C" fn pthread_cond_timedwait(
     time: *const timespec,
 ) -> c_int {
     static ORIGINAL: Original = Original::of_condition(c"pthread_cond_timedwait");
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     unsafe {
-        if !is_imitated() {
+        if !is_emulated() {
             let original = ORIGINAL.get::<unsafe extern "C" fn(_, _, _) -> c_int>();
             return original(condition, mutex, time);
         }
@@ -89,9 +89,9 @@ unsafe extern "C" fn pthread_cond_clockwait(
     time: *const timespec,
 ) -> c_int {
     static ORIGINAL: Original = Original::new(c"pthread_cond_clockwait");
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     unsafe {
-        if !is_imitated() {
+        if !is_emulated() {
             let original = ORIGINAL.get::<unsafe extern "C" fn(_, _, _, _) -> c_int>();
             return original(condition, mutex, clock, time);
         }
@@ -110,9 +110,9 @@ unsafe extern "C" fn pthread_mutex_clocklock(
     time: *const timespec,
 ) -> c_int {
     static ORIGINAL: Original = Original::new(c"pthread_mutex_clocklock");
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     unsafe {
-        if is_imitated()
+        if is_emulated()
             && let Some(deadline_ns) = deadline_on_clock(clock, *time)
             && let Some(result) = lock(mutex, Some(deadline_ns))
         {
@@ -122,10 +122,10 @@ unsafe extern "C" fn pthread_mutex_clocklock(
     }
 }
 
-/// Locks a mutex. Returns `None` if the wait cannot be imitated.
+/// Locks a mutex. Returns `None` if the wait cannot be emulated.
 unsafe fn lock(mutex: *mut pthread_mutex_t, deadline_ns: Option<u64>) -> Option<c_int> {
-    while is_imitated() {
-        // SAFETY: the caller vouches for the mutex.
+    while is_emulated() {
+        // SAFETY: the caller guarantees the mutex.
         let result = unsafe { c::pthread_mutex_trylock(mutex) };
         if result != c::EBUSY {
             return Some(result);
@@ -148,7 +148,7 @@ unsafe fn wait(
     mutex: *mut pthread_mutex_t,
     deadline_ns: Option<u64>,
 ) -> c_int {
-    // SAFETY: the caller vouches for the mutex.
+    // SAFETY: the caller guarantees the mutex.
     let error = unsafe { pthread_mutex_unlock(mutex) };
     if error != 0 {
         return error;

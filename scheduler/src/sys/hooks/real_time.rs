@@ -9,8 +9,8 @@ use crate::execution::with;
 use crate::sys::linux::c::{self, SECOND_NS, c_int, c_uint, c_void, timespec, timeval};
 use crate::sys::linux::kernel::Errno;
 
-fn is_imitated() -> bool {
-    with(|execution, _| execution.uses_extended_imitations()) == Some(true)
+fn is_emulated() -> bool {
+    with(|execution, _| execution.uses_extended_emulation()) == Some(true)
 }
 
 fn read_date() -> timespec {
@@ -37,10 +37,10 @@ fn sleep_for(time_ns: u64) -> Option<timespec> {
 #[unsafe(no_mangle)]
 unsafe extern "C" fn gettimeofday(time: *mut timeval, zone: *mut c_void) -> c_int {
     static ORIGINAL: Original = Original::new(c"gettimeofday");
-    // SAFETY: the original has this signature, and the caller vouches for both pointers.
+    // SAFETY: the original has this signature, and the caller guarantees both pointers.
     unsafe {
         let original = ORIGINAL.get::<unsafe extern "C" fn(*mut timeval, _) -> c_int>();
-        if time.is_null() || !is_imitated() {
+        if time.is_null() || !is_emulated() {
             return original(time, zone);
         }
         let date = read_date();
@@ -55,9 +55,9 @@ unsafe extern "C" fn gettimeofday(time: *mut timeval, zone: *mut c_void) -> c_in
 #[unsafe(no_mangle)]
 unsafe extern "C" fn time(place: *mut i64) -> i64 {
     static ORIGINAL: Original = Original::new(c"time");
-    // SAFETY: the original has this signature, and the caller vouches for the pointer.
+    // SAFETY: the original has this signature, and the caller guarantees the pointer.
     unsafe {
-        if !is_imitated() {
+        if !is_emulated() {
             return ORIGINAL.get::<unsafe extern "C" fn(_) -> i64>()(place);
         }
         let seconds = read_date().tv_sec;
@@ -72,7 +72,7 @@ assert_signature!(time(*mut i64) -> i64);
 #[unsafe(no_mangle)]
 unsafe extern "C" fn usleep(time_us: c_uint) -> c_int {
     static ORIGINAL: Original = Original::new(c"usleep");
-    if !is_imitated() {
+    if !is_emulated() {
         // SAFETY: the original has this signature.
         return unsafe { ORIGINAL.get::<unsafe extern "C" fn(_) -> c_int>()(time_us) };
     }
@@ -83,7 +83,7 @@ assert_signature!(usleep(c_uint) -> c_int);
 #[unsafe(no_mangle)]
 unsafe extern "C" fn sleep(time_s: c_uint) -> c_uint {
     static ORIGINAL: Original = Original::new(c"sleep");
-    if !is_imitated() {
+    if !is_emulated() {
         // SAFETY: the original has this signature.
         return unsafe { ORIGINAL.get::<unsafe extern "C" fn(_) -> c_uint>()(time_s) };
     }
@@ -98,10 +98,10 @@ macro_rules! unsupported_if {
         unsafe extern "C" fn $name($($parameter: $type),*) -> c_int {
             static ORIGINAL: Original = Original::new($symbol);
             crate::sys::running::use_kernel_threads();
-            // SAFETY: the original has this signature, and the caller vouches for the arguments.
+            // SAFETY: the original has this signature, and the caller guarantees the arguments.
             let result = unsafe { ORIGINAL.get::<unsafe extern "C" fn($($type),*) -> c_int>()($($parameter),*) };
             let $result = result;
-            if $condition && is_imitated() {
+            if $condition && is_emulated() {
                 with(|execution, _| execution.unsupported(stringify!($name)));
             }
             result

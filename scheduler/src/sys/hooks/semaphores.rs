@@ -1,7 +1,7 @@
 //! The hooks for the C library's semaphores (sem_overview(7)). Like its mutexes, they are no steps.
 
 use super::original::Original;
-use super::pthread_locks::{is_imitated, wake};
+use super::pthread_locks::{is_emulated, wake};
 use crate::execution::{self, Wait, with};
 use crate::shared::Seen;
 use crate::sys::linux::c::{self, c_int, sem_t, timespec};
@@ -11,7 +11,7 @@ use crate::sys::shims::time::{deadline_of_condition, deadline_on_clock};
 #[unsafe(no_mangle)]
 unsafe extern "C" fn sem_post(semaphore: *mut sem_t) -> c_int {
     static ORIGINAL: Original = Original::new(c"sem_post");
-    // SAFETY: the original has this signature, and the caller vouches for the semaphore.
+    // SAFETY: the original has this signature, and the caller guarantees the semaphore.
     let result = unsafe { ORIGINAL.get::<unsafe extern "C" fn(_) -> c_int>()(semaphore) };
     wake(semaphore as usize, usize::MAX);
     result
@@ -21,7 +21,7 @@ assert_signature!(sem_post(*mut sem_t) -> c_int);
 #[unsafe(no_mangle)]
 unsafe extern "C" fn sem_wait(semaphore: *mut sem_t) -> c_int {
     static ORIGINAL: Original = Original::new(c"sem_wait");
-    // SAFETY: the original has this signature, and the caller vouches for the semaphore.
+    // SAFETY: the original has this signature, and the caller guarantees the semaphore.
     unsafe {
         if !is_private() {
             return ORIGINAL.get::<unsafe extern "C" fn(_) -> c_int>()(semaphore);
@@ -34,7 +34,7 @@ assert_signature!(sem_wait(*mut sem_t) -> c_int);
 #[unsafe(no_mangle)]
 unsafe extern "C" fn sem_timedwait(semaphore: *mut sem_t, time: *const timespec) -> c_int {
     static ORIGINAL: Original = Original::new(c"sem_timedwait");
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     unsafe {
         if !is_private() {
             return ORIGINAL.get::<unsafe extern "C" fn(_, _) -> c_int>()(semaphore, time);
@@ -54,7 +54,7 @@ unsafe extern "C" fn sem_clockwait(
     time: *const timespec,
 ) -> c_int {
     static ORIGINAL: Original = Original::new(c"sem_clockwait");
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     unsafe {
         if !is_private() {
             return ORIGINAL.get::<unsafe extern "C" fn(_, _, _) -> c_int>()(
@@ -70,12 +70,12 @@ unsafe extern "C" fn sem_clockwait(
 
 /// Returns `true` if only scheduled threads can post to a semaphore.
 fn is_private() -> bool {
-    is_imitated() && with(|execution, _| execution.has_seen(Seen::PROCESS)) == Some(false)
+    is_emulated() && with(|execution, _| execution.has_seen(Seen::PROCESS)) == Some(false)
 }
 
 unsafe fn wait(semaphore: *mut sem_t, deadline_ns: Option<u64>) -> Result<()> {
     let errno = Errno::last();
-    // SAFETY: the caller vouches for the semaphore.
+    // SAFETY: the caller guarantees the semaphore.
     while unsafe { c::sem_trywait(semaphore) } != 0 {
         if !execution::block(Wait::Futex(semaphore as usize), deadline_ns) {
             return Err(Errno(c::ETIMEDOUT));

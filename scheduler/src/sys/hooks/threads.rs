@@ -70,7 +70,7 @@ unsafe extern "C" fn run_thread(start: *mut c_void) -> *mut c_void {
     // SAFETY: `pthread_create` passed the index, and awaits the thread.
     unsafe { running::begin_thread(start.thread) };
     set_round(1);
-    // SAFETY: the creator of the thread vouches for the function and its argument.
+    // SAFETY: the creator of the thread guarantees the function and its argument.
     let result = unsafe { (start.function)(start.argument) };
     with(|execution, me| execution.set_result(me, result as usize));
     result
@@ -112,7 +112,7 @@ unsafe extern "C" fn pthread_create(
         execution.shared.outcome.foreign_start = function as usize;
         None
     });
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     unsafe {
         let create = ORIGINAL.get::<Create>();
         let Some(thread) = thread.flatten() else {
@@ -144,7 +144,7 @@ unsafe fn with_large_stack(
     create: impl FnOnce() -> c_int,
 ) -> c_int {
     let mut size = 0;
-    // SAFETY: the name is a C string, and the caller vouches for the attributes.
+    // SAFETY: the name is a C string, and the caller guarantees the attributes.
     unsafe {
         if attributes.is_null()
             || c::getenv(LARGE_STACKS_VARIABLE.as_ptr()).is_null()
@@ -164,7 +164,7 @@ unsafe fn with_large_stack(
 unsafe extern "C" fn pthread_join(handle: pthread_t, result: *mut *mut c_void) -> c_int {
     static ORIGINAL: Original = Original::new(c"pthread_join");
     let Some((Some(thread), me)) = with(|execution, me| (execution.thread_of(handle), me)) else {
-        // SAFETY: the original has this signature, and the caller vouches for the arguments.
+        // SAFETY: the original has this signature, and the caller guarantees the arguments.
         return unsafe {
             ORIGINAL.get::<unsafe extern "C" fn(pthread_t, *mut *mut c_void) -> c_int>()(
                 handle, result,
@@ -204,7 +204,7 @@ unsafe extern "C" fn pthread_join(handle: pthread_t, result: *mut *mut c_void) -
 unsafe extern "C" fn pthread_kill(handle: pthread_t, signal: c_int) -> c_int {
     static ORIGINAL: Original = Original::new(c"pthread_kill");
     running::use_kernel_threads();
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     let error = unsafe { ORIGINAL.get::<unsafe extern "C" fn(_, _) -> c_int>()(handle, signal) };
     // Signal 0 only checks the handle (pthread_kill(3)).
     if error == 0 && signal != 0 {
@@ -222,7 +222,7 @@ unsafe extern "C" fn pthread_kill(handle: pthread_t, signal: c_int) -> c_int {
 #[unsafe(no_mangle)]
 unsafe extern "C" fn pthread_setname_np(handle: pthread_t, name: *const c_char) -> c_int {
     static ORIGINAL: Original = Original::new(c"pthread_setname_np");
-    // SAFETY: the original has this signature, and the caller vouches for the arguments.
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
     let error = unsafe {
         if carrier::defer_name(handle, CStr::from_ptr(name)) {
             0

@@ -63,7 +63,7 @@ macro_rules! masking {
         unsafe extern "C" fn $name(how: c_int, new: *const c::sigset_t, old: *mut c::sigset_t) -> c_int {
             static ORIGINAL: Original = Original::new($symbol);
             crate::sys::running::use_kernel_threads();
-            // SAFETY: the original has this signature, and the caller vouches for both sets.
+            // SAFETY: the original has this signature, and the caller guarantees both sets.
             unsafe {
                 let original = ORIGINAL.get::<unsafe extern "C" fn(_, *const c::sigset_t, _) -> c_int>();
                 if new.is_null() || END_OF_CODE.get().is_none() {
@@ -96,7 +96,7 @@ fn handle(signal: c_int, handler: Handler) {
 }
 
 unsafe extern "C" fn on_system_call(_: c_int, _: *mut c::siginfo_t, context: *mut c_void) {
-    // SAFETY: the kernel passes the interrupted context, and the caller vouches for its arguments.
+    // SAFETY: the kernel passes the interrupted context, and the caller guarantees its arguments.
     unsafe {
         let registers = &mut (*context.cast::<c::ucontext_t>()).uc_mcontext.gregs;
         // syscall(2) lists the registers.

@@ -43,7 +43,7 @@ pub(super) unsafe fn around(
     arguments: Arguments,
     call: impl FnOnce() -> Result,
 ) -> Result {
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     if let Some(result) = unsafe { inject(number, arguments) } {
         return result;
     }
@@ -63,7 +63,7 @@ pub(super) unsafe fn inject(number: c_long, arguments: Arguments) -> Option<Resu
     if with_stale_frames(|execution, _| execution.injects(FaultKind::Io)) != Some(true) {
         return None;
     }
-    let effect = with(|execution, me| strike(execution, me, number, arguments))??;
+    let effect = with(|execution, me| choose_fault(execution, me, number, arguments))??;
     Some(match effect {
         Effect::Fails(errno) => {
             step_in_failed_call();
@@ -71,13 +71,13 @@ pub(super) unsafe fn inject(number: c_long, arguments: Arguments) -> Option<Resu
         }
         Effect::WritesOnly(n_bytes) => {
             let [file, buffer, _, offset, ..] = arguments;
-            // SAFETY: the caller vouches for a longer write.
+            // SAFETY: the caller guarantees a longer write.
             unsafe { kernel::call(number, [file, buffer, n_bytes, offset]) }
         }
     })
 }
 
-fn strike(
+fn choose_fault(
     execution: &mut Execution,
     me: usize,
     number: c_long,
@@ -86,8 +86,8 @@ fn strike(
     if matches!(number, c::SYS_accept | c::SYS_accept4) {
         execution.note_socket_call(me, FactKind::Accepts);
     }
-    if execution.has_struck(FaultKind::Io) {
-        return after_strike(execution, me, number, arguments);
+    if execution.has_injected(FaultKind::Io) {
+        return after_injection(execution, me, number, arguments);
     }
     let descriptor = arguments[0] as c_int;
     let operation = files::operation(&execution.io_errors.created, number, arguments)
@@ -114,7 +114,7 @@ fn strike(
     Some(Effect::WritesOnly(n_bytes))
 }
 
-fn after_strike(
+fn after_injection(
     execution: &mut Execution,
     me: usize,
     number: c_long,

@@ -1,4 +1,4 @@
-//! The detection of a wait that has no imitation. The thread then sleeps in the kernel while it has
+//! The detection of a wait that has no emulation. The thread then sleeps in the kernel while it has
 //! the turn, so no other thread can end the wait. The search sees that in proc(5).
 
 use std::time::{Duration, Instant};

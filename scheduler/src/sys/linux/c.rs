@@ -59,7 +59,7 @@ impl siginfo_t {
     /// # Safety
     /// That field must be initialised. The others need not be.
     pub(crate) unsafe fn si_pid(info: *const siginfo_t) -> pid_t {
-        // SAFETY: the caller vouches for the field.
+        // SAFETY: the caller guarantees the field.
         unsafe { (&raw const (*info).rest).cast::<pid_t>().read_unaligned() }
     }
 }

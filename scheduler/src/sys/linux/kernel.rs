@@ -49,7 +49,7 @@ pub(crate) fn pad<const N: usize>(first: [usize; N]) -> Arguments {
 /// # Safety
 /// The call must be sound with these arguments.
 pub(crate) unsafe fn call<const N: usize>(number: c_long, arguments: [usize; N]) -> Result {
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     let result = unsafe { arch::system_call(number, pad(arguments)) };
     if !matches!(number, c::SYS_futex | c::SYS_clock_gettime) {
         HAS_DESCRIPTOR_ACTIVITY.store(true, Ordering::Release);
@@ -155,7 +155,7 @@ pub(crate) unsafe fn call_nonblocking<const N: usize>(
         set_flags(descriptor, flags | c::O_NONBLOCK);
         Some((descriptor, flags))
     });
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     let result = unsafe { call(number, arguments) };
     for (descriptor, flags) in changed.into_iter().flatten() {
         set_flags(descriptor, flags);
@@ -296,7 +296,7 @@ pub(crate) fn socket_timeout_ns(socket: c_int, name: c_int) -> Option<u64> {
 /// Any bytes must be a valid `T`.
 pub(super) unsafe fn read_socket_option<T>(socket: c_int, level: c_int, name: c_int) -> Option<T> {
     let mut size = size_of::<T>() as c::socklen_t;
-    // SAFETY: both pointers are to local variables, and the caller vouches for the type.
+    // SAFETY: both pointers are to local variables, and the caller guarantees the type.
     unsafe {
         let mut value: T = std::mem::zeroed();
         let result = c::getsockopt(socket, level, name, (&raw mut value).cast(), &raw mut size);

@@ -28,7 +28,7 @@ pub(crate) unsafe fn read_time_ns(address: usize) -> Result<u64> {
     if last / PAGE_BYTES != address / PAGE_BYTES {
         check_readable(last)?;
     }
-    // SAFETY: the memory is readable, and the caller vouches for the rest.
+    // SAFETY: the memory is readable, and the caller guarantees the rest.
     let time = unsafe { (address as *const timespec).read_unaligned() };
     time.to_ns().ok_or(Errno(c::EINVAL))
 }

@@ -1,4 +1,4 @@
-//! An execution that takes the fork server's place after a dear set-up (`execution/set_up.rs`).
+//! An execution that takes the fork server's place after an expensive set-up (`execution/set_up.rs`).
 //!
 //! It *offers* itself on the server's socket. The search accepts if the set-up has left nothing outside
 //! the process's own memory, since the forks would share that.

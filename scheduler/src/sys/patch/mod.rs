@@ -159,7 +159,7 @@ fn code_pages(symbols: &Symbols) -> Range<usize> {
 /// Nothing may rely on either mapping.
 unsafe fn move_pages(from: usize, to: usize, n_bytes: usize) -> Option<()> {
     let flags = (c::MREMAP_MAYMOVE | c::MREMAP_FIXED) as usize;
-    // SAFETY: the caller vouches for the mappings.
+    // SAFETY: the caller guarantees the mappings.
     unsafe { super::linux::kernel::call(c::SYS_mremap, [from, n_bytes, n_bytes, flags, to]) }
         .ok()?;
     Some(())

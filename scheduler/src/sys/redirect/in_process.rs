@@ -30,7 +30,7 @@ pub(in crate::sys) unsafe fn around(
     }
 }
 
-/// Makes a system call that has no imitation, with its paths redirected.
+/// Makes a system call that has no emulation, with its paths redirected.
 ///
 /// # Safety
 /// As for [`around`].
@@ -145,7 +145,7 @@ unsafe fn redirect(
     arguments: Arguments,
     call: &mut dyn FnMut(c_long, Arguments) -> Result,
 ) -> Result {
-    // SAFETY: the caller vouches for the arguments, and each buffer is read after the kernel has filled it.
+    // SAFETY: the caller guarantees the arguments, and each buffer is read after the kernel has filled it.
     unsafe {
         let (described, is_confined) = match calls::describe(number, arguments) {
             Some(Call::OpenHow) if check_readable(arguments[2]).is_ok() => {
@@ -219,7 +219,7 @@ unsafe fn ask_about(
     let mut slot = mailbox.take();
     let mut shortcuts = [Some(Shortcut::Unchanged), Some(Shortcut::Unchanged)];
     for (operand_idx, operand) in operands.iter().flatten().enumerate() {
-        // SAFETY: the caller vouches for the path.
+        // SAFETY: the caller guarantees the path.
         if !unsafe { write_operand(&mut slot, operand) }? {
             return Ok(None);
         }
@@ -254,7 +254,7 @@ fn shortcut(
 
 /// Adds the two texts of a path. Returns `false` if it names no file, so that the kernel can have it.
 unsafe fn write_operand(slot: &mut Slot, operand: &Operand) -> Result<bool> {
-    // SAFETY: the memory is readable, and the caller vouches for its form.
+    // SAFETY: the memory is readable, and the caller guarantees its form.
     let path = unsafe {
         match operand.text {
             Text::None => Some(&b""[..]),
@@ -320,7 +320,7 @@ fn read_base(directory: c_int, room: &mut [u8]) -> Result {
 
 /// Gives a copy or a shadow the identity of its original, in a status that the kernel has just written.
 unsafe fn show_identity(mailbox: &'static Mailbox, buffer: StatusBuffer) {
-    // SAFETY: the caller vouches for the memory.
+    // SAFETY: the caller guarantees the memory.
     let bytes =
         unsafe { std::slice::from_raw_parts_mut(buffer.address as *mut u8, buffer.length()) };
     let private = buffer.read(bytes);

@@ -19,7 +19,7 @@ const N_SLOTS: usize = 32;
 const OWN_NAME_BYTES: usize = 8 << 10;
 const N_INODE_WORDS: usize = 256;
 /// The time after which a waiting process looks whether the supervisor is still there.
-const PATIENCE_NS: u64 = 2 * c::SECOND_NS;
+const TIMEOUT_NS: u64 = 2 * c::SECOND_NS;
 
 const FREE: u32 = 0;
 const TAKEN: u32 = 1;
@@ -142,7 +142,7 @@ impl Mailbox {
     /// No process may be using the mailbox yet.
     pub(super) unsafe fn set_roots(&self, roots: [&[u8]; 5]) {
         for root in roots {
-            // SAFETY: the caller vouches for the exclusive access. A root is a path, so it fits.
+            // SAFETY: the caller guarantees the exclusive access. A root is a path, so it fits.
             let _ = unsafe { &mut *self.roots.get() }.push(root);
         }
     }
@@ -269,9 +269,9 @@ impl Slot {
         mailbox.doorbell.fetch_add(1, AcqRel);
         let _ = futex(&mailbox.doorbell, c::FUTEX_WAKE, 1, 0);
 
-        let patience = c::timespec::from_ns(PATIENCE_NS);
+        let timeout = c::timespec::from_ns(TIMEOUT_NS);
         while state.load(Acquire) == ASKED {
-            let result = futex(state, c::FUTEX_WAIT, ASKED, (&raw const patience) as usize);
+            let result = futex(state, c::FUTEX_WAIT, ASKED, (&raw const timeout) as usize);
             if result == Err(Errno(c::ETIMEDOUT))
                 && !kernel::has_process(mailbox.supervisor.load(Acquire))
             {

@@ -13,7 +13,7 @@ const LOCK_WAIT: Duration = Duration::from_secs(60);
 
 /// Reports the times of a file by the virtual clock.
 pub(super) unsafe fn statx(arguments: Arguments) -> Result {
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { kernel::call(c::SYS_statx, arguments) }?;
     let place = arguments[4] as *mut c::statx;
     // SAFETY: the kernel has just filled the structure.
@@ -40,12 +40,12 @@ pub(super) unsafe fn statx(arguments: Arguments) -> Result {
 /// Closes a descriptor, which frees a port or a file's lock. A new thread runs to its first step
 /// without a choice, so it takes one here.
 pub(super) unsafe fn close(arguments: Arguments) -> Result {
-    if with(|execution, me| execution.is_eager(me) && execution.uses_extended_imitations())
+    if with(|execution, me| execution.is_eager(me) && execution.uses_extended_emulation())
         == Some(true)
     {
         step_outside();
     }
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { kernel::call(c::SYS_close, arguments) }
 }
 
@@ -58,7 +58,7 @@ pub(super) fn stamp(status: &c::statx) {
 
 /// Makes a call that changes the file whose descriptor is the first argument.
 pub(super) unsafe fn change(number: c_long, arguments: Arguments) -> Result {
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     let result = unsafe { kernel::call(number, arguments) }?;
     if let Some(status) = kernel::status(arguments[0] as c_int) {
         stamp(&status);
@@ -67,7 +67,7 @@ pub(super) unsafe fn change(number: c_long, arguments: Arguments) -> Result {
 }
 
 pub(super) unsafe fn openat(arguments: Arguments) -> Result {
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     let file = unsafe {
         threads::before_opening(arguments[1]);
         kernel::call(c::SYS_openat, arguments)
@@ -87,7 +87,7 @@ pub(super) unsafe fn openat(arguments: Arguments) -> Result {
 
 pub(super) unsafe fn mkdirat(arguments: Arguments) -> Result {
     let [folder, path, ..] = arguments;
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { kernel::call(c::SYS_mkdirat, arguments) }?;
     if let Some(status) = kernel::status_at(folder as c_int, path) {
         stamp(&status);
@@ -96,7 +96,7 @@ pub(super) unsafe fn mkdirat(arguments: Arguments) -> Result {
 }
 
 pub(super) unsafe fn utimensat(arguments: Arguments) -> Result {
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { kernel::call(c::SYS_utimensat, arguments) }?;
     let times = arguments[2] as *const [timespec; 2];
     if !times.is_null() {
@@ -109,7 +109,7 @@ pub(super) unsafe fn utimensat(arguments: Arguments) -> Result {
     Ok(0)
 }
 
-/// Imitates `fsync` and `fdatasync`. No test can see whether its data is on the disk, and a search
+/// Emulates `fsync` and `fdatasync`. No test can see whether its data is on the disk, and a search
 /// would spend most of its time on waiting for that.
 pub(super) unsafe fn flush(number: c_long, arguments: Arguments) -> Result {
     match kernel::status(arguments[0] as c_int).map(|status| status.kind()) {
@@ -142,7 +142,7 @@ pub(super) unsafe fn flock([file, operation, ..]: Arguments) -> Result {
 }
 
 pub(super) unsafe fn fcntl(mut arguments: Arguments) -> Result {
-    // SAFETY: the caller vouches for the call. The commands that do not wait take the same structure.
+    // SAFETY: the caller guarantees the call. The commands that do not wait take the same structure.
     unsafe {
         match arguments[1] as c_int {
             c::F_SETLKW => arguments[1] = c::F_SETLK as usize,
@@ -167,7 +167,7 @@ unsafe fn lock(number: c_long, attempt: Arguments) -> Result {
     process::retry(|| {
         let mut started = None;
         loop {
-            // SAFETY: the caller vouches for the call.
+            // SAFETY: the caller guarantees the call.
             let result = unsafe { kernel::call(number, attempt) };
             if result != Err(Errno(c::EWOULDBLOCK)) {
                 return Some(result);

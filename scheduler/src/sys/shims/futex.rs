@@ -16,7 +16,7 @@ pub(super) unsafe fn futex(arguments: Arguments) -> Result {
     let is_real_time = operation & c::FUTEX_CLOCK_REALTIME != 0;
     let bitset = bitset as u32;
 
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe {
         match command {
             c::FUTEX_WAIT | c::FUTEX_WAKE | c::FUTEX_WAKE_BITSET if is_real_time => {
@@ -81,7 +81,7 @@ unsafe fn wake(arguments: Arguments, n: usize) -> Result {
     // Other processes, and threads that are not scheduled, wait in the kernel.
     let is_shared = operation as c_int & c::FUTEX_PRIVATE_FLAG == 0;
     if is_shared || with(|execution, _| execution.has_seen(Seen::FOREIGN_THREAD)) == Some(true) {
-        // SAFETY: the caller vouches for the call.
+        // SAFETY: the caller guarantees the call.
         let n_others = unsafe { kernel::call(c::SYS_futex, arguments) }?;
         return Ok(n.min(n_woken + n_others));
     }
@@ -92,7 +92,7 @@ unsafe fn wake(arguments: Arguments, n: usize) -> Result {
 /// spurious wake-up.
 unsafe fn requeue(arguments: Arguments) -> Result {
     let [address, _, n_to_wake, n_to_move, ..] = arguments;
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     let n_others = unsafe { kernel::call(c::SYS_futex, arguments) }?;
     let n = n_to_wake as u32 as usize + n_to_move as u32 as usize;
     Ok(n_others + wake_scheduled(address, n.saturating_sub(n_others)))

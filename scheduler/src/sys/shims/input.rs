@@ -13,7 +13,7 @@ use crate::sys::linux::kernel::{self, Arguments, Errno, Result};
 pub(super) unsafe fn read(arguments: Arguments) -> Result {
     let [descriptor, buffer, length, ..] = arguments;
     step_outside();
-    // SAFETY: the caller vouches for the buffer, and the array has the layout of an `iovec`.
+    // SAFETY: the caller guarantees the buffer, and the array has the layout of an `iovec`.
     unsafe {
         if length > 0 && would_block(descriptor as c_int) {
             let vector = [buffer, length];
@@ -29,7 +29,7 @@ pub(super) unsafe fn read(arguments: Arguments) -> Result {
 pub(super) unsafe fn readv(arguments: Arguments) -> Result {
     let [descriptor, vectors, n, ..] = arguments;
     step_outside();
-    // SAFETY: the caller vouches for the buffers.
+    // SAFETY: the caller guarantees the buffers.
     unsafe {
         if would_block(descriptor as c_int) {
             if let Some(result) = try_read(descriptor, vectors, n) {
@@ -52,7 +52,7 @@ unsafe fn try_read(descriptor: usize, vectors: usize, n: usize) -> Option<Result
         0,
         c::RWF_NOWAIT as usize,
     ];
-    // SAFETY: the caller vouches for the buffers.
+    // SAFETY: the caller guarantees the buffers.
     let mut result = unsafe { kernel::call(c::SYS_preadv2, arguments) };
     // Older kernels offer the flag for few kinds of file, and emulators and sandboxes may lack the call.
     if let Err(Errno(c::EOPNOTSUPP | c::ENOSYS | c::EPERM)) = result {
@@ -83,7 +83,7 @@ pub(super) unsafe fn recvfrom(arguments: Arguments) -> Result {
     let fills_buffer = flags as c_int & (c::MSG_WAITALL | c::MSG_PEEK) == c::MSG_WAITALL
         && kernel::socket_option(socket as c_int, c::SO_TYPE) == Some(c::SOCK_STREAM);
     if !fills_buffer {
-        // SAFETY: the caller vouches for the call.
+        // SAFETY: the caller guarantees the call.
         return unsafe { receive(c::SYS_recvfrom, arguments, FLAGS_IDX) };
     }
 
@@ -113,11 +113,11 @@ pub(super) unsafe fn recvfrom(arguments: Arguments) -> Result {
 
 pub(super) unsafe fn recvmsg(arguments: Arguments) -> Result {
     const FLAGS_IDX: usize = 2;
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { receive(c::SYS_recvmsg, arguments, FLAGS_IDX) }
 }
 
-/// Imitates a call of recv(2), whose flags are the argument at `flags_idx`.
+/// Emulates a call of recv(2), whose flags are the argument at `flags_idx`.
 unsafe fn receive(number: c_long, arguments: Arguments, flags_idx: usize) -> Result {
     let socket = arguments[0] as c_int;
     let flags = arguments[flags_idx] as c_int;
@@ -126,7 +126,7 @@ unsafe fn receive(number: c_long, arguments: Arguments, flags_idx: usize) -> Res
         if would_block(socket) {
             let mut attempt = arguments;
             attempt[flags_idx] |= c::MSG_DONTWAIT as usize;
-            // SAFETY: the caller vouches for the buffers.
+            // SAFETY: the caller guarantees the buffers.
             let result = unsafe { kernel::call(number, attempt) };
             // The kernel never waits for a queued error.
             if result != Err(Errno(c::EAGAIN)) || flags & c::MSG_ERRQUEUE != 0 {
@@ -135,18 +135,18 @@ unsafe fn receive(number: c_long, arguments: Arguments, flags_idx: usize) -> Res
             wait_for_input(socket)?;
         }
     }
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { kernel::call(number, arguments) }
 }
 
 pub(super) unsafe fn accept4(arguments: Arguments) -> Result {
     step_outside();
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { take_connection(arguments) }
 }
 
 pub(super) unsafe fn accept([socket, peer, size, ..]: Arguments) -> Result {
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { take_connection(kernel::pad([socket, peer, size])) }
 }
 
@@ -160,7 +160,7 @@ unsafe fn take_connection(arguments: Arguments) -> Result {
     if waits && let Err(error) = wait_for_input(socket) {
         return track_socket(Err(error));
     }
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     track_socket(unsafe { kernel::call(c::SYS_accept4, arguments) })
 }
 

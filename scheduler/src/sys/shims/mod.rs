@@ -1,4 +1,4 @@
-//! The imitations of system calls that block, or whose result would differ between two executions.
+//! The emulations of system calls that block, or whose result would differ between two executions.
 //!
 //! A shim returns what the kernel would, for bad arguments too. Where it can, it lets the kernel
 //! check them, in a form of the call that does not block. `fixtures/system-calls` compares the two.
@@ -24,12 +24,12 @@ use crate::faults::FaultKind;
 use crate::shared::Seen;
 pub(super) use process::HASH_KEY_BYTES;
 
-/// Makes a system call, or imitates it if the calling thread is scheduled.
+/// Makes a system call, or emulates it if the calling thread is scheduled.
 ///
 /// # Safety
 /// The real call must be sound. A pointer that the kernel would refuse is allowed.
 pub(super) unsafe fn system_call(number: c_long, arguments: Arguments) -> Result {
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { footprint::before_call(number, arguments) };
     let Some((may_fail, is_detailed, notes_uses)) = with(|execution, me| {
         (
@@ -38,12 +38,12 @@ pub(super) unsafe fn system_call(number: c_long, arguments: Arguments) -> Result
             execution.notes_uses(me),
         )
     }) else {
-        // SAFETY: the caller vouches for the call.
+        // SAFETY: the caller guarantees the call.
         return unsafe { redirect::real_call(number, arguments) };
     };
     // The shims use the C library, whereas a real system call never changes `errno`.
     let errno = Errno::last();
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     let result = unsafe {
         if notes_uses {
             footprint::used::note_paths(number, arguments, |kind, name, effect| {
@@ -62,7 +62,7 @@ pub(super) unsafe fn system_call(number: c_long, arguments: Arguments) -> Result
             false => dispatch(number, arguments),
         })
     };
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     if is_detailed && let Some(io) = unsafe { footprint::traced::io_of(number, arguments) } {
         with(|execution, me| execution.detail_io(me, io));
     }

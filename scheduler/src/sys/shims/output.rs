@@ -13,19 +13,19 @@ use crate::sys::with_stale_frames;
 /// The start and length of a buffer, with the layout of an `iovec`.
 type Buffer = [usize; 2];
 
-/// Imitates `write` and `writev`.
+/// Emulates `write` and `writev`.
 pub(super) unsafe fn write(number: c_long, arguments: Arguments) -> Result {
     let [descriptor, start, length, ..] = arguments;
     let descriptor = descriptor as c_int;
     // No thread reads the test's output, so its order needs no exploring. A pager may block it.
     if descriptor <= c::STDERR_FILENO {
         with_stale_frames(|execution, me| execution.note_print(me));
-        // SAFETY: the caller vouches for the buffers.
+        // SAFETY: the caller guarantees the buffers.
         return unsafe { kernel::call(number, arguments) };
     }
     step_outside();
     let status = kernel::status(descriptor);
-    // SAFETY: the caller vouches for the buffers.
+    // SAFETY: the caller guarantees the buffers.
     unsafe {
         let Some(c::S_IFIFO | c::S_IFSOCK) = status.map(|status| status.kind()) else {
             let n_written = kernel::call(number, arguments)?;
@@ -65,7 +65,7 @@ unsafe fn try_write(descriptor: c_int, buffers: *const Buffer, n: usize) -> Resu
         0,
         flags,
     ];
-    // SAFETY: the caller vouches for the buffers.
+    // SAFETY: the caller guarantees the buffers.
     unsafe {
         match kernel::call(c::SYS_pwritev2, arguments) {
             Err(Errno(c::EOPNOTSUPP | c::ENOSYS | c::EPERM)) => {
@@ -76,7 +76,7 @@ unsafe fn try_write(descriptor: c_int, buffers: *const Buffer, n: usize) -> Resu
     }
 }
 
-/// Imitates `sendto` and `sendmsg`.
+/// Emulates `sendto` and `sendmsg`.
 pub(super) unsafe fn send(number: c_long, mut arguments: Arguments) -> Result {
     let [descriptor, start, length, ..] = arguments;
     let socket = descriptor as c_int;
@@ -84,7 +84,7 @@ pub(super) unsafe fn send(number: c_long, mut arguments: Arguments) -> Result {
     if number == c::SYS_sendto && socket > c::STDERR_FILENO {
         step_outside();
     }
-    // SAFETY: the caller vouches for the call. The header is read after the kernel has accepted it.
+    // SAFETY: the caller guarantees the call. The header is read after the kernel has accepted it.
     unsafe {
         if arguments[flags_idx] as c_int & c::MSG_DONTWAIT != 0 || !kernel::is_blocking(socket) {
             return deliver(socket, kernel::call(number, arguments));
@@ -110,7 +110,7 @@ pub(super) unsafe fn send(number: c_long, mut arguments: Arguments) -> Result {
     }
 }
 
-/// Imitates `splice` and `sendfile`, which `std::io::copy` uses. Both may transfer only a part.
+/// Emulates `splice` and `sendfile`, which `std::io::copy` uses. Both may transfer only a part.
 pub(super) unsafe fn transfer(number: c_long, arguments: Arguments) -> Result {
     let [first, second, third, _, _, flags] = arguments.map(|argument| argument as c_int);
     let (source, target, flags) = if number == c::SYS_splice {
@@ -120,7 +120,7 @@ pub(super) unsafe fn transfer(number: c_long, arguments: Arguments) -> Result {
     };
     let deadline_ns = deadline_of(target);
     loop {
-        // SAFETY: the caller vouches for the call.
+        // SAFETY: the caller guarantees the call.
         let result = unsafe { kernel::call_nonblocking(&[source, target], number, arguments) };
         if result != Err(Errno(c::EAGAIN)) {
             return deliver(target, result);

@@ -10,19 +10,19 @@ use crate::sys::linux::memory;
 
 #[cfg(target_arch = "x86_64")]
 pub(super) unsafe fn epoll_wait([epoll, events, n, timeout_ms, ..]: Arguments) -> Result {
-    // SAFETY: the caller vouches for the buffer.
+    // SAFETY: the caller guarantees the buffer.
     unsafe { epoll_pwait([epoll, events, n, timeout_ms, 0, 0]) }
 }
 
 pub(super) unsafe fn epoll_pwait(arguments: Arguments) -> Result {
     let [_, _, _, timeout_ms, ..] = arguments;
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { epoll_until(arguments, time::deadline_after_ms(timeout_ms as c_int)) }
 }
 
 pub(super) unsafe fn epoll_pwait2(arguments: Arguments) -> Result {
     let [_, _, _, timeout, ..] = arguments;
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { epoll_until(arguments, time::read_deadline(timeout)?) }
 }
 
@@ -30,7 +30,7 @@ unsafe fn epoll_until(arguments: Arguments, deadline_ns: Option<u64>) -> Result 
     let [epoll, events, n, _, mask, mask_size] = arguments;
     // An epoll descriptor is itself readable while it has events (epoll(7)).
     let requests = [kernel::readable(epoll as c_int)];
-    // SAFETY: the caller vouches for the buffer and the mask.
+    // SAFETY: the caller guarantees the buffer and the mask.
     unsafe {
         loop {
             let n_ready = kernel::call(c::SYS_epoll_pwait, [epoll, events, n, 0, mask, mask_size])?;
@@ -47,13 +47,13 @@ unsafe fn epoll_until(arguments: Arguments, deadline_ns: Option<u64>) -> Result 
 #[cfg(target_arch = "x86_64")]
 pub(super) unsafe fn poll([requests, n, timeout_ms, ..]: Arguments) -> Result {
     let deadline_ns = time::deadline_after_ms(timeout_ms as c_int);
-    // SAFETY: the caller vouches for the requests.
+    // SAFETY: the caller guarantees the requests.
     unsafe { poll_until([requests, n, 0, 0, 0, 0], deadline_ns) }
 }
 
 pub(super) unsafe fn ppoll(arguments: Arguments) -> Result {
     let [_, _, timeout, ..] = arguments;
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe {
         let deadline_ns = time::read_deadline(timeout)?;
         let is_immediate = time::has_passed(deadline_ns);
@@ -71,7 +71,7 @@ pub(super) unsafe fn ppoll(arguments: Arguments) -> Result {
 unsafe fn poll_until(arguments: Arguments, deadline_ns: Option<u64>) -> Result {
     let [start, n, _, mask, mask_size, _] = arguments;
     let n = n as u32 as usize;
-    // SAFETY: the caller vouches for the call. The requests are read only after the kernel has
+    // SAFETY: the caller guarantees the call. The requests are read only after the kernel has
     // accepted their address.
     unsafe {
         if n == 0 {

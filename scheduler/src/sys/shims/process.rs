@@ -35,7 +35,7 @@ pub(super) unsafe fn sched_getaffinity(arguments: Arguments) -> Result {
 /// Replaces the kernel's random bytes by the execution's.
 pub(super) unsafe fn getrandom(arguments: Arguments) -> Result {
     let buffer = arguments[0] as *mut u8;
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     let n_bytes = unsafe { kernel::call(c::SYS_getrandom, arguments) }?;
     let purpose = if n_bytes == HASH_KEY_BYTES {
         Seen::HASHER
@@ -57,10 +57,10 @@ pub(super) unsafe fn getrandom(arguments: Arguments) -> Result {
 /// Makes a call that sets up asynchronous input and output, which would complete in real time. If the
 /// kernel refuses it, the test can go on without.
 pub(super) unsafe fn set_up_queue(name: &str, number: c_long, arguments: Arguments) -> Result {
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     let result = unsafe { kernel::call(number, arguments) }?;
     with(|execution, _| {
-        if execution.uses_extended_imitations() {
+        if execution.uses_extended_emulation() {
             execution.unsupported(name);
         }
     });
@@ -69,7 +69,7 @@ pub(super) unsafe fn set_up_queue(name: &str, number: c_long, arguments: Argumen
 
 pub(super) unsafe fn wait4([process, status, options, usage, ..]: Arguments) -> Result {
     let attempt = [process, status, options | c::WNOHANG as usize, usage];
-    // SAFETY: the caller vouches for both pointers.
+    // SAFETY: the caller guarantees both pointers.
     wait_for_child(options, || unsafe { kernel::call(c::SYS_wait4, attempt) })
 }
 
@@ -90,7 +90,7 @@ pub(super) unsafe fn waitid([kind, id, info, options, usage, _]: Arguments) -> R
         options | c::WNOHANG as usize,
         usage,
     ];
-    // SAFETY: the caller vouches for both pointers, and a successful call fills the field.
+    // SAFETY: the caller guarantees both pointers, and a successful call fills the field.
     wait_for_child(options, || unsafe {
         kernel::call(c::SYS_waitid, attempt)?;
         Ok(c::siginfo_t::si_pid(info) as usize)
@@ -105,7 +105,7 @@ fn wait_for_child(options: usize, attempt: impl Fn() -> Result) -> Result {
     }
     // The number of attempts must not depend on how fast the child works.
     with(|execution, _| {
-        if execution.uses_extended_imitations() {
+        if execution.uses_extended_emulation() {
             execution.settle_children();
         }
     });

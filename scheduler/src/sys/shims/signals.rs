@@ -28,7 +28,7 @@ impl Restart {
 pub(super) unsafe fn kill(arguments: Arguments) -> Result {
     let process = arguments[0] as c::pid_t;
     let signal = arguments[1] as c_int;
-    // SAFETY: the caller vouches for the signal's effect.
+    // SAFETY: the caller guarantees the signal's effect.
     unsafe {
         // The kernel would pick a thread that waits for its turn, and run the handler at any time.
         if process == c::getpid() && is_unblocked(signal) && c::raise(signal) == 0 {

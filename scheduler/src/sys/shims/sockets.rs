@@ -14,14 +14,14 @@ const SHORT_BACKLOG: c_int = 8;
 
 pub(super) unsafe fn bind(arguments: Arguments) -> Result {
     let socket = arguments[0] as c_int;
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     let address = unsafe { Address::of_call(arguments) };
     let port = address.as_ref().and_then(Address::port);
     let result =
         if port == Some(0) && address.is_some_and(|address| bind_reserved_port(socket, address)) {
             Ok(0)
         } else {
-            // SAFETY: the caller vouches for the call.
+            // SAFETY: the caller guarantees the call.
             unsafe { kernel::call(c::SYS_bind, arguments) }
         };
 
@@ -82,13 +82,13 @@ pub(super) unsafe fn listen([socket, backlog, ..]: Arguments) -> Result {
 pub(super) unsafe fn connect(arguments: Arguments) -> Result {
     let socket = arguments[0] as c_int;
     if !is_stream(socket) {
-        // SAFETY: the caller vouches for the call.
+        // SAFETY: the caller guarantees the call.
         return unsafe { kernel::call(c::SYS_connect, arguments) };
     }
     let blocks = kernel::is_blocking(socket);
     let deadline_ns = output::deadline_of(socket);
     let result = process::retry(|| {
-        // SAFETY: the caller vouches for the call.
+        // SAFETY: the caller guarantees the call.
         let result = unsafe { kernel::call_nonblocking(&[socket], c::SYS_connect, arguments) };
         // No event tells that the backlog of a Unix socket has room again.
         let waits = blocks && result == Err(Errno(c::EAGAIN));

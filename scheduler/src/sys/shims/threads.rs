@@ -15,7 +15,7 @@ pub(in crate::sys) unsafe fn before_opening(path: usize) {
     if has_ended != Some(true) || memory::check_readable(path).is_err() {
         return;
     }
-    // SAFETY: the caller vouches for the path.
+    // SAFETY: the caller guarantees the path.
     let path = unsafe { CStr::from_ptr(path as *const _) }.to_bytes();
     let has_part = |name: &[u8]| path.split(|byte| *byte == b'/').any(|part| part == name);
     if has_part(b"task") || (has_part(b"proc") && (has_part(b"status") || has_part(b"stat"))) {

@@ -17,7 +17,7 @@ pub(super) unsafe fn clock_gettime(arguments: Arguments) -> Result {
     let [clock, reading, ..] = arguments;
     let clock = clock as c_int;
     if !is_always_supported(clock) {
-        // SAFETY: the caller vouches for the call.
+        // SAFETY: the caller guarantees the call.
         unsafe { kernel::call(c::SYS_clock_gettime, arguments) }?;
     }
     if shows_date(clock) {
@@ -35,7 +35,7 @@ pub(super) unsafe fn clock_gettime(arguments: Arguments) -> Result {
 }
 
 pub(super) unsafe fn nanosleep([time, remainder, ..]: Arguments) -> Result {
-    // SAFETY: the caller vouches for both pointers.
+    // SAFETY: the caller guarantees both pointers.
     unsafe { clock_nanosleep([c::CLOCK_MONOTONIC as usize, 0, time, remainder, 0, 0]) }
 }
 
@@ -93,7 +93,7 @@ pub(super) unsafe fn timerfd_settime([descriptor, flags, new, old, ..]: Argument
 }
 
 pub(super) unsafe fn timerfd_gettime(arguments: Arguments) -> Result {
-    // SAFETY: the caller vouches for the call.
+    // SAFETY: the caller guarantees the call.
     unsafe { kernel::call(c::SYS_timerfd_gettime, arguments) }?;
     let timer = with(|execution, _| execution.clock.timer(arguments[0] as c_int)).flatten();
     // SAFETY: the kernel has just written there.
@@ -106,7 +106,7 @@ unsafe fn write_setting(address: usize, timer: Option<Timer>) -> Result<()> {
     let period_ns = timer.map_or(0, |timer| timer.period_ns);
     // Zero would mean that the timer is disarmed.
     let left_ns = timer.map_or(0, |timer| time_until(timer.deadline_ns).max(1));
-    // SAFETY: the caller vouches for the address.
+    // SAFETY: the caller guarantees the address.
     unsafe {
         memory::write_time_ns(address, period_ns)?;
         memory::write_time_ns(address + VALUE_OFFSET, left_ns)

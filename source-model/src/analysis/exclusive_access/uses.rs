@@ -379,10 +379,10 @@ impl<'a> Walk<'a> {
             _ if is_wrapper(value) => whole()?,
             _ => return None,
         };
-        let is_lent = self.is_reference || value.is_borrowed();
+        let is_passed_by_reference = self.is_reference || value.is_borrowed();
         Some(match hold {
             _ if value.is_dereferenced() && !value.is_borrowed() => Hold::Part,
-            Hold::Moved if is_lent => Hold::Borrowed,
+            Hold::Moved if is_passed_by_reference => Hold::Borrowed,
             _ => hold,
         })
     }

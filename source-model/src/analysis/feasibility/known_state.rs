@@ -9,7 +9,10 @@ use crate::body::facts::Held;
 
 /// Doubts a test of the data that `held` guards, if an accessor has returned that guard. A lazy
 /// accessor fills its cache before it lends it, and the guard keeps it filled.
-pub(super) fn test_of_lent_data(held: &Held, condition: &PathCondition<'_>) -> Option<Feasibility> {
+pub(super) fn test_of_borrowed_data(
+    held: &Held,
+    condition: &PathCondition<'_>,
+) -> Option<Feasibility> {
     let class = &held.acquisition.lock.class;
     let is_in_accessor = held
         .chain

@@ -157,7 +157,7 @@ impl Flow<'_> {
     ) {
         let stored = self
             .body
-            .lent_params
+            .borrowed_params
             .iter()
             .flat_map(|(param, slot)| state.holds(*slot).map(|held| (Some(*param), held)));
         // A store under a condition usually depends on whether there is a guard already.

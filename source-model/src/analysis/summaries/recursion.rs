@@ -5,7 +5,7 @@ use rustc_hash::FxHashMap as HashMap;
 
 use super::Summaries;
 use crate::analysis::branches::conditional_acquisitions;
-use crate::analysis::cuts::Cuts;
+use crate::analysis::cuts::TruncatedSearches;
 use crate::analysis::guards::solve::{Solved, solve};
 use crate::analysis::objects::Objects;
 use crate::base::locks::BodyId;
@@ -18,7 +18,12 @@ const MAX_ROUNDS: usize = 8;
 impl Summaries {
     /// Analyses mutually recursive bodies repeatedly until their summaries stop changing, but at
     /// most `MAX_ROUNDS` times.
-    pub(super) fn solve_group(&mut self, members: &[&BuiltBody], objects: &Objects, cuts: &Cuts) {
+    pub(super) fn solve_group(
+        &mut self,
+        members: &[&BuiltBody],
+        objects: &Objects,
+        cuts: &TruncatedSearches,
+    ) {
         let group: Vec<RawBody> = members
             .par_iter()
             .map(|member| objects.named(member.decode()))

@@ -38,7 +38,7 @@ enum Receiver {
     /// `self` by value, where the type is not a pointer.
     Owned,
     /// `&self`
-    Lent,
+    Borrowed,
     /// `&mut self`, and pointers of any kind.
     Other,
 }
@@ -101,7 +101,7 @@ impl Declared {
 
     /// Returns `true` if the method takes `&self`.
     pub(crate) fn lends_receiver(&self, function: u32) -> bool {
-        self.receivers.get(&function) == Some(&Receiver::Lent)
+        self.receivers.get(&function) == Some(&Receiver::Borrowed)
     }
 
     /// Returns `true` if a value of type `ty` points to data that it does not exclusively own.
@@ -195,7 +195,7 @@ fn receiver(index: &Index, owner: Owner, param: &SelfParam, pointers: &Pointers)
     };
     match (&param.ty, param.by_ref) {
         _ if is_pointer => Receiver::Other,
-        (None, true) if !param.mutable => Receiver::Lent,
+        (None, true) if !param.mutable => Receiver::Borrowed,
         (None, false) => Receiver::Owned,
         (Some(ty), false) if !pointers.points_to_shared(ty) => Receiver::Owned,
         _ => Receiver::Other,

@@ -44,7 +44,7 @@ impl Builder<'_> {
             scope.bind(&param.name, content.clone());
             *first = Value {
                 ty: Ty::reference(content),
-                lent: None,
+                borrowed: None,
                 ..first.clone()
             };
         }
@@ -174,7 +174,7 @@ impl Builder<'_> {
     pub(super) fn refine_variable(&mut self, value: &Value, ty: &Ty) {
         let is_open = value.ty.peeled().args().iter().any(Ty::is_unknown);
         if let Some(name) = value
-            .lent
+            .borrowed
             .filter(|_| is_open)
             .and_then(|slot| self.state().slot_names[slot.0 as usize])
             && let Some(local) = self
@@ -182,7 +182,7 @@ impl Builder<'_> {
                 .iter_mut()
                 .rev()
                 .find_map(|scope| scope.get_mut(&name))
-            && local.value.owner == value.lent
+            && local.value.owner == value.borrowed
         {
             local.value.ty = merged(local.value.ty.clone(), ty.peeled().clone());
         }

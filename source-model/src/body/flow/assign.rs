@@ -60,7 +60,11 @@ impl Builder<'_> {
         }
         self.replaced(&place, Some(&value.place));
         self.note_put(&place.place, value);
-        let Some(slot) = place.owner.or(place.lent).filter(|_| self.owns(&place.ty)) else {
+        let Some(slot) = place
+            .owner
+            .or(place.borrowed)
+            .filter(|_| self.owns(&place.ty))
+        else {
             self.consume(value);
             let glue = self.index.drops.of_type(self.index, &place.ty);
             if clears
@@ -138,7 +142,7 @@ impl Builder<'_> {
         local.value.pending = new.pending;
         local.value.chain = new.chain;
         local.value.within = new.within;
-        local.value.lent = None;
+        local.value.borrowed = None;
         if local.value.parts.is_empty() {
             local.value.owner = slot;
         }

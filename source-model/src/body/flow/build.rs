@@ -15,12 +15,12 @@ use crate::base::locks::{Acquisition, BodyId};
 use crate::base::span::{FileId, Span, TextRange};
 use crate::body::constructions::Construction;
 use crate::body::facts::BodyKind;
+use crate::body::flow::borrowed_guards::Releases;
 use crate::body::flow::captures::MovedIn;
 use crate::body::flow::extensions::Extension;
 use crate::body::flow::flags::Candidate;
 use crate::body::flow::graph::{BasicBlock, Op, Place, RawBody, RawCall, Resource, SlotId};
 use crate::body::flow::inference::Inference;
-use crate::body::flow::lent_guards::Releases;
 use crate::body::flow::objects::CyclicObject;
 use crate::body::flow::single_polls::Loser;
 use crate::body::flow::tally::Tally;
@@ -47,7 +47,7 @@ pub(crate) struct Value {
     /// them, and so do variables bound to such expressions.
     pub(crate) parts: Vec<(Name, Value)>,
     /// The variable or temporary that this value borrows from, if it is a reference.
-    pub(crate) lent: Option<SlotId>,
+    pub(crate) borrowed: Option<SlotId>,
     /// The calls that run when this iterator is consumed: the closures passed to its adapters,
     /// innermost first.
     pub(crate) chain: Vec<RawCall>,
@@ -78,7 +78,7 @@ impl Value {
             owner: None,
             pending: None,
             parts: Vec::new(),
-            lent: None,
+            borrowed: None,
             chain: Vec::new(),
             within: Vec::new(),
             closures: ThinVec::new(),
@@ -220,7 +220,7 @@ pub(crate) struct State {
     /// The results of calls such as `pop`, each with the collection that `None` shows empty.
     pub(crate) popped: Vec<(SlotId, SlotId)>,
     /// The slots of the guards that are stored through `&mut` parameters, by parameter.
-    pub(crate) lent_params: Vec<(u32, SlotId)>,
+    pub(crate) borrowed_params: Vec<(u32, SlotId)>,
     /// `true` for a `move` closure or `async move` block.
     pub(crate) takes: bool,
     /// `true` if the body calls a macro that was not expanded, and so may have any effect.
@@ -358,7 +358,7 @@ impl<'a> Builder<'a> {
             forgotten: Vec::new(),
             raw_locks: Vec::new(),
             popped: Vec::new(),
-            lent_params: Vec::new(),
+            borrowed_params: Vec::new(),
             kind,
             span,
             blocks: vec![BasicBlock::default(), BasicBlock::default()],
@@ -438,7 +438,7 @@ impl<'a> Builder<'a> {
             blocked_on: state.blocked_on,
             yields: None,
             keeps_guards: false,
-            lent_params: state.lent_params,
+            borrowed_params: state.borrowed_params,
             only_creates_future: state.only_creates_future,
             made: state.made,
         });

@@ -86,9 +86,10 @@ impl Builder<'_> {
             self.pass_on_loser(&receiver, range);
         }
         // A reference to a concurrent map is iterated like `iter`, and does not give up the map.
-        let is_lent = matches!(receiver.ty, Ty::Ref(_)) && self.index.is_lock(receiver.ty.peeled());
+        let is_borrowed =
+            matches!(receiver.ty, Ty::Ref(_)) && self.index.is_lock(receiver.ty.peeled());
         let iter = self.index.well_known.names.iter;
-        let method = if is_lent && method == "into_iter" {
+        let method = if is_borrowed && method == "into_iter" {
             &iter
         } else {
             method
@@ -121,9 +122,9 @@ impl Builder<'_> {
         let fills = self.index.fn_data(found.function).model.put;
         let receiver = if by_value {
             receiver
-        } else if fills && receiver.owner.or(receiver.lent).is_none() {
+        } else if fills && receiver.owner.or(receiver.borrowed).is_none() {
             Value {
-                lent: self.slot_to_fill(receiver_expr),
+                borrowed: self.slot_to_fill(receiver_expr),
                 ..receiver.unowned()
             }
         } else {
@@ -136,8 +137,8 @@ impl Builder<'_> {
                     && same_head(&found.self_ty, &own.arg(0))
                     && !self.is_proving();
             Value {
-                lent: receiver.owner.or(receiver.lent).filter(|_| is_own),
-                parts: self.lent_fields(&receiver),
+                borrowed: receiver.owner.or(receiver.borrowed).filter(|_| is_own),
+                parts: self.borrowed_fields(&receiver),
                 ..receiver.unowned()
             }
         };
@@ -350,7 +351,9 @@ impl Builder<'_> {
             }),
             Callee::Constructor(ty, variant) => {
                 let values = self.elements(args, extendable);
-                values.iter().for_each(|value| self.doubt_lent(value));
+                values
+                    .iter()
+                    .for_each(|value| self.doubt_passed_reference(value));
                 let value = self.construct(range, (ty, variant), &values, extend_to);
                 self.made(value, range)
             }
@@ -396,7 +399,9 @@ impl Builder<'_> {
         let (callee, values) = &self.callee_and_arguments(callee, args, range);
         self.record(|call| call.callee = Some(Called::Value));
         let callable = self.callable(&callee.ty);
-        values.iter().for_each(|value| self.doubt_lent(value));
+        values
+            .iter()
+            .for_each(|value| self.doubt_passed_reference(value));
         let kept = self.pass_arguments(values, callable.as_deref());
         let places: Vec<Place> = values.iter().map(|value| value.place.clone()).collect();
 
@@ -514,7 +519,7 @@ impl Builder<'_> {
     pub(crate) fn iterate(&mut self, value: Value, head: &Expr) -> Value {
         let item = self.index.iterated(&value.ty);
         if self.can_be_emptied(item.peeled()) {
-            self.doubt_lent(&value);
+            self.doubt_passed_reference(&value);
         }
         let peeled = value.ty.peeled().clone();
         let is_map =

@@ -26,7 +26,7 @@ impl Builder<'_> {
         }
         let Some(slot) = file
             .owner
-            .or(file.lent)
+            .or(file.borrowed)
             .or_else(|| self.slot_to_fill(written))
         else {
             return;

@@ -109,12 +109,12 @@ impl Builder<'_> {
                 let resource = self.new_resource(Resource::Given { param: 0 });
                 self.op(Op::Make { resource, slot });
             }
-            let lent = self.lent_param(data, 0, name, &ty);
+            let borrowed = self.borrowed_param(data, 0, name, &ty);
             self.declare(
                 name,
                 Value {
                     owner,
-                    lent,
+                    borrowed,
                     ..Value::of(ty).at(place)
                 },
                 None,
@@ -140,7 +140,7 @@ impl Builder<'_> {
             self.track_optional_guard(data, index, name, &ty);
             let value = Value {
                 owner: slot,
-                lent: self.lent_param(data, index, name, &ty),
+                borrowed: self.borrowed_param(data, index, name, &ty),
                 ..Value::of(ty).at(place)
             };
             self.bind(&param.pat, value);

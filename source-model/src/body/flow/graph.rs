@@ -305,7 +305,7 @@ pub(crate) struct RawBody {
     /// `true` if the declared return type cannot hold a guard, so no guard escapes the body.
     pub(crate) keeps_guards: bool,
     /// The slots of the guards that are stored through `&mut` parameters, by parameter.
-    pub(crate) lent_params: Vec<(u32, SlotId)>,
+    pub(crate) borrowed_params: Vec<(u32, SlotId)>,
     /// `true` if the body does nothing but create the future that it returns.
     pub(crate) only_creates_future: bool,
     /// The objects that the body constructs.

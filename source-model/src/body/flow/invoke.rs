@@ -100,7 +100,7 @@ impl Builder<'_> {
         self.run_trait_methods(&site, &values, &ty);
         let value = Value {
             closures,
-            lent: self.viewed_option(model, &values, &ty),
+            borrowed: self.viewed_option(model, &values, &ty),
             ..self.run_plain(&site, &scope, values, ty, place)
         };
         self.track_joined_future(&site, &value);
@@ -208,8 +208,8 @@ impl Builder<'_> {
         let data = self.index.fn_data(site.function);
         let model = data.model;
         let span = self.span(site.range);
-        let mut moved = self.release_lent_guards(data, &values);
-        let lent = self.pass_to_callbacks(data, &mut values);
+        let mut moved = self.release_borrowed_guards(data, &values);
+        let borrowed = self.pass_to_callbacks(data, &mut values);
         let unused = self.take_unused(data, &mut values);
         let kept = match data.is_model {
             true if self.run_in_other_mode(model, &values, span) => Vec::new(),
@@ -267,7 +267,7 @@ impl Builder<'_> {
             .retain(|target| !is_later || !self.is_async(*target));
         self.call_with(call, owner, &apart, &moved);
         stores.into_iter().for_each(|store| self.op(store));
-        self.consume_all(&lent);
+        self.consume_all(&borrowed);
         unused.iter().rev().for_each(|arg| self.drop_argument(arg));
         if let (Some(makers), Some(slot)) = (makers, owner) {
             self.track_future(slot, maker_name(data, &makers), span, makers);
@@ -365,7 +365,7 @@ impl Builder<'_> {
         }
         let collection = values
             .first()
-            .and_then(|first| first.lent)
+            .and_then(|first| first.borrowed)
             .filter(|_| data.model.take && data.model.element);
         let values = self.through_transition(data, values, ty);
         let owner = self.move_args_to_result(data, values, ty, span);
@@ -395,7 +395,7 @@ impl Builder<'_> {
         }
         if let (true, Some(slot)) = (
             model.drops && site.receiver.is_some(),
-            values.first().and_then(|first| first.lent),
+            values.first().and_then(|first| first.borrowed),
         ) {
             self.op(Op::Doubt { slot });
         }

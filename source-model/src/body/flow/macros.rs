@@ -209,7 +209,7 @@ impl Builder<'_> {
             } else {
                 value.ty.clone()
             },
-            lent: value.owner,
+            borrowed: value.owner,
             ..value.unowned()
         }
     }

@@ -62,7 +62,7 @@ impl Builder<'_> {
             _ => return false,
         };
         // A guard that the caller holds cannot be taken away, so it would seem to be held.
-        let (Some(slot), Some(closure)) = (guard.lent, self.runnable(closure)) else {
+        let (Some(slot), Some(closure)) = (guard.borrowed, self.runnable(closure)) else {
             return model.unlocks;
         };
 

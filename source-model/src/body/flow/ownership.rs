@@ -149,7 +149,7 @@ impl Builder<'_> {
             .is_some_and(|param| param.by_ref);
 
         for (at, value) in values.iter().enumerate().filter(|_| gives_back) {
-            let lent = match &site.self_ty {
+            let borrowed = match &site.self_ty {
                 // Use the target of the guard or pointer, not the receiver itself.
                 Some(own) if at == 0 && lends_self && site.receiver.is_some() => {
                     Ty::reference(own.peeled().clone())
@@ -157,7 +157,7 @@ impl Builder<'_> {
                 _ if at == 0 && lends_self => Ty::reference(value.ty.clone()),
                 _ => value.ty.clone(),
             };
-            let behind = self.index.drops.behind(self.index, &lent);
+            let behind = self.index.drops.behind(self.index, &borrowed);
             for glue in &mut glue {
                 let source = behind.iter().find(|known| known.function == glue.function);
                 glue.present |= source
@@ -178,7 +178,7 @@ impl Builder<'_> {
             .as_ref()
             .is_some_and(|param| param.by_ref);
         if let (true, Some(own), [first, ..]) = (lends_self, &site.self_ty, values)
-            && first.lent.is_none()
+            && first.borrowed.is_none()
         {
             self.drop_old(&Value::of(own.clone()), made);
         }
@@ -210,7 +210,7 @@ impl Builder<'_> {
         };
         let is_weak =
             matches!(first.ty.peeled(), Ty::Adt(id, _) if self.index.well_known.lends(*id));
-        is_weak || (model.take && first.lent.is_none() && !first.may_own())
+        is_weak || (model.take && first.borrowed.is_none() && !first.may_own())
     }
 
     /// Records that the original of a `clone` call is no longer the only owner of its shared
@@ -221,7 +221,7 @@ impl Builder<'_> {
         };
         let is_shared =
             matches!(first.ty.peeled(), Ty::Adt(id, _) if self.index.well_known.shares(*id));
-        let slots = first.lent.into_iter().chain(first.slots());
+        let slots = first.borrowed.into_iter().chain(first.slots());
         slots
             .collect::<Vec<_>>()
             .into_iter()

@@ -134,10 +134,10 @@ impl Builder<'_> {
         if own.first().is_some_and(|name| earlier.contains(name)) {
             state.shadows.push(SlotId(position(first)));
         }
-        let lent = if by_ref {
-            value.owner.or(value.lent)
+        let borrowed = if by_ref {
+            value.owner.or(value.borrowed)
         } else {
-            value.lent.filter(|_| !mutable)
+            value.borrowed.filter(|_| !mutable)
         };
 
         let place = Place {
@@ -160,7 +160,7 @@ impl Builder<'_> {
                 owner,
                 pending: value.pending,
                 parts,
-                lent,
+                borrowed,
                 chain: value.chain,
                 within: value.within,
             },
@@ -290,11 +290,11 @@ impl Builder<'_> {
         } else {
             field_ty
         };
-        let lent = value.lent.filter(|_| by_ref);
+        let borrowed = value.borrowed.filter(|_| by_ref);
         Value {
             owner,
             parts,
-            lent,
+            borrowed,
             ..Value::of(field_ty).at(place)
         }
     }

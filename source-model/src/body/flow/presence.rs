@@ -31,7 +31,7 @@ impl Builder<'_> {
             _ => {}
         }
 
-        let Some(slot) = value.owner.or(value.lent) else {
+        let Some(slot) = value.owner.or(value.borrowed) else {
             return;
         };
         let Pat::TupleStruct { path, .. } = pat else {
@@ -83,7 +83,7 @@ impl Builder<'_> {
     fn empty(&mut self, value: &Value) {
         if !self.is_empty_without_payload(value.ty.peeled()) {
             self.refute(value);
-        } else if let Some(slot) = value.owner.or(value.lent) {
+        } else if let Some(slot) = value.owner.or(value.borrowed) {
             self.empty_slot(slot, value.ty.peeled());
         }
     }
@@ -104,7 +104,7 @@ impl Builder<'_> {
     /// Branches on a refutable pattern: adds an edge to `failed` and continues on the path where it
     /// matched.
     pub(super) fn failing_edge(&mut self, pat: &Pat, value: &Value, failed: u32) {
-        if value.owner.or(value.lent).is_none() && !self.pattern_implies_fact(pat, value) {
+        if value.owner.or(value.borrowed).is_none() && !self.pattern_implies_fact(pat, value) {
             self.edge(failed);
             self.continue_in_new();
             self.present(pat, value);
@@ -182,7 +182,7 @@ impl Builder<'_> {
         let filler = (name == "get_or_insert_with"
             && !self.is_proving()
             && self.carries_guard(&otherwise.ty))
-        .then(|| asked.lent.zip(self.closure_in(otherwise)))
+        .then(|| asked.borrowed.zip(self.closure_in(otherwise)))
         .flatten();
         let is_alternative = matches!(name, "unwrap_or_else" | "or_else" | "map_or_else")
             && self.owns_optional_resource(asked);
@@ -220,7 +220,7 @@ impl Builder<'_> {
         result: &Ty,
     ) -> Option<SlotId> {
         let [option] = values else { return None };
-        option.lent.filter(|_| {
+        option.borrowed.filter(|_| {
             model.same
                 && !model.take
                 && self.is_optional(option.ty.peeled())
@@ -361,7 +361,7 @@ impl Builder<'_> {
                     _ => return None,
                 };
                 let value = self.place_value(receiver)?;
-                let slot = value.owner.or(value.lent)?;
+                let slot = value.owner.or(value.borrowed)?;
                 let ty = value.ty.peeled().clone();
                 // If the receiver is a guard, the test applies to the guarded data instead.
                 let known = self.index.well_known;

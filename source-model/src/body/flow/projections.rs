@@ -40,15 +40,15 @@ impl Builder<'_> {
                     .filter(|_| self.is_box(&value.ty) && self.owns(&ty));
                 // Dereferencing a guard borrows the guarded data, not the variable that owns the
                 // guard.
-                let lent = value
+                let borrowed = value
                     .owner
-                    .or(value.lent)
+                    .or(value.borrowed)
                     .filter(|_| matches!(value.ty, Ty::Ref(_)) || self.is_box(&value.ty));
                 Value {
                     ty,
                     owner,
                     parts: Vec::new(),
-                    lent,
+                    borrowed,
                     ..value
                 }
             }
@@ -58,7 +58,7 @@ impl Builder<'_> {
                 let index = self.expr(index);
                 match self.run_implicit(INDEX, &[&value, &index], expr.range) {
                     Some(element) => Value {
-                        lent: value.owner.or(value.lent),
+                        borrowed: value.owner.or(value.borrowed),
                         ..element
                     },
                     None => self.indexed(value, by_range),
@@ -80,11 +80,11 @@ impl Builder<'_> {
         {
             self.doubt_borrowed(base, &value);
         }
-        let lent = value.owner.or(value.lent);
+        let borrowed = value.owner.or(value.borrowed);
         Value {
             ty: Ty::reference(value.ty.clone()),
-            lent,
-            parts: self.lent_fields(&value),
+            borrowed,
+            parts: self.borrowed_fields(&value),
             ..value.unowned()
         }
     }
@@ -130,25 +130,25 @@ impl Builder<'_> {
         let place = self.field_place(&at, owner, name);
         let has_field = |holder: &Ty| holder.head() == owner;
         let can_own = self.owns(&ty) && self.may_be_in_part(&ty, &base.ty, has_field);
-        let lent = base.lent.filter(|_| can_own);
+        let borrowed = base.borrowed.filter(|_| can_own);
         if can_own {
             self.state_mut()
                 .with_fields
-                .extend(base.owner.into_iter().chain(lent));
+                .extend(base.owner.into_iter().chain(borrowed));
         }
 
         if let Some(part) = part {
             return Value {
                 owner: part.owner,
                 parts: part.parts,
-                lent,
+                borrowed,
                 ..Value::of(ty).at(place)
             };
         }
         let owner = base.owner.filter(|_| can_own);
         Value {
             owner,
-            lent,
+            borrowed,
             ..Value::of(ty).at(place)
         }
     }
@@ -188,15 +188,15 @@ impl Builder<'_> {
         let has_elements =
             |holder: &Ty| !matches!(holder, Ty::Adt(id, _) if !self.index.is_model_type(*id));
         let is_part = self.may_be_in_part(&element, &base.ty, has_elements);
-        let lent = base.owner.or(base.lent).filter(|_| is_part);
+        let borrowed = base.owner.or(base.borrowed).filter(|_| is_part);
         if by_range {
             return Value {
-                lent,
+                borrowed,
                 ..base.unowned()
             };
         }
         Value {
-            lent,
+            borrowed,
             ..Value::of(element).at(element_of(&base.place))
         }
     }

@@ -219,7 +219,7 @@ impl Builder<'_> {
         Value {
             owner,
             parts,
-            lent: None,
+            borrowed: None,
             ..value
         }
     }
@@ -271,7 +271,7 @@ impl Builder<'_> {
         let [first, rest @ ..] = values else {
             return None;
         };
-        if model.put && model.replaces && !first.may_own() && first.lent.is_none() {
+        if model.put && model.replaces && !first.may_own() && first.borrowed.is_none() {
             // The destination is not tracked in this function, so the stored value counts as given
             // away.
             for value in rest {
@@ -282,7 +282,7 @@ impl Builder<'_> {
         }
 
         let content = first
-            .lent
+            .borrowed
             .filter(|_| model.take || model.put || model.clear)?;
         let mut owner = None;
         if model.take || model.clear {
@@ -336,7 +336,7 @@ impl Builder<'_> {
         for slot in value
             .slots()
             .into_iter()
-            .chain(value.lent.filter(|_| !is_manual))
+            .chain(value.borrowed.filter(|_| !is_manual))
         {
             self.op(Op::Manual { slot, is_manual });
         }
@@ -350,7 +350,7 @@ impl Builder<'_> {
         values: &[Value],
         result: &Ty,
     ) -> Option<Option<SlotId>> {
-        let from = values.first()?.lent?;
+        let from = values.first()?.borrowed?;
         match values {
             [pointer]
                 if data.is_model
@@ -367,7 +367,7 @@ impl Builder<'_> {
                 Some(Some(to))
             }
             [first, second] if data.model.replaces && !data.model.put && !data.model.take => {
-                let (other, spare) = (second.lent?, self.new_temporary());
+                let (other, spare) = (second.borrowed?, self.new_temporary());
                 for (from, to) in [(from, spare), (other, from), (spare, other)] {
                     self.op(Op::Move { from, to });
                 }

@@ -25,7 +25,7 @@ impl Builder<'_> {
     fn empty_if(&mut self, value: &Value, is_empty: impl Fn(&Self, &Ty) -> bool) {
         // An empty field says nothing about the other fields that are tracked under the same owner.
         let is_whole = |slot: &SlotId| !self.state().with_fields.contains(slot);
-        let Some(slot) = value.owner.or(value.lent).filter(is_whole) else {
+        let Some(slot) = value.owner.or(value.borrowed).filter(is_whole) else {
             return;
         };
         let ty = value.ty.peeled();

@@ -253,8 +253,10 @@ impl<'a> Operand<'a> {
                 && earlier.children().all(|value| self.is_inert(value));
         };
         let (site, name) = (self.site, self.site.source(root.range()));
-        let is_lent_self = earlier.ident() == "self" && matches!(root.ty(), Ty::Ref(_));
-        is_lent_self || site.is_shared(root) || !site.mentions(site.bytes(self.expr.range()), name)
+        let is_borrowed_self = earlier.ident() == "self" && matches!(root.ty(), Ty::Ref(_));
+        is_borrowed_self
+            || site.is_shared(root)
+            || !site.mentions(site.bytes(self.expr.range()), name)
     }
 }
 

@@ -75,7 +75,7 @@ fn regrouped(group: &Group, within: TokenStream) -> Group {
 }
 
 /// A body with one statement or arm removed.
-struct Cut {
+struct TrimmedBody {
     stream: TokenStream,
     range: crate::base::span::TextRange,
     end: LineColumn,
@@ -83,7 +83,7 @@ struct Cut {
 
 /// Returns the possible ways to remove the syntax error at `place`. Each removes one enclosing
 /// statement or match arm, the innermost first.
-fn candidates(stream: &TokenStream, place: LineColumn) -> Vec<Cut> {
+fn candidates(stream: &TokenStream, place: LineColumn) -> Vec<TrimmedBody> {
     let tokens: Vec<TokenTree> = stream.clone().into_iter().collect();
     let mut cuts = Vec::new();
     let enclosing = tokens
@@ -95,7 +95,7 @@ fn candidates(stream: &TokenStream, place: LineColumn) -> Vec<Cut> {
         for inner in candidates(&group.stream(), place) {
             let mut outer = tokens.clone();
             outer[at] = TokenTree::Group(regrouped(group, inner.stream));
-            cuts.push(Cut {
+            cuts.push(TrimmedBody {
                 stream: outer.into_iter().collect(),
                 ..inner
             });
@@ -110,7 +110,7 @@ fn encloses(group: &Group, place: LineColumn) -> bool {
 }
 
 /// Removes the statement or arm at `place`.
-fn cut(tokens: &[TokenTree], place: LineColumn) -> Option<Cut> {
+fn cut(tokens: &[TokenTree], place: LineColumn) -> Option<TrimmedBody> {
     let has_arms = (0..tokens.len()).any(|at| is_fat_arrow(tokens, at));
     let ends = if has_arms {
         arm_ends(tokens)
@@ -132,7 +132,7 @@ fn cut(tokens: &[TokenTree], place: LineColumn) -> Option<Cut> {
                 .into_iter()
                 .collect();
             let (first, last) = (piece.first()?.span(), piece.last()?.span());
-            return Some(Cut {
+            return Some(TrimmedBody {
                 stream,
                 range: between(first, last),
                 end: last.end(),

@@ -208,7 +208,7 @@ impl Annotator<'_> {
     }
 
     /// Annotates an expression through which a variable may be changed.
-    pub(super) fn lent(&mut self, expr: ExprRef<'_>) {
+    pub(super) fn borrowed(&mut self, expr: ExprRef<'_>) {
         if expr.binding().is_none() {
             self.expr(expr);
         }
@@ -303,7 +303,7 @@ impl Annotator<'_> {
                 (NodeKind::Arm, _) if arm_head(expr) == Some(child) => self.condition(child),
                 (NodeKind::Operator, _) if expr.is_conditional() => self.condition(child),
                 (NodeKind::While | NodeKind::Matches, 0) => self.inspected(child),
-                (NodeKind::Borrow | NodeKind::Field, _) => self.lent(child),
+                (NodeKind::Borrow | NodeKind::Field, _) => self.borrowed(child),
                 (NodeKind::Assign | NodeKind::Update, 1) => self.assigned(child),
                 (NodeKind::Assign, _) if expr.child(1).and_then(ExprRef::binding).is_some() => {
                     self.expr(child)
@@ -329,7 +329,7 @@ impl Annotator<'_> {
 
     fn initialiser(&mut self, value: ExprRef<'_>, pattern: ExprRef<'_>) {
         if binds_by_ref(pattern) {
-            self.lent(value)
+            self.borrowed(value)
         } else {
             self.expr(value)
         }
@@ -357,8 +357,8 @@ impl Annotator<'_> {
 
     fn assigned(&mut self, place: ExprRef<'_>) {
         match place.kind() {
-            NodeKind::Tuple => place.children().for_each(|part| self.lent(part)),
-            _ => self.lent(place),
+            NodeKind::Tuple => place.children().for_each(|part| self.borrowed(part)),
+            _ => self.borrowed(place),
         }
         self.writes
             .extend(written_binding(place).map(|binding| (self.unit_idx, binding.id)));
@@ -381,7 +381,7 @@ impl Annotator<'_> {
             .filter_map(|arm| arm.child(0))
             .any(binds_by_ref)
         {
-            self.lent(scrutinee)
+            self.borrowed(scrutinee)
         } else {
             self.inspected(scrutinee)
         }

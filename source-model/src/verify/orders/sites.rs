@@ -283,7 +283,7 @@ impl Annotator<'_> {
 
         for &operand in &given {
             if Some(operand) == receiver {
-                self.lent(operand)
+                self.borrowed(operand)
             } else {
                 self.expr(operand)
             }

@@ -248,7 +248,7 @@ impl Cursor<'_> {
     /// Returns the type of a guard that a library may move out of the borrowed `operand`, as
     /// `mem::swap` and `Vec::append` do. The flow analysis follows only `take` and `clear`.
     fn taken_through(self, operand: Cursor<'_>) -> Option<Ty> {
-        let (index, lent) = (self.index(), operand.value.ty.peeled());
+        let (index, borrowed) = (self.index(), operand.value.ty.peeled());
         let model = self.declaration().map(|data| (data.is_model, data.model));
         let is_guard = |operand: Cursor<'_>| index.is_guard(operand.value.ty.peeled());
         let may_take = match model {
@@ -260,7 +260,7 @@ impl Cursor<'_> {
             }
             _ => true,
         };
-        self.guard_in(lent).filter(|_| may_take)
+        self.guard_in(borrowed).filter(|_| may_take)
     }
 
     /// Returns `true` if the callee may keep the guards of `operand`, even where the flow analysis
@@ -446,8 +446,8 @@ impl Cursor<'_> {
     /// Returns `true` if this call borrows a value that could keep the guards of `operand`.
     fn lends_room(self, operand: Cursor<'_>) -> bool {
         self.operands().any(|other| {
-            let is_lent = !other.is_moved() || matches!(other.value.ty, Ty::Ref(_));
-            other.id != operand.id && is_lent && self.has_room(&other.value.ty)
+            let is_borrowed = !other.is_moved() || matches!(other.value.ty, Ty::Ref(_));
+            other.id != operand.id && is_borrowed && self.has_room(&other.value.ty)
         })
     }
 

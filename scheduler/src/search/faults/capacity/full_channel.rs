@@ -55,7 +55,12 @@ impl Traces<'_> {
     pub(super) fn real_capacity(&self, channel: Object) -> Option<u64> {
         let calls = self.hang.entries[channel.made? as usize].calls;
         let calls = calls.map(|offset| self.address(offset));
-        let points = self.evidence.run.strikes.iter().map(|strike| &strike.point);
+        let points = self
+            .evidence
+            .run
+            .injected_faults
+            .iter()
+            .map(|injected_fault| &injected_fault.point);
         points
             .filter(|point| {
                 point.operation == Operation::Channel && calls.starts_with(&point.stack)

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use super::hangs::Blame;
 use super::{Evidence, FaultNote, Rules};
-use crate::faults::{Operation, Point, Strike};
+use crate::faults::{InjectedFault, Operation, Point};
 use crate::search::history::History;
 use crate::search::places::{Locations, Place};
 use crate::shared::Actor;
@@ -45,9 +45,9 @@ enum Caller {
 }
 
 impl Rules for Capacity {
-    fn describe(&self, strike: &Strike) -> String {
-        let real = strike.point.detail;
-        match strike.point.operation {
+    fn describe(&self, injected_fault: &InjectedFault) -> String {
+        let real = injected_fault.point.detail;
+        match injected_fault.point.operation {
             Operation::BlockingPool => format!("the blocking pool has 1 thread instead of {real}"),
             Operation::Processors => format!("the machine has 1 processor instead of {real}"),
             _ => format!("the channel's capacity is 1 instead of {real}"),
@@ -146,8 +146,8 @@ impl Traces<'_> {
     }
 
     fn has_shrunk(&self, operation: Operation) -> bool {
-        let mut strikes = self.evidence.run.strikes.iter();
-        strikes.any(|strike| strike.point.operation == operation)
+        let mut injected_faults = self.evidence.run.injected_faults.iter();
+        injected_faults.any(|injected_fault| injected_fault.point.operation == operation)
     }
 
     fn address(&self, offset: u32) -> usize {

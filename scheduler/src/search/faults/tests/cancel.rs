@@ -14,7 +14,7 @@ fn control(ending: Ending) -> Observation {
 
 fn cancelled(ending: Ending, operation: Operation) -> Observation {
     control(ending)
-        .strike(FIRST, operation, &[PUT, TEST])
+        .inject(FIRST, operation, &[PUT, TEST])
         .with(|run| run.cancel.target.scope.operation = operation)
 }
 
@@ -117,7 +117,7 @@ fn a_task_that_is_left_beside_a_busy_timer_is_a_note() {
     let ended = || control(Ending::Passed).task(TaskState::Ended, Drain::Complete);
     for (later, expected) in [
         (
-            left(Drain::Cut),
+            left(Drain::Truncated),
             "note: a task spawned at src/lib.rs:2 does not end",
         ),
         (left(Drain::Complete), "fails: stranded"),
@@ -128,7 +128,7 @@ fn a_task_that_is_left_beside_a_busy_timer_is_a_note() {
             (UNCANCELLED, ended()),
             (LONG_DRAIN, later),
         ];
-        left(Drain::Cut).check_beside(&controls, expected);
+        left(Drain::Truncated).check_beside(&controls, expected);
     }
 }
 

@@ -16,8 +16,8 @@ fn squares() -> Observation {
 /// Returns its hang: the worker waits for room, and the caller joins it.
 fn full(capacity: u64) -> Observation {
     squares()
-        .strike(MAIN, Operation::Channel, &[START, TEST])
-        .with(|run| run.strikes[0].point.detail = capacity)
+        .inject(MAIN, Operation::Channel, &[START, TEST])
+        .with(|run| run.injected_faults[0].point.detail = capacity)
         .sends(FIRST, &[WORK])
         .waits(FIRST, ROOM, &[WORK])
         .waits(MAIN, Awaited::Join(FIRST), &[GET, TEST])
@@ -131,7 +131,7 @@ fn a_wait_for_a_dropped_message_passes() {
 
 #[test]
 fn a_panic_is_a_note_even_if_the_test_tolerates_faults() {
-    let shrunk = |maker| squares().strike(MAIN, Operation::Channel, &[maker, TEST]);
+    let shrunk = |maker| squares().inject(MAIN, Operation::Channel, &[maker, TEST]);
     shrunk(START)
         .ending(FAILED)
         .tolerated()
@@ -153,7 +153,7 @@ fn only_several_nested_requests_exhaust_the_blocking_pool() {
             (0..n).fold(execution(Ending::Passed), |run, _| request(run)),
         )]
     };
-    let shrunk = execution(Ending::Deadlock).strike(MAIN, Operation::BlockingPool, &[TEST]);
+    let shrunk = execution(Ending::Deadlock).inject(MAIN, Operation::BlockingPool, &[TEST]);
 
     let nested = request(shrunk.clone()).waits(FIRST, Awaited::Unknown, &[WORK]);
     nested.check_beside(&requests(2), "fails: hang");
@@ -166,7 +166,7 @@ fn only_several_nested_requests_exhaust_the_blocking_pool() {
 #[test]
 fn a_hang_with_one_processor_fails_unless_test_code_occupies_a_worker() {
     let run = execution(Ending::Deadlock)
-        .strike(MAIN, Operation::Processors, &[START, TEST])
+        .inject(MAIN, Operation::Processors, &[START, TEST])
         .waits(MAIN, MESSAGE, &[GET, TEST]);
     run.waits(FIRST, Awaited::Unknown, &[WORK])
         .check("fails: hang");

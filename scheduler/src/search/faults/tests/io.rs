@@ -77,7 +77,7 @@ fn an_error_that_is_dropped_before_it_reaches_the_test_is_a_note() {
 
 #[test]
 fn an_ignored_short_write_is_a_note() {
-    let run = execution(Ending::Passed).strike(MAIN, Operation::ShortWrite, &[PUT]);
+    let run = execution(Ending::Passed).inject(MAIN, Operation::ShortWrite, &[PUT]);
     run.check("note: the rest is never written");
     run.fact(MAIN, CallFailed, &[PUT])
         .fact(MAIN, ErrorDropped, &[TEST])
@@ -174,7 +174,7 @@ fn a_dead_mock_server_does_not_excuse_an_unanswered_call() {
         run.awaits_answer().check("fails: hang");
         run.waits(MAIN, MESSAGE, &[TEST]).check("passes");
         run.awaits_answer()
-            .with(|run| run.strikes[0].point.operation = Operation::Write)
+            .with(|run| run.injected_faults[0].point.operation = Operation::Write)
             .check(GAVE_UP);
     }
 }

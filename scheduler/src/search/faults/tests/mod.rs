@@ -6,11 +6,11 @@ mod capacity;
 mod general;
 mod io;
 
-use super::cancel::Aftermath;
+use super::cancel::FinalState;
 use super::record::{ControlRun, Observation, Record};
 use super::verdict::{Verdict, judge};
 use crate::cancel::{Drain, Phase, Position, Scope, ScopePoll};
-use crate::faults::{Fact, FactKind, Fault, Operation, Point, Strike};
+use crate::faults::{Fact, FactKind, Fault, InjectedFault, Operation, Point};
 use crate::search::places::{Location, Locations, Origin};
 use crate::search::runs::Ending;
 use crate::shared::Actor;
@@ -67,13 +67,13 @@ fn execution(ending: Ending) -> Observation {
         has_cycle: false,
         is_cut: false,
         is_at_limit: false,
-        strikes: Vec::new(),
+        injected_faults: Vec::new(),
         facts: Vec::new(),
         lacks_facts: false,
         trace: Some(Vec::new()),
         start_of_code: 0,
-        cancel: Aftermath {
-            phase: Phase::NotStruck,
+        cancel: FinalState {
+            phase: Phase::NotInjected,
             target,
             drain: Drain::NotBegun,
             tasks: Vec::new(),
@@ -123,24 +123,24 @@ impl Observation {
         self.with(|run| run.trace.as_mut().unwrap().push(entry))
     }
 
-    fn strike(&self, actor: Actor, operation: Operation, stack: &[usize]) -> Self {
+    fn inject(&self, actor: Actor, operation: Operation, stack: &[usize]) -> Self {
         let point = Point::new(operation, stack.iter().copied().collect());
         let fault = Fault {
             kind: point.kind(),
             ..Fault::default()
         };
         self.with(|run| {
-            run.strikes.push(Strike {
+            run.injected_faults.push(InjectedFault {
                 fault,
                 point,
                 actor,
             })
         })
-        .fact(actor, FactKind::Struck, stack)
+        .fact(actor, FactKind::Injected, stack)
     }
 
     fn fails(&self, actor: Actor, operation: Operation, stack: &[usize]) -> Self {
-        self.strike(actor, operation, stack)
+        self.inject(actor, operation, stack)
             .fact(actor, FactKind::CallFailed, stack)
     }
 

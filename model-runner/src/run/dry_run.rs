@@ -9,9 +9,9 @@ use interlock_lints::internal::SourceLines;
 use super::{Job, RunOptions, is_wanted, isolation, job};
 use crate::build::instrument::image::{CompiledFunction, functions_from};
 use crate::discover::{FoundModel, ModelId};
+use crate::protocol::dry_run::DryRun;
 use crate::protocol::explore_request::{CHANGED_FUNCTIONS_MAX, ExploreRequest};
 use crate::protocol::shard::Shard;
-use crate::protocol::survey::Survey;
 use crate::results::model_run::ModelRun;
 
 /// The tests that execute changed code.
@@ -19,7 +19,7 @@ use crate::results::model_run::ModelRun;
 pub struct Reach {
     /// The tests that do, or that may.
     pub tests: BTreeMap<ModelId, ReachingTest>,
-    pub(super) surveys: BTreeMap<ModelId, Survey>,
+    pub(super) dry_runs: BTreeMap<ModelId, DryRun>,
 }
 
 /// A test that executes changed code.
@@ -65,25 +65,25 @@ impl Reach {
 
         let file_of = |test: &FoundModel| addresses_file(test.executable()).display().to_string();
         let mut reach = Reach {
-            surveys: survey(&tests, &|test| Some(file_of(test)), options),
+            dry_runs: dry_run(&tests, &|test| Some(file_of(test)), options),
             ..Reach::default()
         };
         for test in tests {
-            let survey = reach.surveys.get(&test.id).cloned().unwrap_or_default();
+            let dry_run = reach.dry_runs.get(&test.id).cloned().unwrap_or_default();
             let compiled = &compiled[test.executable()];
-            let entered = survey.entered.iter().filter_map(|at| compiled.get(*at));
+            let entered = dry_run.entered.iter().filter_map(|at| compiled.get(*at));
             let functions =
                 BTreeSet::from_iter(entered.flat_map(|function| &function.sources).copied());
-            let is_all_seen = survey.passed
-                && !survey.has_processes
-                && !survey.has_scenarios
+            let is_all_seen = dry_run.passed
+                && !dry_run.has_processes
+                && !dry_run.has_scenarios
                 && compiled.len() <= CHANGED_FUNCTIONS_MAX;
             if !functions.is_empty() || !is_all_seen {
                 let reaching = ReachingTest {
                     functions,
-                    is_concurrent: survey.concurrent,
-                    has_not_run: !reach.surveys.contains_key(&test.id),
-                    work: survey.work,
+                    is_concurrent: dry_run.concurrent,
+                    has_not_run: !reach.dry_runs.contains_key(&test.id),
+                    work: dry_run.work,
                     aims: is_all_seen.then(|| file_of(test)),
                 };
                 reach.tests.insert(test.id.clone(), reaching);
@@ -107,15 +107,15 @@ fn write_addresses(binary: &Path, functions: &[CompiledFunction]) -> io::Result<
     std::fs::write(addresses_file(binary), String::from_iter(lines))
 }
 
-/// Runs the first execution of each test. One that could not be run has no survey.
-pub(super) fn survey(
+/// Runs the first execution of each test. One that could not be run has no dry run.
+pub(super) fn dry_run(
     tests: &[&FoundModel],
     changes: &dyn Fn(&FoundModel) -> Option<String>,
     options: &RunOptions,
-) -> BTreeMap<ModelId, Survey> {
+) -> BTreeMap<ModelId, DryRun> {
     let jobs = tests.iter().map(|test| Job {
         search: ExploreRequest {
-            only_surveys: true,
+            is_dry_run: true,
             lists_uses: true,
             changes: changes(test),
             ..ExploreRequest::default()
@@ -124,6 +124,6 @@ pub(super) fn survey(
     });
     let runs = isolation::perform(jobs.collect(), options, &mut |_| ());
     runs.into_iter()
-        .filter_map(|run| Some((run.id, run.exploration.survey?)))
+        .filter_map(|run| Some((run.id, run.exploration.dry_run?)))
         .collect()
 }

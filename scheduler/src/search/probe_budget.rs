@@ -12,7 +12,7 @@ use crate::shared::Seen;
 pub(super) const SOCKET_WAIT_WORK: u64 = 100_000;
 
 /// The executions and the work that are left.
-pub(super) struct Allowance {
+pub(super) struct ProbeBudget {
     n_executions: u64,
     work: u64,
     /// The outer limit. It leaves time to report the failure without this search's result.
@@ -21,46 +21,50 @@ pub(super) struct Allowance {
 
 /// The reason why a search did not reach its end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Cut {
+pub(super) enum LimitReached {
     Budget,
     TimeLimit,
 }
 
-impl Allowance {
+impl ProbeBudget {
     /// Takes `work` as a share of the default budget, which grows and shrinks with `--steps`.
-    pub(super) fn new(runs: &Runs<'_>, n_executions: u64, work: u64) -> Allowance {
+    pub(super) fn new(runs: &Runs<'_>, n_executions: u64, work: u64) -> ProbeBudget {
         let now = Instant::now();
         let share = work.saturating_mul(work_of(runs.settings)) / WORK_MAX;
-        Allowance {
+        ProbeBudget {
             n_executions,
             work: share.min(runs.report_work_max.saturating_sub(runs.work)),
             until: now + runs.deadline.saturating_duration_since(now) / 2,
         }
     }
 
-    /// Runs a schedule, and pays for it. The last execution may overdraw this allowance, but not the
+    /// Runs a schedule, and pays for it. The last execution may overdraw this budget, but not the
     /// budget of the whole report.
-    pub(super) fn run(&mut self, runs: &mut Runs<'_>, schedule: &Schedule) -> Result<Run, Cut> {
+    pub(super) fn run(
+        &mut self,
+        runs: &mut Runs<'_>,
+        schedule: &Schedule,
+    ) -> Result<Run, LimitReached> {
         if self.n_executions == 0 || self.work == 0 {
-            return Err(Cut::Budget);
+            return Err(LimitReached::Budget);
         }
         if Instant::now() > self.until {
-            return Err(Cut::TimeLimit);
+            return Err(LimitReached::TimeLimit);
         }
         let work_before = runs.work;
         let mut schedule = schedule.clone();
         schedule.plan.work_max = runs.report_work_max.saturating_sub(work_before).max(1);
-        let run = runs.run(&schedule).ok_or(Cut::TimeLimit)?;
+        let run = runs.run(&schedule).ok_or(LimitReached::TimeLimit)?;
         if run.outcome.work() > schedule.plan.work_max {
-            return Err(Cut::Budget);
+            return Err(LimitReached::Budget);
         }
         self.n_executions -= 1;
         // The verdict on a fault takes further executions.
-        if !run.strikes.is_empty() {
+        if !run.injected_faults.is_empty() {
             self.spend(runs.work - work_before);
             return Ok(run);
         }
-        self.spend(run.outcome.whole_work() - run.outcome.forked_work);
+        self.spend(run.outcome.total_work() - run.outcome.forked_work);
         if run.ending == Ending::Deadlock && !run.has_cycle() && run.outcome.seen.has(Seen::SOCKET)
         {
             self.spend(SOCKET_WAIT_WORK);
@@ -73,21 +77,21 @@ impl Allowance {
     }
 }
 
-impl Cut {
+impl LimitReached {
     /// Returns the option that raises the limit.
     pub(super) fn option(self) -> &'static str {
         match self {
-            Cut::Budget => "`test --explore --steps N`",
-            Cut::TimeLimit => "`test --explore --time-limit TIME`",
+            LimitReached::Budget => "`test --explore --steps N`",
+            LimitReached::TimeLimit => "`test --explore --time-limit TIME`",
         }
     }
 }
 
-impl std::fmt::Display for Cut {
+impl std::fmt::Display for LimitReached {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter.write_str(match self {
-            Cut::Budget => "used up its budget",
-            Cut::TimeLimit => "reached the time limit",
+            LimitReached::Budget => "used up its budget",
+            LimitReached::TimeLimit => "reached the time limit",
         })
     }
 }

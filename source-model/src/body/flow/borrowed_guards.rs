@@ -32,7 +32,7 @@ pub(crate) enum Release {
 pub(crate) type Releases = RefCell<FxHashMap<(Span, usize, u32), Release>>;
 
 /// A parameter that refers to an owner of guards.
-struct Lent<'a> {
+struct Borrowed<'a> {
     function: &'a FnData,
     name: Name,
     ty: &'a Ty,
@@ -41,7 +41,7 @@ struct Lent<'a> {
 
 impl Builder<'_> {
     /// Returns the slot for the guards that the function stores through its parameter `at`.
-    pub(super) fn lent_param(
+    pub(super) fn borrowed_param(
         &mut self,
         data: &FnData,
         at: u32,
@@ -52,7 +52,7 @@ impl Builder<'_> {
             return None;
         }
         let slot = self.undropped_slot(Some(name));
-        self.state_mut().lent_params.push((at, slot));
+        self.state_mut().borrowed_params.push((at, slot));
         // The caller's guards are held until they are taken out, which a plain field never is.
         if !self.surely_owns(ty.peeled()) {
             let resource = self.new_resource(Resource::Given { param: at });
@@ -67,7 +67,7 @@ impl Builder<'_> {
             && self.can_be_emptied(declared.peeled())
             && !self.is_proving()
         {
-            value.lent = value.lent.or_else(|| self.slot_to_fill(variable));
+            value.borrowed = value.borrowed.or_else(|| self.slot_to_fill(variable));
             self.refine_variable(value, declared);
             value.ty = merged(value.ty.clone(), declared.clone());
         }
@@ -79,8 +79,8 @@ impl Builder<'_> {
             let mut fields = value.parts.iter().filter(|(name, _)| *name != "..");
             // The callee's fields are not told apart.
             let slot = match (fields.next(), fields.next()) {
-                (None, _) => value.lent?,
-                (Some((_, only)), None) => only.lent?,
+                (None, _) => value.borrowed?,
+                (Some((_, only)), None) => only.borrowed?,
                 _ => return None,
             };
             self.may_store(data, at, &value.ty).then(|| Op::Stored {
@@ -109,7 +109,7 @@ impl Builder<'_> {
 
     /// Releases the guards that a workspace function takes out of its borrowed arguments. A proof
     /// keeps them. Returns those that are held until the callee releases them, by argument.
-    pub(super) fn release_lent_guards(
+    pub(super) fn release_borrowed_guards(
         &mut self,
         data: &FnData,
         values: &[Value],
@@ -124,24 +124,30 @@ impl Builder<'_> {
                 .iter()
                 .map(|(_, part)| part)
                 .filter(|part| self.can_be_emptied(&part.ty));
-            let mut slots = Vec::from_iter(parts.filter_map(|part| part.lent));
+            let mut slots = Vec::from_iter(parts.filter_map(|part| part.borrowed));
             // The callee's fields are not told apart.
             let at_most = if slots.len() > 1
-                || slots.is_empty() && value.lent.is_some() && self.surely_owns(value.ty.peeled())
+                || slots.is_empty()
+                    && value.borrowed.is_some()
+                    && self.surely_owns(value.ty.peeled())
             {
                 Release::Maybe
             } else {
                 Release::Always
             };
             if slots.is_empty() {
-                slots.extend(value.lent);
+                slots.extend(value.borrowed);
             }
             for slot in slots {
                 match self.release_by(data, at, value.ty.peeled(), 0).min(at_most) {
                     Release::Never => break,
                     // Stored guards are given up at the first call that may release them.
                     Release::Maybe
-                        if self.state().lent_params.iter().any(|(_, own)| *own == slot) =>
+                        if self
+                            .state()
+                            .borrowed_params
+                            .iter()
+                            .any(|(_, own)| *own == slot) =>
                     {
                         self.op(Op::Empty { slot })
                     }
@@ -207,8 +213,8 @@ impl Builder<'_> {
     }
 
     /// Makes the guards behind a reference uncertain, where the reference is not followed further.
-    pub(super) fn doubt_lent(&mut self, reference: &Value) {
-        if let (Some(slot), Ty::Ref(owner)) = (reference.lent, &reference.ty)
+    pub(super) fn doubt_passed_reference(&mut self, reference: &Value) {
+        if let (Some(slot), Ty::Ref(owner)) = (reference.borrowed, &reference.ty)
             && self.may_lose_guard(owner)
             && !self.surely_owns(owner)
             && !self.is_proving()
@@ -255,7 +261,7 @@ impl Builder<'_> {
     }
 
     /// Returns the fields that a reference to a struct lends, if they own guards separately.
-    pub(super) fn lent_fields(&self, value: &Value) -> Vec<(Name, Value)> {
+    pub(super) fn borrowed_fields(&self, value: &Value) -> Vec<(Name, Value)> {
         let fields = value.parts.iter().filter(|(_, part)| {
             !self.is_proving()
                 && value.ty.peeled().head().is_some()
@@ -266,7 +272,7 @@ impl Builder<'_> {
                 (
                     *name,
                     Value {
-                        lent: part.owner.or(part.lent),
+                        borrowed: part.owner.or(part.borrowed),
                         ..part.clone().unowned()
                     },
                 )
@@ -297,7 +303,7 @@ impl Builder<'_> {
             None if def.self_param.as_ref().is_some_and(|param| param.mutable) => Name::new("self"),
             _ => return Release::Never,
         };
-        let lent = Lent {
+        let borrowed = Borrowed {
             function,
             name,
             ty,
@@ -311,16 +317,16 @@ impl Builder<'_> {
         let code = body.iter().flat_map(in_block);
         // A reference that a `let` binds, or that is returned, is not followed.
         let release = code
-            .map(|expr| match self.lent_part(expr, &lent) {
+            .map(|expr| match self.borrowed_part(expr, &borrowed) {
                 Some(_) => Release::Maybe,
-                None => self.release_in(expr, &lent),
+                None => self.release_in(expr, &borrowed),
             })
             .fold(Release::Never, Release::max);
         self.releases.borrow_mut().insert(key, release);
         release
     }
 
-    fn release_in(&self, expr: &Expr, lent: &Lent<'_>) -> Release {
+    fn release_in(&self, expr: &Expr, borrowed: &Borrowed<'_>) -> Release {
         let n_certain = match expr.kind {
             ExprKind::If { .. }
             | ExprKind::Match { .. }
@@ -331,7 +337,7 @@ impl Builder<'_> {
             _ => usize::MAX,
         };
         let inner = parts(expr).into_iter().enumerate().map(|(at, part)| {
-            let release = self.release_in(part, lent);
+            let release = self.release_in(part, borrowed);
             if at < n_certain {
                 release
             } else {
@@ -339,16 +345,16 @@ impl Builder<'_> {
             }
         });
         inner
-            .chain(self.release_at(expr, lent))
+            .chain(self.release_at(expr, borrowed))
             .fold(Release::Never, Release::max)
     }
 
     /// Returns the effect of an assignment or call, without that of its operands.
-    fn release_at(&self, expr: &Expr, lent: &Lent<'_>) -> Option<Release> {
+    fn release_at(&self, expr: &Expr, borrowed: &Borrowed<'_>) -> Option<Release> {
         let index = self.index;
         let (function, at, ty) = match &expr.kind {
             ExprKind::Assign { left, right } => {
-                self.lent_part(left, lent)?;
+                self.borrowed_part(left, borrowed)?;
                 // Anything but a path such as `None` may contain a new guard.
                 return Some(if right.path().is_some() {
                     Release::Always
@@ -359,7 +365,7 @@ impl Builder<'_> {
             ExprKind::MethodCall {
                 receiver, method, ..
             } => {
-                let ty = self.lent_part(receiver, lent)?;
+                let ty = self.borrowed_part(receiver, borrowed)?;
                 (
                     index
                         .method(&ty, method)
@@ -373,9 +379,9 @@ impl Builder<'_> {
                 let (at, ty) = args
                     .iter()
                     .enumerate()
-                    .find_map(|(at, arg)| Some((at, self.lent_part(arg, lent)?)))?;
+                    .find_map(|(at, arg)| Some((at, self.borrowed_part(arg, borrowed)?)))?;
                 let Def::Fn(function) = index
-                    .resolve_path(lent.function.module, callee.path()?, Namespace::Values)?
+                    .resolve_path(borrowed.function.module, callee.path()?, Namespace::Values)?
                     .def
                 else {
                     return None;
@@ -384,18 +390,22 @@ impl Builder<'_> {
             }
             _ => return None,
         };
-        Some(self.release_by(index.fn_data(function), at, &ty, lent.n_calls + 1))
+        Some(self.release_by(index.fn_data(function), at, &ty, borrowed.n_calls + 1))
     }
 
     /// Returns the type of `expr`, if it is the parameter or a field of it that can be emptied.
-    fn lent_part(&self, expr: &Expr, lent: &Lent<'_>) -> Option<Ty> {
+    fn borrowed_part(&self, expr: &Expr, borrowed: &Borrowed<'_>) -> Option<Ty> {
         let ty = match &expr.kind {
-            ExprKind::Ref(base) => self.lent_part(base, lent)?,
-            ExprKind::Deref(base) if base.ident().is_some() => self.lent_part(base, lent)?,
-            ExprKind::Field { base, name } => {
-                self.index.field(&self.lent_part(base, lent)?, name)?.0
+            ExprKind::Ref(base) => self.borrowed_part(base, borrowed)?,
+            ExprKind::Deref(base) if base.ident().is_some() => {
+                self.borrowed_part(base, borrowed)?
             }
-            _ if expr.ident() == Some(lent.name) => lent.ty.clone(),
+            ExprKind::Field { base, name } => {
+                self.index
+                    .field(&self.borrowed_part(base, borrowed)?, name)?
+                    .0
+            }
+            _ if expr.ident() == Some(borrowed.name) => borrowed.ty.clone(),
             _ => return None,
         };
         self.can_be_emptied(&ty).then_some(ty)

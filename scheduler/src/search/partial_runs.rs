@@ -1,18 +1,18 @@
 //! The search of a test that is too long to run to its end, and of a loop that a timer ends. Both get
-//! *beginnings*: executions that are cut short.
+//! *partial runs*: executions that are cut short.
 
-use super::budget::N_WHOLE_MIN;
+use super::budget::N_COMPLETE_MIN;
 use super::notes::Listing;
 use super::runs::{Ending, Run};
 use super::stages::NO_LIMIT_SHIFT;
 use super::symptom::Symptom;
 use super::token::Schedule;
-use super::verdict::Cut;
+use super::verdict::TruncationReason;
 use super::{Halt, Search};
 use crate::shared::{Plan, Rest, Seen};
 use crate::subject::Subject;
 
-/// The part of the budget that the shortest beginning takes.
+/// The part of the budget that the shortest partial run takes.
 const SHORTEST_DIVISOR: u64 = 3_000;
 /// The factor by which a timed loop runs longer under a steady clock, the least work of such an
 /// execution, and their number.
@@ -20,26 +20,26 @@ const TIMED_FACTOR: u64 = 4;
 const TIMED_WORK_MIN: u64 = 200_000;
 const N_TIMED: u64 = 4;
 /// The factor for a test that can afford only one such execution.
-const DEAR_TIMED_FACTOR: u64 = 2;
+const EXPENSIVE_TIMED_FACTOR: u64 = 2;
 /// The number of executions of a program that comes to rest.
 const N_RESTS_MAX: u64 = 300;
 /// The number of lines that a note names.
 const N_LINES: usize = 3;
 
 impl Search<'_> {
-    /// Spends the budget on beginnings, and returns the reason why that is no pass.
-    pub(super) fn search_beginnings(&mut self, first: &Run) -> Result<Cut, Halt> {
+    /// Spends the budget on partial runs, and returns the reason why that is no pass.
+    pub(super) fn search_partial_runs(&mut self, first: &Run) -> Result<TruncationReason, Halt> {
         let rest = first.outcome.rest;
         self.coverage.long_loop = self.busy_lines(first).filter(|_| rest == Rest::None);
         self.runs.totals.wants_more = !first.outcome.was_waiting;
         // A test may compute for a long time between two steps.
-        let work_per_charge = (first.outcome.work() / first.outcome.charge()).max(1);
+        let work_per_step = (first.outcome.work() / first.outcome.counted_steps()).max(1);
         let shortest = self
             .budget
             .steps
             .div_ceil(SHORTEST_DIVISOR)
-            .saturating_mul(work_per_charge);
-        // The attempt to reach the end was a beginning too.
+            .saturating_mul(work_per_step);
+        // The attempt to reach the end was a partial run too.
         let until = self
             .runs
             .work
@@ -52,12 +52,12 @@ impl Search<'_> {
             .outcome
             .seen
             .has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]);
-        while is_concurrent && self.wants_beginning(n, until, rest) {
+        while is_concurrent && self.wants_partial_run(n, until, rest) {
             n += 1;
             // Each length gets an equal part of the budget, since the bug may be at any depth.
             self.work_max = shortest
                 .saturating_mul(1 << n.trailing_zeros().min(8))
-                .min(self.budget.steps.div_ceil(N_WHOLE_MIN));
+                .min(self.budget.steps.div_ceil(N_COMPLETE_MIN));
             if rest != Rest::None {
                 self.work_max = self.budget.work_per_execution(first.outcome.work());
             }
@@ -84,14 +84,14 @@ impl Search<'_> {
             }
         }
         Ok(match first.ending {
-            _ if rest != Rest::None => Cut::Rest(rest, self.runs.totals.n_cut),
-            Ending::Threads => Cut::Threads,
-            _ => Cut::Work(self.budget.needed_for(first.outcome.charge())),
+            _ if rest != Rest::None => TruncationReason::Rest(rest, self.runs.totals.n_truncated),
+            Ending::Threads => TruncationReason::Threads,
+            _ => TruncationReason::Work(self.budget.needed_for(first.outcome.counted_steps())),
         })
     }
 
-    /// Returns `true` if another beginning follows the first `n`. By default, they end at the work `until`.
-    fn wants_beginning(&self, n: u64, until: u64, rest: Rest) -> bool {
+    /// Returns `true` if another partial run follows the first `n`. By default, they end at the work `until`.
+    fn wants_partial_run(&self, n: u64, until: u64, rest: Rest) -> bool {
         match self
             .budget
             .n_executions
@@ -99,11 +99,11 @@ impl Search<'_> {
         {
             Some(n_executions) => self.runs.n_executions < n_executions,
             None if rest != Rest::None && self.runs.n_executions >= N_RESTS_MAX => false,
-            None => n < N_WHOLE_MIN || self.runs.work < until,
+            None => n < N_COMPLETE_MIN || self.runs.work < until,
         }
     }
 
-    /// Lets a beginning in which a thread has panicked run on. The test fails only once it has joined that
+    /// Lets a partial run in which a thread has panicked run on. The test fails only once it has joined that
     /// thread, and may expect the panic.
     fn follow_panic(&mut self, run: &Run) -> Result<(), Halt> {
         if run.outcome.n_panics == 0
@@ -130,9 +130,9 @@ impl Search<'_> {
         if !outcome.seen.has(Seen::SPED_UP) || outcome.was_waiting {
             return Ok(());
         }
-        let is_dear = TIMED_FACTOR * outcome.work() > self.budget.steps / N_WHOLE_MIN;
-        let (factor, n_executions) = if is_dear {
-            (DEAR_TIMED_FACTOR, 1)
+        let is_expensive = TIMED_FACTOR * outcome.work() > self.budget.steps / N_COMPLETE_MIN;
+        let (factor, n_executions) = if is_expensive {
+            (EXPENSIVE_TIMED_FACTOR, 1)
         } else {
             (TIMED_FACTOR, N_TIMED)
         };
@@ -160,8 +160,8 @@ impl Search<'_> {
             plan = self.draw_plan(first);
         }
         // These executions come on top of the number that the user has asked for.
-        self.runs.totals.n_whole = totals.n_whole;
-        self.runs.totals.n_cut = totals.n_cut;
+        self.runs.totals.n_complete = totals.n_complete;
+        self.runs.totals.n_truncated = totals.n_truncated;
         self.work_max = usual_work_max;
         Ok(())
     }

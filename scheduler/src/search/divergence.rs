@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::allowance::Cut;
-use super::probe::{Beginning, Probes, Tried};
+use super::probe::{Prefix, Probes, Tried};
+use super::probe_budget::LimitReached;
 use super::runs::{Run, Runs};
 use super::steps::{Row, Rows};
 use crate::shared::{Actor, Choice};
 
 /// The first difference between the rows of a failing and of a passing execution.
-pub(super) struct Departure {
+pub(super) struct Divergence {
     /// The index of the failing execution's first row that differs.
     pub(super) row: usize,
     /// The row that the passing execution has there.
@@ -30,14 +30,14 @@ pub(super) fn nearest(
     probes: &mut Probes,
     failed: &Run,
     known: Option<Nearest>,
-) -> Result<Option<Nearest>, Cut> {
+) -> Result<Option<Nearest>, LimitReached> {
     let mut pass_after = |n_decisions: u64, tried: Tried| {
-        let beginning = Beginning {
+        let prefix = Prefix {
             of: failed,
             n_decisions,
             then: None,
         };
-        let passing = probes.pass(runs, beginning, tried)?;
+        let passing = probes.pass(runs, prefix, tried)?;
         let nearest = passing.and_then(|run| Nearest::new(run, failed));
         // An earlier difference means that the test depends on more than its schedule.
         Ok(nearest.filter(|nearest| nearest.decision > n_decisions))
@@ -97,7 +97,7 @@ pub(super) fn compare(
     runs: &mut Runs<'_>,
     nearest: &Nearest,
     failing: &[Row],
-) -> Option<Departure> {
+) -> Option<Divergence> {
     let run = runs
         .record_focus(&nearest.run.schedule)
         .filter(|run| run.ending == nearest.run.ending)?;
@@ -115,7 +115,7 @@ pub(super) fn compare(
         .count();
     let overtaken = passing.into_iter().nth(n_alike)?;
     let row = first + n_alike;
-    (row < failing.len()).then_some(Departure { row, overtaken })
+    (row < failing.len()).then_some(Divergence { row, overtaken })
 }
 
 /// Gives the tasks of a passing execution their numbers in the failing one. A task is numbered by its

@@ -5,7 +5,7 @@ use interlock_source::{Node, NodeKind};
 use super::ownership::Handle;
 
 /// A use of a variable or field, with its result.
-pub(super) type Use<'t> = (Node<'t>, Fate<'t>);
+pub(super) type Use<'t> = (Node<'t>, Disposition<'t>);
 
 /// The way in which a handle is lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,7 +43,7 @@ pub(super) struct Loss<'t> {
 
 /// The result of using a value.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Fate<'t> {
+pub(super) struct Disposition<'t> {
     /// `true` if the value's holder need not care for the handles any more.
     pub(super) is_released: bool,
     /// A call that aborts the tasks.
@@ -68,28 +68,28 @@ impl Cause {
     }
 }
 
-impl<'t> Fate<'t> {
-    pub(super) fn released() -> Fate<'t> {
-        Fate {
+impl<'t> Disposition<'t> {
+    pub(super) fn released() -> Disposition<'t> {
+        Disposition {
             is_released: true,
-            ..Fate::default()
+            ..Disposition::default()
         }
     }
 
-    pub(super) fn lost(cause: Cause, at: Node<'t>) -> Fate<'t> {
+    pub(super) fn lost(cause: Cause, at: Node<'t>) -> Disposition<'t> {
         let names_itself = matches!(
             cause,
             Cause::Raced | Cause::Aborted | Cause::AwaitedLate | Cause::Overwritten
         );
         let place = Some(at).filter(|_| names_itself);
-        Fate {
+        Disposition {
             losses: vec![Loss { cause, at, place }],
-            ..Fate::released()
+            ..Disposition::released()
         }
     }
 
-    /// Returns the fate of a value that has both uses.
-    pub(super) fn and(mut self, other: Fate<'t>) -> Fate<'t> {
+    /// Returns the disposition of a value that has both uses.
+    pub(super) fn and(mut self, other: Disposition<'t>) -> Disposition<'t> {
         self.is_released |= other.is_released;
         self.abort = self.abort.or(other.abort);
         self.race = self.race.or(other.race);
@@ -113,12 +113,12 @@ impl<'t> Fate<'t> {
         self
     }
 
-    /// Returns the fate of a holder with these uses. If one is seen to join the handles, it does
+    /// Returns the disposition of a holder with these uses. If one is seen to join the handles, it does
     /// not matter that another lends them to unknown code.
-    pub(super) fn of_uses(uses: &[(Node<'t>, Fate<'t>)]) -> Fate<'t> {
-        let fates = uses.iter().map(|(_, fate)| fate);
-        let mut all = fates.clone().cloned().fold(Fate::default(), Fate::and);
-        if fates
+    pub(super) fn of_uses(uses: &[(Node<'t>, Disposition<'t>)]) -> Disposition<'t> {
+        let dispositions = uses.iter().map(|(_, disposition)| disposition);
+        let mut all = dispositions.clone().cloned().fold(Disposition::default(), Disposition::and);
+        if dispositions
             .clone()
             .any(|own| own.is_released && own.losses.is_empty())
         {
@@ -129,23 +129,23 @@ impl<'t> Fate<'t> {
         all
     }
 
-    /// Returns the fate of the handles when their holder ends. Unless they were released, they are
+    /// Returns the disposition of the handles when their holder ends. Unless they were released, they are
     /// lost at `holder`, or at the abort or race that should have been followed by a wait.
-    pub(super) fn ended(self, cause: Cause, holder: Node<'t>) -> Fate<'t> {
+    pub(super) fn ended(self, cause: Cause, holder: Node<'t>) -> Disposition<'t> {
         let end = match (self.abort, self.race) {
-            _ if self.is_released || !self.returned.is_empty() => Fate::released(),
-            (Some(abort), _) => Fate::lost(Cause::Aborted, abort),
+            _ if self.is_released || !self.returned.is_empty() => Disposition::released(),
+            (Some(abort), _) => Disposition::lost(Cause::Aborted, abort),
             (None, Some(race)) if cause == Cause::UnjoinedField => {
-                Fate::lost(Cause::RacedField, race)
+                Disposition::lost(Cause::RacedField, race)
             }
-            (None, Some(race)) => Fate::lost(Cause::Skipped, race),
-            (None, None) => Fate::lost(cause, holder),
+            (None, Some(race)) => Disposition::lost(Cause::Skipped, race),
+            (None, None) => Disposition::lost(cause, holder),
         };
-        end.and(Fate {
+        end.and(Disposition {
             losses: self.losses,
             returned: self.returned,
             awaited_aborts: self.awaited_aborts,
-            ..Fate::default()
+            ..Disposition::default()
         })
     }
 
@@ -166,7 +166,7 @@ impl<'t> Fate<'t> {
         self.race.is_some_and(is_select)
     }
 
-    pub(super) fn reported_at(mut self, source: Node<'t>) -> Fate<'t> {
+    pub(super) fn reported_at(mut self, source: Node<'t>) -> Disposition<'t> {
         for loss in &mut self.losses {
             loss.place = loss.place.or(Some(source));
         }

@@ -1,4 +1,4 @@
-//! The *course* of an execution: all that its threads and tasks did, in order.
+//! The trace of an execution: all that its threads and tasks did, in order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -11,19 +11,19 @@ use crate::trace::{Awaited, Io, Object};
 use crate::trace_roles::{TraceRole, Use};
 use crate::waits::internal::{ActorStatus, Mode};
 
-/// An execution. Parties and steps are known by their indices.
+/// An execution. Participants and steps are known by their indices.
 #[derive(Default)]
-pub(super) struct Course {
-    pub(super) parties: Vec<Party>,
+pub(super) struct ExecutionTrace {
+    pub(super) participants: Vec<Participant>,
     pub(super) steps: Vec<Step>,
     pub(super) turns: Vec<Turn>,
-    /// The party that runs the test's function.
+    /// The participant that runs the test's function.
     pub(super) test: usize,
 }
 
 /// A thread, a task, a task of `spawn_blocking`, or a joined future.
 #[derive(Clone, Default)]
-pub(super) struct Party {
+pub(super) struct Participant {
     /// A hash of its place in the tree of spawns, by which another execution knows it.
     pub(super) lineage: u64,
     pub(super) is_task: bool,
@@ -44,10 +44,10 @@ pub(super) struct Turn {
     pub(super) steps: Vec<usize>,
 }
 
-/// One thing that a party did.
+/// One thing that a participant did.
 #[derive(Clone, Default)]
 pub(super) struct Step {
-    pub(super) party: usize,
+    pub(super) participant: usize,
     pub(super) action: Action,
     pub(super) stack: Stack,
     pub(super) callee: Rc<Callee>,
@@ -103,7 +103,7 @@ pub(super) enum Action {
     Fault(usize),
 }
 
-/// The last step of a party that never ends.
+/// The last step of a participant that never ends.
 pub(super) struct Stuck {
     pub(super) step: usize,
     /// The awaited object, which the wait-for graph may know better than the step.
@@ -111,9 +111,9 @@ pub(super) struct Stuck {
     pub(super) peers: Vec<Peer>,
 }
 
-/// A party that could have ended a wait, or that is in its way.
+/// A participant that could have ended a wait, or that is in its way.
 pub(super) struct Peer {
-    pub(super) party: usize,
+    pub(super) participant: usize,
     /// Its acquisition, its own wait, or its last use of the object.
     pub(super) step: Option<usize>,
     pub(super) status: ActorStatus,
@@ -195,7 +195,7 @@ impl Step {
     }
 }
 
-impl Course {
+impl ExecutionTrace {
     /// Marks the acquisitions in a function that passes its call on, and has no step at another place.
     pub(super) fn mark_lock_wrappers(&mut self, hints: &Hints) {
         let told = self.steps.iter().filter(|step| !step.is_minor());
@@ -229,7 +229,7 @@ impl Course {
             .first()
             .filter(|_| step.callee.object_kind == Some(ObjectKind::Task));
         let header = polled?.location;
-        self.parties
+        self.participants
             .iter()
             .rposition(|it| it.header == Some(header))
     }
@@ -241,7 +241,7 @@ impl Course {
             |it: &Step| (it.action, it.object) == (Action::Lock(Mode::Permit), step.object);
         let next = self.steps[at + 1..]
             .iter()
-            .find(|it| it.party == step.party);
+            .find(|it| it.participant == step.participant);
         step.action == Action::Unlock
             && step.touches.is_empty()
             && next.is_some_and(|next| next.stack != step.stack)
@@ -259,20 +259,24 @@ impl Course {
                 || (self.joined_task(step).is_some() && step.callee.method.ends_with("poll"))
         };
         let deeds = steps.filter(|step| !step.is_minor() && !waits(step));
-        Vec::from_iter(deeds.map(|it| (self.parties[it.party].lineage, &it.stack)))
+        Vec::from_iter(deeds.map(|it| (self.participants[it.participant].lineage, &it.stack)))
     }
 
     pub(super) fn ends_task(&self, at: usize) -> bool {
         let step = &self.steps[at];
-        step.action == Action::End && self.parties[step.party].is_task
+        step.action == Action::End && self.participants[step.participant].is_task
     }
 
     pub(super) fn lineage(&self, step: usize) -> u64 {
-        self.parties[self.steps[step].party].lineage
+        self.participants[self.steps[step].participant].lineage
     }
 
-    pub(super) fn last_step(&self, party: usize, is_wanted: fn(&Step) -> bool) -> Option<usize> {
+    pub(super) fn last_step(
+        &self,
+        participant: usize,
+        is_wanted: fn(&Step) -> bool,
+    ) -> Option<usize> {
         let mut steps = self.steps.iter();
-        steps.rposition(|step| step.party == party && is_wanted(step))
+        steps.rposition(|step| step.participant == participant && is_wanted(step))
     }
 }

@@ -1,8 +1,8 @@
 //! The facts of a test's first execution by which the runner chooses tests and pairs
-//! (`model-runner/src/protocol/survey.rs`).
+//! (`model-runner/src/protocol/dry_run.rs`).
 
 use super::runs::{Ending, Run};
-use super::verdict::Cut;
+use super::verdict::TruncationReason;
 use super::{Halt, Search, protocol};
 use crate::json::{Value, json};
 use crate::shared::Seen;
@@ -11,21 +11,21 @@ use crate::uses::{ResourceKind, Used};
 
 impl Search<'_> {
     /// Runs only the first execution. A failure is left for the test's own search to tell.
-    pub(super) fn only_survey(&mut self) -> Result<(), Halt> {
-        self.begin_survey()?;
+    pub(super) fn only_dry_run(&mut self) -> Result<(), Halt> {
+        self.begin_dry_run()?;
         let first = match self.measure() {
             Err(Halt::Failed(run)) => *run,
             result => result?,
         };
-        if first.played.is_some() {
-            self.survey_scenarios(&first);
+        if first.scenario_run.is_some() {
+            self.dry_run_scenarios(&first);
         }
-        self.end_survey(&first);
-        Err(Halt::CutOff(Cut::Executions))
+        self.end_dry_run(&first);
+        Err(Halt::CutOff(TruncationReason::Executions))
     }
 
     /// Prepares the shared memory for the first execution.
-    pub(super) fn begin_survey(&mut self) -> Result<(), Halt> {
+    pub(super) fn begin_dry_run(&mut self) -> Result<(), Halt> {
         let request = &self.runs.settings.search;
         let shared = self.runs.server.shared();
         let (base, data) = sys::writable_data().unwrap_or_default();
@@ -34,18 +34,18 @@ impl Search<'_> {
         if let Some(file) = &request.changes {
             let text = std::fs::read_to_string(file).ok();
             text.and_then(|text| shared.changes.read(&text, base))
-                .ok_or(Halt::CutOff(Cut::LostChanges))?;
-            shared.changes.are_watched = request.only_surveys;
+                .ok_or(Halt::CutOff(TruncationReason::LostChanges))?;
+            shared.changes.are_watched = request.is_dry_run;
         }
         Ok(())
     }
 
-    /// Writes the line `survey`, if the request asks for it.
-    pub(super) fn end_survey(&mut self, first: &Run) {
+    /// Writes the line `dry_run`, if the request asks for it.
+    pub(super) fn end_dry_run(&mut self, first: &Run) {
         let settings = self.runs.settings;
         let shared = self.runs.server.shared();
         shared.uses.is_on = false;
-        if !settings.search.lists_uses && !settings.search.only_surveys {
+        if !settings.search.lists_uses && !settings.search.is_dry_run {
             return;
         }
         let uses = &shared.uses;
@@ -56,9 +56,9 @@ impl Search<'_> {
             &[]
         };
         let line = json!({
-            "line": "survey", "passed": first.ending == Ending::Passed, "work": first.outcome.whole_work(),
+            "line": "survey", "passed": first.ending == Ending::Passed, "work": first.outcome.total_work(),
             "concurrent": first.outcome.seen.has_any(&[Seen::CONCURRENCY, Seen::SCENARIOS]),
-            "has_scenarios": first.played.is_some(),
+            "has_scenarios": first.scenario_run.is_some(),
             "has_processes": first.outcome.seen.has(Seen::PROCESS),
             "entered": shared.changes.entered(), "crates": settings.tested_crates,
             "uses": Vec::from_iter(used.iter().map(|used| entry(used, uses.process))),

@@ -1,11 +1,11 @@
-//! The line `survey`, with the facts of a test's first execution (`scheduler/src/search/survey.rs`).
+//! The line `dry_run`, with the facts of a test's first execution (`scheduler/src/search/dry_run.rs`).
 
 use serde::Deserialize;
 
 /// The facts by which tests and pairs are chosen.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
-pub(crate) struct Survey {
+pub(crate) struct DryRun {
     pub(crate) passed: bool,
     /// The cost of the execution, at about a microsecond for each unit.
     pub(crate) work: u64,
