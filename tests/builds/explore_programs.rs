@@ -83,7 +83,8 @@ fn each_ending_of_a_program_is_told_with_its_race() {
             .assert_exit(1, "too early");
     }
     program("--example endings caught racy").assert_exit(0, "ok (");
-    program("--example endings --executions 20 loop").assert_exit(4, "no failure in 20 beginnings");
+    program("--example endings --executions 20 loop")
+        .assert_exit(4, "no failure in 20 partial runs");
 }
 
 #[test]

@@ -406,7 +406,7 @@ fn a_permit_may_be_moved_or_forgotten() {
         "hangs::forgotten_permit",
         &["2 hangs.rs:67 seats.acquire().await.unwrap().forget()"],
     );
-    assert!(!report.contains("frees"), "{report}");
+    assert!(!report.contains("releases"), "{report}");
 }
 
 #[test]

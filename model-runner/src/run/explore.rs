@@ -280,7 +280,7 @@ fn advice(result: &TestResult) -> Option<Note> {
             "this result depends on the machine's speed; raise --time-limit".to_owned()
         }
         (Unexplored::NoWholeExecution, _) if result.run.subject == Subject::Program => {
-            "only a program that ends can pass; --executions N tries more beginnings, and \
+            "only a program that ends can pass; --executions N tries more partial runs, and \
              --steps N longer ones"
                 .to_owned()
         }

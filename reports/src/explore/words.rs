@@ -108,7 +108,7 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
                 Subject::Program => "the program does not end within --steps",
                 _ => "the test is too long for --steps",
             };
-            format!("no failure in {} beginnings, but {reason}", result.n_cut)
+            format!("no failure in {} partial runs, but {reason}", result.n_cut)
         }
         TestOutcome::NotExplored(reason) => reason.to_string(),
         TestOutcome::Unsupported { call } if test.is_accepted => format!("not supported: {call}"),

@@ -107,7 +107,7 @@ fn deed(story: &Story, at: usize, object: &str, race: Race) -> String {
         Action::Read { value } => format!("read {} from {object}", code(value)),
         Action::Write { after, .. } => format!("set {object} to {}", code(after)),
         Action::Lock { .. } => format!("acquired {object}"),
-        Action::Unlock => format!("freed {object}"),
+        Action::Unlock => format!("released {object}"),
         Action::DropSender => format!("dropped a sender of {object}"),
         Action::DropReceiver => format!("dropped a receiver of {object}"),
         Action::Io { verb } if step.object.is_none() => {

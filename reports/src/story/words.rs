@@ -382,10 +382,10 @@ fn action(story: &Story, at: usize) -> String {
             };
             format!(
                 "{verb} {object}{}",
-                if *brief { ", and frees it" } else { "" }
+                if *brief { ", and releases it" } else { "" }
             )
         }
-        Action::Unlock => format!("frees {object}"),
+        Action::Unlock => format!("releases {object}"),
         Action::DropSender => format!("drops a sender of {object}"),
         Action::DropReceiver => format!("drops a receiver of {object}"),
         Action::Io { verb } if step.object.is_none() => {
