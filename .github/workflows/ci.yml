@@ -5,6 +5,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
+    - cron: "17 1 * * *" # The job `nightly` knows this time.
     - cron: "17 2 * * 1"
   workflow_dispatch:
 
@@ -22,15 +23,23 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --no-self-update -c clippy,rustfmt
+      - run: .ci/run
+
+  nightly:
+    if: github.event.schedule == '17 1 * * *'
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --no-self-update -c clippy,rustfmt
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest
       # The engine's fault tests mount volumes in a user namespace, which Ubuntu restricts.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: .ci/run
+      - run: .ci/run --all
 
-  scheduled:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+  weekly:
+    if: github.event.schedule == '17 2 * * 1' || github.event_name == 'workflow_dispatch'
     name: ${{ matrix.name }}
     runs-on: ubuntu-latest
     strategy:

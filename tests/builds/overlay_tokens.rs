@@ -55,6 +55,36 @@ fn the_tokens_of_b5f97a15_replay() {
     }
 }
 
+/// These are saved schedules of a scenario, a pair and a program, with that release's copy of the library.
+#[test]
+fn the_tokens_of_3455d8c5_replay() {
+    let fixture = Scratch::copy_of("stored-3455d8c5", "stored-tokens");
+    let saved: toml::Table = fixture.read("interlock-regressions.toml").parse().unwrap();
+    for (name, line) in [
+        (
+            "meter/test/list::closes",
+            "test|--test=list|--replay|closes",
+        ),
+        (
+            "meter/test/pair::gallons + litres",
+            "test|--test=pair|--replay|gallons + litres",
+        ),
+        (
+            "meter/example/close::main()",
+            "run|--example=close|--replay|close",
+        ),
+    ] {
+        let arguments = Vec::from_iter(line.split('|').chain(["--explore"]));
+        let run = interlock_with(
+            &fixture.0,
+            &[("CARGO_TARGET_DIR", &scratch("target"))],
+            &arguments,
+        );
+        run.assert_exit(1, saved["tests"][name][0].as_str().unwrap());
+        assert!(!run.out.contains("no longer fits"), "{name}\n{}", run.out);
+    }
+}
+
 fn check_replays(table: &str) {
     let rows = Vec::from_iter(table.lines().skip(1));
     assert!(rows.len() >= 20);

@@ -11,4 +11,5 @@ mod locks;
 mod method_names;
 mod released_paths;
 mod static_mutations;
+mod tiers;
 mod wording;

@@ -26,6 +26,21 @@ impl Scratch {
         self
     }
 
+    /// Copies a folder of `fixtures`, without its builds, to a new directory with this name.
+    pub(crate) fn copy_of(fixture: &str, name: &str) -> Scratch {
+        let (copy, fixture) = (Scratch::new(name), root().join("fixtures").join(fixture));
+        let mut open = vec![fixture.clone()];
+        while let Some(path) = open.pop() {
+            if path.is_file() {
+                let below = path.strip_prefix(&fixture).unwrap().to_str().unwrap();
+                copy.write(below, std::fs::read(&path).unwrap());
+            } else if !path.ends_with("target") {
+                open.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));
+            }
+        }
+        copy
+    }
+
     /// Writes a package whose `src/lib.rs` contains `text`.
     pub(crate) fn package(&self, text: &str) -> &Scratch {
         self.write(
