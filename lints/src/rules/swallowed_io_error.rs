@@ -309,10 +309,12 @@ fn final_use(value: Node<'_>) -> FinalUse<'_> {
             _,
         ) => FinalUse::Returned,
         (NodeKind::Statement, _) | (_, "drop") => FinalUse::Dropped(parent),
-        (_, "ok" | "is_ok" | "is_err" | "unwrap_or" | "unwrap_or_default") => match final_use(parent) {
-            FinalUse::Returned => FinalUse::Tested(parent),
-            final_use => final_use,
-        },
+        (_, "ok" | "is_ok" | "is_err" | "unwrap_or" | "unwrap_or_default") => {
+            match final_use(parent) {
+                FinalUse::Returned => FinalUse::Tested(parent),
+                final_use => final_use,
+            }
+        }
         (_, "map_err") => match parent.last_child().and_then(replacement) {
             Some(outcome) => FinalUse::Replaced(outcome),
             None if parent.last_child().is_some_and(has_macro) => FinalUse::Handled,
@@ -345,9 +347,8 @@ fn final_use_in_test(test: Node<'_>) -> Option<FinalUse<'_>> {
         ("Err", _) => Some(final_use_in_branch(test, choice.child(1)?)),
         (_, Some(otherwise)) => Some(final_use_in_branch(otherwise, otherwise)),
         // Code that binds the value is after that value, and does without it on an error.
-        (_, None) => {
-            (test.child(1)?.child(0)?.kind() != NodeKind::Binding).then_some(FinalUse::Dropped(choice))
-        }
+        (_, None) => (test.child(1)?.child(0)?.kind() != NodeKind::Binding)
+            .then_some(FinalUse::Dropped(choice)),
     }
 }
 

@@ -81,7 +81,11 @@ impl<'t> Ownership<'t> {
     }
 
     /// Returns the disposition of a handle that is stored in a parameter, which may be the caller's.
-    pub(super) fn in_callers(&mut self, handle: &Handle<'t>, parameter: Node<'t>) -> Disposition<'t> {
+    pub(super) fn in_callers(
+        &mut self,
+        handle: &Handle<'t>,
+        parameter: Node<'t>,
+    ) -> Disposition<'t> {
         let own = self.in_variable(&Handle::borrowed(parameter), Start::Shared);
         let position = parameter
             .scope()
@@ -93,15 +97,17 @@ impl<'t> Ownership<'t> {
         }
 
         self.remembered(&handle.moved_to(parameter), |search| {
-            calls.into_iter().fold(Disposition::default(), |disposition, call| {
-                match position.and_then(|position| call.child(position)) {
-                    Some(argument) => {
-                        let own = search.stored(handle, argument, once_successful(call));
-                        disposition.and(own.reported_at(call))
+            calls
+                .into_iter()
+                .fold(Disposition::default(), |disposition, call| {
+                    match position.and_then(|position| call.child(position)) {
+                        Some(argument) => {
+                            let own = search.stored(handle, argument, once_successful(call));
+                            disposition.and(own.reported_at(call))
+                        }
+                        None => disposition.and(Disposition::lost(Cause::Unfollowed, call)),
                     }
-                    None => disposition.and(Disposition::lost(Cause::Unfollowed, call)),
-                }
-            })
+                })
         })
     }
 
@@ -130,7 +136,9 @@ impl<'t> Ownership<'t> {
         let calls = self.calls_of(id);
         if calls.is_empty() {
             let unknown = self.unknown_caller(body);
-            return unknown.map_or_else(Disposition::released, |at| Disposition::lost(Cause::Unfollowed, at));
+            return unknown.map_or_else(Disposition::released, |at| {
+                Disposition::lost(Cause::Unfollowed, at)
+            });
         }
         self.in_results(handle, body, calls)
     }
@@ -142,19 +150,23 @@ impl<'t> Ownership<'t> {
         body: Node<'t>,
         calls: Vec<Node<'t>>,
     ) -> Disposition<'t> {
-        calls.into_iter().fold(Disposition::default(), |disposition, call| {
-            // The future of an `async fn` may be spawned or raced before it yields the handle.
-            let result = match call.parent().filter(|user| user.kind() == NodeKind::Await) {
-                Some(result) if body.is_in_async_function() => result,
-                _ if call.is_future() => return disposition.and(Disposition::lost(Cause::Unfollowed, call)),
-                _ => call,
-            };
-            let own = self.follow(&handle.moved_to(result));
-            disposition.and(match handle.is_owned {
-                true => own.ended(Cause::Discarded, call).reported_at(call),
-                false => own,
+        calls
+            .into_iter()
+            .fold(Disposition::default(), |disposition, call| {
+                // The future of an `async fn` may be spawned or raced before it yields the handle.
+                let result = match call.parent().filter(|user| user.kind() == NodeKind::Await) {
+                    Some(result) if body.is_in_async_function() => result,
+                    _ if call.is_future() => {
+                        return disposition.and(Disposition::lost(Cause::Unfollowed, call));
+                    }
+                    _ => call,
+                };
+                let own = self.follow(&handle.moved_to(result));
+                disposition.and(match handle.is_owned {
+                    true => own.ended(Cause::Discarded, call).reported_at(call),
+                    false => own,
+                })
             })
-        })
     }
 
     /// Returns an unresolved call that may run a function, or the function if it is used as a value.

@@ -16,7 +16,10 @@ pub(super) fn is_never_consumed(adapter: Node<'_>) -> bool {
 
 /// Returns the loss of the other handles in a variable, if it has several and only one is taken out.
 pub(super) fn lost_after_one_removal<'t>(binding: Node<'t>, uses: &[Use<'t>]) -> Disposition<'t> {
-    let releases = Vec::from_iter(uses.iter().filter(|(_, disposition)| disposition.is_released));
+    let releases = Vec::from_iter(
+        uses.iter()
+            .filter(|(_, disposition)| disposition.is_released),
+    );
     let [(only, _)] = releases[..] else {
         return Disposition::default();
     };

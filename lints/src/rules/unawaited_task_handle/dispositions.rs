@@ -117,7 +117,10 @@ impl<'t> Disposition<'t> {
     /// not matter that another lends them to unknown code.
     pub(super) fn of_uses(uses: &[(Node<'t>, Disposition<'t>)]) -> Disposition<'t> {
         let dispositions = uses.iter().map(|(_, disposition)| disposition);
-        let mut all = dispositions.clone().cloned().fold(Disposition::default(), Disposition::and);
+        let mut all = dispositions
+            .clone()
+            .cloned()
+            .fold(Disposition::default(), Disposition::and);
         if dispositions
             .clone()
             .any(|own| own.is_released && own.losses.is_empty())

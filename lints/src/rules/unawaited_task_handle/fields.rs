@@ -176,7 +176,11 @@ fn index(trees: &Trees<'_>) -> BTreeMap<&'static str, Vec<NodeId>> {
 
 impl<'t> Ownership<'t> {
     /// Returns the disposition of the handles in a field, to which `store` adds one.
-    pub(super) fn disposition_of_field(&mut self, field: &Field, store: Node<'t>) -> Disposition<'t> {
+    pub(super) fn disposition_of_field(
+        &mut self,
+        field: &Field,
+        store: Node<'t>,
+    ) -> Disposition<'t> {
         if !self.field_dispositions.contains_key(field) {
             // A handle that is put back has no new disposition.
             let (all, uses) = (Disposition::released(), Rc::default());

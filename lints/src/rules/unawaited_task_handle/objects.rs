@@ -10,7 +10,11 @@ use crate::queries::handle_moves::{Move, move_of};
 
 impl<'t> Ownership<'t> {
     /// Follows a new struct to the fields that store it, and returns the losses of its predecessors.
-    pub(super) fn lost_with_object(&self, object: Node<'t>, budget: &CallBudget<'_>) -> Disposition<'t> {
+    pub(super) fn lost_with_object(
+        &self,
+        object: Node<'t>,
+        budget: &CallBudget<'_>,
+    ) -> Disposition<'t> {
         let follow = |next: Node<'t>| self.lost_with_object(next, budget);
         let disposition = match move_of(object) {
             _ if object.is_borrowed() || is_shared(object) => None,
@@ -33,7 +37,11 @@ impl<'t> Ownership<'t> {
         disposition.unwrap_or_default()
     }
 
-    fn lost_in_callers(&self, function: Node<'t>, budget: &CallBudget<'_>) -> Option<Disposition<'t>> {
+    fn lost_in_callers(
+        &self,
+        function: Node<'t>,
+        budget: &CallBudget<'_>,
+    ) -> Option<Disposition<'t>> {
         let id = function.starts()?;
         let budget = budget.enter(id)?;
         let calls = self.calls_of(id).into_iter();

@@ -92,7 +92,10 @@ impl<'t> Walk<'_, 't> {
     /// Returns `true` if a tested value may tell, in an unknown way, that a race was won, and a
     /// further wait can follow.
     pub(super) fn may_tell_of_race(&self, value: Node<'t>) -> bool {
-        let mut races = self.uses.iter().filter(|(_, disposition)| disposition.is_raced());
+        let mut races = self
+            .uses
+            .iter()
+            .filter(|(_, disposition)| disposition.is_raced());
         races.any(|(raced, _)| {
             let is_set_by_race = |used: Node<'t>| {
                 is_changed(used)

@@ -17,11 +17,16 @@ impl<'t> Ownership<'t> {
         let mut all = Disposition::default();
         for (used, disposition) in uses.iter().filter(|(used, _)| !has_type(*used, "JoinSet")) {
             for overwrite in &disposition.overwrites {
-                let mut aborts = uses.iter().filter(|(_, disposition)| !disposition.is_released);
-                let abort =
-                    aborts.find_map(|(_, disposition)| disposition.abort.filter(|own| own.precedes(*overwrite)));
+                let mut aborts = uses
+                    .iter()
+                    .filter(|(_, disposition)| !disposition.is_released);
+                let abort = aborts.find_map(|(_, disposition)| {
+                    disposition.abort.filter(|own| own.precedes(*overwrite))
+                });
                 let is_joined = |abort: Node<'t>| {
-                    let mut joins = uses.iter().filter(|(_, disposition)| disposition.is_released);
+                    let mut joins = uses
+                        .iter()
+                        .filter(|(_, disposition)| disposition.is_released);
                     joins.any(|(join, _)| abort.precedes(*join))
                 };
                 let budget = CallBudget::new(self.trees.workspace(), "callers", used.span());
@@ -57,7 +62,9 @@ impl<'t> Ownership<'t> {
             return root.kind() == NodeKind::Path;
         };
         // The one `start` of a typestate cannot be called again.
-        let stores = uses.iter().flat_map(|(_, disposition)| &disposition.overwrites);
+        let stores = uses
+            .iter()
+            .flat_map(|(_, disposition)| &disposition.overwrites);
         if root.is_consumed_receiver()
             && stores.map(|store| is_fill(*store)).eq([true])
             && !at.ancestors().any(Node::is_loop)

@@ -164,7 +164,8 @@ impl<'t> Ownership<'t> {
         }
 
         // A handle that comes back here has no new disposition.
-        self.dispositions.insert(key.clone(), Disposition::released());
+        self.dispositions
+            .insert(key.clone(), Disposition::released());
         self.n_moves_in_all += 1;
         self.n_moves += 1;
         let disposition = find(self);
@@ -308,7 +309,9 @@ impl<'t> Ownership<'t> {
                     positions: vec![Position::LAST_OF_THREE],
                 })
             }
-            Move::Library(HandleEffect::Races, race) if is_owned => Disposition::lost(Cause::Raced, race),
+            Move::Library(HandleEffect::Races, race) if is_owned => {
+                Disposition::lost(Cause::Raced, race)
+            }
             _ => Disposition::lost(Cause::Unfollowed, call),
         };
         match is_owned {
@@ -464,11 +467,18 @@ impl<'t> Ownership<'t> {
 }
 
 /// Returns the disposition of a collection whose elements each have `disposition`, until `exit` ends the iteration.
-fn left_at<'t>(handle: &Handle<'t>, disposition: Disposition<'t>, exit: Option<Node<'t>>) -> Disposition<'t> {
+fn left_at<'t>(
+    handle: &Handle<'t>,
+    disposition: Disposition<'t>,
+    exit: Option<Node<'t>>,
+) -> Disposition<'t> {
     match exit {
         // The elements that are left are dropped with the iterator.
         Some(exit) if handle.is_owned => disposition.and(Disposition::lost(Cause::Skipped, exit)),
-        Some(_) if !disposition.is_unfollowed() => Disposition { exit, ..disposition },
+        Some(_) if !disposition.is_unfollowed() => Disposition {
+            exit,
+            ..disposition
+        },
         _ => disposition,
     }
 }

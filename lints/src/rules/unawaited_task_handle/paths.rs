@@ -61,7 +61,9 @@ pub(super) fn lost_on_a_path<'t>(
 ) -> Disposition<'t> {
     let region = region_of(binding);
     let is_inside = |node: Node<'t>| region.iter().any(|part| part.contains(node));
-    let mut releases = uses.iter().filter(|(_, disposition)| disposition.is_released);
+    let mut releases = uses
+        .iter()
+        .filter(|(_, disposition)| disposition.is_released);
     // A later condition of the same `if` lies outside the region.
     if start == Start::Shared || !releases.all(|(used, _)| is_inside(*used)) {
         return Disposition::default();
@@ -80,7 +82,9 @@ pub(super) fn lost_on_a_path<'t>(
     // An abort that no wait follows is the plainer cause.
     let aborts = uses.iter().filter_map(|(_, disposition)| disposition.abort);
     let mut unawaited = aborts.filter(|abort| {
-        let mut waits = uses.iter().filter(|(_, disposition)| disposition.is_released);
+        let mut waits = uses
+            .iter()
+            .filter(|(_, disposition)| disposition.is_released);
         !waits.any(|(wait, _)| abort.precedes(*wait) && (at == binding || wait.precedes(at)))
     });
     match unawaited.find(|abort| at == binding || abort.precedes(at)) {
@@ -162,7 +166,10 @@ impl<'a, 't> Walk<'a, 't> {
             .leave_at(node, after)
             .max(self.at_jumps(node, NodeKind::Break));
 
-        let mut overwrites = self.uses.iter().flat_map(|(_, disposition)| &disposition.overwrites);
+        let mut overwrites = self
+            .uses
+            .iter()
+            .flat_map(|(_, disposition)| &disposition.overwrites);
         // The key of an insertion may be new.
         let has_key = node.kind() == NodeKind::MethodCall && node.args().count() == 2
             || node
@@ -499,12 +506,17 @@ fn merged(before: Held, ends: &[Held]) -> Held {
 }
 
 /// Returns `true` if a timeout is repeated, or is followed by a wait.
-pub(super) fn is_waited_for_again<'t>(race: Node<'t>, uses: &[(Node<'t>, Disposition<'t>)]) -> bool {
+pub(super) fn is_waited_for_again<'t>(
+    race: Node<'t>,
+    uses: &[(Node<'t>, Disposition<'t>)],
+) -> bool {
     let is_repeated = |outer: Node<'t>| {
         matches!(outer.kind(), NodeKind::Loop | NodeKind::While)
             && race.binding().is_some_and(|own| !outer.contains(own))
     };
-    let mut waits = uses.iter().filter(|(_, disposition)| disposition.is_released);
+    let mut waits = uses
+        .iter()
+        .filter(|(_, disposition)| disposition.is_released);
     race.enclosing().any(is_repeated) || waits.any(|(wait, _)| race.precedes(*wait))
 }
 

@@ -13,9 +13,17 @@ use crate::queries::looping_tasks::exits;
 impl<'t> Ownership<'t> {
     /// Returns the losses of the tasks that are aborted in their field, if `store` then adds another
     /// task and no join runs in between.
-    pub(super) fn lost_before_replacement(&self, uses: &[Use<'t>], store: Node<'t>) -> Disposition<'t> {
-        let (joins, others): (Vec<_>, Vec<_>) = uses.iter().partition(|(_, disposition)| disposition.is_released);
-        let aborts = others.iter().filter_map(|(_, disposition)| disposition.abort);
+    pub(super) fn lost_before_replacement(
+        &self,
+        uses: &[Use<'t>],
+        store: Node<'t>,
+    ) -> Disposition<'t> {
+        let (joins, others): (Vec<_>, Vec<_>) = uses
+            .iter()
+            .partition(|(_, disposition)| disposition.is_released);
+        let aborts = others
+            .iter()
+            .filter_map(|(_, disposition)| disposition.abort);
         let unawaited = aborts.filter(|abort| {
             let between = gaps(self.trees, *abort, store);
             between
@@ -37,7 +45,11 @@ impl<'t> Ownership<'t> {
 
     /// Returns the losses of a holder's tasks, if the task of `store` starts before the wait that
     /// follows their abort. `store` is an assignment, a call, or the target of one.
-    pub(super) fn awaited_after_replacement(&self, holder: &Disposition<'t>, store: Node<'t>) -> Disposition<'t> {
+    pub(super) fn awaited_after_replacement(
+        &self,
+        holder: &Disposition<'t>,
+        store: Node<'t>,
+    ) -> Disposition<'t> {
         let value = stored_value(store).or_else(|| stored_value(store.parent()?));
         let sources = value
             .filter(|_| !holder.awaited_aborts.is_empty())
@@ -110,7 +122,8 @@ pub(super) fn awaited_aborts<'t>(uses: &[Use<'t>]) -> Vec<(Node<'t>, Node<'t>)> 
     let with_wait = |(used, disposition): &Use<'t>| {
         let abort = disposition.abort.filter(|_| !disposition.is_released)?;
         let mut later = uses.iter().filter(|(later, _)| used.precedes(*later));
-        let (wait, _) = later.find(|(_, disposition)| disposition.is_released || disposition.is_raced())?;
+        let (wait, _) =
+            later.find(|(_, disposition)| disposition.is_released || disposition.is_raced())?;
         (!is_detached(*wait)).then_some((abort, *wait))
     };
     uses.iter().filter_map(with_wait).collect()
@@ -158,7 +171,9 @@ fn always_follows<'t>(first: Node<'t>, last: Node<'t>) -> bool {
 /// Returns losses that do not release their holder.
 fn losses_at<'t>(cause: Cause, places: impl Iterator<Item = Node<'t>>) -> Disposition<'t> {
     Disposition {
-        losses: places.flat_map(|at| Disposition::lost(cause, at).losses).collect(),
+        losses: places
+            .flat_map(|at| Disposition::lost(cause, at).losses)
+            .collect(),
         ..Disposition::default()
     }
 }
