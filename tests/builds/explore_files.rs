@@ -349,16 +349,19 @@ impl Subject {
 
     /// What comes back is what `cargo test` leaves, or nothing.
     fn check_last_runs(&self) {
-        for name in ["today", "words", "log", "config"] {
+        for name in ["today", "words", "log", "config", "settings"] {
             self.package.write(name, name);
         }
+        self.package.write("journal", vec![0; 5 << 20]);
         self.explore("keeps:: --executions=6")
-            .assert_exit(0, "7 passed")
+            .assert_exit(0, "10 passed")
+            .assert_exit(0, "journal while it changes it")
             .assert_exit(0, "because `keeps::step_1_saves` uses the same files");
         self.explore("fails_on_the_real_clock")
-            .assert_exit(4, "has failed without the scheduler: assertion failed");
-        let texts = ["today", "words", "log.1", "config"].map(|name| self.package.read(name));
-        assert_eq!(texts, ["today", "sorted\n", "log", "config"]);
+            .assert_exit(4, "without the scheduler has failed: assertion failed");
+        let texts =
+            ["today", "words", "log.1", "config", "settings"].map(|name| self.package.read(name));
+        assert_eq!(texts, ["today", "sorted\n", "log", "config", "settings"]);
         self.assert_nothing_is_left();
     }
 

@@ -29,6 +29,8 @@ impl PrivateCopies {
 
     pub(crate) fn keep_now(&mut self) {}
 
+    pub(crate) fn try_out(&mut self) {}
+
     pub(crate) fn attach(&self, _: &mut Command) -> io::Result<PrivateCopy> {
         Err(io::ErrorKind::Unsupported.into())
     }
@@ -40,6 +42,10 @@ impl PrivateCopy {
     }
 
     pub(crate) fn used_files(&self) -> UsedFiles {
+        match *self {}
+    }
+
+    pub(crate) fn allow_updates(&self, _: &[&Path]) -> io::Result<()> {
         match *self {}
     }
 

@@ -80,6 +80,11 @@ impl PrivateCopies {
         self.request.keeping = Keeping::Now;
     }
 
+    /// Has such a run only name its changes.
+    pub(crate) fn try_out(&mut self) {
+        self.request.keeping = Keeping::Trial;
+    }
+
     /// Gives a command a folder for its private copy.
     pub(crate) fn attach(&self, command: &mut Command) -> io::Result<PrivateCopy> {
         let mut number = 0_u64;
@@ -122,6 +127,12 @@ impl PrivateCopy {
             .split(|byte| *byte == 0)
             .filter(|name| !name.is_empty());
         UsedFiles::of(names.map(|name| Path::new(OsStr::from_bytes(name))))
+    }
+
+    /// Names the only files of the project that a run may replace.
+    pub(crate) fn allow_updates(&self, paths: &[&Path]) -> io::Result<()> {
+        let paths = Vec::from_iter(paths.iter().map(|path| path.to_string_lossy()));
+        fs::write(self.folder.path(Part::Expected), paths.join("\0"))
     }
 
     /// Waits for the write-back after a run that has ended, and returns its result if it was tried.

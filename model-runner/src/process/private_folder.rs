@@ -35,6 +35,8 @@ pub(crate) enum Part {
     Doubt,
     /// The names in the project that a search has used, each with a null byte.
     Uses,
+    /// The files that a run is expected to update, with null bytes between them.
+    Expected,
     /// The result of writing a run's changes to the user's files, as JSON.
     WriteBack,
 }
@@ -46,6 +48,8 @@ pub(crate) enum Keeping {
     Never,
     /// This process only finds out which files the test uses and updates.
     Later,
+    /// This run without the scheduler only names the files that it changes.
+    Trial,
     /// At the end of this run without the scheduler.
     Now,
 }
@@ -79,6 +83,7 @@ impl Part {
             Part::Stopped => "stopped",
             Part::Doubt => "doubt",
             Part::Uses => "uses",
+            Part::Expected => "expected",
             Part::WriteBack => "write-back",
         }
     }
@@ -145,6 +150,7 @@ impl PrivateFolder {
             target: next()?,
             keeping: match next()?.to_str() {
                 Some("Later") => Keeping::Later,
+                Some("Trial") => Keeping::Trial,
                 Some("Now") => Keeping::Now,
                 _ => Keeping::Never,
             },

@@ -4,7 +4,7 @@
 //! | --- | --- | --- |
 //! | `collision` | `resource` | when another test is using a port, or has just updated a file; the process ends without `end` |
 //! | `stopped` | `reason` | when the test's files cannot be kept private; the process ends likewise |
-//! | `updates` | `paths` | at the end, if every pass of a test has changed a file of the project |
+//! | `updates` | `paths older` | at the end, if every pass of a test has changed a file of the project |
 //! | `dropped` | `paths` | after an execution of a program that has changed further files |
 //! | `survey` | those of [`DryRun`] | after the first execution, if the request asks for it |
 //! | `control` | `token tried` | after the `end` of a failure: a schedule that passed, or null |
@@ -25,6 +25,10 @@ use crate::protocol::faults::FaultSearch;
 #[serde(tag = "result", rename_all = "kebab-case")]
 pub(crate) enum WriteBack {
     Unchanged,
+    /// The run was a trial, and has changed these paths in its copy.
+    Tried {
+        paths: BTreeSet<PathBuf>,
+    },
     Written {
         paths: Vec<PathBuf>,
         /// The folder with the old versions.
@@ -73,6 +77,8 @@ pub struct Exploration {
     pub(crate) used_files: UsedFiles,
     /// The paths that the test changes, if every pass has changed a file of the project.
     pub(crate) updates: Vec<PathBuf>,
+    /// Those of them that were taken before.
+    pub(crate) updated_files: Vec<PathBuf>,
 }
 
 /// The account of a search whose budget is in executions and steps.

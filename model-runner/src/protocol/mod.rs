@@ -199,6 +199,7 @@ pub(crate) enum Line {
         reason: String,
     },
     Updates {
+        older: Vec<std::path::PathBuf>,
         paths: Vec<std::path::PathBuf>,
     },
     Dropped {

@@ -60,7 +60,10 @@ impl Transcript {
             Line::End(end) => self.end = Some(end.clone()),
             Line::Collision { resource } => self.exploration.collision = Some(resource.clone()),
             Line::Stopped { reason } => self.halt = Some(reason.clone()),
-            Line::Updates { paths } => self.exploration.updates.clone_from(paths),
+            Line::Updates { paths, older } => {
+                self.exploration.updates.clone_from(paths);
+                self.exploration.updated_files.clone_from(older);
+            }
             Line::Dropped { paths } => self.dropped.extend_from_slice(paths),
             Line::DryRun(dry_run) => self.exploration.dry_run = Some(dry_run.clone()),
             Line::Control(control) => self.exploration.control = Some(control.clone()),

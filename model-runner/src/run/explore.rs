@@ -177,9 +177,15 @@ pub fn explore(
         }
     }
 
-    let runs = (updating.values_mut().map(|result| (true, &mut result.run)))
-        .chain(results.values_mut().map(|result| (false, &mut result.run)));
-    let failed = updates::make(&searched, runs.collect(), options);
+    let runs = (updating.values_mut().map(|result| (true, &mut result.run))).chain(
+        results
+            .values_mut()
+            .map(|result| (result.has_passed(), &mut result.run)),
+    );
+    let failed = match search.skips_plain_runs {
+        true => BTreeSet::new(),
+        false => updates::make(&searched, runs.collect(), options),
+    };
     for (id, mut result) in updating {
         if failed.contains(&id) {
             let reason = Unexplored::Other(updates::FAILS_PLAINLY.to_owned());

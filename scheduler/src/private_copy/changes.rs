@@ -70,9 +70,9 @@ impl Changes {
         changes.map(|(path, _)| path.as_path())
     }
 
-    /// Returns `true` if a file that the project had is changed. New files alone are taken for litter.
-    pub(crate) fn updates_project(&self) -> bool {
-        (self.paths(Scope::Project)).any(|path| self.by_path[path].before.is_some())
+    /// Returns the changed files that the project had. New files alone are taken for litter.
+    pub(crate) fn updated(&self) -> impl Iterator<Item = &Path> {
+        (self.paths(Scope::Project)).filter(|path| self.by_path[*path].before.is_some())
     }
 }
 

@@ -224,7 +224,7 @@ pub(super) fn copy_attributes(from: Option<&File>, wanted: &Metadata, to: &File)
     // Only root may give a file away, and not every file system has extended attributes.
     let _ = fchown(to, Some(wanted.uid()), Some(wanted.gid()));
     if let Some(from) = from {
-        files::copy_extended_attributes(from, to);
+        files::set_extended_attributes(to, &files::extended_attributes(from));
     }
     to.set_permissions(wanted.permissions())?;
     let times = FileTimes::new().set_accessed(wanted.accessed()?);

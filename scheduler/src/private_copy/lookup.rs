@@ -199,7 +199,10 @@ impl PrivateCopy {
     /// Returns the names that a directory may have. Some may be free.
     pub(super) fn names(&mut self, directory: &Node) -> io::Result<BTreeSet<OsString>> {
         let Node::Original(path) = directory else {
-            return names_in(directory.path());
+            return match self.store.is_root(directory.path()) {
+                true => Ok(BTreeSet::new()),
+                false => names_in(directory.path()),
+            };
         };
         let mut names = self.originals.names(path)?;
         if let Some(shadow) = self.shadows.of(path) {

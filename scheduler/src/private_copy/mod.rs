@@ -66,6 +66,8 @@ pub(crate) struct PrivateCopy {
     can_start_again: bool,
     /// `true` if it should have been.
     has_missed_start: bool,
+    /// The files that the test has changed, and still reads in their old versions.
+    stale_files: Vec<PathBuf>,
     shortcuts: Shortcuts,
 }
 
@@ -179,6 +181,7 @@ impl PrivateCopy {
             socket_names: HashMap::new(),
             can_start_again,
             has_missed_start: false,
+            stale_files: Vec::new(),
             shortcuts: Shortcuts::default(),
         })
     }
@@ -300,6 +303,13 @@ impl Display for Stop {
             Stop::Unsupported(action) => write!(f, "it {action}"),
         }
     }
+}
+
+/// Returns paths as the protocol has them.
+pub(crate) fn texts(paths: impl IntoIterator<Item = impl AsRef<Path>>) -> Vec<String> {
+    (paths.into_iter())
+        .map(|path| path.as_ref().display().to_string())
+        .collect()
 }
 
 fn id_of(metadata: &Metadata) -> FileId {

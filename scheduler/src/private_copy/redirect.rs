@@ -124,6 +124,8 @@ impl PrivateCopy {
         let Node::Original(original) = &entry.node else {
             return match intent {
                 Intent::ReadLink => self.readable_link(entry),
+                // A test that walks `target` or /tmp would find the user's files again, and might remove them.
+                Intent::Read if self.store.is_root(entry.node.path()) => self.new_directory(),
                 _ => Ok(entry.node.path().to_owned()),
             };
         };
@@ -281,6 +283,7 @@ impl PrivateCopy {
         self.shortcuts.has_changes = true;
         if is_first_change && self.is_open(original) {
             self.start_again()?;
+            self.stale_files.push(original.to_owned());
         }
 
         // Under its own name, the file's changes reach those who watch its directory.
@@ -334,6 +337,12 @@ impl PrivateCopy {
             Some(name) if Some(name.as_path()) != target => self.new_link(&name),
             _ => Ok(path.to_owned()),
         }
+    }
+
+    fn new_directory(&mut self) -> Result {
+        let empty = self.store.new_transient_path(None);
+        fs::create_dir(&empty).map_err(|error| Refusal::not_copied(&empty, &error))?;
+        Ok(empty)
     }
 
     fn new_link(&mut self, target: &Path) -> Result {

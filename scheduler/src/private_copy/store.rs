@@ -16,6 +16,8 @@ use crate::sys::files;
 
 /// The mode of the store's directories. A child may run as another user, but nobody can list them.
 const MODE: u32 = 0o711;
+/// The oldest file in each of them, which whoever cleans up there removes too.
+const SEAL: &str = "seal";
 
 pub(super) struct Store {
     /// The test's `TMPDIR`, and its device.
@@ -41,6 +43,7 @@ impl Store {
                 fs::create_dir(directory)?;
                 fs::set_permissions(directory, Permissions::from_mode(MODE))?;
             }
+            File::create(root.join(SEAL))?;
             root.canonicalize()
         });
         Ok(Store {
@@ -55,6 +58,11 @@ impl Store {
 
     pub(super) fn temporary(&self) -> &Path {
         &self.temporary
+    }
+
+    /// Returns `false` if somebody has removed private files, which looks as if the test had.
+    pub(super) fn is_intact(&self) -> bool {
+        self.roots.iter().all(|root| root.join(SEAL).exists())
     }
 
     pub(super) fn is_root(&self, path: &Path) -> bool {

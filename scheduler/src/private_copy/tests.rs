@@ -6,15 +6,17 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use super::{Access, Intent, Obstacle, PrivateCopy, Scope, write_back};
+use super::{Access, Intent, Obstacle, PrivateCopy, Scope, texts, write_back};
 use crate::private_folder::{CopyRequest, PrivateFolder, remove_all};
 use crate::random::Random;
-use crate::sys::coarse_date_ns;
+use crate::sys::{coarse_date_ns, files};
 
 /// A project with the files `a`, `b` and `d/c`, each of which holds its name, and a private copy of it.
 struct Subject {
     top: PathBuf,
     copy: PrivateCopy,
+    /// The files that the explored executions have updated, if not the same.
+    expected: Option<Vec<String>>,
 }
 
 impl Subject {
@@ -39,7 +41,11 @@ impl Subject {
             ..CopyRequest::default()
         };
         let copy = PrivateCopy::new(request, &top.join("interlock-tmp"), false).unwrap();
-        Subject { top, copy }
+        Subject {
+            top,
+            copy,
+            expected: None,
+        }
     }
 
     fn real(&self, name: &str) -> PathBuf {
@@ -73,7 +79,11 @@ impl Subject {
 
     fn write_back(&mut self) -> Result<PathBuf, Obstacle> {
         let changes = self.copy.changes();
-        write_back(&mut self.copy, &changes)
+        let expected = self
+            .expected
+            .take()
+            .unwrap_or_else(|| texts(changes.updated()));
+        write_back(&mut self.copy, &changes, &expected.into_iter().collect())
     }
 
     /// Returns the texts of the user's files, with `-` for a missing one.
@@ -177,13 +187,55 @@ fn nothing_comes_back_without_a_file_in_a_dropped_place() {
 }
 
 #[test]
-fn a_moved_file_keeps_its_time_and_a_replaced_link_its_content() {
+fn nothing_comes_back_if_a_file_has_come_or_gone_since_the_search() {
+    let mut subject = Subject::new("unexpected");
+    subject.change_everything();
+    subject.expected = Some(texts(["a", "b"].map(|name| subject.real(name))));
+    assert_eq!(
+        subject.write_back(),
+        Err(Obstacle::Unexpected(subject.real("d")))
+    );
+    subject.expected = Some(texts(
+        ["a", "b", "d", "d/c", "new"].map(|name| subject.real(name)),
+    ));
+    assert_eq!(
+        subject.write_back(),
+        Err(Obstacle::Changed(subject.real("new")))
+    );
+    assert_eq!(subject.texts(), BEFORE);
+}
+
+#[test]
+fn the_store_seems_empty_and_nothing_comes_back_once_it_was_cleaned() {
+    let mut subject = Subject::new("cleaned");
+    subject.change_everything();
+    let shadow = subject.private(".", Intent::Read);
+    let root = shadow.parent().unwrap();
+    let listed = subject.private(root.to_str().unwrap(), Intent::Read);
+    assert_eq!(listed.read_dir().unwrap().count(), 0);
+
+    for file in [root, &shadow]
+        .iter()
+        .flat_map(|folder| folder.read_dir().unwrap())
+    {
+        let _ = fs::remove_file(file.unwrap().path());
+    }
+    assert!(subject.write_back().is_err());
+    assert!(!subject.copy.store.is_intact());
+    assert_eq!(subject.texts(), BEFORE);
+}
+
+#[test]
+fn a_moved_file_keeps_its_attributes_and_a_replaced_link_its_content() {
     let mut subject = Subject::new("moved");
     fs::hard_link(subject.real("a"), subject.real("new")).unwrap();
     File::open(subject.real("b"))
         .unwrap()
         .set_modified(UNIX_EPOCH)
         .unwrap();
+    let tags = [(b"user.tags\0".to_vec(), b"mine".to_vec())];
+    files::set_extended_attributes(&File::open(subject.real("b")).unwrap(), &tags);
+    let tags = files::extended_attributes(&File::open(subject.real("b")).unwrap());
     subject.copy.request.started_ns = u64::MAX;
 
     let source = subject.private("b", Intent::Move);
@@ -193,6 +245,10 @@ fn a_moved_file_keeps_its_time_and_a_replaced_link_its_content() {
     fs::write(subject.private("a", Intent::Write), "edited").unwrap();
     subject.write_back().unwrap();
     assert_eq!(subject.texts(), ["edited", "-", "b", "-", "a"]);
+    assert_eq!(
+        files::extended_attributes(&File::open(subject.real("d/c")).unwrap()),
+        tags
+    );
     assert_eq!(
         subject.real("d/c").metadata().unwrap().modified().unwrap(),
         UNIX_EPOCH

@@ -33,7 +33,13 @@ pub(crate) enum Obstacle {
     Leftover(PathBuf),
     /// A program that the test has started has not ended, so its work may be half done.
     Running,
+    /// The test has changed this file while it was reading the real one.
+    Stale(PathBuf),
+    /// Somebody has removed files of the private copy.
+    Damaged,
     TooMuch,
+    /// No explored execution has changed this file.
+    Unexpected(PathBuf),
     Changed(PathBuf),
     Open(PathBuf),
     MayBeOpen(PathBuf),
@@ -45,9 +51,16 @@ struct Step<'a> {
     path: &'a Path,
     change: &'a Change,
     /// The content of both versions. The store may go while they are written, if the command is killed.
-    old: Vec<u8>,
-    new: Vec<u8>,
+    old: Content,
+    new: Content,
     rewrites: bool,
+}
+
+/// What a file or directory holds besides its status.
+#[derive(Default)]
+struct Content {
+    bytes: Vec<u8>,
+    attributes: Vec<files::Attribute>,
 }
 
 /// A change that has been made, as far as it is needed to take it back.
@@ -63,10 +76,19 @@ enum Done<'a> {
 struct Leases(BTreeMap<FileId, File>);
 
 /// Writes the changes in the project to the user's files. Returns the folder that has the old versions.
-pub(crate) fn write_back(copy: &mut PrivateCopy, changes: &Changes) -> Result<PathBuf, Obstacle> {
+/// `expected` has the files that existed, and were changed, in the explored executions.
+pub(crate) fn write_back(
+    copy: &mut PrivateCopy,
+    changes: &Changes,
+    expected: &BTreeSet<String>,
+) -> Result<PathBuf, Obstacle> {
     check_wholeness(copy, changes)?;
+    check_expected(changes, expected)?;
     let request = copy.request();
     let mut steps = plan(changes)?;
+    if !copy.store.is_intact() {
+        return Err(Obstacle::Damaged);
+    }
     let mut leases = Leases::default();
     for step in &mut steps {
         step.lease(&mut leases)?;
@@ -108,6 +130,9 @@ pub(crate) fn write_back(copy: &mut PrivateCopy, changes: &Changes) -> Result<Pa
 /// Fails if the changes in the project need others, which cannot come back. Half of a move or of a
 /// `git stash` would destroy something.
 fn check_wholeness(copy: &mut PrivateCopy, changes: &Changes) -> Result<(), Obstacle> {
+    if let Some(path) = (copy.stale_files.iter()).find(|path| changes.by_path.contains_key(*path)) {
+        return Err(Obstacle::Stale(path.clone()));
+    }
     let removes =
         (changes.by_path.values()).any(|own| own.scope == Scope::Project && own.after.is_none());
     let scopes = [Scope::Repository, Scope::Outside]
@@ -126,6 +151,20 @@ fn check_wholeness(copy: &mut PrivateCopy, changes: &Changes) -> Result<(), Obst
     Err(Obstacle::Leftover(name))
 }
 
+/// Fails if the user has moved a file into the test's way since its search, or has removed one. The times of
+/// files tell neither.
+fn check_expected(changes: &Changes, expected: &BTreeSet<String>) -> Result<(), Obstacle> {
+    for path in changes.paths(Scope::Project) {
+        let is_expected = expected.contains(&*path.to_string_lossy());
+        match (changes.by_path[path].before.is_some(), is_expected) {
+            (true, false) => return Err(Obstacle::Unexpected(path.to_owned())),
+            (false, true) => return Err(Obstacle::Changed(path.to_owned())),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
 /// Reads all that the changes need. Parents come before their files.
 fn plan(changes: &Changes) -> Result<Vec<Step<'_>>, Obstacle> {
     let in_project = || (changes.by_path.iter()).filter(|(_, own)| own.scope == Scope::Project);
@@ -137,8 +176,10 @@ fn plan(changes: &Changes) -> Result<Vec<Step<'_>>, Obstacle> {
         return Err(Obstacle::TooMuch);
     }
     let content = |version: &Option<Version>| match version {
-        Some(version) if version.metadata.is_file() => fs::read(&version.content),
-        _ => Ok(Vec::new()),
+        Some(version) if version.metadata.is_file() || version.metadata.is_dir() => {
+            Content::of(version)
+        }
+        _ => Ok(Content::default()),
     };
     let mut steps = Vec::new();
     for (path, change) in in_project() {
@@ -158,6 +199,19 @@ fn plan(changes: &Changes) -> Result<Vec<Step<'_>>, Obstacle> {
         });
     }
     Ok(steps)
+}
+
+impl Content {
+    fn of(version: &Version) -> io::Result<Content> {
+        let (mut file, mut bytes) = (File::open(&version.content)?, Vec::new());
+        if version.metadata.is_file() {
+            file.read_to_end(&mut bytes)?;
+        }
+        let mut attributes = files::extended_attributes(&file);
+        // A label of SELinux depends on the place, which is the store's.
+        attributes.retain(|(name, _)| name != b"security.selinux\0");
+        Ok(Content { bytes, attributes })
+    }
 }
 
 impl Leases {
@@ -227,8 +281,9 @@ impl Step<'_> {
             (Some(before), Some(now)) => is_unchanged(before, now),
             (before, now) => before.is_none() && now.is_none(),
         };
-        let is_old =
-            |file: &Metadata| file.is_dir() || changed_ns(file) < i128::from(request.started_ns);
+        let is_old = |file: &Metadata| {
+            self.keeps_directory() || changed_ns(file) < i128::from(request.started_ns)
+        };
         match is_as_seen && now.as_ref().is_none_or(is_old) {
             true => Ok(()),
             false => Err(Obstacle::Changed(self.path.to_owned())),
@@ -236,20 +291,25 @@ impl Step<'_> {
     }
 
     /// Creates one of the two versions at a free path. A directory gets its permissions later.
-    fn create(path: &Path, version: &Version, content: &[u8]) -> io::Result<()> {
+    fn create(path: &Path, version: &Version, content: &Content) -> io::Result<()> {
         let wanted = &version.metadata;
         // Only root can give a file away, as it must if the test has moved somebody's.
         let give_away = |()| drop(lchown(path, Some(wanted.uid()), Some(wanted.gid())));
         match &version.target {
             Some(target) => symlink(target, path).map(give_away),
-            None if wanted.is_dir() => fs::create_dir(path).map(give_away),
+            None if wanted.is_dir() => {
+                fs::create_dir(path).map(give_away)?;
+                files::set_extended_attributes(&File::open(path)?, &content.attributes);
+                Ok(())
+            }
             // A socket or a pipe holds no data.
             None if !wanted.is_file() => files::create_like(path, wanted),
             None => {
                 // Whoever finds the file must not write to it before it is whole.
                 let unfinished = path.with_file_name(side_name("new"));
                 let mut file = File::create_new(&unfinished)?;
-                let created = (file.write_all(content))
+                files::set_extended_attributes(&file, &content.attributes);
+                let created = (file.write_all(&content.bytes))
                     .and_then(|()| set_attributes(&file, wanted))
                     .and_then(|()| files::rename_to_free(&unfinished, path));
                 created.inspect_err(|_| drop(fs::remove_file(&unfinished)))
@@ -271,7 +331,7 @@ impl Step<'_> {
         &self,
         leases: &Leases,
         from: &[u8],
-        to: &[u8],
+        to: &Content,
         wanted: Option<&Metadata>,
     ) -> io::Result<()> {
         let file = self
@@ -280,6 +340,8 @@ impl Step<'_> {
         let (Some(file), Some(wanted)) = (file, wanted) else {
             return Err(disturbed());
         };
+        files::set_extended_attributes(file, &to.attributes);
+        let to = &to.bytes;
         let is_same = |start: &usize| {
             let block = *start..to.len().min(start + BLOCK_BYTES);
             from.get(block.clone()) == to.get(block)
@@ -392,7 +454,7 @@ fn try_apply<'a>(
             return Err((step.path, disturbed()));
         }
         done.push(Done::Rewritten(step));
-        (step.rewrite(leases, &step.old, &step.new, step.after()))
+        (step.rewrite(leases, &step.old.bytes, &step.new, step.after()))
             .map_err(|error| (step.path, error))?;
     }
     for change in done.iter() {
@@ -422,7 +484,7 @@ fn remove_created(step: &Step<'_>) -> io::Result<()> {
             let (mut file, mut content) = (File::open(step.path)?, Vec::new());
             let is_leased = files::lease(&file)?;
             file.read_to_end(&mut content)?;
-            match is_leased && content == step.new {
+            match is_leased && content == step.new.bytes {
                 true => fs::remove_file(step.path),
                 false => Ok(()),
             }
@@ -472,6 +534,11 @@ impl Display for Obstacle {
             }
             Obstacle::Leftover(path) => {
                 write!(f, "it also leaves {}, which is not kept", path.display())
+            }
+            Obstacle::Stale(path) => write!(f, "it reads {} while it changes it", path.display()),
+            Obstacle::Damaged => write!(f, "its private files were removed while it ran"),
+            Obstacle::Unexpected(path) => {
+                write!(f, "it now changes {} too, unlike before", path.display())
             }
             Obstacle::Running => write!(f, "it leaves a program running"),
             Obstacle::MayBeOpen(path) => write!(

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::protocol;
 use super::runs::Runs;
 use crate::json::{Value, json};
-use crate::private_copy::{PrivateCopy, Scope, Stop};
+use crate::private_copy::{PrivateCopy, Scope, Stop, texts};
 use crate::private_folder::Keeping;
 use crate::settings::Settings;
 use crate::subject::Subject;
@@ -21,8 +21,12 @@ pub(super) enum Changing {
     /// Nothing will come back. If a passing execution has left the files alone, a change is an accident of
     /// the schedule, such as a restore that is late.
     Never,
-    /// Each pass, if there was any, has changed a file that the project had. These are all the changed paths.
-    Always(BTreeSet<PathBuf>),
+    /// Each pass, if there was any, has changed a file that the project had.
+    Always {
+        /// All changed paths, and those of them that were taken.
+        paths: BTreeSet<PathBuf>,
+        older: BTreeSet<PathBuf>,
+    },
     /// The executions are those of a program, which would have changed these paths.
     Program(BTreeSet<PathBuf>),
 }
@@ -38,7 +42,10 @@ impl Changing {
     pub(super) fn of(settings: &Settings) -> Changing {
         let is_own_search = settings.token.is_none() && !settings.search.is_dry_run;
         match settings.subject {
-            Subject::Test if is_own_search => Changing::Always(BTreeSet::new()),
+            Subject::Test if is_own_search => Changing::Always {
+                paths: BTreeSet::new(),
+                older: BTreeSet::new(),
+            },
             Subject::Program if !settings.only_confirms => Changing::Program(BTreeSet::new()),
             _ => Changing::Never,
         }
@@ -81,10 +88,11 @@ impl Runs<'_> {
 
     /// Names the paths of a test that always updates a file of the project, such as a snapshot.
     pub(super) fn tell_updates(&self) {
-        if let Changing::Always(paths) = &self.changing
+        if let Changing::Always { paths, older } = &self.changing
             && !paths.is_empty()
         {
-            self.tell("updates", paths.iter().map(PathBuf::as_path));
+            let line = json!({"line": "updates", "paths": texts(paths), "older": texts(older)});
+            protocol::write(self.settings, &line);
         }
     }
 
@@ -104,26 +112,25 @@ impl Runs<'_> {
                         .filter(|path| named.insert(path.into())),
                 );
                 if !new.is_empty() {
-                    self.tell("dropped", new.into_iter());
+                    protocol::write(
+                        self.settings,
+                        &json!({"line": "dropped", "paths": texts(new)}),
+                    );
                 }
             }
-            Changing::Always(named) if has_passed => {
+            Changing::Always { paths, older } if has_passed => {
                 let changes = (may_keep && copy.shortcuts().has_changes).then(|| copy.changes());
-                match changes.filter(|changes| changes.updates_project()) {
-                    Some(_) if named.len() >= N_NAMED_MAX => {}
+                match changes.filter(|changes| changes.updated().next().is_some()) {
+                    Some(_) if paths.len() >= N_NAMED_MAX => {}
                     Some(changes) => {
-                        named.extend(changes.paths(Scope::Project).map(Path::to_owned))
+                        paths.extend(changes.paths(Scope::Project).map(Path::to_owned));
+                        older.extend(changes.updated().map(Path::to_owned));
                     }
                     None => self.changing = Changing::Never,
                 }
             }
             _ => {}
         }
-    }
-
-    fn tell<'p>(&self, line: &str, paths: impl Iterator<Item = &'p Path>) {
-        let paths = Vec::from_iter(paths.map(|path| path.display().to_string()));
-        protocol::write(self.settings, &json!({"line": line, "paths": paths}));
     }
 
     fn halt(&self, line: &Value) -> ! {

@@ -130,21 +130,42 @@ pub(crate) fn next_data(file: &File, range: Range<u64>) -> io::Result<Option<Ran
     }
 }
 
-/// Copies those extended attributes that this user may set.
-pub(crate) fn copy_extended_attributes(from: &File, to: &File) {
-    let (from, to) = (from.as_raw_fd() as usize, to.as_raw_fd() as usize);
-    let Ok(n_bytes @ 1..) = call(c::SYS_flistxattr, [from]) else {
-        return;
+/// An extended attribute: its name with a null byte, and its value.
+pub(crate) type Attribute = (Vec<u8>, Vec<u8>);
+
+/// Returns those extended attributes that this user may read.
+pub(crate) fn extended_attributes(file: &File) -> Vec<Attribute> {
+    let file = file.as_raw_fd() as usize;
+    let Ok(n_bytes @ 1..) = call(c::SYS_flistxattr, [file]) else {
+        return Vec::new();
     };
     let (mut names, mut value) = (vec![0_u8; n_bytes], vec![0_u8; ATTRIBUTE_BYTES_MAX]);
     let n_bytes = call(
         c::SYS_flistxattr,
-        [from, names.as_mut_ptr() as usize, names.len()],
+        [file, names.as_mut_ptr() as usize, names.len()],
     );
-    for name in names[..n_bytes.unwrap_or(0)].split_inclusive(|byte| *byte == 0) {
-        let (name, start) = (name.as_ptr() as usize, value.as_mut_ptr() as usize);
-        let _ = call(c::SYS_fgetxattr, [from, name, start, value.len()])
-            .and_then(|n_bytes| call(c::SYS_fsetxattr, [to, name, start, n_bytes]));
+    let names = names[..n_bytes.unwrap_or(0)].split_inclusive(|byte| *byte == 0);
+    let read = |name: &[u8]| {
+        let arguments = [
+            file,
+            name.as_ptr() as usize,
+            value.as_mut_ptr() as usize,
+            value.len(),
+        ];
+        let n_bytes = call(c::SYS_fgetxattr, arguments).ok()?;
+        Some((name.to_vec(), value[..n_bytes].to_vec()))
+    };
+    names.filter_map(read).collect()
+}
+
+/// Sets those extended attributes that this user may.
+pub(crate) fn set_extended_attributes(file: &File, attributes: &[Attribute]) {
+    for (name, value) in attributes {
+        let (name, start) = (name.as_ptr() as usize, value.as_ptr() as usize);
+        let _ = call(
+            c::SYS_fsetxattr,
+            [file.as_raw_fd() as usize, name, start, value.len()],
+        );
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use super::supervisor::Supervisor;
 use super::{MAILBOX, spawn};
 use crate::json::json;
-use crate::private_copy::{Obstacle, Scope, Stop, write_back};
+use crate::private_copy::{Obstacle, Scope, Stop, texts, write_back};
 use crate::private_folder::{Keeping, Part, PrivateFolder};
 use crate::sys::exit;
 use crate::sys::footprint::c;
@@ -99,7 +99,8 @@ fn supervise(
             let _ = std::fs::remove_file(folder.path(Part::Stopped));
             drop(ready);
             await_end(test);
-            if supervisor.with_copy(|copy| copy.request().keeping) == Keeping::Now {
+            let keeping = supervisor.with_copy(|copy| copy.request().keeping);
+            if matches!(keeping, Keeping::Now | Keeping::Trial) {
                 keep_changes(supervisor, folder);
             } else {
                 // The runner knows whether the run has failed.
@@ -133,11 +134,15 @@ fn keep_changes(supervisor: &Supervisor, folder: &PrivateFolder) {
 
     let result = supervisor.with_copy(|copy| {
         let changes = copy.changes();
-        let paths = changes.paths(Scope::Project);
-        let paths = Vec::from_iter(paths.map(|path| path.display().to_string()));
-        let written = match (is_running, changes.updates_project()) {
+        let paths = texts(changes.paths(Scope::Project));
+        if copy.request().keeping == Keeping::Trial {
+            return json!({"result": "tried", "paths": paths});
+        }
+        let expected = std::fs::read_to_string(folder.path(Part::Expected)).unwrap_or_default();
+        let expected = expected.split('\0').map(str::to_owned).collect();
+        let written = match (is_running, changes.updated().next().is_some()) {
             (true, _) => Err(Obstacle::Running),
-            (false, true) => write_back(copy, &changes),
+            (false, true) => write_back(copy, &changes, &expected),
             (false, false) => return json!({"result": "unchanged"}),
         };
         match written {
