@@ -30,11 +30,11 @@ use crate::api::{Publish, Request, Response};
 use crate::calls::Seen;
 pub use crate::context::Context;
 use crate::context::FatalError;
-use crate::core::allowance::Allowance;
 use crate::core::api_error::{ApiError, Effect};
 use crate::core::health::{self, EngineFacts, Options, Report, ServerFacts};
 use crate::core::meta::Assignments;
 use crate::core::names::ServerId;
+use crate::core::read_budget::ReadBudget;
 use crate::core::write_error::{ErrorClass, WriteError};
 use crate::disk::Disk;
 use crate::engine::Engine;
@@ -180,10 +180,10 @@ impl Server {
                     }
                     Ok(Extension::Read {
                         id,
-                        allowance,
+                        budget,
                         request,
                     }) => match self.engine() {
-                        Some(engine) => engine.answer_peer_within(from, id, *request, allowance),
+                        Some(engine) => engine.answer_peer_within(from, id, *request, budget),
                         None => self.deliver_to_engine(from, PeerFrame::Request { id, request }),
                     },
                     Err(error) => tracing::warn!("{from} has sent {error}"),
@@ -266,13 +266,13 @@ impl Server {
 
     /// Handles a client request.
     pub async fn handle(&self, request: Request) -> Response {
-        self.handle_within(&request, Allowance::UNLIMITED).await
+        self.handle_within(&request, ReadBudget::UNLIMITED).await
     }
 
     /// Like [`Self::handle`], with a limit on the messages in the answer.
-    pub(crate) async fn handle_within(&self, request: &Request, allowance: Allowance) -> Response {
+    pub(crate) async fn handle_within(&self, request: &Request, budget: ReadBudget) -> Response {
         let response = match self.engine() {
-            Some(engine) => engine.handle_within(request, allowance).await,
+            Some(engine) => engine.handle_within(request, budget).await,
             None => Response::Error(ApiError::NOT_ENABLED),
         };
         self.with_final_error(request, response)

@@ -113,7 +113,7 @@ pub(crate) struct Task {
 /// The cancel of one execution.
 pub(crate) struct CancelLog {
     pub(crate) phase: Phase,
-    /// The last poll of the struck scope. It has no meaning before the strike.
+    /// The last poll of the cancelled scope. It has no meaning before the fault.
     pub(crate) target: ScopePoll,
     pub(crate) drain: Drain,
     /// The thread that waits for the end of the drain, or 0.

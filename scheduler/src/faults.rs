@@ -1,6 +1,6 @@
 //! The faults that an execution is given, and its log of them in the shared memory.
 //!
-//! The code of each kind reaches a [`Point`], and asks whether a fault strikes there. The log needs no
+//! The code of each kind reaches a [`Point`], and asks whether a fault is injected there. The log needs no
 //! allocation, which would move the test's addresses. All zero bytes are a valid value of each type.
 
 use crate::cancel::{CancelLog, Control};
@@ -37,7 +37,7 @@ impl FaultKind {
         }
     }
 
-    /// Returns `true` if a fault strikes again at each later visit of its point.
+    /// Returns `true` if a fault is injected again at each later visit of its point.
     pub(crate) fn is_lasting(self) -> bool {
         self == FaultKind::Capacity
     }
@@ -186,7 +186,7 @@ impl<T, const N: usize> std::ops::DerefMut for ArrayVec<T, N> {
 /// Return addresses in the code under test, from the innermost.
 pub(crate) type Stack = ArrayVec<usize, CALLS_MAX>;
 
-/// A place at which a fault can strike.
+/// A place at which a fault can be injected.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Point {
     pub(crate) operation: Operation,
@@ -224,7 +224,7 @@ impl Point {
     }
 }
 
-/// The decision that a fault strikes. It names its moment twice: the point and its visit stay valid
+/// The decision that a fault is injected. It names its moment twice: the point and its visit stay valid
 /// under another schedule, and the index does in another build.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Fault {
@@ -281,7 +281,7 @@ pub(crate) struct Fact {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum FactKind {
-    /// The value is the index of the strike.
+    /// The value is the index of the fault.
     Injected,
     Panicked,
     /// A panic while the tasks run on after the test.
@@ -322,7 +322,7 @@ impl FactKind {
     }
 }
 
-/// The points, strikes and facts of one execution.
+/// The points, injected faults and facts of one execution.
 pub(crate) struct FaultLog {
     pub(crate) is_paused: bool,
     /// `true` after a panic in a search with faults. Joins are logged from then on.
@@ -347,7 +347,7 @@ impl FaultLog {
         self.cancel.clear();
     }
 
-    /// Counts a visit of a point, and returns the fault that would strike at it.
+    /// Counts a visit of a point, and returns the fault that would be injected at it.
     pub(crate) fn visit(&mut self, point: &Point) -> Fault {
         let kind = point.kind();
         let mut fault = Fault {

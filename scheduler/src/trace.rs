@@ -148,7 +148,7 @@ pub(crate) enum Detail {
     Delay {
         ns: u64,
     },
-    /// The fault with this index among the strikes.
+    /// The fault with this index among the injected faults.
     Fault(usize),
     Io(Io),
 }

@@ -1,5 +1,5 @@
 //! Checks which small programs hang on the real lock and map libraries, using real threads and a
-//! watchdog. The locks and the map for model checking imitate this behaviour, so the same programs
+//! watchdog. The locks and the map for model checking emulate this behaviour, so the same programs
 //! must hang under the checker.
 #![cfg(not(any(feature = "model-loom", feature = "model-shuttle")))]
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]

@@ -282,7 +282,7 @@ fn published_libraries() -> (String, String) {
 #[test]
 fn the_page_can_be_followed_to_its_end_with_git_dependencies() {
     let (page, (url, commit)) = (text("docs/models.md"), published_libraries());
-    let manifest = bank("mended", "");
+    let manifest = bank("fixed", "");
     let edit = |file: &str, change: &dyn Fn(String) -> String| {
         let file = Path::new(&manifest).with_file_name(file);
         std::fs::write(&file, change(std::fs::read_to_string(&file).unwrap())).unwrap();

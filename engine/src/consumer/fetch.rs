@@ -7,10 +7,10 @@ use interlock_sync::time::{Duration, Instant, sleep_until, timeout};
 
 use super::{Answer, Consumer};
 use crate::api::{self, Delivery, FETCH_BYTES_MAX, Fetch, FetchEnd, Message, Response};
-use crate::core::allowance::Allowance;
 use crate::core::api_error::ApiError;
 use crate::core::config::{AckPolicy, DeliverPolicy};
 use crate::core::entry::{Ack, AckKind, ConsumerEntry, Origin};
+use crate::core::read_budget::ReadBudget;
 use crate::core::write_error::ErrorClass;
 use crate::stream::{NoAnswer, Stream, message};
 
@@ -35,7 +35,7 @@ struct Offer {
     /// Sequences that are due for redelivery but were removed from the stream.
     gone: Vec<u64>,
     n_bytes: usize,
-    allowance: Allowance,
+    budget: ReadBudget,
     /// `true` if a message was left out because the response would be too large.
     hit_size_limit: bool,
     /// The read error, if a message could not be read.
@@ -46,7 +46,7 @@ struct Offer {
 enum Offered {
     /// The delivered messages, and `true` if the response size limit excluded further messages.
     Delivered(Vec<Delivery>, bool),
-    /// Nothing was delivered, because the messages cannot be read or exceed the allowance.
+    /// Nothing was delivered, because the messages cannot be read or exceed the budget.
     Refused(ApiError),
 }
 
@@ -71,7 +71,7 @@ impl Consumer {
     pub(crate) async fn fetch(
         self: &Arc<Self>,
         fetch: &Fetch,
-        allowance: Allowance,
+        budget: ReadBudget,
     ) -> Result<Response, NoAnswer> {
         let token = self.member.leadership().ok_or(NoAnswer::NotLeader)?;
         let stream = self.stream.upgrade().ok_or(NoAnswer::NotLeader)?;
@@ -97,11 +97,11 @@ impl Consumer {
             last_seq.borrow_and_update();
             state_changes.borrow_and_update();
 
-            let (delivered, hit_size_limit) =
-                match self.offer(&stream, fetch.batch, allowance).await? {
-                    Offered::Delivered(delivered, hit_size_limit) => (delivered, hit_size_limit),
-                    Offered::Refused(error) => return Ok(Response::Error(error)),
-                };
+            let (delivered, hit_size_limit) = match self.offer(&stream, fetch.batch, budget).await?
+            {
+                Offered::Delivered(delivered, hit_size_limit) => (delivered, hit_size_limit),
+                Offered::Refused(error) => return Ok(Response::Error(error)),
+            };
             if !delivered.is_empty() {
                 let is_full = delivered.len() as u64 == u64::from(fetch.batch);
                 let end = match (is_full, hit_size_limit) {
@@ -151,19 +151,19 @@ impl Consumer {
         self: &Arc<Self>,
         stream: &Arc<Stream>,
         batch: u32,
-        allowance: Allowance,
+        budget: ReadBudget,
     ) -> Result<Offered, NoAnswer> {
         let _one_at_a_time = self.offering.lock().await;
         self.begin().await?;
         self.skip_removed(stream).await?;
 
-        let mut offer = self.next_offer(stream, batch, allowance);
-        if offer.n_bytes > allowance.0 {
+        let mut offer = self.next_offer(stream, batch, budget);
+        if offer.n_bytes > budget.0 {
             let n_expected = offer
                 .n_bytes
                 .div_ceil(offer.seqs.len())
                 .saturating_mul(batch as usize);
-            let demand = Allowance(n_expected.min(FETCH_BYTES_MAX).next_power_of_two());
+            let demand = ReadBudget(n_expected.min(FETCH_BYTES_MAX).next_power_of_two());
             return Ok(Offered::Refused(demand.demand()));
         }
         if !offer.gone.is_empty() {
@@ -247,7 +247,7 @@ impl Consumer {
             .unwrap_or(Err(NoAnswer::Unknown))
     }
 
-    fn next_offer(&self, stream: &Stream, batch: u32, allowance: Allowance) -> Offer {
+    fn next_offer(&self, stream: &Stream, batch: u32, budget: ReadBudget) -> Offer {
         let now_ns = self.context.clock.now_ns();
         let (due, next_seq, room, filter) = {
             let inner = self.inner.lock();
@@ -261,7 +261,7 @@ impl Consumer {
         };
         let wanted = batch as usize;
         let mut offer = Offer {
-            allowance,
+            budget,
             ..Offer::default()
         };
         if !stream.is_caught_up() {
@@ -398,7 +398,7 @@ impl Offer {
             self.seqs.push(message.seq);
             self.messages.insert(message.seq, message);
         }
-        !self.hit_size_limit && self.n_bytes <= self.allowance.0
+        !self.hit_size_limit && self.n_bytes <= self.budget.0
     }
 }
 

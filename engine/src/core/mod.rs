@@ -2,7 +2,6 @@
 //! randomness; times and random numbers are passed as arguments.
 
 pub mod admission;
-pub(crate) mod allowance;
 pub mod api_error;
 pub mod assignment;
 pub mod batch;
@@ -16,6 +15,7 @@ pub mod inactivity;
 pub mod meta;
 pub mod names;
 pub mod ranges;
+pub(crate) mod read_budget;
 pub mod roster;
 pub mod snapshot;
 pub mod stream;

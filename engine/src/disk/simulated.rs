@@ -323,7 +323,7 @@ impl Inode {
 
 impl State {
     fn enter(&mut self, operation: Operation, path: &Path) -> io::Result<()> {
-        match self.strike(operation, path) {
+        match self.take_fault(operation, path) {
             Some(fault) => Err(io::Error::from_raw_os_error(fault.errno)),
             None if self.is_off => Err(io::Error::other("the power is off")),
             None => Ok(()),
@@ -347,7 +347,7 @@ impl State {
             .collect();
     }
 
-    fn strike(&mut self, operation: Operation, path: &Path) -> Option<Fault> {
+    fn take_fault(&mut self, operation: Operation, path: &Path) -> Option<Fault> {
         for (fault, n_calls) in &mut self.faults {
             if fault.fits(operation, path) {
                 *n_calls += 1;
@@ -516,7 +516,7 @@ impl VfsFile for SimulatedFile {
     fn write_at(&self, bytes: &[u8], at: u64) -> io::Result<usize> {
         let mut state = self.disk.state.lock();
         let at = position(at)?;
-        if let Some(fault) = state.strike(Operation::Write, &self.path) {
+        if let Some(fault) = state.take_fault(Operation::Write, &self.path) {
             if fault.short {
                 state.inodes[self.inode].write(&bytes[..bytes.len() / 2], at);
             }

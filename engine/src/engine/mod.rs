@@ -41,10 +41,10 @@ use crate::api::{Request, Response};
 use crate::calls::Calls;
 use crate::consumer::Consumer;
 use crate::context::Context;
-use crate::core::allowance::Allowance;
 use crate::core::assignment::{ConsumerAssignment, StreamAssignment};
 use crate::core::meta::{AssignedStream, Assignments, MetaEntry, Refused, decode};
 use crate::core::names::{ConsumerKey, GroupName, ServerId};
+use crate::core::read_budget::ReadBudget;
 use crate::core::write_error::WriteError;
 use crate::folder::SetAside;
 use crate::peer::PeerFrame;
@@ -383,7 +383,7 @@ impl Engine {
 
     /// Handles a client request that another server forwarded, and sends the response back.
     pub fn answer_peer(self: &Arc<Self>, from: ServerId, id: u64, request: Request) {
-        self.answer_peer_within(from, id, request, Allowance::UNLIMITED);
+        self.answer_peer_within(from, id, request, ReadBudget::UNLIMITED);
     }
 
     pub(crate) fn answer_peer_within(
@@ -391,14 +391,14 @@ impl Engine {
         from: ServerId,
         id: u64,
         request: Request,
-        allowance: Allowance,
+        budget: ReadBudget,
     ) {
         if !self.context.seen.is_first(from, id) {
             return;
         }
         let engine = self.clone();
         let answering = async move {
-            let response = Box::new(engine.handle_here(request, allowance).await);
+            let response = Box::new(engine.handle_here(request, budget).await);
             engine.until_reachable(from).await;
             engine
                 .context

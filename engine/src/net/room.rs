@@ -1,7 +1,7 @@
 //! Bounds the memory of one client connection: its unanswered requests and its unwritten answers.
 //!
-//! The size of an answer is not known in advance. A get or fetch therefore starts at once, with an
-//! [`Allowance`] that needs no waiting. If its messages are larger, it has no effect, waits for the
+//! The size of an answer is not known in advance. A get or fetch therefore starts at once, with a
+//! [`ReadBudget`] that needs no waiting. If its messages are larger, it has no effect, waits for the
 //! room that they need, and is repeated.
 
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use interlock_sync::lock::{OwnedSemaphorePermit, Semaphore};
 use interlock_sync::time::{Duration, Instant};
 
 use crate::api::{FETCH_BYTES_MAX, FetchEnd, Request, Response};
-use crate::core::allowance::Allowance;
 use crate::core::api_error::ApiError;
+use crate::core::read_budget::ReadBudget;
 use crate::server::Server;
 use crate::wire::Limit;
 
@@ -32,7 +32,7 @@ pub(super) struct Room {
     /// The room for repeated attempts.
     demanded: Arc<Semaphore>,
     other: Arc<Semaphore>,
-    /// The allowance that was demanded last, which the next read probably needs too.
+    /// The budget that was demanded last, which the next read probably needs too.
     guess: AtomicUsize,
 }
 
@@ -79,15 +79,15 @@ impl Room {
                 ),
             };
             replace_wait(&mut request, own_wait);
-            let allowance = Allowance(
+            let budget = ReadBudget(
                 claim
                     .as_ref()
                     .map_or(SMALL_BYTES, OwnedSemaphorePermit::num_permits),
             );
 
-            demand = match server.handle_within(&request, allowance).await {
+            demand = match server.handle_within(&request, budget).await {
                 Response::Error(error)
-                    if let Some(Allowance(n_bytes)) = Allowance::demanded_by(&error) =>
+                    if let Some(ReadBudget(n_bytes)) = ReadBudget::demanded_by(&error) =>
                 {
                     self.guess.store(n_bytes, Ordering::Release);
                     Some(n_bytes)

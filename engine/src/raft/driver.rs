@@ -394,9 +394,9 @@ impl Driver {
             }
             Input::StepDown { preferred, reply } => {
                 machine.step_down(preferred);
-                let patience = 3 * self.shared.options.timing.heartbeat_ticks as u64;
+                let timeout_ticks = 3 * self.shared.options.timing.heartbeat_ticks as u64;
                 self.pending_step_downs
-                    .push((reply, machine.n_ticks() + patience));
+                    .push((reply, machine.n_ticks() + timeout_ticks));
             }
             Input::Observer { observer, reply } => {
                 machine.set_observer(observer);

@@ -167,7 +167,7 @@ struct PeerState {
 
 #[derive(Debug)]
 enum Stage {
-    Asking(Survey),
+    Asking(PeerStates),
     /// The member lacks, or has not committed, the log that ends at this position.
     CatchingUp(LogEnd),
     Done,
@@ -175,7 +175,7 @@ enum Stage {
 
 /// The answers that a rejoining member has received.
 #[derive(Debug, Default)]
-struct Survey {
+struct PeerStates {
     answers: BTreeMap<u64, PeerState>,
     /// The peers that have answered as empty at some time. They may have founded the group since.
     were_empty: BTreeSet<u64>,
@@ -221,7 +221,7 @@ impl Rejoin {
     }
 }
 
-impl Survey {
+impl PeerStates {
     /// Returns the end of the log that contains every committed entry, once the answers prove it.
     fn best_log(&self, me: u64, own: &PeerState, options: &RejoinOptions) -> Option<LogEnd> {
         let all = self.answers.iter().chain([(&me, own)]);
@@ -284,9 +284,14 @@ impl Survey {
     }
 
     /// Returns `true` if the group has never had a leader. Every founder must say so, because a
-    /// silent one may hold the only log. With `patience`, it is enough that a majority has been
+    /// silent one may hold the only log. With `timeout_ticks`, it is enough that a majority has been
     /// empty for that many ticks.
-    fn is_unused(&mut self, founders: &BTreeSet<u64>, now: u64, patience: Option<u64>) -> bool {
+    fn is_unused(
+        &mut self,
+        founders: &BTreeSet<u64>,
+        now: u64,
+        timeout_ticks: Option<u64>,
+    ) -> bool {
         let is_unused = |state: &PeerState| state.term <= 1 && state.voters == *founders;
         if !self.answers.values().all(is_unused) {
             return false;
@@ -300,7 +305,7 @@ impl Survey {
         1 + n_answered.count() == founders.len()
             || self
                 .empty_since
-                .zip(patience)
+                .zip(timeout_ticks)
                 .is_some_and(|(since, ticks)| now - since >= ticks)
     }
 }
@@ -309,9 +314,9 @@ impl Machine {
     /// Enters the first stage: the node stops taking part in raft and asks its peers.
     pub(super) fn begin_rejoin(&mut self) {
         self.rejoin.n_begun += 1;
-        self.rejoin.stage = Stage::Asking(Survey {
+        self.rejoin.stage = Stage::Asking(PeerStates {
             votes_expire: self.n_ticks() + self.campaign_ticks(),
-            ..Survey::default()
+            ..PeerStates::default()
         });
         self.recovers_until = None;
         self.follow();
@@ -411,9 +416,9 @@ impl Machine {
 
     pub(super) fn rejoin_status(&self) -> Option<Rejoining> {
         match &self.rejoin.stage {
-            Stage::Asking(survey) => {
+            Stage::Asking(states) => {
                 let having = |wanted: fn(Option<Memory>) -> bool| {
-                    let memory = |id: &u64| survey.answers.get(id).map(|state| state.memory);
+                    let memory = |id: &u64| states.answers.get(id).map(|state| state.memory);
                     let peers = self.peers_to_ask().into_iter();
                     peers
                         .filter(|id| wanted(memory(id)))
@@ -431,10 +436,10 @@ impl Machine {
     }
 
     fn peers_to_ask(&self) -> BTreeSet<u64> {
-        let Stage::Asking(survey) = &self.rejoin.stage else {
+        let Stage::Asking(states) = &self.rejoin.stage else {
             return BTreeSet::new();
         };
-        let named = survey.answers.values().flat_map(|state| {
+        let named = states.answers.values().flat_map(|state| {
             let voters = state.voters.iter().chain(&state.outgoing).copied();
             voters.chain([state.leader])
         });
@@ -477,7 +482,7 @@ impl Machine {
 
     fn take_answer(&mut self, peer: u64, nonce: u64, state: PeerState) {
         let (is_current, now) = (nonce == self.rejoin.nonce(), self.n_ticks());
-        let Stage::Asking(survey) = &mut self.rejoin.stage else {
+        let Stage::Asking(states) = &mut self.rejoin.stage else {
             return;
         };
         if !is_current {
@@ -485,7 +490,7 @@ impl Machine {
         }
 
         if state.memory == Memory::Empty {
-            let is_first = survey.were_empty.insert(peer);
+            let is_first = states.were_empty.insert(peer);
             let differs = !state.voters.is_empty() && state.voters != self.rejoin.founders;
             if is_first && self.rejoin.options.may_found && differs {
                 tracing::warn!(
@@ -495,10 +500,10 @@ impl Machine {
                 );
             }
         }
-        if now > survey.votes_expire {
-            survey.answered_late.insert(peer);
+        if now > states.votes_expire {
+            states.answered_late.insert(peer);
         }
-        survey.answers.insert(peer, state);
+        states.answers.insert(peer, state);
         self.evaluate_answers();
     }
 
@@ -507,11 +512,11 @@ impl Machine {
             return;
         }
         let (me, own) = (self.node.raft.id, self.own_state());
-        let (now, patience) = (self.n_ticks(), self.request_timeout_ticks());
+        let (now, timeout_ticks) = (self.n_ticks(), self.request_timeout_ticks());
         let Rejoin {
             options,
             founders,
-            stage: Stage::Asking(survey),
+            stage: Stage::Asking(states),
             ..
         } = &mut self.rejoin
         else {
@@ -519,10 +524,12 @@ impl Machine {
         };
 
         let may_found = options.may_found && own.memory == Memory::Empty && own.term <= 1;
-        if may_found && survey.is_unused(founders, now, options.accepts_loss.then_some(patience)) {
+        if may_found
+            && states.is_unused(founders, now, options.accepts_loss.then_some(timeout_ticks))
+        {
             self.found();
-        } else if let Some(wanted) = survey.best_log(me, &own, options) {
-            let terms = survey.answers.values().map(|state| state.term);
+        } else if let Some(wanted) = states.best_log(me, &own, options) {
+            let terms = states.answers.values().map(|state| state.term);
             let term = terms.fold(own.term, u64::max);
             self.rejoin.stage = Stage::CatchingUp(wanted);
             self.node.raft.become_follower(term, 0);

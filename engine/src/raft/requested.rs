@@ -102,12 +102,12 @@ impl Machine {
     /// request with each heartbeat. It stops only if it has restarted or no longer needs the
     /// snapshot.
     pub(super) fn expire_requests(&mut self) {
-        let patience = self.request_timeout_ticks();
+        let timeout_ticks = self.request_timeout_ticks();
         let now = self.n_ticks();
         let expired = self
             .requests
             .iter()
-            .filter(|(_, tick)| now - **tick > patience);
+            .filter(|(_, tick)| now - **tick > timeout_ticks);
         let expired: Vec<u64> = expired.map(|(peer, _)| *peer).collect();
         for peer in expired {
             self.forget_request(peer);

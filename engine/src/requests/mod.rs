@@ -14,10 +14,10 @@ use interlock_sync::time::{Duration, Instant, sleep, timeout};
 
 use crate::api::{AckKind, MessageAt, Request, Response, StreamInfo};
 use crate::consumer::Consumer;
-use crate::core::allowance::Allowance;
 use crate::core::api_error::ApiError;
 use crate::core::meta::Assignments;
 use crate::core::names::{ConsumerKey, ServerId};
+use crate::core::read_budget::ReadBudget;
 use crate::engine::{AssetKey, Engine};
 use crate::member::Member;
 use crate::peer::PeerFrame;
@@ -66,18 +66,18 @@ impl Route {
 impl Engine {
     /// Handles a client request, locally or by forwarding it to the responsible server.
     pub async fn handle(self: &Arc<Self>, request: Request) -> Response {
-        self.handle_within(&request, Allowance::UNLIMITED).await
+        self.handle_within(&request, ReadBudget::UNLIMITED).await
     }
 
     /// Like [`Self::handle`], with a limit on the messages in the answer.
     pub(crate) async fn handle_within(
         self: &Arc<Self>,
         request: &Request,
-        allowance: Allowance,
+        budget: ReadBudget,
     ) -> Response {
         let deadline = Instant::now() + LEADER_LIMIT;
         loop {
-            let response = self.try_once(request, allowance).await;
+            let response = self.try_once(request, budget).await;
             let Some(declined) = declined_with(&response).cloned() else {
                 return response;
             };
@@ -134,7 +134,7 @@ impl Engine {
                 .unwrap_or(false)
     }
 
-    async fn try_once(self: &Arc<Self>, request: &Request, allowance: Allowance) -> Response {
+    async fn try_once(self: &Arc<Self>, request: &Request, budget: ReadBudget) -> Response {
         let route = match self.route(request) {
             // This server's metadata may be outdated, so it cannot conclude that the stream or
             // consumer does not exist.
@@ -150,7 +150,7 @@ impl Engine {
         };
         let mut response = Response::Error(ApiError::NOT_LEADER);
         for server in candidates {
-            response = self.ask(server, request, allowance).await;
+            response = self.ask(server, request, budget).await;
             if declined_with(&response).is_none() {
                 return response;
             }
@@ -162,16 +162,16 @@ impl Engine {
         self: &Arc<Self>,
         server: ServerId,
         request: &Request,
-        allowance: Allowance,
+        budget: ReadBudget,
     ) -> Response {
         if server == self.me() {
-            return self.handle_here(request.clone(), allowance).await;
+            return self.handle_here(request.clone(), budget).await;
         }
 
         let call = self.context().requests.begin_to(server);
         let network = &self.context().network;
-        let frame = if allowance != Allowance::UNLIMITED && network.takes_extensions(server) {
-            Extension::read(call.number(), allowance, request)
+        let frame = if budget != ReadBudget::UNLIMITED && network.takes_extensions(server) {
+            Extension::read(call.number(), budget, request)
         } else {
             PeerFrame::Request {
                 id: call.number(),
@@ -340,15 +340,15 @@ impl Engine {
     pub(crate) async fn handle_here(
         self: &Arc<Self>,
         request: Request,
-        allowance: Allowance,
+        budget: ReadBudget,
     ) -> Response {
         match request {
             Request::ConsumerInfo { .. }
             | Request::ConsumerStepDown { .. }
             | Request::Fetch { .. }
-            | Request::Ack { .. } => self.handle_for_consumer(request, allowance).await,
+            | Request::Ack { .. } => self.handle_for_consumer(request, budget).await,
             _ if matches!(request, Request::Publish(_)) || request.stream().is_some() => {
-                self.handle_for_stream(request, allowance).await
+                self.handle_for_stream(request, budget).await
             }
             // The box keeps the futures of these rare requests out of every other request's.
             _ => Box::pin(self.administer(request)).await,
@@ -395,11 +395,7 @@ impl Engine {
         }
     }
 
-    async fn handle_for_stream(
-        self: &Arc<Self>,
-        request: Request,
-        allowance: Allowance,
-    ) -> Response {
+    async fn handle_for_stream(self: &Arc<Self>, request: Request, budget: ReadBudget) -> Response {
         let name = match &request {
             Request::Publish(publish) => self.stream_of(&publish.subject),
             other => other.stream().map(str::to_owned),
@@ -423,13 +419,13 @@ impl Engine {
             Request::MessageGet { at, .. } => stream
                 .until_current()
                 .await
-                .map(|()| read(&stream, &at, allowance)),
+                .map(|()| read(&stream, &at, budget)),
             Request::MessageGetDirect { at, .. }
                 if stream.is_caught_up() && !stream.member().is_rejoining() =>
             {
                 stream
                     .ensure_readable()
-                    .map(|()| read(&stream, &at, allowance))
+                    .map(|()| read(&stream, &at, budget))
             }
             Request::MessageDelete { seq, .. } => stream.remove_message(seq).await,
             _ => Err(NoAnswer::NotLeader),
@@ -452,7 +448,7 @@ impl Engine {
     async fn handle_for_consumer(
         self: &Arc<Self>,
         request: Request,
-        allowance: Allowance,
+        budget: ReadBudget,
     ) -> Response {
         let key = match &request {
             Request::ConsumerInfo { stream, consumer }
@@ -501,7 +497,7 @@ impl Engine {
                 }
                 Ok(Response::Done)
             }
-            Request::Fetch { fetch, .. } => consumer.fetch(&fetch, allowance).await,
+            Request::Fetch { fetch, .. } => consumer.fetch(&fetch, budget).await,
             Request::Ack { seq, kind, .. } => consumer.acknowledge(seq, kind).await,
             _ => Err(NoAnswer::NotLeader),
         };
@@ -606,11 +602,11 @@ fn is_idempotent(request: &Request) -> bool {
     }
 }
 
-fn read(stream: &Stream, at: &MessageAt, allowance: Allowance) -> Response {
+fn read(stream: &Stream, at: &MessageAt, budget: ReadBudget) -> Response {
     match stream.message(at) {
-        Ok(message) if message.estimated_bytes() <= allowance.0 => Response::Message(message),
+        Ok(message) if message.estimated_bytes() <= budget.0 => Response::Message(message),
         Ok(message) => {
-            Response::Error(Allowance(message.estimated_bytes().next_power_of_two()).demand())
+            Response::Error(ReadBudget(message.estimated_bytes().next_power_of_two()).demand())
         }
         Err(error) => Response::Error(error),
     }

@@ -4,9 +4,9 @@
 use std::sync::Arc;
 
 use crate::api::{Publish, Request, Response};
-use crate::core::allowance::Allowance;
 use crate::core::api_error::ApiError;
 use crate::core::config::StreamConfig;
+use crate::core::read_budget::ReadBudget;
 use crate::engine::Engine;
 
 impl Engine {
@@ -34,7 +34,7 @@ impl Engine {
             stream: stream.clone(),
             messages,
         };
-        let filled = Box::pin(self.try_once(&fill, Allowance::UNLIMITED)).await;
+        let filled = Box::pin(self.try_once(&fill, ReadBudget::UNLIMITED)).await;
         if matches!(filled, Response::Stream(_)) {
             return filled;
         }

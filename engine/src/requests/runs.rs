@@ -10,9 +10,9 @@ use interlock_sync::time::{Duration, Instant, sleep};
 
 use super::{PEER_LIMIT, Route, declined_with};
 use crate::api::{Publish, Request, Response};
-use crate::core::allowance::Allowance;
 use crate::core::api_error::ApiError;
 use crate::core::names::ServerId;
+use crate::core::read_budget::ReadBudget;
 use crate::engine::{AssetKey, Engine};
 use crate::wire::Extension;
 
@@ -96,7 +96,7 @@ impl Engine {
                 Box::pin(self.ask(
                     server,
                     &Request::Publish(run[0].clone()),
-                    Allowance::UNLIMITED,
+                    ReadBudget::UNLIMITED,
                 ))
                 .await,
             ];

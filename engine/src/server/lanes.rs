@@ -22,7 +22,7 @@ const RUN_PUBLISHES: usize = 1024;
 const RUN_BYTES: usize = 4 << 20;
 
 /// The time for which an unknown subject may hold up requests to known streams.
-const SORT_PATIENCE: Duration = Duration::from_millis(500);
+const SORT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The receiver of one response.
 pub(crate) trait Reply: Send + 'static {
@@ -180,9 +180,9 @@ impl<R: Reply> Lanes<R> {
             return ApiError::NOT_ENABLED;
         };
         let impatience = async {
-            sleep(SORT_PATIENCE).await;
+            sleep(SORT_TIMEOUT).await;
             while !self.is_held_up.load(Ordering::Acquire) {
-                sleep(SORT_PATIENCE).await;
+                sleep(SORT_TIMEOUT).await;
             }
         };
         select! {

@@ -64,7 +64,7 @@ impl FaultInjector<'_> {
 
         self.crash(id);
         self.restart_all().await;
-        Ok(format!("{id} loses power, and its disk is mended"))
+        Ok(format!("{id} loses power, and its disk is repaired"))
     }
 
     fn lasting_fault(&mut self, part: TestStream) -> Fault {

@@ -28,7 +28,7 @@ const PAUSE_MS: u64 = 2_000;
 const LINGER_MS: u64 = 400;
 /// The longest time to wait for an injected disk fault to trigger. The server then loses power in
 /// any case.
-const STRIKES_WITHIN: Duration = Duration::from_secs(3);
+const INJECTION_TIMEOUT: Duration = Duration::from_secs(3);
 /// The longest delay between a disk fault and the power loss, in milliseconds.
 const CRASH_WITHIN_MS: u64 = 600;
 /// The chance that an operator's request is soon followed by another of its kind.
@@ -99,7 +99,9 @@ impl FaultInjector<'_> {
                 // Crash soon after the fault. If the engine ignored the fault, the data that it
                 // failed to sync is then lost.
                 self.world
-                    .until(STRIKES_WITHIN, |world| world.n_write_faults(id) > n_before)
+                    .until(INJECTION_TIMEOUT, |world| {
+                        world.n_write_faults(id) > n_before
+                    })
                     .await;
                 sleep(Duration::from_millis(self.random.below(CRASH_WITHIN_MS))).await;
                 self.crash(id);

@@ -52,7 +52,7 @@ pub(super) struct Files {
     pub(super) numbers: Vec<u64>,
     pub(super) mark: Mark,
     /// The blocks for which a repair has made new contents. These are read instead of the files.
-    pub(super) mended: BTreeMap<u64, Vec<u8>>,
+    pub(super) repaired: BTreeMap<u64, Vec<u8>>,
     /// The temporary files of unfinished rewrites.
     leftovers: Vec<PathBuf>,
 }
@@ -251,14 +251,14 @@ impl Files {
             folder: folder.to_owned(),
             numbers,
             mark,
-            mended: BTreeMap::new(),
+            repaired: BTreeMap::new(),
             leftovers,
         })
     }
 
     /// Returns the contents of a block.
     pub(super) fn read(&self, vfs: &dyn Vfs, number: u64) -> Result<Vec<u8>, StoreError> {
-        if let Some(bytes) = self.mended.get(&number) {
+        if let Some(bytes) = self.repaired.get(&number) {
             return Ok(bytes.clone());
         }
         let path = self.path(number);

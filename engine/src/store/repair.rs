@@ -98,7 +98,7 @@ pub fn repair(disk: &Disk, folder: &Path, keep: &Path) -> Result<Repair, StoreEr
     let plan = plan(vfs, folder)?;
     if plan.damage.is_some() {
         keep_copies(vfs, &plan.files, keep)?;
-        write_mended(vfs, &plan.files)?;
+        write_repaired(vfs, &plan.files)?;
     }
     Ok(Repair {
         n_kept: plan.state.messages,
@@ -111,7 +111,7 @@ fn plan(vfs: &dyn Vfs, folder: &Path) -> Result<Plan, StoreError> {
     let (scanned, lost, damage) = match scan(vfs, &files, None) {
         Ok(scanned) => (scanned, Vec::new(), None),
         Err(damage) if damage.is_damage() => {
-            let lost = mend(vfs, &mut files)?;
+            let lost = rebuild_blocks(vfs, &mut files)?;
             (scan(vfs, &files, None)?, lost, Some(damage))
         }
         Err(error) => return Err(error),
@@ -126,13 +126,16 @@ fn plan(vfs: &dyn Vfs, folder: &Path) -> Result<Plan, StoreError> {
 
 /// Gives each damaged or missing block new contents and a matching claim, in memory. Returns the
 /// sequences that may be lost.
-fn mend(vfs: &dyn Vfs, files: &mut Files) -> Result<Vec<RangeInclusive<u64>>, StoreError> {
+fn rebuild_blocks(
+    vfs: &dyn Vfs,
+    files: &mut Files,
+) -> Result<Vec<RangeInclusive<u64>>, StoreError> {
     let present: BTreeSet<u64> = files.numbers.iter().copied().collect();
     let claimed: BTreeSet<u64> = files.mark.claims.keys().copied().collect();
     files.numbers = present.union(&claimed).copied().collect();
 
     let mut salvage = Salvage::default();
-    let mut mended = BTreeMap::new();
+    let mut repaired = BTreeMap::new();
     for &number in &files.numbers {
         let bytes = match present.contains(&number) {
             true => files.read(vfs, number)?,
@@ -162,12 +165,12 @@ fn mend(vfs: &dyn Vfs, files: &mut Files) -> Result<Vec<RangeInclusive<u64>>, St
             last_seq: salvage.last_seq,
             last_index: salvage.last_index,
         };
-        mended.insert(number, (claim, image.bytes));
+        repaired.insert(number, (claim, image.bytes));
     }
 
-    for (number, (claim, bytes)) in mended {
+    for (number, (claim, bytes)) in repaired {
         files.mark.claims.insert(number, claim);
-        files.mended.insert(number, bytes);
+        files.repaired.insert(number, bytes);
     }
     Ok(salvage.into_lost())
 }
@@ -299,7 +302,7 @@ fn keep_copies(vfs: &dyn Vfs, files: &Files, keep: &Path) -> Result<(), StoreErr
     vfs.create_folders(keep)
         .map_err(|error| WriteError::io("create", keep, &error))?;
 
-    let blocks = files.mended.keys();
+    let blocks = files.repaired.keys();
     let blocks = blocks.map(|number| block_path(&files.folder, *number));
     for path in blocks.chain([mark_path(&files.folder)]) {
         if !vfs.exists(&path) {
@@ -345,9 +348,9 @@ fn write_new_file(vfs: &dyn Vfs, path: &Path, bytes: &[u8]) -> io::Result<()> {
 }
 
 /// Replaces the damaged blocks, and only then the mark. A store whose repair is interrupted
-/// therefore stays damaged until all of its blocks are mended.
-fn write_mended(vfs: &dyn Vfs, files: &Files) -> Result<(), StoreError> {
-    for (number, bytes) in &files.mended {
+/// therefore stays damaged until all of its blocks are repaired.
+fn write_repaired(vfs: &dyn Vfs, files: &Files) -> Result<(), StoreError> {
+    for (number, bytes) in &files.repaired {
         let path = block_path(&files.folder, *number);
         disk::replace_file(vfs, &path, bytes)
             .map_err(|error| WriteError::io("write", &path, &error))?;

@@ -5,7 +5,7 @@
 //!
 //! - `run.publishes`: number *varint*, stream *text*, count *varint*, each publish as in frame `10`
 //! - `run.answers`: number *varint*, *value* of `Vec<api::Response>`
-//! - `limited.read`: number *varint*, allowance *varint*, *value* of `api::Request`. Its response is
+//! - `limited.read`: number *varint*, budget *varint*, *value* of `api::Request`. Its response is
 //!   that of any forwarded request.
 
 use bytes::Bytes;
@@ -15,8 +15,8 @@ use super::peers::PROPOSAL;
 use super::requests::{publish_of, put_publish};
 use super::{Body, WireError, put_number, put_text};
 use crate::api::{Publish, Request, Response};
-use crate::core::allowance::Allowance;
 use crate::core::names::GroupName;
+use crate::core::read_budget::ReadBudget;
 use crate::peer::PeerFrame;
 
 /// The reserved groups. The names of real groups have no dot.
@@ -29,7 +29,7 @@ const READ: &str = "limited.read";
 pub(crate) enum Extension {
     Read {
         id: u64,
-        allowance: Allowance,
+        budget: ReadBudget,
         request: Box<Request>,
     },
     Publishes {
@@ -67,10 +67,10 @@ impl Extension {
         }
     }
 
-    pub(crate) fn read(id: u64, allowance: Allowance, request: &Request) -> PeerFrame {
+    pub(crate) fn read(id: u64, budget: ReadBudget, request: &Request) -> PeerFrame {
         let mut data = Vec::new();
         put_number(&mut data, id);
-        put_number(&mut data, allowance.0 as u64);
+        put_number(&mut data, budget.0 as u64);
         put_value(&mut data, request);
         PeerFrame::Proposal {
             group: GroupName::new(READ),
@@ -98,7 +98,7 @@ impl Extension {
         } else if group.as_str() == READ {
             Self::Read {
                 id,
-                allowance: Allowance(body.short_number("allowance")? as usize),
+                budget: ReadBudget(body.short_number("budget")? as usize),
                 request: body.value("request")?,
             }
         } else {
@@ -116,7 +116,7 @@ impl Extension {
 mod tests {
     use interlock_sync::random::Random;
 
-    use super::{Allowance, Extension, PeerFrame, Publish, Request, Response};
+    use super::{Extension, PeerFrame, Publish, ReadBudget, Request, Response};
 
     #[test]
     fn a_frame_decodes_whole_and_never_in_part() {
@@ -128,16 +128,16 @@ mod tests {
                 ..Publish::default()
             }));
             let (stream, responses) = ("S".to_owned(), vec![Response::Removed(id); run.len()]);
-            let (allowance, request) = (
-                Allowance(random.below(1 << 24) as usize),
+            let (budget, request) = (
+                ReadBudget(random.below(1 << 24) as usize),
                 Box::new(Request::StreamNames),
             );
             for (frame, meant) in [
                 (
-                    Extension::read(id, allowance, &request),
+                    Extension::read(id, budget, &request),
                     Extension::Read {
                         id,
-                        allowance,
+                        budget,
                         request,
                     },
                 ),

@@ -5,8 +5,8 @@ use interlock_engine::client::ClientError;
 use interlock_engine::core::api_error::ApiError;
 use interlock_engine::core::write_error::ClientClass;
 
-use crate::patience::answered;
 use crate::publishers::check;
+use crate::retries::answered;
 use crate::servers::{Servers, Wrapper, directly};
 
 const TOO_LARGE: &str = "File too large";

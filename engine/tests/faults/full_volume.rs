@@ -7,9 +7,9 @@ use interlock_engine::client::ClientError;
 use interlock_engine::core::api_error::ApiError;
 use interlock_engine::core::write_error::ClientClass;
 
-use crate::patience::answered;
 use crate::private_volume::PrivateVolume;
 use crate::publishers::{check, compare, read};
+use crate::retries::answered;
 use crate::servers::{Servers, directly};
 
 const NO_SPACE: &str = "No space left on device";

@@ -39,14 +39,14 @@ mod descriptors;
 mod file_size;
 mod full_volume;
 mod killed;
-#[path = "../patience/mod.rs"]
-mod patience;
 #[path = "../ports/mod.rs"]
 mod ports;
 mod private_volume;
 mod publishers;
 mod read_only;
 mod reserve;
+#[path = "../retries/mod.rs"]
+mod retries;
 #[path = "../scenarios/scale.rs"]
 mod scale;
 mod servers;
@@ -54,7 +54,7 @@ mod servers;
 use std::io::Write;
 use std::time::{Duration, Instant};
 
-use patience::LIMIT;
+use retries::LIMIT;
 
 /// Interval between two polls of a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

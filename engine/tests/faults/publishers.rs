@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use interlock_engine::api::{MessageAt, Publish, Request, Response};
 use interlock_engine::client::{Client, ClientError};
 
-use crate::patience::answered;
+use crate::retries::answered;
 
 /// Maximum number of read requests in flight.
 const IN_FLIGHT: usize = 256;

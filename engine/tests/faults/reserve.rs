@@ -5,9 +5,9 @@ use interlock_engine::client::ClientError;
 use interlock_engine::core::api_error::Effect;
 use interlock_engine::core::write_error::ClientClass;
 
-use crate::patience::answered;
 use crate::private_volume::PrivateVolume;
 use crate::publishers::{Publisher, check};
+use crate::retries::answered;
 use crate::servers::Servers;
 use crate::until;
 

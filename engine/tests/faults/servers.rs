@@ -13,8 +13,8 @@ use interlock_engine::core::config::StreamConfig;
 use interlock_engine::core::names::ServerId;
 use serde_json::Value;
 
-use crate::patience::answered;
 use crate::publishers::Publisher;
+use crate::retries::answered;
 use crate::{until, within};
 
 const ENGINE: &str = env!("CARGO_BIN_EXE_interlock-engine");

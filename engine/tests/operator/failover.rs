@@ -5,7 +5,7 @@ use interlock_engine::client::{Client, ClientError, ClientOptions};
 use interlock_engine::core::config::StreamConfig;
 use interlock_engine::core::names::ServerId;
 
-use crate::patience::{LIMIT, answered};
+use crate::retries::{LIMIT, answered};
 use crate::site::Site;
 
 #[path = "../../examples/client.rs"]

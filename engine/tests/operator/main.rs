@@ -10,10 +10,10 @@ mod failover;
 mod folder_mistakes;
 mod losses;
 mod manual;
-#[path = "../patience/mod.rs"]
-mod patience;
 #[path = "../ports/mod.rs"]
 mod ports;
+#[path = "../retries/mod.rs"]
+mod retries;
 mod simulated_mistakes;
 mod site;
 #[cfg(target_os = "linux")]

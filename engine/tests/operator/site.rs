@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, waitpid};
 
-use crate::patience::LIMIT;
+use crate::retries::LIMIT;
 
 /// The number of messages with which [`Site::fill`] fills a stream.
 pub(crate) const N_MESSAGES: u64 = 20;

@@ -12,7 +12,7 @@ use interlock_engine::wire::{
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
-use crate::patience::{LIMIT, answered};
+use crate::retries::{LIMIT, answered};
 use crate::site::Site;
 
 /// The number and size of the messages in a test, which together exceed the bound.

@@ -62,7 +62,7 @@ impl Server {
 fn client(addresses: &[&str]) -> Client {
     let addresses = addresses.iter().map(ToString::to_string).collect();
     Client::new(ClientOptions {
-        timeout: crate::patience::LIMIT,
+        timeout: crate::retries::LIMIT,
         ..ClientOptions::new(addresses)
     })
 }

@@ -14,8 +14,8 @@ use interlock_sync::token::CancellationToken;
 use serde_json::Value;
 use tokio::task::JoinHandle;
 
-use crate::patience::{LIMIT, answered};
 use crate::ports::free_ports;
+use crate::retries::{LIMIT, answered};
 
 /// Timing configuration for elections in well under a second, and for detecting a silent server
 /// within one second.

@@ -5,13 +5,13 @@
 mod clients;
 mod cluster;
 mod pages;
-#[path = "../patience/mod.rs"]
-mod patience;
 mod peers;
 #[path = "../ports/mod.rs"]
 mod ports;
 mod proxy;
 mod released_paths;
+#[path = "../retries/mod.rs"]
+mod retries;
 mod start;
 mod stub_host;
 

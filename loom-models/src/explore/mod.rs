@@ -83,12 +83,12 @@ pub(crate) fn run(plan: &Plan, body: &Body) -> Outcome {
 }
 
 fn new_record(plan: &Plan, until: Instant) -> Record {
-    let allowance = SearchBudget {
+    let budget = SearchBudget {
         steps: plan.limits.steps,
         executions: plan.limits.executions,
         until,
     };
-    Record::new(allowance, matches!(plan.search, Search::Delays { .. }))
+    Record::new(budget, matches!(plan.search, Search::Delays { .. }))
 }
 
 impl Run<'_> {
@@ -258,8 +258,8 @@ impl Run<'_> {
         }
 
         let sampled = self.record.borrow().own;
-        let all = self.record.borrow().allowance.executions;
-        self.record.borrow_mut().allowance.executions = all.min(2 * sampled);
+        let all = self.record.borrow().budget.executions;
+        self.record.borrow_mut().budget.executions = all.min(2 * sampled);
         let verdict = self.bounds(Bound::Preemptions(u32::MAX));
 
         let mut record = self.record.borrow_mut();

@@ -65,14 +65,14 @@ pub(crate) struct Record {
     /// `true` if a timer was ever kept from firing because another task was runnable.
     pub(crate) ever_held_time_back: bool,
     pub(crate) stop: Option<Stop>,
-    pub(crate) allowance: SearchBudget,
+    pub(crate) budget: SearchBudget,
     /// The context switches of this execution, if they are being collected.
     pub(crate) switches: Option<Vec<Switch>>,
     pub(crate) last_progress: Instant,
 }
 
 impl Record {
-    pub(crate) fn new(allowance: SearchBudget, counts_delays: bool) -> Record {
+    pub(crate) fn new(budget: SearchBudget, counts_delays: bool) -> Record {
         Record {
             own: 0,
             prefixes: 0,
@@ -87,7 +87,7 @@ impl Record {
             ever_drew: false,
             ever_held_time_back: false,
             stop: None,
-            allowance,
+            budget,
             switches: None,
             last_progress: Instant::now(),
         }
@@ -105,7 +105,7 @@ impl Record {
 
     /// Starts another execution if the limits allow it. Returns `true` if it was started.
     pub(crate) fn begin(&mut self, next: Next) -> bool {
-        if self.stop.is_none() && self.own + self.prefixes >= self.allowance.executions {
+        if self.stop.is_none() && self.own + self.prefixes >= self.budget.executions {
             self.stop = Some(Stop::Cut(Cut::Executions));
         }
         self.check_deadline();
@@ -134,7 +134,7 @@ impl Record {
     }
 
     fn check_deadline(&mut self) {
-        if self.stop.is_none() && Instant::now() >= self.allowance.until {
+        if self.stop.is_none() && Instant::now() >= self.budget.until {
             self.stop = Some(Stop::Cut(Cut::Budget));
         }
     }
@@ -142,7 +142,7 @@ impl Record {
     /// Counts a step. Returns `false` if the execution must stop.
     pub(crate) fn step(&mut self) -> bool {
         self.steps += 1;
-        if self.steps > self.allowance.steps {
+        if self.steps > self.budget.steps {
             self.stop = Some(Stop::Cut(Cut::Steps));
         }
         // Enforce the time budget within a long execution too, without reading the clock at every

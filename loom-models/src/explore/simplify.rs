@@ -26,12 +26,12 @@ impl Run<'_> {
         };
 
         let until = self.until.min(Instant::now() + TIME);
-        let allowance = SearchBudget {
+        let budget = SearchBudget {
             steps: self.plan.limits.steps,
             executions: EXECUTIONS,
             until,
         };
-        let record = shared(Record::new(allowance, false));
+        let record = shared(Record::new(budget, false));
 
         for bound in 0..preemptions {
             let policy = Bounded::new(

@@ -62,7 +62,7 @@ impl UsedFiles {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Exploration {
     pub(crate) counted: Option<CountedSearch>,
-    /// The call that the scheduler cannot imitate.
+    /// The call that the scheduler cannot emulate.
     pub(crate) unsupported: Option<String>,
     /// The port at which the search stopped, because another test was using it.
     pub(crate) collision: Option<String>,

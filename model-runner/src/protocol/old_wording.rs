@@ -11,7 +11,7 @@ use crate::protocol::failure::{Failure, FailureKind};
 use crate::protocol::note::{Note, NoteKind};
 use crate::protocol::step::{FailureStep, ObjectKind, StepKind};
 
-/// The beginnings of `what`. A word is read as the first kind that has it.
+/// The prefixes of `what`. A word is read as the first kind that has it.
 const ACTIONS: [(&str, StepKind); 18] = [
     ("takes", StepKind::Acquire),
     ("waits", StepKind::Wait),

@@ -47,7 +47,7 @@ pub enum TestOutcome {
     Failed,
     /// The search shows neither a pass nor a failure.
     NotExplored(Unexplored),
-    /// The test makes a call that the scheduler cannot imitate.
+    /// The test makes a call that the scheduler cannot emulate.
     Unsupported {
         /// The name of the call.
         call: String,
@@ -57,7 +57,7 @@ pub enum TestOutcome {
 /// The reason why a test was not explored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unexplored {
-    /// The outer limit on time struck. No other reason depends on the machine's speed.
+    /// The outer limit on time was reached. No other reason depends on the machine's speed.
     TimeLimit(Duration),
     /// The user interrupted the run.
     Interrupted,

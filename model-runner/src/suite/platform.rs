@@ -8,7 +8,7 @@ use interlock_source::internal::{configured_program, configured_runner};
 
 use crate::suite::configuration_at;
 
-/// The platforms whose system calls the scheduler imitates.
+/// The platforms whose system calls the scheduler emulates.
 pub const SCHEDULED_PLATFORMS: [&str; 2] = ["x86_64-unknown-linux-gnu", AARCH64];
 pub(crate) const AARCH64: &str = "aarch64-unknown-linux-gnu";
 

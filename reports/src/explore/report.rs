@@ -83,7 +83,7 @@ pub enum TestStatus {
     Failed,
     /// The search gave no answer.
     NotExplored,
-    /// The test makes a call that the scheduler cannot imitate.
+    /// The test makes a call that the scheduler cannot emulate.
     NotSupported,
     /// The test is one of the three above, and accepted.
     Accepted,

@@ -40,7 +40,7 @@ impl Execution {
         self.calls_in_task(me, None).collect()
     }
 
-    /// Visits a point. Returns the variant of the fault that strikes there, if one does.
+    /// Visits a point. Returns the variant of the fault that is injected there, if any.
     pub(crate) fn fault_point(&mut self, me: usize, point: &Point) -> Option<u8> {
         if !self.injects(point.kind()) || self.shared.faults.is_paused {
             return None;

@@ -35,7 +35,7 @@ impl Search<'_> {
     }
 
     /// Samples until a schedule passes. Returns the number of schedules, with the failure's own, or
-    /// `None` if the time limit strikes.
+    /// `None` if the time limit is reached.
     fn seek_control(&mut self, failed: &Run) -> Option<u64> {
         let work_max = self.runs.work.saturating_add(self.budget.steps);
         self.is_parallel &= failed.outcome.seen.has(Seen::RUNTIME);

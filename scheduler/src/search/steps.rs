@@ -81,7 +81,7 @@ pub(super) struct Rows {
     last_event: usize,
     /// The number of rows up to the last gap.
     n_before_gap: usize,
-    /// The faults that strike in the execution.
+    /// The faults that are injected in the execution.
     faults: Vec<Call>,
 }
 
@@ -99,7 +99,7 @@ impl Row {
 }
 
 impl Rows {
-    /// Returns the empty steps of an execution with these strikes.
+    /// Returns the empty steps of an execution with these injected faults.
     pub(super) fn new(places: &mut Places<'_>, injected_faults: &[InjectedFault]) -> Rows {
         let mut rows = Rows::default();
         for injected_fault in injected_faults {

@@ -13,7 +13,7 @@ use crate::sys::Signal;
 const MESSAGE_CHARS_MAX: usize = 2_000;
 /// The words that introduce the location of a panic.
 pub(super) const PANIC: &str = " panicked at ";
-/// The beginnings of the lines that follow the message of a panic.
+/// The prefixes of the lines that follow the message of a panic.
 const AFTER_PANIC: [&str; 5] = [
     "note: run with",
     "stack backtrace:",

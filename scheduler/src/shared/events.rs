@@ -38,7 +38,7 @@ pub(crate) enum EventKind {
     Ends,
     /// An event of the wait-for graph.
     Lock(LockEvent),
-    /// A fault strikes. The value is its index among the strikes.
+    /// A fault is injected. The value is its index among the injected faults.
     Fault,
 }
 

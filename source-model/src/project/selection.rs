@@ -151,7 +151,7 @@ fn selects(flag: &str, target: &Target) -> bool {
 /// Matches a name against a pattern in which `*` is any text and `?` is any character.
 pub(super) fn matches_pattern(pattern: &str, name: &str) -> bool {
     let name: Vec<char> = name.chars().collect();
-    // The lengths of the beginnings of `name` that match the pattern so far, in ascending order.
+    // The lengths of the prefixes of `name` that match the pattern so far, in ascending order.
     let mut ends = vec![0];
     for wanted in pattern.chars() {
         let fits = |end: &usize| {

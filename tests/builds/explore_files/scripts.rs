@@ -51,7 +51,7 @@ pub(super) enum End {
     /// It deadlocks under some schedules.
     Hangs,
     IsCut,
-    /// It passes, also when a fault strikes one of its calls.
+    /// It passes, also when a fault is injected into one of its calls.
     Passes,
 }
 

@@ -84,7 +84,7 @@ struct Numbered<'a> {
 
 impl Numbered<'_> {
     async fn publish_all(&mut self, stream: &str) -> anyhow::Result<()> {
-        let patience = Duration::from_secs(self.args.patience.max(1));
+        let timeout = Duration::from_secs(self.args.patience.max(1));
         let mut progress = (self.acked, Instant::now());
         while self.acked < self.count {
             let Err(error) = self.publish_until_error().await else {
@@ -101,9 +101,9 @@ impl Numbered<'_> {
             tracing::info!("at message {}: {error}", self.acked);
             if self.acked > progress.0 {
                 progress = (self.acked, Instant::now());
-            } else if progress.1.elapsed() > patience {
+            } else if progress.1.elapsed() > timeout {
                 return Err(error)
-                    .with_context(|| format!("no progress for {} s", patience.as_secs()));
+                    .with_context(|| format!("no progress for {} s", timeout.as_secs()));
             }
             sleep(RESUME_AFTER).await;
             self.refresh_acked(stream).await;

@@ -14,7 +14,7 @@ pub(super) const PATCHES: &[Patch] = &[
     Patch::new("condvar", Record, parking_lot::condvar).since((0, 5)),
 ];
 
-/// The beginnings of the raw methods after which the caller holds what it held before.
+/// The prefixes of the raw methods after which the caller holds what it held before.
 const NEUTRAL_METHODS: [&str; 2] = ["is_", "bump"];
 
 fn mutex(copy: &mut LibraryCopy) -> EditResult {

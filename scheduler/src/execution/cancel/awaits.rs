@@ -18,7 +18,7 @@ pub(in crate::execution) enum Await {
 }
 
 impl Execution {
-    /// Visits the points of an await. Returns `true` if a fault strikes.
+    /// Visits the points of an await. Returns `true` if a fault is injected.
     #[cold]
     pub(in crate::execution) fn reach_await(
         &mut self,

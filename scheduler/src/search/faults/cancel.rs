@@ -22,7 +22,7 @@ pub(super) struct Cancel;
 #[derive(Clone)]
 pub(super) struct FinalState {
     pub(super) phase: Phase,
-    /// The last poll of the struck scope. It has no meaning without a strike.
+    /// The last poll of the cancelled scope. It has no meaning without a fault.
     pub(super) target: ScopePoll,
     pub(super) drain: Drain,
     pub(super) tasks: Vec<Task>,

@@ -24,7 +24,7 @@ impl<'a> Evidence<'a> {
         self.run.main
     }
 
-    /// Returns the facts from the first strike on.
+    /// Returns the facts from the first fault on.
     pub(super) fn final_state(&self) -> &'a [Fact] {
         let first = self
             .run

@@ -17,7 +17,7 @@ const DROPS: [FactKind; 4] = [
     FactKind::ErrorReturnedDetached,
 ];
 
-/// The beginnings of the paths of the functions that put an error into a panic's message: `unwrap` and
+/// The prefixes of the paths of the functions that put an error into a panic's message: `unwrap` and
 /// `expect` of a `Result`, and `panic!`. A plain assertion calls others.
 const PANICS_WITH_ERROR: [&str; 3] = [
     "core::result::",

@@ -1,5 +1,5 @@
 //! The functions of the C library that only matter to `--faults=io`. Each calls its original unless a
-//! fault strikes.
+//! fault is injected.
 
 use super::original::Original;
 use crate::sys::io_faults::c::{self, c_char, c_int, c_uint, c_void, iovec};

@@ -33,7 +33,7 @@ pub(crate) fn errors_of(operation: Operation) -> &'static [(i32, &'static str)] 
     }
 }
 
-/// Makes a system call through `call`, unless a fault strikes it.
+/// Makes a system call through `call`, unless a fault is injected into it.
 ///
 /// # Safety
 /// The call must be sound.
@@ -55,7 +55,7 @@ pub(super) unsafe fn around(
     Ok(result)
 }
 
-/// Returns the result of a system call, if a fault strikes it.
+/// Returns the result of a system call, if a fault is injected into it.
 ///
 /// # Safety
 /// The call must be sound.

@@ -5,7 +5,7 @@ use crate::execution::Execution;
 use crate::faults::Operation;
 use crate::sys::linux::{kernel, network};
 
-/// Returns the fault that can strike a call whose first argument is `socket`.
+/// Returns the fault that can be injected into a call whose first argument is `socket`.
 pub(super) fn operation(execution: &Execution, number: c_long, socket: c_int) -> Option<Operation> {
     match number {
         c::SYS_accept | c::SYS_accept4 => {

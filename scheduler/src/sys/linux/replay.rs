@@ -106,6 +106,6 @@ breakpoints! {
     interlock_deadlock,
     /// Marks that the scheduler gives the execution up.
     interlock_hang,
-    /// Marks that a fault strikes the calling thread.
+    /// Marks that a fault is injected into the calling thread.
     interlock_fault,
 }

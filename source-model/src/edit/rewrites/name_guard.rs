@@ -23,7 +23,7 @@ use crate::body::facts::{Dispatch, Held, Point, PointKind};
 use crate::body::typed::{Called, ExprRef, NodeKind};
 use crate::types::Ty;
 
-/// The beginnings of the names of the operations on channels, tasks and signals that never wait.
+/// The prefixes of the names of the operations on channels, tasks and signals that never wait.
 const NEVER_WAIT: [&str; 12] = [
     "abort",
     "compare_",

@@ -13,7 +13,7 @@ use crate::syntax::ir::{Name, Visibility};
 use crate::types::index::{Def, FnData, Index, ModuleId, Owner};
 use crate::types::resolve::Namespace;
 
-/// The beginnings of the paths of functions that start or end processes, or use the network.
+/// The prefixes of the paths of functions that start or end processes, or use the network.
 const OUTWARD: [&str; 12] = [
     "async_std::net::",
     "hyper::",
@@ -29,7 +29,7 @@ const OUTWARD: [&str; 12] = [
     "tokio::process::",
 ];
 
-/// The beginnings of the paths of functions that delete files.
+/// The prefixes of the paths of functions that delete files.
 const DELETING: [&str; 2] = ["std::fs::remove_", "tokio::fs::remove_"];
 
 /// The module of a file, to which the trials' module is appended.

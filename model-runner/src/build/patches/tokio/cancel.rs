@@ -1,6 +1,6 @@
 //! The patches of tokio with which the scheduler cancels futures (`scheduler/src/execution/cancel/`).
 //!
-//! Unless a fault strikes, the edits call nothing but hooks, and they change the size of no future. So
+//! Unless a fault is injected, the edits call nothing but hooks, and they change the size of no future. So
 //! they add no step and no counted work.
 
 use super::schedule::OLDEST;

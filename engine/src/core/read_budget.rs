@@ -3,18 +3,18 @@
 
 use super::api_error::ApiError;
 
-/// The code of the error with which a server asks for a larger allowance. Its description is the
+/// The code of the error with which a server asks for a larger budget. Its description is the
 /// number of bytes. The request has had no effect, and no client gets this error.
 const TOO_SMALL: u16 = 19022;
 
 /// A limit in bytes on the messages of one answer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Allowance(pub(crate) usize);
+pub(crate) struct ReadBudget(pub(crate) usize);
 
-impl Allowance {
+impl ReadBudget {
     pub(crate) const UNLIMITED: Self = Self(usize::MAX);
 
-    /// Returns the error that asks for this allowance.
+    /// Returns the error that asks for this budget.
     pub(crate) fn demand(self) -> ApiError {
         ApiError {
             code: 413,
@@ -23,7 +23,7 @@ impl Allowance {
         }
     }
 
-    /// Returns the allowance that an error asks for, if it does.
+    /// Returns the budget that an error asks for, if it does.
     #[cfg(feature = "server")]
     pub(crate) fn demanded_by(error: &ApiError) -> Option<Self> {
         let n_bytes = error.description.parse().ok()?;
