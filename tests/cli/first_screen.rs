@@ -59,6 +59,29 @@ fn the_certain_hang_comes_first_and_notes_are_counted() {
 }
 
 #[test]
+fn only_a_deadlock_is_called_one() {
+    let others = "pub fn borrows(cell: &std::cell::RefCell<u8>) { let a = cell.borrow(); cell.borrow_mut(); }
+pub fn pair(all: &[Store], i: usize, j: usize) { let a = all[i].items.lock(); all[j].items.lock(); }
+";
+    let scratch = package("headlines", &[CYCLE, STORE, others].concat());
+    scratch
+        .run(&["--format=short", "--fail-on=note"])
+        .assert_exit(
+            1,
+            "deny[reentrant-lock]: deadlock: `Store::items` is locked",
+        )
+        .assert_exit(1, "deny[lock-order-inversion]: deadlock: ")
+        .assert_exit(1, "]: possible deadlock: ")
+        .assert_exit(1, "deny[reentrant-lock]: `borrows::cell` is borrowed");
+    for format in ["human", "markdown", "sarif", "github", "html"] {
+        scratch
+            .run(&["--format", format])
+            .assert_exit(1, "deadlock: ");
+    }
+    assert!(!scratch.run(&["--format=json"]).out.contains("deadlock: "));
+}
+
+#[test]
 fn findings_that_do_not_fit_get_one_whole_line() {
     let source: String = (0..60)
         .map(|n| format!("pub mod m{n} {{ {STORE} }}\n"))

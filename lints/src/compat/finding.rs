@@ -161,8 +161,15 @@ impl Finding {
     #[doc(hidden)]
     #[must_use]
     pub fn to_internal(&self) -> internal::Finding {
+        let bare = internal::Finding::new(
+            self.lint,
+            self.certainty.clone(),
+            self.primary.clone(),
+            &self.message,
+        );
         internal::Finding {
             level: self.level,
+            implies_deadlock: bare.implies_deadlock && old_wording::implies_deadlock(&self.message),
             steps: self.steps.iter().map(old_wording::step).collect(),
             raised_by: self.raised_by.as_ref().map(old_wording::step),
             help: self
@@ -173,12 +180,7 @@ impl Finding {
             locks: self.locks.clone(),
             fingerprint: self.fingerprint.clone(),
             subject: old_wording::quoted_name(&self.message),
-            ..internal::Finding::new(
-                self.lint,
-                self.certainty.clone(),
-                self.primary.clone(),
-                &self.message,
-            )
+            ..bare
         }
     }
 }

@@ -34,6 +34,11 @@ pub(super) fn help(text: &str) -> Help {
     help
 }
 
+/// Returns `false` if a message of a lint about deadlocks describes a panic, or has that word already.
+pub(super) fn implies_deadlock(message: &str) -> bool {
+    !message.contains("is already borrowed") && !message.starts_with("the run deadlocked")
+}
+
 /// Returns the first name in backticks.
 pub(super) fn quoted_name(text: &str) -> Option<String> {
     text.split('`').nth(1).map(str::to_owned)

@@ -8,6 +8,20 @@ use crate::Lint;
 use crate::findings::help::{Help, HelpKind};
 use crate::findings::step::{Step, StepKind};
 
+/// The lints that find a cycle of waits.
+const DEADLOCK_LINTS: [&str; 10] = [
+    "dashmap-guard-reentry",
+    "dashmap-mutation-in-iteration",
+    "futurelock",
+    "guard-held-over-blocking-wait",
+    "lock-order-inversion",
+    "pool-starvation",
+    "recursive-read",
+    "reentrant-init",
+    "reentrant-lock",
+    "wait-cycle",
+];
+
 /// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Level {
@@ -97,6 +111,8 @@ pub struct Finding {
     pub primary: Place,
     /// The headline, as a lower-case fragment without a full stop.
     pub message: String,
+    /// `true` if the message gives only the cause of a deadlock, so that a report must add that word.
+    pub implies_deadlock: bool,
     /// The steps of the explanation in order, including the primary location, followed by
     /// additional locations with the same cause.
     pub steps: Vec<Step>,
@@ -137,6 +153,7 @@ impl Finding {
             certainty,
             primary,
             message: message.into(),
+            implies_deadlock: DEADLOCK_LINTS.contains(&lint.id),
             steps: Vec::new(),
             raised_by: None,
             help: Help::default(),

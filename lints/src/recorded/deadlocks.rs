@@ -88,6 +88,7 @@ fn observed(joined: &Joined<'_>, parties: &[Stuck], test: &str) -> Option<Observ
     let mut finding =
         Finding::new(lint(joined, parties), Certainty::Proven, primary, message).about(locks);
     finding.steps = steps;
+    finding.implies_deadlock = false;
     Some(Observed {
         finding,
         acquisitions,

@@ -149,7 +149,8 @@ pub(crate) fn finding(reentry: &Reentry<'_>) -> Finding {
         ),
     };
     let (held_at, calls) = from_guard(reentry.held, &reentry.body.item, &reentry.effect.chain);
-    let again = Finding::new(&LINT, reentry.certainty.clone(), primary.clone(), message);
+    let mut again = Finding::new(&LINT, reentry.certainty.clone(), primary.clone(), message);
+    again.implies_deadlock = wanted.family != LockFamily::Cell;
     again
         .because(held_at, reentry.held_message())
         .through_held(reentry.held)

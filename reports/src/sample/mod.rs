@@ -108,6 +108,7 @@ fn reentrant() -> Finding {
         raised_by: None,
         subject: None,
         features: Vec::new(),
+        implies_deadlock: true,
         cap_reason: None,
         coverage_note: None,
     }
@@ -127,6 +128,7 @@ fn held_over_io() -> Finding {
         raised_by: None,
         subject: None,
         features: Vec::new(),
+        implies_deadlock: false,
         cap_reason: None,
         coverage_note: None,
     }
