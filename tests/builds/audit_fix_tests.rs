@@ -19,7 +19,7 @@ impl Gate {
 
 #[test]
 fn a_test_that_needs_new_code_is_a_witness_beside_one_that_cannot_be_built() {
-    let scratch = Scratch::new("fix-hangs");
+    let scratch = Scratch::with_warm_target("fix-hangs");
     scratch.package(GATE).commit();
     let fix = GATE
         .replace("self.log();", "self.log(); _waiter.unpark();")
@@ -73,7 +73,7 @@ mod tests {
 
 #[test]
 fn a_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
-    let scratch = Scratch::new("fix-module");
+    let scratch = Scratch::with_warm_target("fix-module");
     let features = format!("{PACKAGE}[workspace]\n[features]\nextra = []\n");
     scratch
         .package("pub mod sum;")
@@ -117,7 +117,7 @@ fn a_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
 
 #[test]
 fn a_new_test_from_a_macro_is_a_witness() {
-    let scratch = Scratch::new("fix-macro");
+    let scratch = Scratch::with_warm_target("fix-macro");
     let tests = "macro_rules! case { ($name:ident) => {
     #[test] fn $name() { assert_eq!(std::thread::spawn(|| needed(0)).join().unwrap(), 2) }
 } }
@@ -233,7 +233,7 @@ fn incidental() {}";
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn each_race_of_a_fix_keeps_a_test_and_the_listed_fix_is_where_the_run_was() {
-    let scratch = Scratch::new("fix-two-races");
+    let scratch = Scratch::with_warm_target("fix-two-races");
     let buggy = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 pub fn aside(n: &AtomicU32, m: &AtomicU32) { n.load(SeqCst); m.load(SeqCst); }
 pub fn bump(n: &AtomicU32) { n.store(n.load(SeqCst) + 1, SeqCst); }
@@ -270,7 +270,7 @@ pub fn raise(n: &AtomicU32) { n.store(n.load(SeqCst) + 1, SeqCst); }";
 
 #[test]
 fn a_test_that_passes_at_the_parent_is_claimed_if_its_record_shows_the_bug() {
-    let scratch = Scratch::new("fix-recorded");
+    let scratch = Scratch::with_warm_target("fix-recorded");
     let buggy = "pub type Lock = std::sync::Mutex<()>;
 pub fn one(a: &Lock, b: &Lock) { let _both = (a.lock(), b.lock()); }
 pub fn other(x: &Lock, y: &Lock) { let _both = (y.lock(), x.lock()); }";
@@ -312,7 +312,7 @@ fn both() {
 
 #[test]
 fn the_report_names_the_tests_that_still_fail_or_show_nothing() {
-    let scratch = Scratch::new("fix-in-vain");
+    let scratch = Scratch::with_warm_target("fix-in-vain");
     scratch.package(GATE).commit();
     let fix = GATE.replace("self.log();", "self.log(); _waiter.unpark();");
     let tests = "#[test]\nfn idle() {}\n#[test]\nfn broken() { panic!(\"no\"); }";
@@ -332,7 +332,7 @@ fn the_report_names_the_tests_that_still_fail_or_show_nothing() {
 
 #[test]
 fn a_test_of_a_new_field_is_no_witness() {
-    let scratch = Scratch::new("fix-feature");
+    let scratch = Scratch::with_warm_target("fix-feature");
     scratch.package(GATE).commit();
     let feature = GATE
         .replace(

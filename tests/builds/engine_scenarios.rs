@@ -4,13 +4,13 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::harness::{Scratch, interlock_with, root};
+use super::harness::{Scratch, interlock_with};
 use super::model_command::{lines, scratch};
 
 /// The runs share one copy and its saved schedules, so they are one test.
 #[test]
 fn the_lists_fail_only_with_their_mutations() {
-    let copy = copy_fixture();
+    let copy = Scratch::lasting("engine-scenarios").with_fixture("engine-scenarios");
 
     for (list, mutation, fate) in [("store", "M-81", "wrong-result"), ("slot", "M-13", "stuck")] {
         let sound = explore(&copy, list, "");
@@ -21,17 +21,6 @@ fn the_lists_fail_only_with_their_mutations() {
         let calls = twin["scenario"]["calls"].as_array().unwrap();
         assert!(calls.iter().any(|call| call["fate"] == fate), "{twin}");
     }
-}
-
-/// Copies the fixture, since the command saves the failures' schedules.
-fn copy_fixture() -> Scratch {
-    let copy = Scratch(scratch("engine-scenarios"));
-    let fixture = root().join("fixtures/engine-scenarios");
-    for file in ["Cargo.toml", "Cargo.lock", "tests/lists.rs"] {
-        let text = std::fs::read_to_string(fixture.join(file)).unwrap();
-        copy.write(file, text.replace("../..", root().to_str().unwrap()));
-    }
-    copy
 }
 
 /// Returns the JSON line of one list. An empty `mutation` switches none on.

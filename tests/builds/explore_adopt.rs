@@ -73,7 +73,7 @@ fn paste(scratch: &Scratch, run: &Run, flag: &str) -> Run {
 
 #[test]
 fn only_new_results_fail_and_failed_schedules_come_first() {
-    let scratch = Scratch::new("explore-accept");
+    let scratch = Scratch::with_warm_target("explore-accept");
     scratch.package(RACE);
     explore_once(&scratch, &["--accept"]).assert_exit(0, "with 2 tests");
     explore_once(&scratch, &[]).assert_exit(0, "2 accepted");

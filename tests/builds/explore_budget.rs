@@ -7,7 +7,7 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
 use serde_json::Value;
 
-use super::harness::{Run, Scratch, interlock_with, root};
+use super::harness::{Run, Scratch, interlock_with};
 use super::model_command::{lines, scratch};
 
 /// The tests in `set_up` and `cheap` would not fit their budgets if all their work were charged.
@@ -27,24 +27,8 @@ const SETTINGS: &str = r#"
 "#;
 
 fn copy() -> MutexGuard<'static, Scratch> {
-    static COPY: LazyLock<Mutex<Scratch>> = LazyLock::new(|| {
-        let copy = Scratch(scratch("explore-budget"));
-        let sources = [
-            "cheap", "joined", "lib", "long", "paused", "set_up", "sites",
-        ]
-        .map(|name| format!("src/{name}.rs"));
-        for file in sources
-            .iter()
-            .map(String::as_str)
-            .chain(["Cargo.toml", "Cargo.lock"])
-        {
-            copy.write(
-                file,
-                std::fs::read(root().join("fixtures/search").join(file)).unwrap(),
-            );
-        }
-        Mutex::new(copy)
-    });
+    static COPY: LazyLock<Mutex<Scratch>> =
+        LazyLock::new(|| Mutex::new(Scratch::lasting("explore-budget").with_fixture("search")));
     let copy = COPY.lock().unwrap_or_else(PoisonError::into_inner);
     copy.write("interlock.toml", SETTINGS);
     for file in ["interlock-regressions.toml", "processes.socket"] {

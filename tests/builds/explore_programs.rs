@@ -4,27 +4,12 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
 use serde_json::Value;
 
-use super::harness::{Run, Scratch, interlock_with, root};
+use super::harness::{Run, Scratch, interlock_with};
 use super::model_command::{lines, scratch};
 
-const FILES: &str = "Cargo.lock examples/endings.rs src/apart.rs src/bin/book-seats.rs \
-    src/bin/server.rs src/chance.rs src/lib.rs src/meet.rs";
-
 fn copy() -> MutexGuard<'static, Scratch> {
-    static COPY: LazyLock<Mutex<Scratch>> = LazyLock::new(|| {
-        let copy = Scratch(scratch("explore-programs"));
-        for file in FILES.split(' ') {
-            copy.write(
-                file,
-                std::fs::read(root().join("fixtures/programs").join(file)).unwrap(),
-            );
-        }
-        copy.write(
-            "Cargo.toml",
-            include_str!("../../fixtures/programs/manifest.toml"),
-        );
-        Mutex::new(copy)
-    });
+    static COPY: LazyLock<Mutex<Scratch>> =
+        LazyLock::new(|| Mutex::new(Scratch::lasting("explore-programs").with_fixture("programs")));
     let copy = COPY.lock().unwrap_or_else(PoisonError::into_inner);
     for file in [
         "interlock.toml",

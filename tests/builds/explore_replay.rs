@@ -7,7 +7,7 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use serde_json::Value;
 
 use super::harness::{Run, Scratch, command};
-use super::model_command::{lines, scratch};
+use super::model_command::lines;
 
 const SOURCE: &str = r#"#![cfg(test)]
 use std::{sync::Mutex, thread, time::Duration};
@@ -61,7 +61,7 @@ struct Subject {
 fn subject(source: &str) -> MutexGuard<'static, Subject> {
     static SUBJECT: LazyLock<Mutex<Subject>> = LazyLock::new(|| {
         let mut subject = Subject {
-            scratch: Scratch(scratch("explore-replay")),
+            scratch: Scratch::lasting("explore-replay"),
             results: Vec::new(),
         };
         subject.scratch.package(SOURCE).write("input", "");

@@ -4,29 +4,15 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 
 use serde_json::Value;
 
-use super::harness::{Run, Scratch, root};
-use super::model_command::{lines, scratch};
+use super::harness::{Run, Scratch};
+use super::model_command::lines;
 
 const N_RACES: usize = 12;
 
 /// Runs the command in a copy of the fixture, with these saved schedules. Returns the new ones too.
 fn run_with(saved: Option<&str>, arguments: &[&str]) -> (Run, Option<String>) {
-    static COPY: LazyLock<Mutex<Scratch>> = LazyLock::new(|| {
-        let copy = Scratch(scratch("explore-search"));
-        for file in [
-            "Cargo.toml",
-            "src/lib.rs",
-            "src/budgets.rs",
-            "src/gaps.rs",
-            "src/joins.rs",
-        ] {
-            copy.write(
-                file,
-                std::fs::read(root().join("fixtures/races").join(file)).unwrap(),
-            );
-        }
-        Mutex::new(copy)
-    });
+    static COPY: LazyLock<Mutex<Scratch>> =
+        LazyLock::new(|| Mutex::new(Scratch::lasting("explore-search").with_fixture("races")));
     let copy = COPY.lock().unwrap_or_else(PoisonError::into_inner);
     let file = copy.0.join("interlock-regressions.toml");
     match saved {

@@ -105,7 +105,7 @@ fn shows_a_hash() {
 
 #[test]
 fn the_fast_paths_are_taken_and_change_no_result() {
-    let scratch = Scratch::new("explore-speed");
+    let scratch = Scratch::with_warm_target("explore-speed");
     scratch.package(SOURCE);
     let results = explore(&scratch, "", "xterm");
     assert_eq!(results.len(), 7);

@@ -9,18 +9,13 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::harness::{Scratch, interlock_with, root};
+use super::harness::{Scratch, interlock_with};
 use super::lasting_file::lasting_file;
 
 #[test]
 fn only_wrong_use_of_the_system_fails() {
-    let scratch = Scratch::new("explore-system");
-    scratch.package("");
+    let scratch = Scratch::with_warm_target("explore-system").with_fixture("system-use");
     let _ports = lasting_file(&scratch.0.join("ports"));
-    for entry in root().join("fixtures/system-use/src").read_dir().unwrap() {
-        let entry = entry.unwrap();
-        std::fs::copy(entry.path(), scratch.0.join("src").join(entry.file_name())).unwrap();
-    }
     let server = start_slow_server();
     let run = interlock_with(
         &scratch.0,

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use serde_json::Value;
 
-use super::harness::{Run, Scratch, interlock_with, root};
+use super::harness::{Run, Scratch, interlock_with};
 use super::model_command::{lines, scratch};
 
 const SOURCE: &str = include_str!("../../fixtures/cancels/src/lib.rs");
@@ -25,21 +25,8 @@ const BUGS: [(&str, &str, &str, &str); 9] = [
 
 /// Runs the command in a copy of the fixture, which shares its build of tokio with other fixtures.
 pub(super) fn run(arguments: &[&str]) -> Run {
-    static COPY: LazyLock<Scratch> = LazyLock::new(|| {
-        let copy = Scratch(scratch("faults-cancel"));
-        let fixture = root().join("fixtures/cancels");
-        for file in [
-            "Cargo.toml",
-            "Cargo.lock",
-            "interlock.toml",
-            "src/lib.rs",
-            "src/tests.rs",
-        ] {
-            copy.write(file, std::fs::read(fixture.join(file)).unwrap());
-        }
-        let _ = std::fs::remove_file(copy.0.join("interlock-regressions.toml"));
-        copy
-    });
+    static COPY: LazyLock<Scratch> =
+        LazyLock::new(|| Scratch::lasting("faults-cancel").with_fixture("cancels"));
     interlock_with(
         &COPY.0,
         &[("CARGO_TARGET_DIR", &scratch("target"))],

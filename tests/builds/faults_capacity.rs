@@ -4,26 +4,13 @@ use std::sync::LazyLock;
 
 use serde_json::Value;
 
-use super::harness::{Run, Scratch, interlock_with, root};
+use super::harness::{Run, Scratch, interlock_with};
 use super::model_command::{lines, scratch};
 
 /// Runs the command in a copy of the fixture, since it saves the failures' schedules.
 pub(super) fn run(arguments: &[&str]) -> Run {
-    static COPY: LazyLock<Scratch> = LazyLock::new(|| {
-        let copy = Scratch(scratch("faults-capacity"));
-        let fixture = root().join("fixtures/capacity");
-        for file in [
-            "Cargo.toml",
-            "Cargo.lock",
-            "interlock.toml",
-            "src/lib.rs",
-            "src/tests.rs",
-        ] {
-            copy.write(file, std::fs::read(fixture.join(file)).unwrap());
-        }
-        let _ = std::fs::remove_file(copy.0.join("interlock-regressions.toml"));
-        copy
-    });
+    static COPY: LazyLock<Scratch> =
+        LazyLock::new(|| Scratch::lasting("faults-capacity").with_fixture("capacity"));
     interlock_with(
         &COPY.0,
         &[("CARGO_TARGET_DIR", &scratch("target"))],

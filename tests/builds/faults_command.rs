@@ -155,7 +155,7 @@ fn check_formats(scratch: &Scratch) {
 
 #[test]
 fn a_fix_without_a_test_is_guarded_by_an_older_one_with_faults() {
-    let scratch = Scratch::new("faults-audit");
+    let scratch = Scratch::with_warm_target("faults-audit");
     let tests = r#"
 fn fill(log: &mut sample::Log) -> bool { log.append().is_ok() }
 #[test] fn never_drops() { let mut log = sample::Log::create("a"); let _ = log.append(); std::mem::forget(log) }

@@ -1,8 +1,11 @@
 //! Tests of `--faults=io`. The explored tests, and the marks of their results, are in `fixtures/io-faults`.
 
+use std::sync::LazyLock;
+
 use serde_json::Value;
 
-use super::harness::{Scratch, interlock_with, root};
+use super::harness::{Run, Scratch, interlock_with, root};
+use super::model_command::scratch;
 
 /// A failure or a note. An expected one has only a part of the text.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -12,31 +15,34 @@ struct Finding {
     text: String,
 }
 
+/// Runs the command in a copy of the fixture, which the replays of its stored tokens use too.
+pub(super) fn run(arguments: &[&str]) -> Run {
+    static COPY: LazyLock<Scratch> = LazyLock::new(|| {
+        let copy = Scratch::lasting("faults-io").with_fixture("io-faults");
+        copy.write("older", "a");
+        copy
+    });
+    let variables = [
+        ("CARGO_TARGET_DIR", &*scratch("target")),
+        ("OLDER_FILE", &COPY.0.join("older")),
+    ];
+    interlock_with(&COPY.0, &variables, arguments)
+}
+
 #[test]
 fn an_injected_error_is_followed_to_the_line_that_mishandles_it() {
-    let scratch = Scratch::new("faults-io");
-    for file in ["Cargo.toml", "Cargo.lock", "interlock.toml"] {
-        scratch.write(file, fixture_file(file));
-    }
     let mut expected = Vec::new();
     for module in ["lib", "files", "sockets", "tests", "workers"] {
-        let file = format!("src/{module}.rs");
-        scratch.write(&file, fixture_file(&file));
-        expected.extend(marks(&file));
+        expected.extend(marks(&format!("src/{module}.rs")));
     }
-    scratch.write("older", "a");
 
-    let run = interlock_with(
-        &scratch.0,
-        &[("OLDER_FILE", &scratch.0.join("older"))],
-        &[
-            "test",
-            "--explore",
-            "--faults=io",
-            "--executions=24",
-            "--format=json",
-        ],
-    );
+    let run = run(&[
+        "test",
+        "--explore",
+        "--faults=io",
+        "--executions=24",
+        "--format=json",
+    ]);
     let lines = run
         .out
         .lines()

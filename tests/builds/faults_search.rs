@@ -7,7 +7,7 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use serde_json::Value;
 
 use super::harness::{Run, Scratch, command, interlock_with};
-use super::model_command::{lines, scratch};
+use super::model_command::lines;
 
 const SOURCE: &str = r#"#![cfg(test)]
 use std::sync::{mpsc, Condvar, Mutex};
@@ -112,11 +112,10 @@ struct Subject {
 /// Returns the package with this source. The tests take turns, because they share its build.
 fn subject(source: &str) -> MutexGuard<'static, Subject> {
     static SUBJECT: LazyLock<Mutex<Subject>> = LazyLock::new(|| {
-        let scratch = Scratch(scratch("faults-search"));
+        let scratch = Scratch::lasting("faults-search");
         scratch
             .package(SOURCE)
             .write("interlock.toml", CONFIGURATION);
-        let _ = std::fs::remove_file(scratch.0.join("interlock-regressions.toml"));
         let run = scratch.run(&[
             "test",
             "--explore",

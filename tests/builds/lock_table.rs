@@ -21,7 +21,7 @@ use interlock_waits::internal::{Action, OPERATIONS};
 use serde_json::Value;
 
 use self::programs::{Program, STUCK};
-use super::harness::{command, root};
+use super::harness::{Scratch, command, root};
 use super::model_command::scratch;
 
 const FILE: &str = "tests/programs.rs";
@@ -64,15 +64,15 @@ type Answers = BTreeMap<String, (Answer, String)>;
 
 #[test]
 fn recorded_tests_give_the_right_answers() {
-    let folder = scratch("lock-table-test");
-    let tests = write_package(&folder);
+    let package = Scratch::lasting("lock-table-test").with_fixture("lock-table");
+    let tests = add_tests(&package);
     // The first deadlock ends a process, so each test needs its own. They mostly sleep.
     let events = run(
-        &folder,
+        &package.0,
         "test --nextest --hang-after=5s --format=short=findings.txt --locked --test=programs \
          --no-fail-fast --test-threads=48 --message-format=libtest-json",
     );
-    let findings = fs::read_to_string(folder.join("findings.txt")).unwrap();
+    let findings = package.read("findings.txt");
 
     let mut answers = Answers::new();
     for event in events {
@@ -107,10 +107,16 @@ fn recorded_tests_give_the_right_answers() {
 
 #[test]
 fn explored_tests_give_the_right_answers() {
-    let folder = scratch("lock-table-overlay");
-    let tests = write_package(&folder);
+    let package = Scratch::lasting("lock-table-overlay").with_fixture("lock-table");
+    // With the default profile, tokio is the one that the other explored fixtures build.
+    let manifest = package.read("Cargo.toml");
+    package.write(
+        "Cargo.toml",
+        manifest.replace("[profile.dev]", "[profile.dev.package.lock-table]"),
+    );
+    let tests = add_tests(&package);
     let lines = run(
-        &folder,
+        &package.0,
         "test --explore --locked --test=programs --executions=6 --quiet --format=json",
     );
 
@@ -215,8 +221,8 @@ fn is_selected(program: &Program, variant: &str) -> bool {
     (is_telling || is_full) && filter.split(',').any(|text| name.contains(text))
 }
 
-/// Writes a package with the selected tests, and returns them by name.
-fn write_package(folder: &Path) -> BTreeMap<String, Test> {
+/// Adds the selected tests to a copy of the fixture, and returns them by name.
+fn add_tests(package: &Scratch) -> BTreeMap<String, Test> {
     let mut source = HEADER.to_owned();
     let mut next_line = HEADER.lines().count() + 1;
     let mut tests = BTreeMap::new();
@@ -257,23 +263,10 @@ fn write_package(folder: &Path) -> BTreeMap<String, Test> {
     }
     assert!(!tests.is_empty(), "INTERLOCK_PROGRAMS matches no test");
 
-    for file in ["Cargo.toml", "Cargo.lock", "src/lib.rs"] {
-        write_if_changed(
-            &folder.join(file),
-            &fs::read_to_string(fixture(file)).unwrap(),
-        );
-    }
-    write_if_changed(&folder.join(".config/nextest.toml"), NEXTEST);
-    write_if_changed(&folder.join(FILE), &source);
+    package
+        .write(".config/nextest.toml", NEXTEST)
+        .write(FILE, source);
     tests
-}
-
-/// Leaves an unchanged file alone, so that cargo does not build it again.
-fn write_if_changed(path: &Path, text: &str) {
-    if !fs::read_to_string(path).is_ok_and(|old| old == text) {
-        fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(path, text).unwrap();
-    }
 }
 
 /// Runs the command, and returns its lines of JSON.

@@ -188,29 +188,25 @@ fn a_failure_names_its_locks_and_its_lints() {
 
 // ---- workspace suites ----
 
-/// Copies the `first-model` fixture to its own workspace with the given settings. Returns the
-/// manifest path.
-fn bank(name: &str, settings: &str) -> String {
-    let (root, folder) = (Path::new(env!("CARGO_MANIFEST_DIR")), scratch(name));
-    let from = root.join("fixtures/first-model");
-    for below in ["src", "tests"] {
-        std::fs::create_dir_all(folder.join(below)).unwrap();
-    }
+/// Copies the `first-model` fixture to its own workspace with the given settings.
+fn bank(name: &str, settings: &str) -> Scratch {
+    let copy = Scratch::lasting(name).with_fixture("first-model");
+    // Cargo confuses root packages of the same name in two workspaces that share a target directory.
+    let renamed = |file| {
+        copy.read(file)
+            .replace("name = \"bank\"", &format!("name = \"bank-{name}\""))
+    };
+    copy.write(
+        "Cargo.toml",
+        renamed("Cargo.toml") + "\n[lib]\nname = \"bank\"\n",
+    )
+    .write("Cargo.lock", renamed("Cargo.lock"))
+    .write("interlock.toml", settings);
+    copy
+}
 
-    for file in ["Cargo.toml", "Cargo.lock", "src/lib.rs", "tests/models.rs"] {
-        let mut text = std::fs::read_to_string(from.join(file)).unwrap();
-        text = text.replace("../../", &format!("{}/", root.display()));
-        // Cargo confuses root packages of the same name in two workspaces that share a target
-        // directory.
-        text = text.replace("name = \"bank\"", &format!("name = \"bank-{name}\""));
-        if file == "Cargo.toml" {
-            text.push_str("\n[lib]\nname = \"bank\"\n");
-        }
-        std::fs::write(folder.join(file), text).unwrap();
-    }
-
-    std::fs::write(folder.join("interlock.toml"), settings).unwrap();
-    folder.join("Cargo.toml").display().to_string()
+fn manifest_of(package: &Scratch) -> String {
+    package.0.join("Cargo.toml").display().to_string()
 }
 
 fn run_bank(manifest: &str) -> (Run, Vec<Value>) {
@@ -231,10 +227,10 @@ fn run_bank(manifest: &str) -> (Run, Vec<Value>) {
 fn a_model_ends_when_its_command_is_killed() {
     use crate::processes::{descendants, is_alive, wait_until};
 
-    let manifest = bank("orphan", "");
+    let bank = bank("orphan", "");
+    let manifest = manifest_of(&bank);
     let file = Path::new(&manifest).with_file_name("tests/models.rs");
     let started = Path::new(&manifest).with_file_name("started");
-    let _ = std::fs::remove_file(&started);
     let body = format!(
         "fn body() {{ std::fs::write({started:?}, []).unwrap(); \
          std::thread::sleep(std::time::Duration::from_secs(900));"
@@ -282,7 +278,8 @@ fn published_libraries() -> (String, String) {
 #[test]
 fn the_page_can_be_followed_to_its_end_with_git_dependencies() {
     let (page, (url, commit)) = (text("docs/models.md"), published_libraries());
-    let manifest = bank("fixed", "");
+    let bank = bank("fixed", "");
+    let manifest = manifest_of(&bank);
     let edit = |file: &str, change: &dyn Fn(String) -> String| {
         let file = Path::new(&manifest).with_file_name(file);
         std::fs::write(&file, change(std::fs::read_to_string(&file).unwrap())).unwrap();
@@ -330,7 +327,10 @@ fn a_suite_of_the_settings_is_run_as_it_says() {
         format!("[[model-suite]]\npackage = \"bank-suite\"\nfeatures = [\"model-shuttle\"]\n{more}")
     };
 
-    let (run, lines) = run_bank(&bank("suite", &suite("test = [\"models\"]\n")));
+    let (run, lines) = run_bank(&manifest_of(&bank(
+        "suite",
+        &suite("test = [\"models\"]\n"),
+    )));
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
     let models: Vec<&Value> = lines
         .iter()
@@ -353,6 +353,9 @@ fn a_suite_of_the_settings_is_run_as_it_says() {
         .unwrap();
     assert_eq!(own["verdict"]["kind"], "failed");
 
-    let (run, _) = run_bank(&bank("suite", &suite("test = [\"no-such-target\"]\n")));
+    let (run, _) = run_bank(&manifest_of(&bank(
+        "suite",
+        &suite("test = [\"no-such-target\"]\n"),
+    )));
     assert_eq!(run.code, 101, "{}{}", run.out, run.err);
 }

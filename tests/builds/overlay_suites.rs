@@ -5,7 +5,8 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use super::harness::{Scratch, command};
+use super::harness::{Scratch, command, interlock_with};
+use super::model_command;
 use super::overlay::{check_found, check_note, check_passes, line_of, run, run_as_json};
 
 const ASSUMES: &str = "seems to assume the order";
@@ -65,13 +66,17 @@ fn the_printed_line_settles_only_the_test_that_assumes_the_order() {
             .map(|name| test.replace("NAME", name))
             .concat(),
     );
-    let tokio = "\n[dependencies.tokio]\nversion = '1'\nfeatures = ['rt', 'macros']\n";
-    scratch.write("Cargo.toml", scratch.read("Cargo.toml") + tokio);
+    let tokio = "\n[dependencies.tokio]\nversion = '1'\nfeatures = ['macros', 'rt-multi-thread', 'test-util', 'time']\n";
+    scratch.write(
+        "Cargo.toml",
+        scratch.read("Cargo.toml").replace("sample", "keep-order") + tokio,
+    );
     scratch.write(
         "Cargo.lock",
         include_str!("../../fixtures/overlaid/Cargo.lock"),
     );
-    let run = |name| scratch.run(&["model", "run", "--overlay", name]);
+    let target = [("CARGO_TARGET_DIR", &*model_command::scratch("target"))];
+    let run = |name| interlock_with(&scratch.0, &target, &["model", "run", "--overlay", name]);
 
     let out = run("one").out;
     scratch.write(
@@ -223,7 +228,7 @@ fn a_test_without_new_orders_ends_early_in_a_large_suite() {
     let quick = String::from_iter((0..100).map(|n| format!("#[test] fn quick_{n}() {{}}\n")));
     let shared = "#[test] fn shared() { let now = std::sync::Mutex::new(std::time::Instant::now());
         std::thread::scope(|scope| { scope.spawn(|| drop(now.lock())); drop(now.lock()) }) }";
-    let scratch = Scratch::new("overlay-saturated");
+    let scratch = Scratch::with_warm_target("overlay-saturated");
     let run = scratch.package(&(quick + shared)).run(&[
         "model",
         "run",
@@ -254,7 +259,7 @@ fn both() {
     std::thread::spawn(|| { std::thread::sleep(std::time::Duration::from_secs(1000)); back() });
     forth();
 }";
-    let scratch = Scratch::new("overlay-aimed");
+    let scratch = Scratch::with_warm_target("overlay-aimed");
     scratch.package(&source.replace("NESTINGS", &"nest();".repeat(200)));
     let run = ["model", "run", "--overlay", "--schedules=4"];
     scratch.run(&run).assert_exit(1, "deadlock!");

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::harness::{Scratch, interlock_with, root};
 use super::model_command::{lines, scratch};
 use super::overlay::command_with;
-use super::{faults_cancel, faults_capacity};
+use super::{faults_cancel, faults_capacity, faults_io};
 
 #[test]
 fn the_tokens_of_09bd164_replay() {
@@ -26,8 +26,6 @@ fn the_tokens_of_b5f97a15_replay() {
     let table = include_str!("../../fixtures/tokens-b5f97a15.tsv");
     let rows = Vec::from_iter(table.lines().skip(1));
     assert!(rows.len() >= 30);
-    let files = Scratch::new("released-tokens");
-    files.write("older", "a");
     for row in rows {
         let [fixture, target, token, failure] = row.split('\t').collect::<Vec<_>>()[..] else {
             panic!("a row has four fields: {row}");
@@ -40,12 +38,10 @@ fn the_tokens_of_b5f97a15_replay() {
         let run = match fixture {
             "cancels" => faults_cancel::run(&arguments),
             "capacity" => faults_capacity::run(&arguments),
+            "io-faults" => faults_io::run(&arguments),
             _ => interlock_with(
                 &root().join("fixtures").join(fixture),
-                &[
-                    ("CARGO_TARGET_DIR", &scratch("target")),
-                    ("OLDER_FILE", &files.0.join("older")),
-                ],
+                &[("CARGO_TARGET_DIR", &scratch("target"))],
                 &arguments,
             ),
         };
@@ -58,7 +54,7 @@ fn the_tokens_of_b5f97a15_replay() {
 /// These are saved schedules of a scenario, a pair and a program, with that release's copy of the library.
 #[test]
 fn the_tokens_of_3455d8c5_replay() {
-    let fixture = Scratch::copy_of("stored-3455d8c5", "stored-tokens");
+    let fixture = Scratch::new("stored-tokens").with_fixture("stored-3455d8c5");
     let saved: toml::Table = fixture.read("interlock-regressions.toml").parse().unwrap();
     for (name, line) in [
         (

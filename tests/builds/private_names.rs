@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::harness::{Run, Scratch, root};
+use super::harness::{Run, Scratch};
 use super::overlay_machines::script;
 
 /// A linker that applies the script `rename.sed` to the mangled symbols of each test.
@@ -43,13 +43,7 @@ fn listed(section: &str) -> Vec<&'static str> {
 
 /// Copies the fixture `twins`, with its dependencies vendored.
 fn vendored_twins(name: &str, config: &str) -> Scratch {
-    let scratch = Scratch::new(name);
-    for file in ["Cargo.toml", "Cargo.lock", "src/lib.rs"] {
-        scratch.write(
-            file,
-            std::fs::read(root().join("fixtures/twins").join(file)).unwrap(),
-        );
-    }
+    let scratch = Scratch::new(name).with_fixture("twins");
     let vendor = ["vendor", "--locked", "--respect-source-config"];
     let output = Command::new("cargo")
         .args(vendor)

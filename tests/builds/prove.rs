@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::harness::{Run, Scratch, findings};
+use super::support::target_folder;
 use super::validation::{closed, validate};
 
 /// A double lock that needs a constructor with arguments, an entry in the map and the right variant.
@@ -47,7 +48,7 @@ impl Bank {
 ";
 
 fn package(name: &str, source: &str) -> Scratch {
-    let scratch = Scratch::new(&format!("prove-{name}"));
+    let scratch = Scratch::with_warm_target(&format!("prove-{name}"));
     scratch.package(source);
     scratch
 }
@@ -223,7 +224,12 @@ fn a_type_that_cannot_be_made_is_named_and_nothing_is_built() {
     prove(&scratch, &["--export-test=test.rs"])
         .assert_exit(4, "no `Peer` can be made: `dial` uses the network");
     assert!(read(&scratch, "test.rs").contains("// Call `sample::send`."));
-    assert!(!scratch.0.join("target/interlock/prove").exists());
+    assert!(
+        !target_folder::leased()
+            .unwrap()
+            .join("interlock/prove")
+            .exists()
+    );
 }
 
 #[test]
@@ -245,7 +251,12 @@ fn made_up_arguments_are_local_and_nothing_is_deleted() {
     assert!(test.contains(call), "{test}");
     assert!(test.contains(".reset()"), "{test}");
     assert!(!test.contains(".wipe()"), "{test}");
-    assert!(!scratch.0.join("target/interlock/prove").exists());
+    assert!(
+        !target_folder::leased()
+            .unwrap()
+            .join("interlock/prove")
+            .exists()
+    );
 }
 
 #[test]

@@ -15,21 +15,16 @@ use super::validation::{closed, validate};
 /// Returns the fixture with the library that `init` writes.
 fn copy() -> MutexGuard<'static, Scratch> {
     static COPY: LazyLock<Mutex<Scratch>> = LazyLock::new(|| {
-        let copy = Scratch(scratch("scenarios"));
-        let _ = std::fs::remove_dir_all(&copy.0);
+        let copy = Scratch::lasting("scenarios");
         copy.package("")
             .run(&["init", "--scenarios"])
             .assert_exit(0, "commit it");
-        for file in [
+        let copy = copy.with_fixture("scenarios");
+        let manifest = read("fixtures/scenarios/Cargo.toml");
+        copy.write(
             "Cargo.toml",
-            "Cargo.lock",
-            "src/lib.rs",
-            "tests/published.rs",
-            "tests/rules.rs",
-        ] {
-            let text = read(&format!("fixtures/scenarios/{file}"));
-            copy.write(file, text.replace("../../scenarios", "interlock-scenarios"));
-        }
+            manifest.replace("../../scenarios", "interlock-scenarios"),
+        );
         Mutex::new(copy)
     });
     let copy = COPY.lock().unwrap_or_else(PoisonError::into_inner);
@@ -238,7 +233,7 @@ fn a_list_that_a_fix_adds_is_the_evidence_of_its_audit() {
     fn numbers() {
         Scenarios::new(|_| leak(std::sync::Mutex::new(0))).op("take", |it, _| sample::take(it)).atomic().run();
     }"#;
-    let project = Scratch::new("scenarios-audit");
+    let project = Scratch::with_warm_target("scenarios-audit");
     project
         .package(buggy)
         .run(&["init", "--scenarios"])

@@ -8,7 +8,7 @@ use pulldown_cmark::{Event, Options, Parser, Tag};
 use serde_json::json;
 
 use super::chromium::Chromium;
-use super::harness::{Run, Scratch, command, root};
+use super::harness::{Run, Scratch, command};
 use super::model_command::scratch;
 use super::validation::{closed, validate};
 
@@ -23,17 +23,8 @@ const HOPELESS: [&str; 6] = [
 ];
 
 /// A copy of the fixture, which shares its build of tokio with other fixtures.
-static COPY: LazyLock<Scratch> = LazyLock::new(|| {
-    let copy = Scratch(scratch("stories"));
-    let fixture = root().join("fixtures/stories");
-    let sources = std::fs::read_dir(fixture.join("src")).unwrap();
-    let sources = sources.map(|file| format!("src/{}", file.unwrap().file_name().display()));
-    for file in sources.chain(["Cargo.toml", "Cargo.lock"].map(str::to_owned)) {
-        copy.write(&file, std::fs::read(fixture.join(&file)).unwrap());
-    }
-    let _ = std::fs::remove_file(copy.0.join("interlock-regressions.toml"));
-    copy
-});
+static COPY: LazyLock<Scratch> =
+    LazyLock::new(|| Scratch::lasting("stories").with_fixture("stories"));
 
 static SEARCH: LazyLock<Run> = LazyLock::new(|| {
     let formats = [

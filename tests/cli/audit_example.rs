@@ -29,17 +29,12 @@ fn output(scratch: &Scratch, program: &str, arguments: &[&str]) -> String {
 
 #[test]
 fn the_example_report_is_up_to_date() {
-    let (scratch, fixture) = (Scratch::new("example"), root().join("fixtures/p0-3-fixed"));
-    let read = |path: &str| std::fs::read_to_string(fixture.join(path)).unwrap();
-    for entry in std::fs::read_dir(fixture.join("src")).unwrap() {
-        let path = format!("src/{}", entry.unwrap().file_name().display());
-        scratch.write(&path, read(&path));
-    }
-    scratch
-        .write("Cargo.toml", read("Cargo.toml"))
-        .git(&["init", "-q", "--object-format=sha1"]);
+    let scratch = Scratch::new("example").with_fixture("p0-3-fixed");
+    // The ids of the commits are in the report, and must not change with a dependency.
+    std::fs::remove_file(scratch.0.join("Cargo.lock")).unwrap();
+    scratch.git(&["init", "-q", "--object-format=sha1"]);
 
-    let fixed = read("src/raft.rs");
+    let fixed = scratch.read("src/raft.rs");
     let hanging = fixed.replace(
         "guard.apply_conf_change",
         "self.raft_node.lock().await.apply_conf_change",

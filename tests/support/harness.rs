@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use super::target_folder;
+
 /// A function with a `reentrant-lock` finding.
 pub(crate) const TWICE: &str =
     "pub fn twice(m: &std::sync::Mutex<u8>) { let a = m.lock(); let b = m.lock(); }\n";
@@ -19,6 +21,22 @@ impl Scratch {
         Scratch(folder)
     }
 
+    /// Like [`Scratch::new`], but this thread's commands then build in a [`target_folder`]. Cargo tells
+    /// packages of one name apart only by the times of their files, so an earlier one must not be used again.
+    pub(crate) fn with_warm_target(name: &str) -> Scratch {
+        target_folder::lease();
+        Scratch::new(name)
+    }
+
+    /// Returns a directory with the same path in every run. Only its builds are left from the last one.
+    pub(crate) fn lasting(name: &str) -> Scratch {
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR"))
+            .join("model")
+            .join(name);
+        target_folder::remove_all_but(&folder, |name| name == "target");
+        Scratch(folder)
+    }
+
     pub(crate) fn write(&self, path: &str, text: impl AsRef<[u8]>) -> &Scratch {
         let file = self.0.join(path);
         std::fs::create_dir_all(file.parent().unwrap()).unwrap();
@@ -26,19 +44,27 @@ impl Scratch {
         self
     }
 
-    /// Copies a folder of `fixtures`, without its builds, to a new directory with this name.
-    pub(crate) fn copy_of(fixture: &str, name: &str) -> Scratch {
-        let (copy, fixture) = (Scratch::new(name), root().join("fixtures").join(fixture));
-        let mut open = vec![fixture.clone()];
-        while let Some(path) = open.pop() {
-            if path.is_file() {
-                let below = path.strip_prefix(&fixture).unwrap().to_str().unwrap();
-                copy.write(below, std::fs::read(&path).unwrap());
-            } else if !path.ends_with("target") {
-                open.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));
+    /// Copies a folder of `fixtures` here, without its builds. Its dependencies on this
+    /// repository's crates get absolute paths.
+    pub(crate) fn with_fixture(self, name: &str) -> Scratch {
+        let fixture = root().join("fixtures").join(name);
+        let mut unvisited = vec![fixture.clone()];
+        while let Some(path) = unvisited.pop() {
+            let relative = path.strip_prefix(&fixture).unwrap().to_str().unwrap();
+            match relative {
+                "target" => {}
+                "Cargo.toml" | "manifest.toml" => {
+                    let repository = format!("{}/", root().display()).replace('\\', "/");
+                    let manifest = std::fs::read_to_string(&path).unwrap();
+                    self.write("Cargo.toml", manifest.replace("../../", &repository));
+                }
+                _ if path.is_dir() => {
+                    unvisited.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));
+                }
+                _ => _ = self.write(relative, std::fs::read(&path).unwrap()),
             }
         }
-        copy
+        self
     }
 
     /// Writes a package whose `src/lib.rs` contains `text`.
@@ -72,7 +98,8 @@ pub(crate) fn command() -> Command {
         .env("NO_COLOR", "1")
         // The tests expect the searches of one scale, whatever their own is.
         .env_remove("INTERLOCK_SCALE")
-        .env("INTERLOCK_SCHEDULER_DIR", scheduler);
+        .env("INTERLOCK_SCHEDULER_DIR", scheduler)
+        .envs(target_folder::leased().map(|folder| ("CARGO_TARGET_DIR", folder)));
     command
 }
 

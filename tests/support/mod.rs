@@ -6,4 +6,5 @@ pub(crate) mod harness;
 pub(crate) mod page_subject;
 pub(crate) mod reader;
 pub(crate) mod recipe;
+pub(crate) mod target_folder;
 pub(crate) mod validation;
