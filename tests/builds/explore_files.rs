@@ -74,6 +74,8 @@ fn a_program_keeps_nothing_and_its_build_survives_a_move() {
         .write("first/src/main.rs", source);
     top.write("first/report.0", "march")
         .write("first/report.1", "february");
+    fs::create_dir(top.0.join("builds")).unwrap();
+    std::os::unix::fs::symlink("../builds", top.0.join("first/target")).unwrap();
     for (name, next) in [("first", "second"), ("second", "third")] {
         let folder = top.0.join(name);
         let target = [("CARGO_TARGET_DIR", Path::new("target"))];

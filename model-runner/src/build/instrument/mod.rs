@@ -208,7 +208,9 @@ fn prepare_folder(
 fn discard_if_moved(build: &Path) -> io::Result<()> {
     let note = build.join("location");
     let here = build.real_path()?;
-    if std::fs::read_to_string(&note).is_ok_and(|there| Path::new(&there) == here) {
+    // The binaries have the path as it was given, which may lead through a link that has moved.
+    let there = std::fs::read_to_string(&note).and_then(|there| Path::new(&there).real_path());
+    if there.is_ok_and(|there| there == here) {
         return Ok(());
     }
     for entry in std::fs::read_dir(build)? {
@@ -217,7 +219,7 @@ fn discard_if_moved(build: &Path) -> io::Result<()> {
             std::fs::remove_dir_all(path)?;
         }
     }
-    std::fs::write(note, here.as_os_str().as_encoded_bytes())
+    std::fs::write(note, std::path::absolute(build)?.as_os_str().as_encoded_bytes())
 }
 
 /// Returns `true` if the workspace's next build must first build the scheduler.
