@@ -70,8 +70,9 @@ fn unreachable<'f>(files: &'f [File], roots: &BTreeSet<String>) -> Vec<&'f str> 
             .any(|line| line.starts_with("#[test]") || line.starts_with("#[tokio::test"))
     });
     let paths = with_tests.map(|file| file.path.as_str());
-    // The self-tests are crates that the command builds.
-    let paths = paths.filter(|path| !roots.contains(*path) && !path.contains("/canaries/"));
+    // The self-tests and a benchmark's subject are crates that the command builds.
+    let is_input = |path: &str| path.contains("/canaries/") || path.starts_with("benches/");
+    let paths = paths.filter(|path| !roots.contains(*path) && !is_input(path));
     paths.filter(|path| !is_declared(Path::new(path))).collect()
 }
 
