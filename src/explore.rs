@@ -160,6 +160,7 @@ fn search(
     let search = ExploreOptions {
         lists_uses: n_pairs != Some(0),
         reach: reach.clone(),
+        cargo_test: request.cargo_test(),
         excused_failures: request.fails_fast().then(excused),
         ..search_options(request, built, selection, regressions, &mut notes)?
     };

@@ -8,7 +8,7 @@ use anyhow::Context;
 use humantime::format_duration;
 use interlock_claims::shell_word;
 use interlock_model_runner::internal::{
-    FaultKinds, ModelRun, OrdinaryBuild, PAIR_SEPARATOR, SCHEDULED_PLATFORMS, Subject,
+    CargoTest, FaultKinds, ModelRun, OrdinaryBuild, PAIR_SEPARATOR, SCHEDULED_PLATFORMS, Subject,
     TargetFilter, TargetKind,
 };
 use interlock_model_runner::{FoundModel, ModelWorkspace, RunOptions, Shard};
@@ -221,6 +221,46 @@ impl Request {
         }
     }
 
+    /// Returns the arguments with which `cargo test` runs the same tests, unless it cannot select them.
+    pub(super) fn cargo_test(&self) -> Option<CargoTest> {
+        if self.suite.since.is_some() || self.shard() != Shard::WHOLE {
+            return None;
+        }
+        let build = &self.build;
+        let mut cargo = Vec::<OsString>::new();
+        for (option, value) in [
+            (
+                "--manifest-path",
+                build.manifest_path.as_ref().map(OsString::from),
+            ),
+            (
+                "--target-dir",
+                build.cargo.target_dir.as_ref().map(OsString::from),
+            ),
+            (
+                "--target",
+                build
+                    .target
+                    .as_ref()
+                    .map(|target| OsString::from(&target.triple)),
+            ),
+        ] {
+            cargo.extend(value.into_iter().flat_map(|value| [option.into(), value]));
+        }
+        let targets = build.targets.iter().map(ToString::to_string).collect();
+        let flags = [
+            self.packages.flags(),
+            targets,
+            build.cargo.flags(),
+            build.passed_on.clone(),
+        ];
+        cargo.extend(flags.into_iter().flatten().map(OsString::from));
+        Some(CargoTest {
+            cargo,
+            harness: self.selecting_arguments(),
+        })
+    }
+
     /// Returns the command that explores the same tests with `seed` and further `flags`.
     pub(super) fn command(&self, seed: u64, flags: &[&str]) -> String {
         let mut words = self.typed_build().to_shell_words();
@@ -384,6 +424,19 @@ impl Request {
     }
 
     fn libtest_words(&self) -> Vec<String> {
+        let threads = self
+            .libtest
+            .test_threads
+            .map(|n| format!("--test-threads {n}"));
+        let selecting = self.selecting_arguments();
+        threads
+            .into_iter()
+            .chain(selecting.iter().map(|word| shell_word(word)))
+            .collect()
+    }
+
+    /// Returns the arguments of the test harness that choose the tests.
+    fn selecting_arguments(&self) -> Vec<String> {
         let libtest = &self.libtest;
         let mut words = Vec::new();
         for (is_on, flag) in [
@@ -393,14 +446,13 @@ impl Request {
         ] {
             words.extend(is_on.then(|| flag.to_owned()));
         }
-        words.extend(libtest.test_threads.map(|n| format!("--test-threads {n}")));
         for skipped in &libtest.skip {
-            words.push(format!("--skip {}", shell_word(skipped)));
+            words.extend(["--skip".to_owned(), skipped.clone()]);
         }
         if libtest.filters.iter().any(|filter| filter.starts_with('-')) {
             words.push("--".to_owned());
         }
-        words.extend(libtest.filters.iter().map(|filter| shell_word(filter)));
+        words.extend(libtest.filters.iter().cloned());
         words
     }
 }

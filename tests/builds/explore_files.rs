@@ -24,6 +24,7 @@ use self::tree::{Tree, plant};
 use self::writer::Writer;
 use super::harness::{Run, Scratch, command, interlock_with};
 use super::processes::{descendants, freeze_when, is_alive, signal_to, wait_until};
+use super::support::recipe::bash;
 
 /// The tests that are written by hand.
 const CASES: &str = include_str!("../../fixtures/isolation/src/files.rs");
@@ -45,6 +46,7 @@ fn the_users_files_survive() {
     let mut subject = Subject::new(scripts::draw(&mut random, if is_full { 400 } else { 40 }));
 
     subject.check_endings();
+    subject.check_passing_scripts();
     subject.check_what_tests_see();
     subject.check_runs_without_the_scheduler();
     subject.check_servers();
@@ -97,6 +99,9 @@ impl Subject {
         package.package(&format!("{CASES}\n{tests}"));
         // The tests share the working directory.
         package.write("interlock.toml", "pairs = 0");
+        top.write("first", "");
+        fs::hard_link(top.0.join("first"), top.0.join("second")).unwrap();
+        fs::copy("/bin/sleep", top.0.join("sleep")).unwrap();
         let temporary = top.0.join("tmp");
         fs::create_dir(&temporary).unwrap();
         Subject {
@@ -107,23 +112,15 @@ impl Subject {
         }
     }
 
-    /// After failures, hangs, cuts and faults each folder is as it was. A test that passes has changed
-    /// it once, and each of its calls has had the result that it has without the tool.
+    /// After failures, hangs, cuts and faults each folder is as it was.
     fn check_endings(&self) {
-        let mut expected = Vec::new();
-        for script in &self.scripts {
-            let folder = self.path("data").join(&script.name);
-            plant(&folder);
-            if script.end == End::Passes {
-                self.run_plainly(&script.name);
-                expected.push(Tree::of(&folder));
-                plant(&folder);
-            } else {
-                expected.push(Tree::of(&folder));
-            }
-        }
+        let expected = Vec::from_iter(self.scripts.iter().map(|script| self.plant_for(script)));
 
-        let run = self.explore("script_ --faults=io --executions=8 --steps=200000 --format=json");
+        // Beside a test that always fails, no update is kept.
+        plant(&self.path("data/raw"));
+        let run = self.explore(
+            "script_ always_fails --faults=io --executions=8 --steps=200000 --format=json",
+        );
         let lines = run
             .out
             .lines()
@@ -138,14 +135,62 @@ impl Subject {
                 result["fault_search"]["executions"].as_u64() > Some(0)
                     && result["outcome"] == "ok",
             );
-            let mut found = Tree::of(&self.path("data").join(&script.name));
-            if script.end == End::Passes {
-                found.forget_times_like(&expected);
-            }
+            let found = Tree::of(&self.path("data").join(&script.name));
             assert_eq!(found, expected, "{}\n{}", script.source(), result["notes"]);
         }
         assert!(n_faults > 0);
         self.assert_nothing_is_left();
+    }
+
+    /// Each call has the result that it has without the tool. The tests that remove no folder then leave what
+    /// they do without it.
+    fn check_passing_scripts(&self) {
+        for is_kept in [false, true] {
+            let (mut trees, mut transcripts) = (BTreeMap::new(), BTreeMap::new());
+            for script in self
+                .scripts
+                .iter()
+                .filter(|script| script.end == End::Passes)
+            {
+                let name = script.name.as_str();
+                self.plant_for(script);
+                self.run_plainly(name);
+                let transcript = self.package.read(&format!("data/{name}/transcript"));
+                let (after, before) = (
+                    Tree::of(&self.path("data").join(name)),
+                    self.plant_for(script),
+                );
+                if after.has_folders_of(&before) == is_kept {
+                    trees.insert(name, if is_kept { after } else { before });
+                    transcripts.insert(name, transcript);
+                }
+            }
+
+            let names = Vec::from_iter(trees.keys().copied()).join(" ");
+            let variables = Vec::from_iter(
+                transcripts
+                    .iter()
+                    .map(|(name, text)| (*name, Path::new(text))),
+            );
+            let notice = if is_kept {
+                "have updated"
+            } else {
+                "removes or moves the folder"
+            };
+            self.explore_with(&format!("--executions=6 {names}"), &variables)
+                .assert_exit(0, notice);
+            for (name, expected) in trees {
+                let mut found = Tree::of(&self.path("data").join(name));
+                found.forget_times_like(&expected);
+                assert_eq!(found, expected, "{name}");
+            }
+        }
+    }
+
+    fn plant_for(&self, script: &Script) -> Tree {
+        let folder = self.path("data").join(&script.name);
+        plant(&folder);
+        Tree::of(&folder)
     }
 
     fn check_what_tests_see(&self) {
@@ -153,7 +198,7 @@ impl Subject {
         plant(&sibling);
         let before = Tree::of(&sibling);
         self.explore("sees:: --executions=6")
-            .assert_exit(0, "ok. 8 passed");
+            .assert_exit(0, "ok. 12 passed");
         assert_eq!(Tree::of(&sibling), before);
         self.assert_nothing_is_left();
     }
@@ -175,6 +220,8 @@ impl Subject {
         self.build_plugin();
         self.explore_with("loads_a_library", &[("CONSTRUCTS", "1".as_ref())])
             .assert_exit(0, "1 passed");
+        let inherits = "CI=1 CARGO_TARGET_DIR=$PWD/target cargo-interlock test --explore inherited 7>>data/raw/a";
+        bash(&self.package, inherits).assert_exit(0, "1 passed");
         self.explore("traces_a_program")
             .assert_exit(4, "it starts a program that traces another");
         assert_eq!(folders.each_ref().map(|folder| Tree::of(folder)), before);
@@ -313,18 +360,14 @@ impl Subject {
             .git(&["config", "user.email", "test@example.com"]);
         self.package.write("snapshot", "work");
         self.explore("stashes")
-            .assert_exit(0, "nothing is changed, because it also changes git's");
+            .assert_exit(0, "nothing is changed, because a test also changes git's");
         assert_eq!(self.package.git(&["stash", "list"]), "");
         self.explore("repairs_in_a_detached_thread")
             .assert_exit(0, "ok");
 
-        for (place, reason) in [
-            ("../moved", "outside the project"),
-            ("~moved", "not kept"),
-            ("target/moved", "not kept"),
-        ] {
+        for place in ["../moved", "~moved", "target/moved"] {
             self.explore_with("moves_a_file_away", &[("PLACE", place.as_ref())])
-                .assert_exit(0, reason);
+                .assert_exit(0, "moved, which is no part of the project");
         }
         let server = File::create(self.path("lock")).unwrap();
         server.lock().unwrap();
@@ -340,7 +383,7 @@ impl Subject {
         let run = self.explore("updates_a_snapshot --executions=6 --jobs=2");
         run.assert_exit(
             0,
-            "note: `updates_a_snapshot + updates_a_snapshot_too` has updated `snapshot`",
+            "note: `updates_a_snapshot` and `updates_a_snapshot_too` have updated `snapshot`",
         );
         assert_eq!(self.package.read("snapshot"), "work, updated, updated");
         let (_, first) = run.err.split_once("the old content is in ").unwrap();
@@ -351,14 +394,18 @@ impl Subject {
 
     /// What comes back is what `cargo test` leaves, or nothing.
     fn check_last_runs(&self) {
-        for name in ["today", "words", "log", "config", "settings"] {
+        for name in ["today", "words", "log", "config", "settings", "bundle"] {
             self.package.write(name, name);
         }
         self.package.write("journal", vec![0; 5 << 20]);
+        fs::write(self.temporary.join("app.pid"), "1").unwrap();
+        self.explore("reads_what_it_appends")
+            .assert_exit(0, "journal while it changes it");
+        self.explore("keeps:: --executions=6 --shard=0/2")
+            .assert_exit(0, "runs only a part of the tests");
         self.explore("keeps:: --executions=6")
-            .assert_exit(0, "10 passed")
-            .assert_exit(0, "journal while it changes it")
-            .assert_exit(0, "because `keeps::step_1_saves` uses the same files");
+            .assert_exit(0, "12 passed");
+        assert_eq!(self.package.read("bundle"), "written");
         self.explore("fails_on_the_real_clock")
             .assert_exit(4, "without the scheduler has failed: assertion failed");
         let texts =

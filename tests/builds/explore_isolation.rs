@@ -100,7 +100,17 @@ fn check_leftovers(scratch: &Scratch) {
 }
 
 fn check_users_files(scratch: &Scratch) {
-    let results = explore(scratch, "older::", 2);
+    // Only the first command has updates, and these need all of its tests to pass.
+    let mut results = explore(
+        scratch,
+        "older::keeps older::replaces wears_out --skip=server",
+        2,
+    );
+    results.extend(explore(
+        scratch,
+        "older::shares older::restores older::fails wears_out_a_server",
+        2,
+    ));
     assert_eq!(scratch.read("backup"), "x");
     assert_eq!(scratch.read("settings"), "new");
     assert!(!scratch.0.join("mixed").exists());
@@ -250,16 +260,9 @@ fn check_programs(scratch: &Scratch) {
 }
 
 fn explore(scratch: &Scratch, filter: &str, n_jobs: usize) -> Results {
-    let jobs = format!("--test-threads={n_jobs}");
-    let run = scratch.run(&[
-        "test",
-        "--explore",
-        "--executions=20",
-        "--format=json",
-        filter,
-        "--",
-        &jobs,
-    ]);
+    let line =
+        format!("test --explore --executions=20 --format=json -- --test-threads={n_jobs} {filter}");
+    let run = scratch.run(&Vec::from_iter(line.split(' ')));
     let mut results = Results::new();
     for line in run.out.lines() {
         let line: Value = serde_json::from_str(line).unwrap();

@@ -1,11 +1,11 @@
 //! The stand-in for `private_copy` on the systems that have no scheduler.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
-use crate::protocol::exploration::{UsedFiles, WriteBack};
+use crate::protocol::exploration::WriteBack;
 
 #[derive(Clone, Debug)]
 pub(crate) struct PrivateCopies;
@@ -29,8 +29,6 @@ impl PrivateCopies {
 
     pub(crate) fn keep_now(&mut self) {}
 
-    pub(crate) fn try_out(&mut self) {}
-
     pub(crate) fn attach(&self, _: &mut Command) -> io::Result<PrivateCopy> {
         Err(io::ErrorKind::Unsupported.into())
     }
@@ -41,11 +39,7 @@ impl PrivateCopy {
         match *self {}
     }
 
-    pub(crate) fn used_files(&self) -> UsedFiles {
-        match *self {}
-    }
-
-    pub(crate) fn allow_updates(&self, _: &[&Path]) -> io::Result<()> {
+    pub(crate) fn allow_updates(&self, _: &[(PathBuf, u64)]) -> io::Result<()> {
         match *self {}
     }
 

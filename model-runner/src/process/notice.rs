@@ -19,8 +19,8 @@ const N_NAMED_MAX: usize = 20;
 pub enum FileNotice {
     /// A passing test's changes are now in the user's files.
     Updated {
-        /// The test's name.
-        test: String,
+        /// The tests' names.
+        tests: Vec<String>,
         /// The files, from the workspace's root if they are below it.
         paths: Vec<PathBuf>,
         /// The folder with their old versions.
@@ -28,8 +28,8 @@ pub enum FileNotice {
     },
     /// A passing test's changes are not kept.
     NotUpdated {
-        /// The test's name.
-        test: String,
+        /// The tests' names.
+        tests: Vec<String>,
         /// The files.
         paths: Vec<PathBuf>,
         /// The reason, which is only shown.
@@ -78,23 +78,26 @@ impl fmt::Display for FileNotice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             FileNotice::Updated {
-                test,
+                tests,
                 paths,
                 replaced,
             } => write!(
                 f,
-                "`{test}` has updated {}; the old content is in {}",
+                "{} {} updated {}; the old content is in {}",
+                listed(tests),
+                if tests.len() == 1 { "has" } else { "have" },
                 listed(paths),
                 replaced.display()
             ),
             FileNotice::NotUpdated {
-                test,
+                tests,
                 paths,
                 reason,
             } => write!(
                 f,
-                "`{test}` would update {}, but nothing is changed, because {reason}; plain `cargo test` updates \
+                "{} would update {}, but nothing is changed, because {reason}; plain `cargo test` updates \
                  the real files",
+                listed(tests),
                 listed(paths)
             ),
             FileNotice::Dropped(paths) => write!(
@@ -149,9 +152,9 @@ pub(crate) fn as_shown<'p>(
     paths
 }
 
-fn listed(paths: &[PathBuf]) -> String {
+fn listed<T: AsRef<Path>>(paths: &[T]) -> String {
     // A name may hold anything, even a line break.
-    let name = |path: &PathBuf| format!("`{}`", path.to_string_lossy().escape_debug());
+    let name = |path: &T| format!("`{}`", path.as_ref().to_string_lossy().escape_debug());
     let mut names = Vec::from_iter(paths.iter().take(N_NAMED_MAX).map(name));
     if paths.len() > N_NAMED_MAX {
         names.push(format!("{} more", paths.len() - N_NAMED_MAX));

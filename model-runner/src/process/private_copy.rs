@@ -15,7 +15,7 @@ use super::journal;
 use super::private_folder::{
     CopyRequest, FOLDER_VARIABLE, Keeping, Part, PrivateFolder, remove_all,
 };
-use crate::protocol::exploration::{UsedFiles, WriteBack};
+use crate::protocol::exploration::WriteBack;
 
 /// The directories of a workspace and of its build.
 pub(crate) struct Places<'a> {
@@ -80,11 +80,6 @@ impl PrivateCopies {
         self.request.keeping = Keeping::Now;
     }
 
-    /// Has such a run only name its changes.
-    pub(crate) fn try_out(&mut self) {
-        self.request.keeping = Keeping::Trial;
-    }
-
     /// Gives a command a folder for its private copy.
     pub(crate) fn attach(&self, command: &mut Command) -> io::Result<PrivateCopy> {
         let mut number = 0_u64;
@@ -120,19 +115,9 @@ impl PrivateCopy {
         )
     }
 
-    /// Returns the names in the project that an ended search has used.
-    pub(crate) fn used_files(&self) -> UsedFiles {
-        let names = fs::read(self.folder.path(Part::Uses)).unwrap_or_default();
-        let names = names
-            .split(|byte| *byte == 0)
-            .filter(|name| !name.is_empty());
-        UsedFiles::of(names.map(|name| Path::new(OsStr::from_bytes(name))))
-    }
-
-    /// Names the only files of the project that a run may replace.
-    pub(crate) fn allow_updates(&self, paths: &[&Path]) -> io::Result<()> {
-        let paths = Vec::from_iter(paths.iter().map(|path| path.to_string_lossy()));
-        fs::write(self.folder.path(Part::Expected), paths.join("\0"))
+    /// Names the only files of the project that a run may replace, with their inodes.
+    pub(crate) fn allow_updates(&self, files: &[(PathBuf, u64)]) -> io::Result<()> {
+        self.folder.write_expected(files)
     }
 
     /// Waits for the write-back after a run that has ended, and returns its result if it was tried.
@@ -185,15 +170,20 @@ fn project_of(root: &Path) -> PathBuf {
         .to_owned()
 }
 
-/// Returns the directories in which cargo and rustup keep what they can make again.
+/// Returns the places in cargo's home that hold only what it can make again.
 fn caches() -> Vec<PathBuf> {
-    let defaults = [("CARGO_HOME", ".cargo"), ("RUSTUP_HOME", ".rustup")];
-    let folder = |(variable, name): (&str, &str)| {
-        let chosen = std::env::var_os(variable).map(PathBuf::from);
-        chosen
-            .or_else(|| Some(std::env::home_dir()?.join(name)))?
-            .real_path()
-            .ok()
-    };
-    defaults.into_iter().filter_map(folder).collect()
+    const NAMES: [&str; 6] = [
+        ".global-cache",
+        ".global-cache-journal",
+        ".package-cache",
+        ".package-cache-mutate",
+        "git",
+        "registry",
+    ];
+    let chosen = std::env::var_os("CARGO_HOME").map(PathBuf::from);
+    let home = chosen.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
+    let home = home.and_then(|home| home.real_path().ok());
+    home.iter()
+        .flat_map(|home| NAMES.map(|name| home.join(name)))
+        .collect()
 }

@@ -33,9 +33,7 @@ pub(crate) enum Part {
     Stopped,
     /// The reason why a failure of such a run may be due to the copy.
     Doubt,
-    /// The names in the project that a search has used, each with a null byte.
-    Uses,
-    /// The files that a run is expected to update, with null bytes between them.
+    /// The files that a run is expected to update: for each its inode, a space, its path and a null byte.
     Expected,
     /// The result of writing a run's changes to the user's files, as JSON.
     WriteBack,
@@ -46,10 +44,8 @@ pub(crate) enum Part {
 pub(crate) enum Keeping {
     #[default]
     Never,
-    /// This process only finds out which files the test uses and updates.
+    /// This process only finds out which files the test updates.
     Later,
-    /// This run without the scheduler only names the files that it changes.
-    Trial,
     /// At the end of this run without the scheduler.
     Now,
 }
@@ -63,7 +59,7 @@ pub(crate) struct CopyRequest {
     pub(crate) project: PathBuf,
     /// Cargo's target directory, which is no part of the project.
     pub(crate) target: PathBuf,
-    /// The homes of cargo and rustup, of which nothing is worth keeping.
+    /// The caches in cargo's home, of which nothing is worth keeping.
     pub(crate) caches: Vec<PathBuf>,
     pub(crate) keeping: Keeping,
     /// The directory for the old versions of updated files.
@@ -82,7 +78,6 @@ impl Part {
             Part::Store => "store",
             Part::Stopped => "stopped",
             Part::Doubt => "doubt",
-            Part::Uses => "uses",
             Part::Expected => "expected",
             Part::WriteBack => "write-back",
         }
@@ -139,6 +134,22 @@ impl PrivateFolder {
         fs::write(self.path(Part::Request), fields.join(&0))
     }
 
+    pub(crate) fn write_expected(&self, files: &[(PathBuf, u64)]) -> io::Result<()> {
+        let entries = files
+            .iter()
+            .map(|(path, inode)| format!("{inode} {}\0", path.display()));
+        fs::write(self.path(Part::Expected), String::from_iter(entries))
+    }
+
+    /// Returns the expected files. If they cannot be read, a run may replace none.
+    pub(crate) fn read_expected(&self) -> Vec<(PathBuf, u64)> {
+        let text = fs::read_to_string(self.path(Part::Expected)).unwrap_or_default();
+        let entries = text.split('\0').filter_map(|entry| entry.split_once(' '));
+        entries
+            .filter_map(|(inode, path)| Some((path.into(), inode.parse().ok()?)))
+            .collect()
+    }
+
     pub(crate) fn read_request(&self) -> io::Result<CopyRequest> {
         let bytes = fs::read(self.path(Part::Request))?;
         let mut fields = (bytes.split(|byte| *byte == 0))
@@ -150,7 +161,6 @@ impl PrivateFolder {
             target: next()?,
             keeping: match next()?.to_str() {
                 Some("Later") => Keeping::Later,
-                Some("Trial") => Keeping::Trial,
                 Some("Now") => Keeping::Now,
                 _ => Keeping::Never,
             },

@@ -2,7 +2,7 @@
 //!
 //! | `line` | fields | written |
 //! | --- | --- | --- |
-//! | `collision` | `resource` | when another test is using a port, or has just updated a file; the process ends without `end` |
+//! | `collision` | `resource` | when another test is using a port; the process ends without `end` |
 //! | `stopped` | `reason` | when the test's files cannot be kept private; the process ends likewise |
 //! | `updates` | `paths older` | at the end, if every pass of a test has changed a file of the project |
 //! | `dropped` | `paths` | after an execution of a program that has changed further files |
@@ -11,9 +11,7 @@
 //!
 //! The `end` of a counted search has the field `explore`, which is a [`CountedSearch`].
 
-use std::collections::BTreeSet;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use serde::Deserialize;
 
@@ -25,10 +23,6 @@ use crate::protocol::faults::FaultSearch;
 #[serde(tag = "result", rename_all = "kebab-case")]
 pub(crate) enum WriteBack {
     Unchanged,
-    /// The run was a trial, and has changed these paths in its copy.
-    Tried {
-        paths: BTreeSet<PathBuf>,
-    },
     Written {
         paths: Vec<PathBuf>,
         /// The folder with the old versions.
@@ -37,25 +31,6 @@ pub(crate) enum WriteBack {
     Refused {
         reason: String,
     },
-}
-
-/// The names in the project that a test has used. Only their hashes are kept, since every result stays in
-/// memory.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct UsedFiles(BTreeSet<u64>);
-
-impl UsedFiles {
-    pub(crate) fn of<'p>(paths: impl Iterator<Item = &'p Path>) -> UsedFiles {
-        // The protocol's paths are text.
-        let hash = |path: &Path| {
-            BuildHasherDefault::<DefaultHasher>::new().hash_one(path.to_string_lossy())
-        };
-        UsedFiles(paths.map(hash).collect())
-    }
-
-    pub(crate) fn overlaps(&self, other: &UsedFiles) -> bool {
-        !self.0.is_disjoint(&other.0)
-    }
 }
 
 /// The facts about one process of an overlaid test. The results of a shard do not keep them.
@@ -74,11 +49,10 @@ pub struct Exploration {
     pub(crate) is_overdue: bool,
     /// `true` if the search was repeated alone, because it had met another test.
     pub(crate) ran_in_turn: bool,
-    pub(crate) used_files: UsedFiles,
     /// The paths that the test changes, if every pass has changed a file of the project.
     pub(crate) updates: Vec<PathBuf>,
-    /// Those of them that were taken before.
-    pub(crate) updated_files: Vec<PathBuf>,
+    /// Those of them that were taken before, each with its inode.
+    pub(crate) updated_files: Vec<(PathBuf, u64)>,
 }
 
 /// The account of a search whose budget is in executions and steps.

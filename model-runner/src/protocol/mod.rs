@@ -199,7 +199,7 @@ pub(crate) enum Line {
         reason: String,
     },
     Updates {
-        older: Vec<std::path::PathBuf>,
+        older: Vec<(std::path::PathBuf, u64)>,
         paths: Vec<std::path::PathBuf>,
     },
     Dropped {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::dry_run::Reach;
 use super::plain::{BuildOrdinary, PlainRuns, n_tried_in_vain};
+use super::updates::{CargoTest, LastRun};
 use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job, updates};
 use crate::discover::{FoundModel, ModelId};
 use crate::protocol::explore_request::ExploreRequest;
@@ -41,6 +42,8 @@ pub struct ExploreOptions {
     pub variables: BTreeMap<String, String>,
     /// `true` if no test is run without the scheduler, to judge its failure or to keep its updates.
     pub skips_plain_runs: bool,
+    /// The command that runs the same tests, if there is one. Without it, no update of a file is kept.
+    pub cargo_test: Option<CargoTest>,
     /// `true` if the results are to be searched for pairs.
     pub lists_uses: bool,
     /// `true` if a search of scenarios goes on after a failure.
@@ -177,22 +180,12 @@ pub fn explore(
         }
     }
 
-    let runs = (updating.values_mut().map(|result| (true, &mut result.run))).chain(
-        results
-            .values_mut()
-            .map(|result| (result.has_passed(), &mut result.run)),
-    );
-    let failed = match search.skips_plain_runs {
-        true => BTreeSet::new(),
-        false => updates::make(&searched, runs.collect(), options),
-    };
-    for (id, mut result) in updating {
-        if failed.contains(&id) {
-            let reason = Unexplored::Other(updates::FAILS_PLAINLY.to_owned());
-            result.outcome = TestOutcome::NotExplored(reason);
-        }
+    let mut updating = Vec::from_iter(updating.into_values());
+    let others = Vec::from_iter(results.values());
+    search.make_updates(&searched, &mut updating, &others, options);
+    for mut result in updating {
         on_event(ExploreEvent::Finished(&mut result));
-        results.insert(id, result);
+        results.insert(result.run.id.clone(), result);
     }
     (tests.iter().filter_map(|test| results.remove(&test.id))).collect()
 }
@@ -218,6 +211,37 @@ impl ExploreOptions {
     /// Returns `true` if a result waits for a last run, whose changes to the project are kept.
     fn makes_update(&self, result: &TestResult) -> bool {
         !self.skips_plain_runs && result.has_passed() && !result.run.exploration.updates.is_empty()
+    }
+
+    /// Keeps the updates of tests that have passed, or says why not.
+    fn make_updates(
+        &self,
+        tests: &[FoundModel],
+        updating: &mut [TestResult],
+        others: &[&TestResult],
+        options: &RunOptions,
+    ) {
+        let Some(test) = tests.first().filter(|_| !updating.is_empty()) else {
+            return;
+        };
+        let broken = others
+            .iter()
+            .find(|result| n_tried_in_vain(result).is_some());
+        let reason = match (&self.cargo_test, broken) {
+            (Some(arguments), None) => {
+                let binary = &test.binary;
+                return LastRun {
+                    arguments,
+                    binary,
+                    options,
+                }
+                .update(updating, others);
+            }
+            (_, Some(broken)) => format!("`{}` always fails", broken.run.id.path),
+            (None, None) => "this command runs only a part of the tests".to_owned(),
+        };
+        let runs = updating.iter_mut().map(|result| &mut result.run);
+        updates::refuse(runs.collect(), reason, options);
     }
 
     /// Returns `true` if a result makes the longer searches needless.

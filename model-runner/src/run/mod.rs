@@ -11,10 +11,10 @@ mod confirm;
 mod isolation;
 mod plain;
 mod rounds;
-mod updates;
+pub(crate) mod updates;
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
@@ -27,7 +27,6 @@ use crate::discover::{FoundModel, ModelId};
 use crate::process::child::{self, Limits, Liveness};
 use crate::process::interrupt::is_interrupted;
 use crate::process::notice::{FileNotice, as_shown};
-use crate::process::private_copy::PrivateCopy;
 use crate::process::workspace_copy::WorkspaceCopy;
 use crate::protocol::explore_request::{ExploreRequest, SEARCH_VARIABLE};
 use crate::protocol::note::Note;
@@ -283,18 +282,15 @@ fn run_some(
     }
 
     result.runs = perform(jobs, options, on_event);
-    let searched = result.runs.iter_mut().map(|run| (run.is_fine(), run));
-    let failed = updates::make(models, searched.collect(), options);
-    for run in result
+    let updating = result
         .runs
         .iter_mut()
-        .filter(|run| failed.contains(&run.id))
-    {
-        run.verdict = Verdict::CutOff {
-            reason: CutReason::Other(updates::FAILS_PLAINLY.to_owned()),
-            done: None,
-        };
-    }
+        .filter(|run| run.is_fine() && !run.exploration.updates.is_empty());
+    updates::refuse(
+        updating.collect(),
+        "`model run` keeps no update".to_owned(),
+        options,
+    );
     result.runs.extend(not_run);
     for run in &mut result.runs {
         run.check_pinned(&options.scale);
@@ -521,14 +517,9 @@ fn run_one(
         },
     );
     // A search gives the reason for a stop in its lines.
-    let used_files = copy.as_ref().map(PrivateCopy::used_files);
     let _ = copy.map(|copy| copy.finish(false));
-    let dropped = transcript.take_dropped();
-    if !dropped.is_empty() {
-        let notice = FileNotice::Dropped(as_shown(&dropped, &options.root));
-        notice.tell();
-        run.notes.push(notice.to_note());
-    }
+    run.notes
+        .extend(tell_dropped(&transcript.take_dropped(), &options.root));
     for file in [&file, &trace_file] {
         let _ = std::fs::remove_file(file);
     }
@@ -536,23 +527,34 @@ fn run_one(
     // A process that only describes its model exits without a verdict.
     let is_described = job.ask == RequestKind::Describe && transcript.description.is_some();
     transcript.fill(&mut run, &ended, budget_ms);
-    run.exploration.used_files = used_files.unwrap_or_default();
     if matches!(run.verdict, Verdict::Crashed(_)) && !job.model.binary.executable.exists() {
         return run.cut_off(CutReason::Other(
             "its build was removed while it ran".to_owned(),
         ));
     }
-    if let Some(failure) = &mut run.failure {
-        failure.relative_to(&options.root);
-        failure.read_source();
-    }
-    if let Some(misfit) = &job.model.binary.misfit {
-        distrust(&mut run, misfit);
-    }
+    complete(&mut run, job.model, &options.root);
     if is_described {
         run.verdict = Verdict::NotRun;
     }
     run
+}
+
+/// Tells the user which files a program would have changed, and returns that as a note.
+fn tell_dropped(paths: &[PathBuf], root: &Path) -> Option<Note> {
+    let notice = (!paths.is_empty()).then(|| FileNotice::Dropped(as_shown(paths, root)))?;
+    notice.tell();
+    Some(notice.to_note())
+}
+
+/// Adds to a run what its process cannot know: the source of its failure, and the result of the self-test.
+fn complete(run: &mut ModelRun, model: &FoundModel, root: &Path) {
+    if let Some(failure) = &mut run.failure {
+        failure.relative_to(root);
+        failure.read_source();
+    }
+    if let Some(misfit) = &model.binary.misfit {
+        distrust(run, misfit);
+    }
 }
 
 /// Moves the command of a test that is built on stand-ins to a copy of its workspace.

@@ -24,7 +24,7 @@ const PLAIN_VARIABLE: &str = "INTERLOCK_OVERLAY_PLAIN";
 /// The variable with which the scheduler's library replaces its process by the program in the arguments, and
 /// a harmless program to load it into. In the test itself, it would begin after other libraries.
 const LAUNCH_VARIABLE: &str = "INTERLOCK_OVERLAY_LAUNCH";
-const LAUNCHER: &str = "false";
+pub(super) const LAUNCHER: &str = "false";
 
 /// A function that builds a test's binary as `cargo test` would, and returns its path.
 pub(super) type BuildOrdinary<'a> = &'a dyn Fn(&FoundModel) -> io::Result<PathBuf>;
@@ -162,28 +162,12 @@ impl<'a> PlainRuns<'a> {
         let build = self
             .build_ordinary
             .filter(|_| !is_interrupted() && test.binary.program.is_none())?;
-        // The library must be loaded first, by a name without spaces. An emulator would load it itself.
-        let library = &test.binary.scheduler;
-        let name = library
-            .file_name()?
-            .to_str()
-            .filter(|_| test.binary.runner.is_empty())?;
+        let variables = launcher_variables(&test.binary)?;
         let executable = (self.ordinary.entry(test.binary.executable.clone()))
             .or_insert_with(|| build(test).ok())
             .clone()?;
 
         let mut test = test.clone();
-        let inherited = |name: &str| {
-            let value = test.binary.environment.get(name).cloned();
-            value.or_else(|| std::env::var(name).ok()).into_iter()
-        };
-        let folders = inherited("LD_LIBRARY_PATH").chain([library.parent()?.to_str()?.to_owned()]);
-        let libraries = std::iter::once(name.to_owned()).chain(inherited("LD_PRELOAD"));
-        let variables = [
-            ("LD_LIBRARY_PATH", Vec::from_iter(folders).join(":")),
-            ("LD_PRELOAD", Vec::from_iter(libraries).join(":")),
-            (LAUNCH_VARIABLE, "1".to_owned()),
-        ];
         test.environment
             .extend(variables.map(|(name, value)| (name.to_owned(), value)));
         test.binary.environment.remove(OPTIONS_VARIABLE);
@@ -219,7 +203,7 @@ impl<'a> PlainRuns<'a> {
             self.outputs
                 .insert(binary.clone(), output.unwrap_or_default());
         }
-        if !has_passed(&self.outputs[binary], &test.id.path) {
+        if reported_result(&self.outputs[binary], &test.id.path) != Some(true) {
             return false;
         }
         // A test that is only flaky may pass by itself as well.
@@ -252,6 +236,7 @@ impl<'a> PlainRuns<'a> {
             memory_bytes: self.options.memory_bytes,
             ..LIST_LIMITS
         };
+        command.env("RUST_BACKTRACE", "0");
         let copy = without_scheduler(&test.binary, &mut command).ok()?;
         let ended = child::run_as_group(&mut command, limits);
         let has_passed = matches!(ended.ending, Termination::Ended(status) if status.success());
@@ -262,6 +247,27 @@ impl<'a> PlainRuns<'a> {
     }
 }
 
+/// Returns the variables with which [`LAUNCHER`] gives a private copy to a program that is not instrumented.
+pub(super) fn launcher_variables(binary: &TestBinary) -> Option<[(&'static str, String); 3]> {
+    // The library must be loaded first, by a name without spaces. An emulator would load it itself.
+    let library = &binary.scheduler;
+    let name = library
+        .file_name()?
+        .to_str()
+        .filter(|_| binary.runner.is_empty())?;
+    let inherited = |name: &str| {
+        let value = binary.environment.get(name).cloned();
+        value.or_else(|| std::env::var(name).ok()).into_iter()
+    };
+    let folders = inherited("LD_LIBRARY_PATH").chain([library.parent()?.to_str()?.to_owned()]);
+    let libraries = std::iter::once(name.to_owned()).chain(inherited("LD_PRELOAD"));
+    Some([
+        ("LD_LIBRARY_PATH", Vec::from_iter(folders).join(":")),
+        ("LD_PRELOAD", Vec::from_iter(libraries).join(":")),
+        (LAUNCH_VARIABLE, "1".to_owned()),
+    ])
+}
+
 /// Makes a command of an instrumented binary run without the scheduler, on the private copy that it returns.
 pub(super) fn without_scheduler(
     binary: &TestBinary,
@@ -269,29 +275,23 @@ pub(super) fn without_scheduler(
 ) -> io::Result<PrivateCopy> {
     let preload = binary.environment.get("LD_PRELOAD").cloned();
     let preload = preload.or_else(|| std::env::var("LD_PRELOAD").ok());
-    command
-        .env("RUST_BACKTRACE", "0")
-        .env(PLAIN_VARIABLE, preload.unwrap_or_default());
+    command.env(PLAIN_VARIABLE, preload.unwrap_or_default());
     let copy = binary.attach_copy(command)?;
     let copy = copy.ok_or(io::ErrorKind::Unsupported)?;
     copy.require_use()?;
     Ok(copy)
 }
 
-/// Returns `true` if libtest's output says that a test has passed. A logger may write between the
-/// test's name and its result.
-fn has_passed(output: &str, path: &str) -> bool {
-    let Some((_, rest)) = output.split_once(&format!("\ntest {path} ")) else {
-        return false;
-    };
-    for line in rest.lines() {
-        match line.rsplit("... ").next() {
-            Some("ok") => return true,
-            Some("FAILED") => return false,
-            _ => {}
-        }
-    }
-    false
+/// Returns whether a test has passed, if libtest's output has its result. A logger may write between the
+/// test's name and that.
+pub(super) fn reported_result(output: &str, path: &str) -> Option<bool> {
+    let (_, rest) = output.split_once(&format!("\ntest {path} "))?;
+    rest.lines()
+        .find_map(|line| match line.rsplit("... ").next() {
+            Some("ok") => Some(true),
+            Some("FAILED") => Some(false),
+            _ => None,
+        })
 }
 
 #[cfg(test)]
@@ -302,7 +302,7 @@ mod tests {
     fn a_result_belongs_to_the_name_before_it() {
         let output = "\nrunning 4 tests\ntest a ... FAILED\ntest ab ... INFO started\nok\n\
                       test c - should panic ... ok\ntest d ... ";
-        let passed = ["a", "ab", "c", "d", "e"].map(|path| has_passed(output, path));
-        assert_eq!(passed, [false, true, true, false, false]);
+        let passed = ["a", "ab", "c", "d", "e"].map(|path| reported_result(output, path));
+        assert_eq!(passed, [Some(false), Some(true), Some(true), None, None]);
     }
 }

@@ -1,252 +1,203 @@
-//! The last run of the tests that update files of the project, such as snapshots. It is the only one whose
-//! changes are kept, so it is the run of `cargo test`: without the scheduler, with the real clock and random
-//! numbers, and in one process for the tests that share a file.
+//! The last run, after tests have turned out to update files of the project, such as snapshots. Only its
+//! changes are kept, so it is the user's own `cargo test`, on a private copy. Any other run would differ from
+//! that in its clock, its build, or the tests that prepare and restore those files.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::ffi::OsString;
+use std::io;
+use std::path::Path;
+use std::process::{Command, Stdio};
 
-use super::plain::without_scheduler;
+use super::plain::{LAUNCHER, launcher_variables, reported_result, without_scheduler};
 use super::{KEPT_BYTES, RunOptions};
-use crate::discover::{FoundModel, ModelId};
-use crate::process::child::{self, Limits, Liveness, Stop, Termination};
+use crate::build::{TestBinary, cargo};
+use crate::process::child::{self, Ended, Limits, Liveness, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
 use crate::process::notice::{FileNotice, as_shown};
 use crate::process::private_copy::PrivateCopies;
-use crate::protocol::exploration::{UsedFiles, WriteBack};
-use crate::protocol::note::Note;
+use crate::protocol::exploration::WriteBack;
 use crate::results::model_run::ModelRun;
+use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
-/// The reason why a test whose last run fails has not passed.
-pub(super) const FAILS_PLAINLY: &str =
-    "it passes under the scheduler, but a run without that has not";
+const INTERRUPTED: &str = "the command was interrupted";
 
-/// A test that has been searched.
-struct Searched<'a> {
-    test: &'a FoundModel,
-    run: &'a mut ModelRun,
-    has_passed: bool,
-    /// The paths that it updates, if it has passed.
-    updates: Option<UsedFiles>,
+/// The arguments with which `cargo test` runs the explored tests, in this process's working directory.
+#[derive(Clone, Debug)]
+pub struct CargoTest {
+    /// Those of cargo.
+    pub cargo: Vec<OsString>,
+    /// Those of the test harness.
+    pub harness: Vec<String>,
 }
 
-/// The end of a run without the scheduler.
-#[derive(Clone)]
+/// The last run of a suite.
+pub(super) struct LastRun<'a> {
+    pub(super) arguments: &'a CargoTest,
+    /// Any of the explored binaries, for its scheduler and its private copies.
+    pub(super) binary: &'a TestBinary,
+    pub(super) options: &'a RunOptions,
+}
+
+/// The end of that run.
 enum PlainEnd {
     Passed(WriteBack),
-    /// It has failed with this message.
-    Failed(String),
-    /// It has reached a limit. The text completes "it ..".
-    Stopped(String),
+    /// It has failed or hung, with this output. The text completes "it ..".
+    Failed {
+        how: String,
+        output: String,
+    },
 }
 
-/// Makes the updates of the runs that have passed, which their flags tell. Returns the tests that then have not.
-pub(super) fn make(
-    tests: &[FoundModel],
-    runs: Vec<(bool, &mut ModelRun)>,
-    options: &RunOptions,
-) -> BTreeSet<ModelId> {
-    let tests = BTreeMap::from_iter(tests.iter().map(|test| (&test.id, test)));
-    let mut searched = Vec::from_iter(runs.into_iter().filter_map(|(has_passed, run)| {
-        let paths = &run.exploration.updates;
-        let updates = (has_passed && !paths.is_empty())
-            .then(|| UsedFiles::of(paths.iter().map(AsRef::as_ref)));
-        let test = *tests.get(&run.id)?;
-        Some(Searched {
-            test,
-            run,
-            has_passed,
-            updates,
-        })
-    }));
-    searched.sort_by(|a, b| a.test.id.cmp(&b.test.id));
-
-    // All trials come before the first update, so that they find the files that the searches found.
-    let mut trials = BTreeMap::new();
-    let groups = Vec::from_iter(groups(&searched).into_iter().map(|group| {
-        let objection = objection(&searched, &group, &mut trials, options);
-        (group, objection)
-    }));
-    let mut failed = BTreeSet::new();
-    for (group, objection) in groups {
-        let members = Vec::from_iter(group.iter().map(|idx| &searched[*idx]));
-        let end = objection.unwrap_or_else(|| run(&members, PrivateCopies::keep_now, options));
-        if !matches!(end, PlainEnd::Passed(_)) {
-            failed.extend(members.iter().map(|member| member.test.id.clone()));
-        }
-        let note = report(&members, end, options);
-        for idx in group {
-            searched[idx].run.notes.extend(note.clone());
-        }
-    }
-    failed
-}
-
-impl Searched<'_> {
-    /// Returns `true` if this test uses a file that the other updates.
-    fn depends_on(&self, other: &Searched<'_>) -> bool {
-        other.updates.as_ref().is_some_and(|paths| {
-            paths.overlaps(&self.run.exploration.used_files)
-                || (self.updates.as_ref()).is_some_and(|mine| mine.overlaps(paths))
-        })
-    }
-
-    fn binary(&self) -> &Path {
-        &self.test.binary.executable
-    }
-
-    fn updated_files(&self) -> impl Iterator<Item = &Path> {
-        self.run
-            .exploration
-            .updated_files
-            .iter()
-            .map(PathBuf::as_path)
-    }
-}
-
-/// Returns the positions of the updating tests, with those of one binary together that depend on each other.
-fn groups(searched: &[Searched<'_>]) -> Vec<Vec<usize>> {
-    let mut groups = Vec::<Vec<usize>>::new();
-    for (idx, test) in searched.iter().enumerate() {
-        if test.updates.is_none() {
-            continue;
-        }
-        let is_related = |other: &Searched<'_>| {
-            other.binary() == test.binary() && (test.depends_on(other) || other.depends_on(test))
+impl LastRun<'_> {
+    /// Makes the updates of tests that have passed, and notes the result in theirs. `others` are the
+    /// results of all further tests.
+    pub(super) fn update(&self, updating: &mut [TestResult], others: &[&TestResult]) {
+        let end = self.run(updating);
+        let write_back = match end.unwrap_or_else(|error| refused(&error.to_string())) {
+            PlainEnd::Passed(write_back) => write_back,
+            PlainEnd::Failed { how, output } => {
+                if !is_known_failure(&output, updating, others) {
+                    let reason = "it passes under the scheduler, but plain `cargo test` has not";
+                    for result in &mut *updating {
+                        result.outcome =
+                            TestOutcome::NotExplored(Unexplored::Other(reason.to_owned()));
+                    }
+                }
+                WriteBack::Refused {
+                    reason: format!("a run without the scheduler {how}"),
+                }
+            }
         };
-        let related = groups.extract_if(.., |group| {
-            group.iter().any(|idx| is_related(&searched[*idx]))
-        });
-        let mut group = Vec::from_iter(related.flatten().chain([idx]));
-        group.sort_unstable();
-        groups.push(group);
-    }
-    groups
-}
-
-/// Returns the end of a group's update if, under `cargo test`, a further test might restore its files.
-/// `trials` has the result of running all passing tests of a binary.
-fn objection(
-    searched: &[Searched<'_>],
-    group: &[usize],
-    trials: &mut BTreeMap<PathBuf, PlainEnd>,
-    options: &RunOptions,
-) -> Option<PlainEnd> {
-    let members = || group.iter().map(|idx| &searched[*idx]);
-    let mut others = (searched.iter().enumerate()).filter(|(idx, _)| !group.contains(idx));
-    if let Some((_, other)) =
-        others.find(|(_, other)| members().any(|member| other.depends_on(member)))
-    {
-        return Some(refused(format!(
-            "`{}` uses the same files",
-            other.test.id.path
-        )));
+        let runs = updating.iter_mut().map(|result| &mut result.run);
+        report(runs.collect(), write_back, self.options);
     }
 
-    // A test that restores a file from a static does nothing while it is alone.
-    let binary = members().next()?.binary();
-    let passing = Vec::from_iter(
-        searched
+    fn run(&self, updating: &[TestResult]) -> io::Result<PlainEnd> {
+        if is_interrupted() {
+            return Ok(refused(INTERRUPTED));
+        }
+        let mut binary = self.binary.clone();
+        // Cargo gives the tests their environment.
+        binary.environment.clear();
+        binary.copies.iter_mut().for_each(PrivateCopies::keep_now);
+        let Some(variables) = launcher_variables(&binary) else {
+            return Ok(refused("the tests need a runner"));
+        };
+
+        let mut cargo = cargo(Path::new("."));
+        cargo.arg("test").args(&self.arguments.cargo);
+        let mut command = Command::new(LAUNCHER);
+        command
+            .arg(cargo.get_program())
+            .args(cargo.get_args())
+            .envs(variables);
+        command
+            .arg("--")
+            .args(&self.arguments.harness)
+            .env("RUST_TEST_THREADS", "1");
+
+        // A build on the copy would be a change that cannot be kept.
+        let built = cargo
+            .arg("--no-run")
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .status()?;
+        if is_interrupted() {
+            return Ok(refused(INTERRUPTED));
+        } else if !built.success() {
+            return Ok(PlainEnd::Failed {
+                how: "does not build".to_owned(),
+                output: String::new(),
+            });
+        }
+
+        let copy = without_scheduler(&binary, &mut command)?;
+        let files = updating
             .iter()
-            .filter(|test| test.has_passed && test.binary() == binary),
+            .flat_map(|result| &result.run.exploration.updated_files);
+        copy.allow_updates(&Vec::from_iter(files.cloned()))?;
+        let limits = Limits {
+            time: self.options.budget,
+            silence: self.options.silence,
+            memory_bytes: self.options.memory_bytes,
+            kept_bytes: KEPT_BYTES,
+        };
+        let ended = child::run(&mut command, None, limits, Liveness::Processor, &mut |_| ());
+        Ok(match (copy.write_back(), copy.finish(true)) {
+            (Some(write_back), _) => PlainEnd::Passed(write_back),
+            (None, Err(reason)) => refused(&reason),
+            (None, Ok(())) => end_without_write_back(&ended),
+        })
+    }
+}
+
+/// Says why the updates of these runs are not even tried.
+pub(super) fn refuse(runs: Vec<&mut ModelRun>, reason: String, options: &RunOptions) {
+    report(runs, WriteBack::Refused { reason }, options);
+}
+
+fn end_without_write_back(ended: &Ended) -> PlainEnd {
+    let how = match &ended.ending {
+        Termination::Stopped(Stop::Interrupted) => return refused(INTERRUPTED),
+        Termination::Stopped(Stop::Silent { after, .. }) => {
+            format!("took no processor time for {after:?}")
+        }
+        Termination::Stopped(_) => "reached the limit on time or memory".to_owned(),
+        Termination::NotStarted(error) => return refused(error),
+        Termination::Ended(status) if status.success() => {
+            return refused("a run without the scheduler could not be traced");
+        }
+        Termination::Ended(status) => {
+            let message = ended.first_panic().unwrap_or_else(|| status.to_string());
+            format!("has failed: {message}")
+        }
+    };
+    PlainEnd::Failed {
+        how,
+        output: ended.stdout_text(),
+    }
+}
+
+/// Returns `true` if the harness has failed only tests that the report already has as failed.
+fn is_known_failure(output: &str, updating: &[TestResult], others: &[&TestResult]) -> bool {
+    let results = updating.iter().chain(others.iter().copied());
+    let failed = Vec::from_iter(
+        results.filter(|result| reported_result(output, &result.run.id.path) == Some(false)),
     );
-    if passing.len() == group.len() {
-        return None;
-    }
-    let trial = (trials.entry(binary.to_owned()))
-        .or_insert_with(|| run(&passing, PrivateCopies::try_out, options));
-    match trial {
-        PlainEnd::Passed(WriteBack::Tried { paths }) => {
-            let files = || members().flat_map(Searched::updated_files);
-            let unchanged = files().find(|file| !paths.contains(*file))?;
-            Some(match files().any(|file| paths.contains(file)) {
-                true => refused(format!(
-                    "a plain run of all tests leaves {} as it is",
-                    unchanged.display()
-                )),
-                false => PlainEnd::Passed(WriteBack::Unchanged),
-            })
-        }
-        // The limits are those of one test.
-        PlainEnd::Stopped(how) => Some(refused(format!("a plain run of all tests {how}"))),
-        end => Some(end.clone()),
-    }
+    !failed.is_empty()
+        && failed
+            .iter()
+            .all(|result| result.outcome == TestOutcome::Failed)
 }
 
-/// Runs tests of one binary in one process, one after the other. `purpose` says what becomes of the changes.
-fn run(tests: &[&Searched<'_>], purpose: fn(&mut PrivateCopies), options: &RunOptions) -> PlainEnd {
-    let interrupted = || refused("the command was interrupted".to_owned());
-    if is_interrupted() {
-        return interrupted();
-    }
-    let mut first = tests[0].test.clone();
-    first.is_ignored = tests.iter().any(|member| member.test.is_ignored);
-    first.binary.copies.iter_mut().for_each(purpose);
-    let mut command = first.command();
-    command.args(tests[1..].iter().map(|member| &member.test.id.path));
-    let files = Vec::from_iter(tests.iter().flat_map(|member| member.updated_files()));
-    let copy = without_scheduler(&first.binary, &mut command);
-    let copy = match copy.and_then(|copy| copy.allow_updates(&files).map(|()| copy)) {
-        Ok(copy) => copy,
-        Err(error) => return refused(error.to_string()),
-    };
-
-    let limits = Limits {
-        time: options.budget,
-        silence: options.silence,
-        memory_bytes: options.memory_bytes,
-        kept_bytes: KEPT_BYTES,
-    };
-    let ended = child::run(&mut command, None, limits, Liveness::Processor, &mut |_| ());
-    match (copy.write_back(), copy.finish(true), &ended.ending) {
-        (Some(written), ..) => PlainEnd::Passed(written),
-        (None, Err(reason), _) => refused(reason),
-        (None, _, Termination::Stopped(Stop::Interrupted)) => interrupted(),
-        (None, _, Termination::Ended(status)) if status.success() => {
-            refused("its run without the scheduler could not be traced".to_owned())
-        }
-        (None, _, Termination::Ended(status)) => {
-            PlainEnd::Failed(ended.first_panic().unwrap_or_else(|| status.to_string()))
-        }
-        (None, _, Termination::NotStarted(error)) => PlainEnd::Failed(error.clone()),
-        (None, _, Termination::Stopped(Stop::Silent { after, .. })) => {
-            PlainEnd::Stopped(format!("took no processor time for {after:?}"))
-        }
-        (None, _, Termination::Stopped(_)) => {
-            PlainEnd::Stopped("reached the limit on time or memory".to_owned())
-        }
-    }
+fn refused(reason: &str) -> PlainEnd {
+    PlainEnd::Passed(WriteBack::Refused {
+        reason: reason.to_owned(),
+    })
 }
 
-fn refused(reason: String) -> PlainEnd {
-    PlainEnd::Passed(WriteBack::Refused { reason })
-}
-
-/// Tells the user about a group's files, and returns the note for each of its tests.
-fn report(members: &[&Searched<'_>], end: PlainEnd, options: &RunOptions) -> Option<Note> {
-    let names = Vec::from_iter(members.iter().map(|member| member.test.id.path.as_str()));
-    let test = names.join(" + ");
-    let paths = members
-        .iter()
-        .flat_map(|member| &member.run.exploration.updates);
-    let not_updated = |reason| FileNotice::NotUpdated {
-        test: test.clone(),
-        paths: as_shown(paths, &options.root),
-        reason,
-    };
-    let notice = match end {
-        // `cargo test` would leave the files as they are.
-        PlainEnd::Passed(WriteBack::Unchanged | WriteBack::Tried { .. }) => return None,
-        PlainEnd::Passed(WriteBack::Written { paths, replaced }) => FileNotice::Updated {
-            test: test.clone(),
+/// Tells the user what has become of the updates, and adds that to each run's notes.
+fn report(runs: Vec<&mut ModelRun>, write_back: WriteBack, options: &RunOptions) {
+    let tests = Vec::from_iter(runs.iter().map(|run| run.id.path.clone()));
+    let notice = match write_back {
+        _ if runs.is_empty() => return,
+        // `cargo test` leaves the files as they are.
+        WriteBack::Unchanged => return,
+        WriteBack::Written { paths, replaced } => FileNotice::Updated {
+            tests,
             paths: as_shown(&paths, &options.root),
             replaced: as_shown([&replaced], &options.root).remove(0),
         },
-        PlainEnd::Passed(WriteBack::Refused { reason }) => not_updated(reason),
-        PlainEnd::Failed(message) => {
-            not_updated(format!("a run without the scheduler has failed: {message}"))
-        }
-        PlainEnd::Stopped(how) => not_updated(format!("a run without the scheduler {how}")),
+        WriteBack::Refused { reason } => FileNotice::NotUpdated {
+            tests,
+            paths: as_shown(
+                runs.iter().flat_map(|run| &run.exploration.updates),
+                &options.root,
+            ),
+            reason,
+        },
     };
     notice.tell();
-    Some(notice.to_note())
+    for run in runs {
+        run.notes.push(notice.to_note());
+    }
 }

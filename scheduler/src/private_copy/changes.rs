@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use super::lookup::{Entry, Node};
 use super::{PrivateCopy, id_of};
+use crate::private_folder::Keeping;
 
 /// The number of paths that are compared. A test may move a huge folder in each execution.
 const N_PATHS_MAX: usize = 20_000;
@@ -22,8 +23,6 @@ pub(crate) struct Changes {
     pub(crate) is_cut: bool,
     /// The user's files that the test has locked, or opened for writing.
     pub(super) claimed: BTreeSet<PathBuf>,
-    /// The paths in caches at which something may have changed.
-    cached: Vec<PathBuf>,
     n_compared: usize,
 }
 
@@ -70,9 +69,12 @@ impl Changes {
         changes.map(|(path, _)| path.as_path())
     }
 
-    /// Returns the changed files that the project had. New files alone are taken for litter.
-    pub(crate) fn updated(&self) -> impl Iterator<Item = &Path> {
-        (self.paths(Scope::Project)).filter(|path| self.by_path[*path].before.is_some())
+    /// Returns the changed files that the project had, with their inodes. New files alone are taken for litter.
+    pub(crate) fn updated(&self) -> impl Iterator<Item = (PathBuf, u64)> {
+        self.paths(Scope::Project).filter_map(|path| {
+            let before = self.by_path[path].before.as_ref()?;
+            Some((path.to_owned(), before.metadata.ino()))
+        })
     }
 }
 
@@ -101,7 +103,7 @@ impl PrivateCopy {
             .map(Path::to_owned)
             .chain(self.locked.iter().cloned());
         for path in Vec::from_iter(claimed) {
-            if matches!(self.scope_of(&path), Scope::Project | Scope::Outside) {
+            if self.scope_of(&path) != Scope::Cache {
                 changes.claimed.insert(path);
             }
         }
@@ -112,48 +114,10 @@ impl PrivateCopy {
                 changes.is_cut |= after
                     .and_then(|after| self.compare(&path, after, &mut changes))
                     .is_err()
-                    && self.scope_of(&path) == Scope::Project;
+                    && self.scope_of(&path) != Scope::Cache;
             }
         }
         changes
-    }
-
-    /// Returns a file that the test leaves in `TMPDIR` or in a target directory. It may be an archive of what
-    /// the test replaces. What cargo notes for itself does not count, since snapshot libraries call cargo.
-    pub(super) fn find_leftover(&mut self, changes: &Changes) -> Option<PathBuf> {
-        let mut left = Vec::new();
-        for path in changes.cached.iter().chain([&self.temporary().to_owned()]) {
-            let is_cargos = path.ends_with(".rustc_info.json")
-                || (self.request.caches.iter()).any(|home| path.starts_with(home));
-            let entry = self.entry_at(path).ok().flatten().filter(|_| !is_cargos);
-            // The changes within a directory that has stayed have their own paths.
-            let has_stayed = |entry: &Entry| {
-                entry.metadata.is_dir() && entry.node == Node::Original(path.clone())
-            };
-            let entry = entry.filter(|entry| !has_stayed(entry));
-            left.extend(entry.map(|entry| (path.clone(), entry)));
-        }
-        for _ in 0..N_PATHS_MAX {
-            let (path, entry) = left.pop()?;
-            if entry.metadata.is_dir() {
-                for name in self.names(&entry.node).unwrap_or_default() {
-                    let child = self.child(&entry.node, &name, &mut false).ok().flatten();
-                    left.extend(child.map(|child| (path.join(name), child)));
-                }
-                continue;
-            }
-            let old = self.original_at(&path).ok().flatten();
-            let old = old.filter(|old| matches!(old.node, Node::Original(_)));
-            let old = old.filter(|_| !path.starts_with(self.temporary()));
-            let old = old.map(|old| self.first_version(old));
-            let is_leftover = |new: Version| {
-                new.metadata.is_file() && new.metadata.len() > 0 && differ(old.as_ref(), Some(&new))
-            };
-            if self.last_version(entry).map_or(true, is_leftover) {
-                return Some(path);
-            }
-        }
-        left.pop().map(|(path, _)| path)
     }
 
     /// Returns the file at a path of the copy, without following any link.
@@ -174,10 +138,7 @@ impl PrivateCopy {
         changes: &mut Changes,
     ) -> io::Result<()> {
         let scope = self.scope_of(path);
-        if matches!(self.locate(path), Node::Own(_)) {
-            return Ok(());
-        } else if scope == Scope::Cache {
-            changes.cached.push(path.to_owned());
+        if matches!(self.locate(path), Node::Own(_)) || scope == Scope::Cache {
             return Ok(());
         }
         changes.n_compared += 1;
@@ -280,9 +241,13 @@ impl PrivateCopy {
         })
     }
 
-    fn scope_of(&mut self, path: &Path) -> Scope {
+    pub(super) fn scope_of(&mut self, path: &Path) -> Scope {
         let (request, is_in_project) = (&self.request, self.originals.is_in_project(path));
-        let mut caches = request.caches.iter().chain([&request.target]);
+        if path.ends_with(".rustc_info.json")
+            || request.caches.iter().any(|cache| path.starts_with(cache))
+        {
+            return Scope::Cache;
+        }
         let mut in_project = path
             .ancestors()
             .skip(1)
@@ -296,12 +261,14 @@ impl PrivateCopy {
         };
         let is_cached = match is_in_project {
             true => path != request.project && in_project.any(is_tagged),
-            false => caches.any(|cache| path.starts_with(cache)),
+            false => path.starts_with(&request.target),
         };
         let is_in_git = path
             .ancestors()
             .any(|above| above.ends_with(".git") && above.exists());
         match () {
+            // A file there may be the backup of one that the run replaces.
+            () if is_cached && request.keeping == Keeping::Now => Scope::Outside,
             () if is_cached => Scope::Cache,
             () if is_in_git && path.ends_with("index") => Scope::Index,
             () if is_in_git => Scope::Repository,

@@ -10,18 +10,18 @@
 //! - [`shadows`] has the private entries of directories.
 //! - [`lookup`] walks a path through these three.
 //! - [`changes`] compares the copy with the originals, and [`write_back`] is the only code that writes to
-//!   the user's files.
+//!   the user's files. It first checks the [`read_set`].
 
 mod changes;
 mod copies;
 mod lookup;
 mod originals;
+mod read_set;
 mod redirect;
 mod shadows;
 mod store;
 #[cfg(test)]
 mod tests;
-mod uses;
 mod write_back;
 
 use std::collections::{BTreeSet, HashMap};
@@ -36,7 +36,6 @@ use copies::Copies;
 use originals::Originals;
 use shadows::{Place, Shadows};
 use store::Store;
-use uses::Uses;
 pub(crate) use write_back::{Obstacle, write_back};
 
 use crate::private_folder::CopyRequest;
@@ -51,7 +50,6 @@ pub(crate) struct PrivateCopy {
     originals: Originals,
     copies: Copies,
     shadows: Shadows,
-    uses: Uses,
     /// The directories that executions open by their shadows from the start, and those of which it has been
     /// decided whether they need that.
     shadowed_directories: BTreeSet<PathBuf>,
@@ -173,7 +171,6 @@ impl PrivateCopy {
             request,
             copies: Copies::default(),
             shadows: Shadows::default(),
-            uses: Uses::default(),
             shadowed_directories: BTreeSet::new(),
             checked_directories: BTreeSet::new(),
             locked: BTreeSet::new(),

@@ -8,7 +8,8 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use crate::private_folder::CopyRequest;
+use super::read_set::ReadSet;
+use crate::private_folder::{CopyRequest, Keeping};
 
 /// One of the user's files.
 #[derive(Clone, Debug)]
@@ -27,6 +28,8 @@ pub(super) struct Originals {
     /// The remembered files, with `None` for a free name.
     known: HashMap<OsString, Option<Original>>,
     listings: HashMap<OsString, BTreeSet<OsString>>,
+    /// All that has been looked at, in the project or not, if the changes are to be kept.
+    pub(super) read_set: Option<ReadSet>,
 }
 
 impl Original {
@@ -59,6 +62,7 @@ impl Originals {
             remembers_project: true,
             known: HashMap::new(),
             listings: HashMap::new(),
+            read_set: (request.keeping == Keeping::Now).then(ReadSet::default),
         }
     }
 
@@ -100,6 +104,9 @@ impl Originals {
             .map(|(names, name)| names.contains(name));
         // A name that is too long is an error even there.
         let original = Original::read(path)?.filter(|_| is_listed != Some(false));
+        if let Some(read_set) = &mut self.read_set {
+            read_set.add(path, original.as_ref().map(|file| &file.metadata));
+        }
         let is_directory = original.as_ref().is_some_and(|own| own.metadata.is_dir());
         if is_directory || self.remembers(path) {
             self.remember(path, original.clone());
@@ -116,6 +123,7 @@ impl Originals {
         if let Some(names) = self.listings.get(directory.as_os_str()) {
             return Ok(names.clone());
         }
+        self.note_listing(directory);
         let names = names_in(directory)?;
         if self.remembers(directory) {
             self.listings.insert(directory.into(), names.clone());
@@ -126,12 +134,19 @@ impl Originals {
     /// Remembers the names in a directory of the project. Returns `false` if it has others by now.
     pub(super) fn has_same_names(&mut self, directory: &Path) -> io::Result<bool> {
         if !self.remembers(directory) {
+            self.note_listing(directory);
             return Ok(true);
         }
         if !self.listings.contains_key(directory.as_os_str()) {
             self.names(directory)?;
         }
         Ok(self.get(directory)?.is_none_or(|own| own.is_at(directory)))
+    }
+
+    fn note_listing(&mut self, directory: &Path) {
+        if let Some(read_set) = &mut self.read_set {
+            read_set.add_listing(directory);
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::lookup::{Entry, Found, Node, ends_in_slash, is_deleted, reversed_names};
 use super::originals::Original;
-use super::{Access, Intent, PrivateCopy, Refusal, Stop};
+use super::{Access, Intent, PrivateCopy, Refusal, Stop, id_of};
 use crate::sys::files::{self, EADDRINUSE, EEXIST, EINVAL, EISDIR, ELOOP, ENOENT, EPERM, EROFS};
 
 /// The longest path in the address of a socket (unix(7)).
@@ -17,6 +17,7 @@ const SOCKET_PATH_BYTES_MAX: usize = 107;
 const N_WATCHED_MAX: usize = 256;
 const SET_USER_ID: u32 = 0o4_000;
 const STICKY: u32 = 0o1_000;
+const EXECUTABLE: u32 = 0o111;
 
 type Result<T = PathBuf> = std::result::Result<T, Refusal>;
 
@@ -36,10 +37,31 @@ impl PrivateCopy {
             if to.intent == Intent::Move {
                 self.check_nesting(process, *to, *from)?;
             }
+            // A rename between two names of one file does nothing, but their placeholders differ.
+            if self.is_same_file(process, *from, *to)? {
+                return Ok(vec![self.redirect_one(process, *from)?; 2]);
+            }
         }
         (accesses.iter())
             .map(|access| self.redirect_one(process, *access))
             .collect()
+    }
+
+    /// Returns `true` if two paths lead to one of the user's files that has several names.
+    fn is_same_file(
+        &mut self,
+        process: i32,
+        first: Access<'_>,
+        second: Access<'_>,
+    ) -> Result<bool> {
+        let linked_file = |found: Found| {
+            let entry = found
+                .entry
+                .filter(|entry| matches!(entry.node, Node::Original(_)))?;
+            (entry.metadata.is_file() && entry.metadata.nlink() > 1).then(|| id_of(&entry.metadata))
+        };
+        let file = linked_file(self.walk(process, first)?);
+        Ok(file.is_some() && file == linked_file(self.walk(process, second)?))
     }
 
     /// Refuses to move a directory into itself. The kernel sees only a placeholder and a shadow.
@@ -61,7 +83,6 @@ impl PrivateCopy {
 
     fn redirect_one(&mut self, process: i32, access: Access<'_>) -> Result<Option<PathBuf>> {
         let found = self.walk(process, access)?;
-        self.note_use(&found);
         if access.path.as_os_str().is_empty() {
             let node = self.locate(access.base);
             let is_own = matches!(node, Node::Own(_));
@@ -140,7 +161,12 @@ impl PrivateCopy {
                 files::check_writable(original).map_err(|_| Refusal::Errno(EPERM))?;
             }
             Intent::Write | Intent::WriteOrCreate if file.is_file() => {
-                check_writable(original, file)?
+                check_writable(original, file)?;
+                // The original runs, so the kernel would not refuse a write to its copy.
+                let runs = |process: &i32| files::is_program_of(*process, original);
+                if file.mode() & EXECUTABLE != 0 && self.processes.iter().any(runs) {
+                    return Err(Refusal::Errno(files::ETXTBSY));
+                }
             }
             _ => {}
         }

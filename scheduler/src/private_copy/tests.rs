@@ -6,8 +6,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use super::{Access, Intent, Obstacle, PrivateCopy, Scope, texts, write_back};
-use crate::private_folder::{CopyRequest, PrivateFolder, remove_all};
+use super::{Access, Intent, Obstacle, PrivateCopy, Scope, write_back};
+use crate::private_folder::{CopyRequest, Keeping, PrivateFolder, remove_all};
 use crate::random::Random;
 use crate::sys::{coarse_date_ns, files};
 
@@ -16,7 +16,7 @@ struct Subject {
     top: PathBuf,
     copy: PrivateCopy,
     /// The files that the explored executions have updated, if not the same.
-    expected: Option<Vec<String>>,
+    expected: Option<Vec<(PathBuf, u64)>>,
 }
 
 impl Subject {
@@ -38,6 +38,7 @@ impl Subject {
             target: top.join("project/target"),
             replaced: top.join("replaced"),
             started_ns,
+            keeping: Keeping::Now,
             ..CopyRequest::default()
         };
         let copy = PrivateCopy::new(request, &top.join("interlock-tmp"), false).unwrap();
@@ -66,13 +67,13 @@ impl Subject {
         paths.unwrap().remove(0).unwrap_or_else(|| self.real(name))
     }
 
-    /// Changes `a`, replaces the folder `d` by a file, removes `b` and creates `new`.
+    /// Changes `a`, removes `b` and `d/c`, and creates `e/f` and `new`.
     fn change_everything(&mut self) {
         fs::write(self.private("a", Intent::Write), "a of the test").unwrap();
         fs::remove_file(self.private("b", Intent::Remove)).unwrap();
         fs::remove_file(self.private("d/c", Intent::Remove)).unwrap();
-        fs::remove_dir(self.private("d", Intent::Remove)).unwrap();
-        for name in ["d", "new"] {
+        fs::create_dir(self.private("e", Intent::Create)).unwrap();
+        for name in ["e/f", "new"] {
             fs::write(self.private(name, Intent::Create), "of the test").unwrap();
         }
     }
@@ -82,8 +83,8 @@ impl Subject {
         let expected = self
             .expected
             .take()
-            .unwrap_or_else(|| texts(changes.updated()));
-        write_back(&mut self.copy, &changes, &expected.into_iter().collect())
+            .unwrap_or_else(|| changes.updated().collect());
+        write_back(&mut self.copy, &changes, &expected)
     }
 
     /// Returns the texts of the user's files, with `-` for a missing one.
@@ -91,7 +92,7 @@ impl Subject {
         let strays = self.real("").read_dir().unwrap().flatten();
         let strays = strays.filter(|file| file.file_name().to_string_lossy().starts_with('.'));
         assert_eq!(strays.count(), 0);
-        ["a", "b", "d/c", "d", "new"]
+        ["a", "b", "d/c", "e/f", "new"]
             .map(|name| fs::read_to_string(self.real(name)).unwrap_or("-".into()))
     }
 }
@@ -125,7 +126,7 @@ fn nothing_comes_back_once_the_user_has_written_one_path() {
         ("a", false),
         ("b", false),
         ("new", false),
-        ("d/mine", false),
+        ("e", false),
     ] {
         let mut subject = Subject::new("written");
         if !is_before_the_test {
@@ -173,16 +174,15 @@ fn nothing_comes_back_without_a_file_in_a_dropped_place() {
     let mut subject = Subject::new("leftover");
     fs::create_dir(subject.real("target")).unwrap();
     fs::write(subject.real("target/older"), "last archive").unwrap();
-    for name in ["target/new", "target/older", "../interlock-tmp/new"] {
+    for name in ["target/new", "target/older"] {
         subject.change_everything();
         fs::write(subject.private(name, Intent::WriteOrCreate), "archive").unwrap();
         assert!(
-            matches!(subject.write_back(), Err(Obstacle::Leftover(_))),
+            matches!(subject.write_back(), Err(Obstacle::Beyond(..))),
             "{name}"
         );
         assert_eq!(subject.texts(), BEFORE);
         subject.copy.reset();
-        remove_all(&subject.top.join("interlock-tmp/new"));
     }
 }
 
@@ -190,17 +190,66 @@ fn nothing_comes_back_without_a_file_in_a_dropped_place() {
 fn nothing_comes_back_if_a_file_has_come_or_gone_since_the_search() {
     let mut subject = Subject::new("unexpected");
     subject.change_everything();
-    subject.expected = Some(texts(["a", "b"].map(|name| subject.real(name))));
+    let updated = Vec::from_iter(subject.copy.changes().updated());
+    subject.expected = Some(updated[..2].to_vec());
     assert_eq!(
         subject.write_back(),
-        Err(Obstacle::Unexpected(subject.real("d")))
+        Err(Obstacle::Unexpected(subject.real("d/c")))
     );
-    subject.expected = Some(texts(
-        ["a", "b", "d", "d/c", "new"].map(|name| subject.real(name)),
-    ));
+    for name in ["a", "new"] {
+        subject.expected = Some([&updated[..], &[(subject.real(name), 0)]].concat());
+        assert_eq!(
+            subject.write_back(),
+            Err(Obstacle::Changed(subject.real(name)))
+        );
+    }
+    assert_eq!(subject.texts(), BEFORE);
+}
+
+#[test]
+fn nothing_comes_back_once_something_that_was_only_read_has_changed() {
+    for (read, written) in [
+        ("../outside", "../outside"),
+        ("free", "free"),
+        ("d", "d/mine"),
+    ] {
+        let mut subject = Subject::new("read");
+        let (base, path) = (&subject.real(""), Path::new(read));
+        let access = Access {
+            base,
+            path,
+            intent: Intent::Read,
+            follows: true,
+        };
+        assert_eq!(subject.copy.redirect(1, &[access]).is_ok(), read != "free");
+        subject.change_everything();
+        fs::write(subject.real(written), "mine").unwrap();
+        let changed = subject.real(read).canonicalize().unwrap();
+        assert_eq!(subject.write_back(), Err(Obstacle::Changed(changed)));
+        assert_eq!(subject.texts(), BEFORE);
+    }
+}
+
+#[test]
+fn nothing_comes_back_from_a_source_that_was_edited_after_the_start() {
+    let mut subject = Subject::new("source");
+    fs::write(subject.real("lib.rs"), "half done").unwrap();
+    subject.private("lib.rs", Intent::Inspect);
+    subject.change_everything();
     assert_eq!(
         subject.write_back(),
-        Err(Obstacle::Changed(subject.real("new")))
+        Err(Obstacle::Changed(subject.real("lib.rs")))
+    );
+}
+
+#[test]
+fn no_folder_is_removed() {
+    let mut subject = Subject::new("folder");
+    subject.change_everything();
+    fs::remove_dir(subject.private("d", Intent::Remove)).unwrap();
+    assert_eq!(
+        subject.write_back(),
+        Err(Obstacle::Directory(subject.real("d")))
     );
     assert_eq!(subject.texts(), BEFORE);
 }

@@ -18,7 +18,7 @@ use super::changes::{Change, Changes, Scope, Version};
 use super::copies::CHANGED_BYTES_MAX;
 use super::originals::{changed_ns, is_unchanged};
 use super::{FileId, PrivateCopy, id_of};
-use crate::private_folder::CopyRequest;
+use crate::private_folder::{CopyRequest, remove_all};
 use crate::sys::files;
 
 /// The unit in which a file is compared with its new content. An unchanged hole stays one.
@@ -29,8 +29,10 @@ const BLOCK_BYTES: usize = 4_096;
 pub(crate) enum Obstacle {
     /// The test also changes this file, which cannot come back.
     Beyond(PathBuf, Scope),
-    /// The test also leaves this file in a place that is dropped.
-    Leftover(PathBuf),
+    /// The test removes or moves this directory. No lease tells whether another process works in it.
+    Directory(PathBuf),
+    /// The test has used a server, whose state the explored executions may have changed.
+    Server,
     /// A program that the test has started has not ended, so its work may be half done.
     Running,
     /// The test has changed this file while it was reading the real one.
@@ -66,7 +68,6 @@ struct Content {
 /// A change that has been made, as far as it is needed to take it back.
 enum Done<'a> {
     MovedAside(&'a Step<'a>, PathBuf),
-    RemovedDirectory(&'a Step<'a>),
     Created(&'a Step<'a>),
     Rewritten(&'a Step<'a>),
 }
@@ -76,15 +77,15 @@ enum Done<'a> {
 struct Leases(BTreeMap<FileId, File>);
 
 /// Writes the changes in the project to the user's files. Returns the folder that has the old versions.
-/// `expected` has the files that existed, and were changed, in the explored executions.
+/// `expected` has the files that existed, and were changed, in the explored executions, with their inodes.
 pub(crate) fn write_back(
     copy: &mut PrivateCopy,
     changes: &Changes,
-    expected: &BTreeSet<String>,
+    expected: &[(PathBuf, u64)],
 ) -> Result<PathBuf, Obstacle> {
     check_wholeness(copy, changes)?;
     check_expected(changes, expected)?;
-    let request = copy.request();
+    let request = &copy.request().clone();
     let mut steps = plan(changes)?;
     if !copy.store.is_intact() {
         return Err(Obstacle::Damaged);
@@ -108,6 +109,7 @@ pub(crate) fn write_back(
         step.check(request)?;
     }
     let folder = save_old_versions(request, &steps).map_err(failure(&request.replaced))?;
+    check_read_set(copy).inspect_err(|_| remove_all(&folder))?;
 
     let answer = files::uninterrupted(|| {
         let failed = apply(&steps, &leases).err();
@@ -129,7 +131,7 @@ pub(crate) fn write_back(
 
 /// Fails if the changes in the project need others, which cannot come back. Half of a move or of a
 /// `git stash` would destroy something.
-fn check_wholeness(copy: &mut PrivateCopy, changes: &Changes) -> Result<(), Obstacle> {
+fn check_wholeness(copy: &PrivateCopy, changes: &Changes) -> Result<(), Obstacle> {
     if let Some(path) = (copy.stale_files.iter()).find(|path| changes.by_path.contains_key(*path)) {
         return Err(Obstacle::Stale(path.clone()));
     }
@@ -138,31 +140,52 @@ fn check_wholeness(copy: &mut PrivateCopy, changes: &Changes) -> Result<(), Obst
     let scopes = [Scope::Repository, Scope::Outside]
         .into_iter()
         .chain(removes.then_some(Scope::Index));
+    let is_directory =
+        |version: &Option<Version>| version.as_ref().is_some_and(|file| file.metadata.is_dir());
     for scope in scopes {
-        if let Some(path) = changes.paths(scope).next() {
+        // A new directory holds no data, and its files have their own paths.
+        let matters = |change: &Change| change.before.is_some() || !is_directory(&change.after);
+        if let Some(path) = changes
+            .paths(scope)
+            .find(|path| matters(&changes.by_path[*path]))
+        {
             return Err(Obstacle::Beyond(path.to_owned(), scope));
         }
     }
-    let Some(path) = copy.find_leftover(changes) else {
-        return Ok(());
-    };
-    let below = path.strip_prefix(copy.temporary());
-    let name = below.map_or(path.clone(), |below| Path::new("$TMPDIR").join(below));
-    Err(Obstacle::Leftover(name))
+    let mut all = changes.by_path.iter();
+    match all.find(|(_, change)| is_directory(&change.before) && !is_directory(&change.after)) {
+        Some((path, _)) => Err(Obstacle::Directory(path.clone())),
+        None => Ok(()),
+    }
 }
 
-/// Fails if the user has moved a file into the test's way since its search, or has removed one. The times of
-/// files tell neither.
-fn check_expected(changes: &Changes, expected: &BTreeSet<String>) -> Result<(), Obstacle> {
-    for path in changes.paths(Scope::Project) {
-        let is_expected = expected.contains(&*path.to_string_lossy());
-        match (changes.by_path[path].before.is_some(), is_expected) {
-            (true, false) => return Err(Obstacle::Unexpected(path.to_owned())),
-            (false, true) => return Err(Obstacle::Changed(path.to_owned())),
-            _ => {}
+/// Fails if the user has moved a file or folder into the test's way since its search, or has removed one.
+/// The times of files tell neither.
+fn check_expected(changes: &Changes, expected: &[(PathBuf, u64)]) -> Result<(), Obstacle> {
+    let updated = BTreeMap::from_iter(changes.updated());
+    for (path, inode) in expected {
+        if changes.by_path.contains_key(path) && updated.get(path) != Some(inode) {
+            return Err(Obstacle::Changed(path.clone()));
         }
     }
-    Ok(())
+    let expected = BTreeSet::from_iter(expected.iter().map(|(path, _)| path));
+    let unexpected = updated.into_keys().find(|path| !expected.contains(path));
+    unexpected.map_or(Ok(()), |path| Err(Obstacle::Unexpected(path)))
+}
+
+/// Fails unless the run would see the same files now, and has seen those of the project that were explored.
+fn check_read_set(copy: &mut PrivateCopy) -> Result<(), Obstacle> {
+    let read_set = copy.originals.read_set.take().ok_or(Obstacle::Damaged)?;
+    // The command's own build may have written the lock file.
+    let edited = read_set
+        .newer_than(copy.request.started_ns)
+        .find(|path| !path.ends_with("Cargo.lock") && copy.scope_of(path) == Scope::Project);
+    let changed = edited.or_else(|| {
+        read_set
+            .outdated()
+            .find(|path| copy.scope_of(path) != Scope::Cache)
+    });
+    changed.map_or(Ok(()), |path| Err(Obstacle::Changed(path.to_owned())))
 }
 
 /// Reads all that the changes need. Parents come before their files.
@@ -399,9 +422,6 @@ fn apply<'a>(steps: &'a [Step<'a>], leases: &Leases) -> Result<(), (&'a Path, io
             Done::MovedAside(_, aside) if result.is_ok() => fs::remove_file(aside),
             _ if result.is_ok() => Ok(()),
             Done::MovedAside(step, aside) => files::rename_to_free(aside, step.path),
-            Done::RemovedDirectory(step) => {
-                fs::create_dir(step.path).and_then(|()| set_permissions(step.path, step.before()))
-            }
             Done::Created(step) => remove_created(step),
             Done::Rewritten(step) => step.rewrite(leases, &[], &step.old, step.before()),
         };
@@ -419,27 +439,11 @@ fn try_apply<'a>(
             .iter()
             .filter(|step| !step.rewrites && !step.keeps_directory()),
     );
-    let removed = BTreeSet::from_iter(
-        replaced
-            .iter()
-            .filter(|step| step.before().is_some())
-            .map(|step| step.path),
-    );
-    for (step_idx, step) in replaced.iter().enumerate().rev() {
-        let failed = |error| (step.path, error);
-        match step.before() {
-            // This fails if the user has put a file into it.
-            Some(before) if before.is_dir() => {
-                fs::remove_dir(step.path).map_err(failed)?;
-                done.push(Done::RemovedDirectory(step));
-            }
-            Some(_) => {
-                let folder = step.path.ancestors().find(|above| !removed.contains(above));
-                let aside = folder.unwrap_or(step.path).join(side_name(step_idx));
-                files::rename_to_free(step.path, &aside).map_err(failed)?;
-                done.push(Done::MovedAside(step, aside));
-            }
-            None => {}
+    for (step_idx, step) in replaced.iter().enumerate() {
+        if step.before().is_some() {
+            let aside = step.path.with_file_name(side_name(step_idx));
+            files::rename_to_free(step.path, &aside).map_err(|error| (step.path, error))?;
+            done.push(Done::MovedAside(step, aside));
         }
     }
 
@@ -527,27 +531,41 @@ impl Display for Obstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Obstacle::Beyond(path, Scope::Repository | Scope::Index) => {
-                write!(f, "it also changes git's {}", path.display())
+                write!(f, "a test also changes git's {}", path.display())
             }
             Obstacle::Beyond(path, _) => {
-                write!(f, "it also changes {}, outside the project", path.display())
+                write!(
+                    f,
+                    "a test also changes {}, which is no part of the project",
+                    path.display()
+                )
             }
-            Obstacle::Leftover(path) => {
-                write!(f, "it also leaves {}, which is not kept", path.display())
+            Obstacle::Directory(path) => {
+                write!(f, "a test removes or moves the folder {}", path.display())
             }
-            Obstacle::Stale(path) => write!(f, "it reads {} while it changes it", path.display()),
-            Obstacle::Damaged => write!(f, "its private files were removed while it ran"),
+            Obstacle::Server => write!(
+                f,
+                "a test uses a server, whose state exploring may have changed"
+            ),
+            Obstacle::Stale(path) => {
+                write!(f, "a test reads {} while it changes it", path.display())
+            }
+            Obstacle::Damaged => write!(f, "the private files were removed while the tests ran"),
             Obstacle::Unexpected(path) => {
-                write!(f, "it now changes {} too, unlike before", path.display())
+                write!(
+                    f,
+                    "a test now changes {} too, unlike before",
+                    path.display()
+                )
             }
-            Obstacle::Running => write!(f, "it leaves a program running"),
+            Obstacle::Running => write!(f, "a test leaves a program running"),
             Obstacle::MayBeOpen(path) => write!(
                 f,
                 "another process may have {} open: only its owner can tell, on a local file system",
                 path.display()
             ),
             Obstacle::TooMuch => {
-                write!(f, "its files are too many or too large, or cannot be read")
+                write!(f, "the files are too many or too large, or cannot be read")
             }
             Obstacle::Changed(path) => {
                 write!(

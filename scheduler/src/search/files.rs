@@ -23,9 +23,9 @@ pub(super) enum Changing {
     Never,
     /// Each pass, if there was any, has changed a file that the project had.
     Always {
-        /// All changed paths, and those of them that were taken.
+        /// All changed paths, and those of them that were taken, with their inodes.
         paths: BTreeSet<PathBuf>,
-        older: BTreeSet<PathBuf>,
+        older: BTreeSet<(PathBuf, u64)>,
     },
     /// The executions are those of a program, which would have changed these paths.
     Program(BTreeSet<PathBuf>),
@@ -70,7 +70,6 @@ impl Runs<'_> {
                 self.look_at_changes(copy, has_passed);
                 self.has_passed |= has_passed;
             }
-            copy.record_uses();
             copy.reset();
             if needs_others {
                 copy.stop_remembering();
@@ -91,7 +90,12 @@ impl Runs<'_> {
         if let Changing::Always { paths, older } = &self.changing
             && !paths.is_empty()
         {
-            let line = json!({"line": "updates", "paths": texts(paths), "older": texts(older)});
+            let older = Vec::from_iter(
+                older
+                    .iter()
+                    .map(|(path, inode)| vec![json!(path.display().to_string()), json!(*inode)]),
+            );
+            let line = json!({"line": "updates", "paths": texts(paths), "older": older});
             protocol::write(self.settings, &line);
         }
     }
@@ -124,7 +128,7 @@ impl Runs<'_> {
                     Some(_) if paths.len() >= N_NAMED_MAX => {}
                     Some(changes) => {
                         paths.extend(changes.paths(Scope::Project).map(Path::to_owned));
-                        older.extend(changes.updated().map(Path::to_owned));
+                        older.extend(changes.updated());
                     }
                     None => self.changing = Changing::Never,
                 }

@@ -13,7 +13,9 @@ use std::time::Duration;
 use super::footprint::c;
 use super::linux::kernel::{self, Errno};
 use super::linux::tasks::numbers_in;
-pub(crate) use c::{EADDRINUSE, EEXIST, EINVAL, EISDIR, ELOOP, ENOENT, ENOTDIR, EPERM, EROFS};
+pub(crate) use c::{
+    EADDRINUSE, EEXIST, EINVAL, EISDIR, ELOOP, ENOENT, ENOTDIR, EPERM, EROFS, ETXTBSY,
+};
 
 /// The command of fcntl(2) that chooses the signal of a lease.
 const F_SETSIG: c_int = 10;
@@ -61,6 +63,11 @@ pub(crate) fn is_used_by(process: i32, path: &Path) -> bool {
             .any(|line| line.ends_with(&ending))
     };
     numbers_in(format!("/proc/{process}/fd")).any(is_at) || is_mapped()
+}
+
+/// Returns `true` if a process executes the file at `path`.
+pub(crate) fn is_program_of(process: i32, path: &Path) -> bool {
+    fs::read_link(format!("/proc/{process}/exe")).is_ok_and(|program| program == path)
 }
 
 /// Returns `true` if this process has the rights of a file's owner.

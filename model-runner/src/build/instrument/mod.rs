@@ -219,7 +219,10 @@ fn discard_if_moved(build: &Path) -> io::Result<()> {
             std::fs::remove_dir_all(path)?;
         }
     }
-    std::fs::write(note, std::path::absolute(build)?.as_os_str().as_encoded_bytes())
+    std::fs::write(
+        note,
+        std::path::absolute(build)?.as_os_str().as_encoded_bytes(),
+    )
 }
 
 /// Returns `true` if the workspace's next build must first build the scheduler.

@@ -25,7 +25,7 @@ pub(crate) use claims::release as release_claims;
 
 use super::linux::kernel::{self, Arguments, Result};
 use super::redirect::{self, Fallback, Supervisor};
-use crate::private_folder::{FOLDER_VARIABLE, Part, PrivateFolder, TEMPORARY_PREFIX};
+use crate::private_folder::{FOLDER_VARIABLE, Keeping, Part, PrivateFolder, TEMPORARY_PREFIX};
 
 /// The variables of `model-runner/src`: `run/isolation.rs`, `run/plain.rs` and `discover/mod.rs`.
 const CLAIMS_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_CLAIMS";
@@ -75,7 +75,11 @@ pub(super) unsafe fn begin_unscheduled() {
         new_temporary()
             .ok_or_else(io::Error::last_os_error)
             .and_then(|temporary| {
-                std::env::set_var("TMPDIR", &temporary);
+                // A run whose changes are kept must find the files that `cargo test` would.
+                if folder.read_request()?.keeping != Keeping::Now {
+                    std::env::set_var("TMPDIR", &temporary);
+                    detach_inherited_files();
+                }
                 redirect::begin_plain_run(&folder, &temporary, fallback, hold_folder)
             })
     };
@@ -103,6 +107,7 @@ pub(super) fn before_search() {
     }
     hold_folder();
     end_with_command();
+    detach_inherited_files();
 }
 
 /// Makes the private copy of a search. `temporary` is the executions' `TMPDIR`.
@@ -181,6 +186,27 @@ fn trace_forks() {
 fn hold_folder() {
     if let Some(Ok(lock)) = lock(Part::Users).map(|lock| copy_out_of_the_way(lock?.0 as c_int)) {
         LOCK.get_or_init(|| lock);
+    }
+}
+
+/// Discards the writes to files that the user's shell has opened, as with `7>>log`. They name no path that
+/// could be redirected.
+fn detach_inherited_files() {
+    const DESCRIPTORS: std::ops::Range<c_int> = 3..256;
+    for descriptor in DESCRIPTORS {
+        let is_writable =
+            kernel::flags(descriptor).is_some_and(|flags| flags & c::O_ACCMODE != c::O_RDONLY);
+        // SAFETY: these calls take no pointer.
+        unsafe {
+            // A pipe, socket or terminal has no position.
+            let is_users = is_writable
+                && kernel::call(c::SYS_fcntl, [descriptor as usize, c::F_GETFD as usize]) == Ok(0)
+                && kernel::call(c::SYS_lseek, [descriptor as usize, 0, c::SEEK_CUR as usize])
+                    .is_ok();
+            if is_users && let Ok(nothing) = open(c"/dev/null", c::O_RDWR) {
+                c::dup2(nothing.0 as c_int, descriptor);
+            }
+        }
     }
 }
 

@@ -132,7 +132,7 @@ macro_rules! with_original {
 const FAILED: usize = usize::MAX;
 
 with_original! {
-    fopen | fopen64: (path: Name, mode: Name) -> Pointer, 0, path => stream(path, mode);
+    fopen | fopen64 | setmntent: (path: Name, mode: Name) -> Pointer, 0, path => stream(path, mode);
     opendir: (path: Name) -> Pointer, 0, path => listing(path);
     scandir | scandir64: (path: Name, list: Pointer, filter: Pointer, order: Pointer) -> c_int, FAILED, path => listing(path);
     remove: (path: Name) -> c_int, FAILED, path => here(path, Intent::Remove);
@@ -140,7 +140,7 @@ with_original! {
     eaccess | euidaccess: (path: Name, mode: c_int) -> c_int, FAILED, path => here(path, Intent::Inspect);
     statvfs | statvfs64: (path: Name, status: Pointer) -> c_int, FAILED, path => here(path, Intent::Inspect);
     pathconf: (path: Name, name: c_int) -> c_long, FAILED, path => here(path, Intent::Inspect);
-    freopen | freopen64: (path: Name, mode: Name, old: Pointer) -> Pointer, 0, path => stream(path, mode);
+    freopen | freopen64: (path: Name, mode: Name, old: Pointer) -> Pointer, 0, path => reopened(path, mode, old);
 
     fchmodat: (folder: c_int, path: Name, mode: c_uint, flags: c_int) -> c_int, FAILED, path => Operand::new(folder, path as usize, Intent::SetAttributes).with_flags(flags);
     lchmod: (path: Name, mode: c_uint) -> c_int, FAILED, path => here(path, Intent::SetAttributes).with_flags(c::AT_SYMLINK_NOFOLLOW);
@@ -331,6 +331,25 @@ unsafe fn stream(path: Name, mode: Name) -> Operand {
         _ => c::O_CREAT,
     };
     here(path, Intent::Read).opened_with(flags)
+}
+
+/// Like [`stream`], for `freopen`, which takes a null path for the file of the stream `old`.
+///
+/// # Safety
+/// The mode must be a C string, and the stream must be open.
+unsafe fn reopened(path: Name, mode: Name, old: Pointer) -> Operand {
+    unsafe extern "C" {
+        fn fileno(stream: Pointer) -> c_int;
+    }
+
+    // SAFETY: the caller guarantees both.
+    unsafe {
+        let named = stream(path, mode);
+        match path.is_null() {
+            true => Operand::open_file(fileno(old), named.intent),
+            false => named,
+        }
+    }
 }
 
 /// Calls a function such as `mkstemp` with a redirected pattern, and gives the caller the chosen name.

@@ -37,7 +37,9 @@ pub(in crate::sys) fn trace_for_libraries() {
 
 /// Ends an execution that is about to load such a library, unless it is traced or cannot be.
 pub(in crate::sys) fn before_loading(path: &[u8]) {
-    if let Some(mailbox) = mailbox_for_hooks().filter(|_| is_users(path)) {
+    // A handle of the C library leads to its functions without their hooks.
+    let escapes_hooks = is_users(path) || path.ends_with(b"libc.so.6");
+    if let Some(mailbox) = mailbox_for_hooks().filter(|_| escapes_hooks) {
         // The other answer is to go on.
         let _ = mailbox.take().ask(Question::LoadsLibrary);
     }

@@ -100,8 +100,8 @@ fn supervise(
             drop(ready);
             await_end(test);
             let keeping = supervisor.with_copy(|copy| copy.request().keeping);
-            if matches!(keeping, Keeping::Now | Keeping::Trial) {
-                keep_changes(supervisor, folder);
+            if keeping == Keeping::Now {
+                keep_changes(supervisor, folder, test);
             } else {
                 // The runner knows whether the run has failed.
                 let doubt = supervisor.doubt().map(str::to_owned);
@@ -118,13 +118,18 @@ fn supervise(
 }
 
 /// Writes the changes of an ended run to the user's files, if it has passed.
-fn keep_changes(supervisor: &Supervisor, folder: &PrivateFolder) {
+fn keep_changes(supervisor: &Supervisor, folder: &PrivateFolder, test: c::pid_t) {
+    // The tracer learns of the end a moment later.
+    while supervisor.traces(test) && supervisor.has_tracees() {
+        kernel::poll(&mut [], 1);
+    }
     // Under `cargo test`, a program for which the test does not wait would finish its work.
     let started = Instant::now();
-    while supervisor.has_tracees() && started.elapsed() < LINGER_MAX {
+    while supervisor.has_succeeded() && supervisor.has_tracees() && started.elapsed() < LINGER_MAX {
         kernel::poll(&mut [], POLL_MS);
     }
     let (has_succeeded, is_running) = (supervisor.has_succeeded(), supervisor.has_tracees());
+    let uses_server = supervisor.uses_server();
     if let Some(stop) = supervisor.end_execution(has_succeeded) {
         let _ = std::fs::write(folder.path(Part::Stopped), stop.to_string());
         return;
@@ -135,15 +140,14 @@ fn keep_changes(supervisor: &Supervisor, folder: &PrivateFolder) {
     let result = supervisor.with_copy(|copy| {
         let changes = copy.changes();
         let paths = texts(changes.paths(Scope::Project));
-        if copy.request().keeping == Keeping::Trial {
-            return json!({"result": "tried", "paths": paths});
-        }
-        let expected = std::fs::read_to_string(folder.path(Part::Expected)).unwrap_or_default();
-        let expected = expected.split('\0').map(str::to_owned).collect();
-        let written = match (is_running, changes.updated().next().is_some()) {
-            (true, _) => Err(Obstacle::Running),
-            (false, true) => write_back(copy, &changes, &expected),
-            (false, false) => return json!({"result": "unchanged"}),
+        let written = if is_running {
+            Err(Obstacle::Running)
+        } else if changes.updated().next().is_none() && !changes.is_cut {
+            return json!({"result": "unchanged"});
+        } else if uses_server {
+            Err(Obstacle::Server)
+        } else {
+            write_back(copy, &changes, &folder.read_expected())
         };
         match written {
             Ok(old) => {

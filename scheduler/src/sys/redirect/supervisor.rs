@@ -153,14 +153,23 @@ impl Supervisor {
     /// Returns the reason why a traced run may fail on its copy and pass on the real files, if there is one.
     pub(super) fn doubt(&self) -> Option<&'static str> {
         let copy = lock(&self.copy);
-        let execution = lock(&self.execution);
-        if copy.shortcuts().has_changes && execution.has_connected && !execution.has_bound {
+        if copy.shortcuts().has_changes && self.uses_server() {
             Some(
                 "it uses a server, which cannot see the files that it writes outside `std::env::temp_dir()`",
             )
         } else {
             (copy.is_outdated()).then_some("it uses a file that has changed since it was opened")
         }
+    }
+
+    /// Returns `true` if a traced process has connected to a program that the test has not started.
+    pub(super) fn uses_server(&self) -> bool {
+        let execution = lock(&self.execution);
+        execution.has_connected && !execution.has_bound
+    }
+
+    pub(super) fn traces(&self, thread: c::pid_t) -> bool {
+        lock(&self.execution).tracees.contains(&Tracee(thread))
     }
 
     pub(super) fn note_refusal(&self, refusal: Stop) {
