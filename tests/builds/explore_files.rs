@@ -312,7 +312,7 @@ impl Subject {
             let pause_max = if is_endless {
                 Duration::from_millis(2)
             } else {
-                duration / 8
+                duration / 3
             };
             for change_idx in 0..=n_changes {
                 std::thread::sleep(random.gen_range(Duration::ZERO..pause_max));

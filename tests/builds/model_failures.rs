@@ -342,10 +342,10 @@ fn a_suite_of_the_settings_is_run_as_it_says() {
     );
 
     // Run as a plain test, the model reports only pass or fail, and it fails.
-    let (run, lines) = run_bank(&bank(
+    let (run, lines) = run_bank(&manifest_of(&bank(
         "suite",
         &suite("test = [\"models\"]\nown-tests = true\n"),
-    ));
+    )));
     assert_eq!(run.code, 1, "{}{}", run.out, run.err);
     let own = lines
         .iter()
