@@ -18,7 +18,7 @@ use std::time::Instant;
 use anyhow::Context;
 use interlock_model_runner::internal::{
     ExploreEvent, ExploreOptions, PairSearch, Reach, TestLimits, TestResult, catch_interrupt,
-    explore, has_faults, is_interrupted,
+    explore, has_faults, is_interrupted, keep_updates,
 };
 use interlock_model_runner::{FoundModel, ModelId};
 use interlock_reports::internal::{
@@ -160,22 +160,10 @@ fn search(
     let search = ExploreOptions {
         lists_uses: n_pairs != Some(0),
         reach: reach.clone(),
-        cargo_test: request.cargo_test(),
         excused_failures: request.fails_fast().then(excused),
         ..search_options(request, built, selection, regressions, &mut notes)?
     };
-    let mut report = ExploreReport {
-        workspace: built.workspace.name(),
-        seed: search.seed,
-        faults: search.faults,
-        shard: request.shard(),
-        is_program: request.is_program(),
-        n_unaffected: selection.unaffected.len(),
-        n_filtered_out: selection.n_filtered_out,
-        n_in_other_shards: selection.n_in_other_shards,
-        notes,
-        ..ExploreReport::default()
-    };
+    let mut report = new_report(request, built, selection, notes);
     catch_interrupt().context("failed to handle interrupts")?;
     let start = Instant::now();
     printer.start(&report, selection.tests.len() + selection.unlisted.len());
@@ -230,6 +218,8 @@ fn search(
             .run(&mut on_event)
             .context("failed to read the statics of a test binary")?;
     }
+    let (tests, cargo_test) = (&selection.tests, request.cargo_test());
+    keep_updates(tests, results, cargo_test.as_ref(), &options, &mut on_event);
 
     // The results are worth more than a file of steps.
     report
@@ -243,6 +233,26 @@ fn search(
     note_limits_of_a_pass(request, built, &mut report);
     report.elapsed_ms = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
     Ok(report)
+}
+
+fn new_report(
+    request: &Request,
+    built: &Built,
+    selection: &Selection<'_>,
+    notes: Vec<String>,
+) -> ExploreReport {
+    ExploreReport {
+        workspace: built.workspace.name(),
+        seed: request.seed(),
+        faults: request.faults(),
+        shard: request.shard(),
+        is_program: request.is_program(),
+        n_unaffected: selection.unaffected.len(),
+        n_filtered_out: selection.n_filtered_out,
+        n_in_other_shards: selection.n_in_other_shards,
+        notes,
+        ..ExploreReport::default()
+    }
 }
 
 fn left_out(selection: &Selection<'_>, results: &[TestResult]) -> String {

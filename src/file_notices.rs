@@ -7,7 +7,10 @@ use crate::output::print_stderr;
 /// Prints a notice to stderr, whichever command runs and however quiet it is.
 pub(crate) fn print(notice: &FileNotice) {
     let level = match notice {
-        FileNotice::Updated { .. } | FileNotice::Dropped(_) | FileNotice::Recovered(_) => "note",
+        FileNotice::Updated { .. }
+        | FileNotice::NotCreated(_)
+        | FileNotice::Dropped(_)
+        | FileNotice::Recovered(_) => "note",
         FileNotice::NotUpdated { .. }
         | FileNotice::NotPutBack { .. }
         | FileNotice::SetAside(_)

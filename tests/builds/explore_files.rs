@@ -250,6 +250,16 @@ impl Subject {
         self.explore("writes_what_a_server_reads")
             .assert_exit(4, "not explored (it uses a server, which cannot see");
         fs::remove_file(self.path("server")).unwrap();
+
+        let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = server.local_addr().unwrap().to_string();
+        self.explore_with(
+            "records_beside --executions=6",
+            &[("SERVER", address.as_ref())],
+        )
+        .assert_exit(0, "because a test uses a server");
+        self.explore("records_beside")
+            .assert_exit(0, "has updated `log`");
     }
 
     /// Each execution finds the files that the first one found.
@@ -411,6 +421,11 @@ impl Subject {
         let texts =
             ["today", "words", "log.1", "config", "settings"].map(|name| self.package.read(name));
         assert_eq!(texts, ["today", "sorted\n", "log", "config", "settings"]);
+        self.explore("a_first_snapshot")
+            .assert_exit(0, "note: the tests would have created `first.snap`");
+        // The pair finds the file as it was before the update.
+        self.explore("shared_fixture --pairs=1")
+            .assert_exit(1, "is_read + shared_fixture_is_written");
         self.assert_nothing_is_left();
     }
 

@@ -35,6 +35,8 @@ pub enum FileNotice {
         /// The reason, which is only shown.
         reason: String,
     },
+    /// Passing tests would have left these new files.
+    NotCreated(Vec<PathBuf>),
     /// An explored program would have changed these files.
     Dropped(Vec<PathBuf>),
     /// The files that a killed command of 0.3.0 had changed are back. This is one of them.
@@ -98,6 +100,11 @@ impl fmt::Display for FileNotice {
                 "{} would update {}, but nothing is changed, because {reason}; plain `cargo test` updates \
                  the real files",
                 listed(tests),
+                listed(paths)
+            ),
+            FileNotice::NotCreated(paths) => write!(
+                f,
+                "the tests would have created {}; exploring keeps no new file by itself",
                 listed(paths)
             ),
             FileNotice::Dropped(paths) => write!(

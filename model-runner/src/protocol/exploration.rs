@@ -5,6 +5,7 @@
 //! | `collision` | `resource` | when another test is using a port; the process ends without `end` |
 //! | `stopped` | `reason` | when the test's files cannot be kept private; the process ends likewise |
 //! | `updates` | `paths older` | at the end, if every pass of a test has changed a file of the project |
+//! | `created` | `paths` | after the first pass of a test that has left only new files in the project |
 //! | `dropped` | `paths` | after an execution of a program that has changed further files |
 //! | `survey` | those of [`DryRun`] | after the first execution, if the request asks for it |
 //! | `control` | `token tried` | after the `end` of a failure: a schedule that passed, or null |
@@ -53,6 +54,8 @@ pub struct Exploration {
     pub(crate) updates: Vec<PathBuf>,
     /// Those of them that were taken before, each with its inode.
     pub(crate) updated_files: Vec<(PathBuf, u64)>,
+    /// The new paths in the project, after a pass that has changed no older file.
+    pub(crate) created: Vec<PathBuf>,
 }
 
 /// The account of a search whose budget is in executions and steps.

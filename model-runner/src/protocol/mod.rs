@@ -202,6 +202,9 @@ pub(crate) enum Line {
         older: Vec<(std::path::PathBuf, u64)>,
         paths: Vec<std::path::PathBuf>,
     },
+    Created {
+        paths: Vec<std::path::PathBuf>,
+    },
     Dropped {
         paths: Vec<std::path::PathBuf>,
     },

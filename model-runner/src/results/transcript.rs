@@ -64,6 +64,7 @@ impl Transcript {
                 self.exploration.updates.clone_from(paths);
                 self.exploration.updated_files.clone_from(older);
             }
+            Line::Created { paths } => self.exploration.created.clone_from(paths),
             Line::Dropped { paths } => self.dropped.extend_from_slice(paths),
             Line::DryRun(dry_run) => self.exploration.dry_run = Some(dry_run.clone()),
             Line::Control(control) => self.exploration.control = Some(control.clone()),

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use super::dry_run::Reach;
 use super::plain::{BuildOrdinary, PlainRuns, n_tried_in_vain};
-use super::updates::{CargoTest, LastRun};
 use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job, updates};
 use crate::discover::{FoundModel, ModelId};
 use crate::protocol::explore_request::ExploreRequest;
@@ -42,8 +41,6 @@ pub struct ExploreOptions {
     pub variables: BTreeMap<String, String>,
     /// `true` if no test is run without the scheduler, to judge its failure or to keep its updates.
     pub skips_plain_runs: bool,
-    /// The command that runs the same tests, if there is one. Without it, no update of a file is kept.
-    pub cargo_test: Option<CargoTest>,
     /// `true` if the results are to be searched for pairs.
     pub lists_uses: bool,
     /// `true` if a search of scenarios goes on after a failure.
@@ -96,7 +93,8 @@ pub enum ExploreEvent<'a> {
 
 /// Explores the tests of `options.shard`, and returns their results in the order of `tests`.
 /// `options.budget` is the outer limit on the time of each search. A test that never passes is also
-/// tried in the user's own build, if `ordinary` makes that.
+/// tried in the user's own build, if `ordinary` makes that. One that updates a file gets its event
+/// `Finished` from [`updates::keep_updates`].
 pub fn explore(
     tests: &[FoundModel],
     search: &ExploreOptions,
@@ -124,7 +122,6 @@ pub fn explore(
     }
 
     let mut never_passed = BTreeMap::new();
-    let mut updating = BTreeMap::new();
     let has_new_failure = Cell::new(false);
     let mut on_run_event = |event: RunEvent<'_>| match event {
         RunEvent::Started { name } => on_event(ExploreEvent::Started { name }),
@@ -155,7 +152,7 @@ pub fn explore(
             } else if search.makes_update(&result) {
                 let name = result.run.name.clone();
                 on_event(ExploreEvent::Paused { name });
-                updating.insert(id, result);
+                results.insert(id, result);
             } else {
                 has_new_failure.set(has_new_failure.get() || search.stops_after(&result));
                 on_event(ExploreEvent::Finished(&mut result));
@@ -180,13 +177,6 @@ pub fn explore(
         }
     }
 
-    let mut updating = Vec::from_iter(updating.into_values());
-    let others = Vec::from_iter(results.values());
-    search.make_updates(&searched, &mut updating, &others, options);
-    for mut result in updating {
-        on_event(ExploreEvent::Finished(&mut result));
-        results.insert(result.run.id.clone(), result);
-    }
     (tests.iter().filter_map(|test| results.remove(&test.id))).collect()
 }
 
@@ -210,38 +200,7 @@ impl ExploreOptions {
 
     /// Returns `true` if a result waits for a last run, whose changes to the project are kept.
     fn makes_update(&self, result: &TestResult) -> bool {
-        !self.skips_plain_runs && result.has_passed() && !result.run.exploration.updates.is_empty()
-    }
-
-    /// Keeps the updates of tests that have passed, or says why not.
-    fn make_updates(
-        &self,
-        tests: &[FoundModel],
-        updating: &mut [TestResult],
-        others: &[&TestResult],
-        options: &RunOptions,
-    ) {
-        let Some(test) = tests.first().filter(|_| !updating.is_empty()) else {
-            return;
-        };
-        let broken = others
-            .iter()
-            .find(|result| n_tried_in_vain(result).is_some());
-        let reason = match (&self.cargo_test, broken) {
-            (Some(arguments), None) => {
-                let binary = &test.binary;
-                return LastRun {
-                    arguments,
-                    binary,
-                    options,
-                }
-                .update(updating, others);
-            }
-            (_, Some(broken)) => format!("`{}` always fails", broken.run.id.path),
-            (None, None) => "this command runs only a part of the tests".to_owned(),
-        };
-        let runs = updating.iter_mut().map(|result| &mut result.run);
-        updates::refuse(runs.collect(), reason, options);
+        !self.skips_plain_runs && updates::is_updating(result)
     }
 
     /// Returns `true` if a result makes the longer searches needless.

@@ -4,12 +4,16 @@
 
 use std::ffi::OsString;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use super::plain::{LAUNCHER, launcher_variables, reported_result, without_scheduler};
+use super::explore::ExploreEvent;
+use super::plain::{
+    LAUNCHER, launcher_variables, n_tried_in_vain, reported_result, without_scheduler,
+};
 use super::{KEPT_BYTES, RunOptions};
 use crate::build::{TestBinary, cargo};
+use crate::discover::FoundModel;
 use crate::process::child::{self, Ended, Limits, Liveness, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
 use crate::process::notice::{FileNotice, as_shown};
@@ -30,11 +34,11 @@ pub struct CargoTest {
 }
 
 /// The last run of a suite.
-pub(super) struct LastRun<'a> {
-    pub(super) arguments: &'a CargoTest,
+struct LastRun<'a> {
+    arguments: &'a CargoTest,
     /// Any of the explored binaries, for its scheduler and its private copies.
-    pub(super) binary: &'a TestBinary,
-    pub(super) options: &'a RunOptions,
+    binary: &'a TestBinary,
+    options: &'a RunOptions,
 }
 
 /// The end of that run.
@@ -47,10 +51,55 @@ enum PlainEnd {
     },
 }
 
+/// Keeps the updates of the tests that have passed, or says why not, and finishes their results. It follows
+/// all searches, which must find the same files. `arguments` is `None` if cargo cannot select those tests.
+pub fn keep_updates(
+    tests: &[FoundModel],
+    results: Vec<TestResult>,
+    arguments: Option<&CargoTest>,
+    options: &RunOptions,
+    on_event: &mut dyn FnMut(ExploreEvent<'_>),
+) {
+    let (mut updating, others): (Vec<_>, Vec<_>) = results.into_iter().partition(is_updating);
+    let broken = others
+        .iter()
+        .find(|result| n_tried_in_vain(result).is_some());
+    let runs = Vec::from_iter(updating.iter_mut().map(|result| &mut result.run));
+    match (arguments.zip(tests.first()), broken) {
+        _ if runs.is_empty() => {}
+        (_, Some(broken)) => refuse(
+            runs,
+            format!("`{}` always fails", broken.run.id.path),
+            options,
+        ),
+        (None, None) => refuse(
+            runs,
+            "this command runs only a part of the tests".to_owned(),
+            options,
+        ),
+        (Some((arguments, test)), None) => {
+            let last_run = LastRun {
+                arguments,
+                binary: &test.binary,
+                options,
+            };
+            last_run.update(&mut updating, &others);
+        }
+    }
+    for result in &mut updating {
+        on_event(ExploreEvent::Finished(result));
+    }
+    tell_created(&others, &options.root);
+}
+
+pub(super) fn is_updating(result: &TestResult) -> bool {
+    result.has_passed() && !result.run.exploration.updates.is_empty()
+}
+
 impl LastRun<'_> {
     /// Makes the updates of tests that have passed, and notes the result in theirs. `others` are the
     /// results of all further tests.
-    pub(super) fn update(&self, updating: &mut [TestResult], others: &[&TestResult]) {
+    fn update(&self, updating: &mut [TestResult], others: &[TestResult]) {
         let end = self.run(updating);
         let write_back = match end.unwrap_or_else(|error| refused(&error.to_string())) {
             PlainEnd::Passed(write_back) => write_back,
@@ -93,7 +142,9 @@ impl LastRun<'_> {
         command
             .arg("--")
             .args(&self.arguments.harness)
-            .env("RUST_TEST_THREADS", "1");
+            .env("RUST_TEST_THREADS", "1")
+            // `git status` would rewrite the index, which cannot be kept.
+            .env("GIT_OPTIONAL_LOCKS", "0");
 
         // A build on the copy would be a change that cannot be kept.
         let built = cargo
@@ -135,6 +186,18 @@ pub(super) fn refuse(runs: Vec<&mut ModelRun>, reason: String, options: &RunOpti
     report(runs, WriteBack::Refused { reason }, options);
 }
 
+/// Names the new files of passing tests that have not come back, since one may be a first snapshot.
+fn tell_created(results: &[TestResult], root: &Path) {
+    let passed = results.iter().filter(|result| result.has_passed());
+    let created = passed.flat_map(|result| &result.run.exploration.created);
+    // A new folder stands for its files.
+    let is_named = |path: &&PathBuf| !path.exists() && path.parent().is_some_and(Path::exists);
+    let paths = as_shown(created.filter(is_named), root);
+    if !paths.is_empty() {
+        FileNotice::NotCreated(paths).tell();
+    }
+}
+
 fn end_without_write_back(ended: &Ended) -> PlainEnd {
     let how = match &ended.ending {
         Termination::Stopped(Stop::Interrupted) => return refused(INTERRUPTED),
@@ -158,8 +221,8 @@ fn end_without_write_back(ended: &Ended) -> PlainEnd {
 }
 
 /// Returns `true` if the harness has failed only tests that the report already has as failed.
-fn is_known_failure(output: &str, updating: &[TestResult], others: &[&TestResult]) -> bool {
-    let results = updating.iter().chain(others.iter().copied());
+fn is_known_failure(output: &str, updating: &[TestResult], others: &[TestResult]) -> bool {
+    let results = updating.iter().chain(others);
     let failed = Vec::from_iter(
         results.filter(|result| reported_result(output, &result.run.id.path) == Some(false)),
     );

@@ -170,11 +170,9 @@ impl Copies {
         let copy = &self.all[*self.by_working_id.get(&private.id)?];
         let n_gone = copy.n_placed + u64::from(is_removed(&copy.original));
         let n_unplaced = copy.metadata.nlink().saturating_sub(n_gone);
-        Some(Identity {
-            id: id_of(&copy.metadata),
-            // The working copy's own name is none of the test's.
-            n_links: private.n_links.saturating_sub(1) + n_unplaced,
-        })
+        // The working copy's own name is none of the test's.
+        let n_links = private.n_links.saturating_sub(1) + n_unplaced;
+        Some(Identity::of(&copy.metadata, n_links))
     }
 
     pub(super) fn reset(&mut self) {

@@ -30,6 +30,7 @@ use std::fs::Metadata;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
 
 pub(crate) use changes::Scope;
 use copies::Copies;
@@ -60,6 +61,8 @@ pub(crate) struct PrivateCopy {
     processes: BTreeSet<i32>,
     /// The paths that this execution's sockets were bound to, each with the name that the test gave.
     socket_names: HashMap<PathBuf, PathBuf>,
+    /// `true` if this execution has used a socket or pipe of the user's, at whose other end is a program.
+    uses_server: bool,
     /// `false` if the execution cannot be repeated, as under a debugger.
     can_start_again: bool,
     /// `true` if it should have been.
@@ -156,6 +159,19 @@ pub(crate) enum Stop {
 pub(crate) struct Identity {
     pub(crate) id: FileId,
     pub(crate) n_links: u64,
+    /// The date of its creation, if that is known.
+    pub(crate) birth: Option<Duration>,
+}
+
+impl Identity {
+    fn of(file: &Metadata, n_links: u64) -> Identity {
+        let birth = file.created().ok();
+        Identity {
+            id: id_of(file),
+            n_links,
+            birth: birth.and_then(|date| date.duration_since(UNIX_EPOCH).ok()),
+        }
+    }
 }
 
 impl PrivateCopy {
@@ -176,6 +192,7 @@ impl PrivateCopy {
             locked: BTreeSet::new(),
             processes: BTreeSet::new(),
             socket_names: HashMap::new(),
+            uses_server: false,
             can_start_again,
             has_missed_start: false,
             stale_files: Vec::new(),
@@ -191,6 +208,7 @@ impl PrivateCopy {
         self.processes.clear();
         self.locked.clear();
         self.socket_names.clear();
+        self.uses_server = false;
         self.shortcuts.has_changes = false;
         self.shortcuts.own_names.clear();
         self.shortcuts.is_exposed = false;
@@ -206,6 +224,10 @@ impl PrivateCopy {
     pub(crate) fn stop_remembering(&mut self) {
         self.originals.forget();
         self.copies = Copies::default();
+    }
+
+    pub(crate) fn uses_server(&self) -> bool {
+        self.uses_server
     }
 
     pub(crate) fn can_start_again(&self) -> bool {

@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::fs::{self, Metadata};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{MetadataExt, symlink};
+use std::os::unix::fs::{FileTypeExt, MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 
 use super::lookup::{Entry, Found, Node, ends_in_slash, is_deleted, reversed_names};
@@ -334,6 +334,13 @@ impl PrivateCopy {
     /// Returns the path for a call on one of the user's symbolic links, pipes, sockets or devices.
     fn special_path(&mut self, intent: Intent, found: &Found, entry: &Entry) -> Result {
         let (original, is_link) = (entry.node.path(), entry.metadata.is_symlink());
+        self.uses_server |= match intent {
+            Intent::Connect => true,
+            Intent::Read | Intent::Write | Intent::WriteOrCreate => {
+                entry.metadata.file_type().is_fifo()
+            }
+            _ => false,
+        };
         match (intent, &found.name, &entry.target) {
             (Intent::Write | Intent::WriteOrCreate, ..) if is_link => Err(Refusal::Errno(ELOOP)),
             (Intent::SetAttributes | Intent::Link, Some((directory, name)), _) => {

@@ -37,7 +37,7 @@ pub(super) struct Shadows {
     /// The path of each shadow's original, by the shadow's folder.
     originals: HashMap<PathBuf, PathBuf>,
     /// The identity of each shadow's original, by the shadow's own.
-    identities: HashMap<FileId, FileId>,
+    identities: HashMap<FileId, Identity>,
     /// The path of each placeholder's original.
     placeholders: HashMap<FileId, PathBuf>,
     /// The placeholders that a call may have moved or removed, by their originals. They are open, so that
@@ -77,11 +77,7 @@ impl Shadows {
     }
 
     pub(super) fn identity(&self, id: FileId) -> Option<Identity> {
-        // As on overlayfs, one link says that the number of subdirectories is unknown.
-        (self.identities.get(&id)).map(|id| Identity {
-            id: *id,
-            n_links: 1,
-        })
+        self.identities.get(&id).copied()
     }
 
     /// Returns a directory's shadow, which is made if there is none.
@@ -97,7 +93,8 @@ impl Shadows {
             let opened = File::open(&folder)?;
             copy_attributes(None, original, &opened)?;
             let id = id_of(&opened.metadata()?);
-            self.identities.insert(id, id_of(original));
+            // As on overlayfs, one link says that the number of subdirectories is unknown.
+            self.identities.insert(id, Identity::of(original, 1));
             self.new_inodes.push(id.1);
             self.originals.insert(folder.clone(), directory.to_owned());
             let shadow = Shadow {

@@ -243,6 +243,18 @@ fn nothing_comes_back_from_a_source_that_was_edited_after_the_start() {
 }
 
 #[test]
+fn nothing_comes_back_without_the_change_to_a_hard_link() {
+    let mut subject = Subject::new("linked");
+    fs::hard_link(subject.real("a"), subject.real("mirror")).unwrap();
+    subject.change_everything();
+    fs::remove_file(subject.private("a", Intent::Remove)).unwrap();
+    assert_eq!(
+        subject.write_back(),
+        Err(Obstacle::Linked(subject.real("a")))
+    );
+}
+
+#[test]
 fn no_folder_is_removed() {
     let mut subject = Subject::new("folder");
     subject.change_everything();

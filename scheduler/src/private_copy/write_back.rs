@@ -31,6 +31,8 @@ pub(crate) enum Obstacle {
     Beyond(PathBuf, Scope),
     /// The test removes or moves this directory. No lease tells whether another process works in it.
     Directory(PathBuf),
+    /// The test writes to this file and takes its name away, so its other names would miss that.
+    Linked(PathBuf),
     /// The test has used a server, whose state the explored executions may have changed.
     Server,
     /// A program that the test has started has not ended, so its work may be half done.
@@ -135,14 +137,18 @@ fn check_wholeness(copy: &PrivateCopy, changes: &Changes) -> Result<(), Obstacle
     if let Some(path) = (copy.stale_files.iter()).find(|path| changes.by_path.contains_key(*path)) {
         return Err(Obstacle::Stale(path.clone()));
     }
-    let removes =
-        (changes.by_path.values()).any(|own| own.scope == Scope::Project && own.after.is_none());
-    let scopes = [Scope::Repository, Scope::Outside]
-        .into_iter()
-        .chain(removes.then_some(Scope::Index));
+    for (path, change) in &changes.by_path {
+        let has_links = change
+            .before
+            .as_ref()
+            .is_some_and(|file| file.metadata.is_file() && file.metadata.nlink() > 1);
+        if has_links && !change.is_in_place && changes.claimed.contains(path) {
+            return Err(Obstacle::Linked(path.clone()));
+        }
+    }
     let is_directory =
         |version: &Option<Version>| version.as_ref().is_some_and(|file| file.metadata.is_dir());
-    for scope in scopes {
+    for scope in [Scope::Repository, Scope::Index, Scope::Outside] {
         // A new directory holds no data, and its files have their own paths.
         let matters = |change: &Change| change.before.is_some() || !is_directory(&change.after);
         if let Some(path) = changes
@@ -543,6 +549,11 @@ impl Display for Obstacle {
             Obstacle::Directory(path) => {
                 write!(f, "a test removes or moves the folder {}", path.display())
             }
+            Obstacle::Linked(path) => write!(
+                f,
+                "a test changes and moves {}, which has hard links",
+                path.display()
+            ),
             Obstacle::Server => write!(
                 f,
                 "a test uses a server, whose state exploring may have changed"

@@ -124,7 +124,15 @@ impl Runs<'_> {
             }
             Changing::Always { paths, older } if has_passed => {
                 let changes = (may_keep && copy.shortcuts().has_changes).then(|| copy.changes());
-                match changes.filter(|changes| changes.updated().next().is_some()) {
+                match changes {
+                    Some(changes) if changes.updated().next().is_none() => {
+                        let created = texts(changes.paths(Scope::Project).take(N_NAMED_MAX));
+                        protocol::write(
+                            self.settings,
+                            &json!({"line": "created", "paths": created}),
+                        );
+                        self.changing = Changing::Never;
+                    }
                     Some(_) if paths.len() >= N_NAMED_MAX => {}
                     Some(changes) => {
                         paths.extend(changes.paths(Scope::Project).map(Path::to_owned));

@@ -151,6 +151,7 @@ impl StatusBuffer {
         Identity {
             id: (device, inode),
             n_links,
+            birth: None,
         }
     }
 
@@ -160,8 +161,13 @@ impl StatusBuffer {
         Identity {
             id: (device, inode),
             n_links,
+            birth,
         }: Identity,
     ) {
+        if let Some(birth) = birth.filter(|_| self.is_statx) {
+            bytes[80..88].copy_from_slice(&birth.as_secs().to_le_bytes());
+            bytes[88..92].copy_from_slice(&birth.subsec_nanos().to_le_bytes());
+        }
         let major = (device >> 8) & 0xfff | (device >> 44) << 12;
         let minor = device & 0xff | ((device >> 20) & 0xff_ffff) << 8;
         let values = [
@@ -429,7 +435,11 @@ mod tests {
     #[test]
     fn an_identity_has_the_fields_of_the_c_library() {
         let id = (libc::makedev(0x1_2345, 0x67_89ab), 7);
-        let identity = Identity { id, n_links: 3 };
+        let identity = Identity {
+            id,
+            n_links: 3,
+            birth: None,
+        };
         // SAFETY: any bytes are a valid `stat` or `statx`, and each slice is within its structure.
         unsafe {
             let (mut old, mut new): (libc::stat, libc::statx) = std::mem::zeroed();

@@ -40,9 +40,9 @@ struct Execution {
     stop: Option<Stop>,
     /// A call that was refused, and that may be the cause of a failure.
     refusal: Option<Stop>,
-    /// Whether a traced process has connected a socket, and whether one has bound any.
-    has_connected: bool,
-    has_bound: bool,
+    /// The ports to which traced processes have connected, and those of their own sockets.
+    peer_ports: BTreeSet<u16>,
+    own_ports: BTreeSet<u16>,
     /// `true` if the test's own process was traced, and has exited with success.
     has_succeeded: bool,
 }
@@ -142,18 +142,19 @@ impl Supervisor {
         kernel::kill(thread);
     }
 
-    pub(super) fn note_socket_call(&self, intent: Intent) {
-        match intent {
-            Intent::Connect => lock(&self.execution).has_connected = true,
-            Intent::Bind => lock(&self.execution).has_bound = true,
-            _ => {}
-        }
+    pub(super) fn note_peer_port(&self, port: u16) {
+        lock(&self.execution).peer_ports.insert(port);
+    }
+
+    pub(super) fn note_own_port(&self, port: u16) {
+        lock(&self.execution).own_ports.insert(port);
     }
 
     /// Returns the reason why a traced run may fail on its copy and pass on the real files, if there is one.
     pub(super) fn doubt(&self) -> Option<&'static str> {
+        let uses_server = self.uses_server();
         let copy = lock(&self.copy);
-        if copy.shortcuts().has_changes && self.uses_server() {
+        if copy.shortcuts().has_changes && uses_server {
             Some(
                 "it uses a server, which cannot see the files that it writes outside `std::env::temp_dir()`",
             )
@@ -164,8 +165,9 @@ impl Supervisor {
 
     /// Returns `true` if a traced process has connected to a program that the test has not started.
     pub(super) fn uses_server(&self) -> bool {
+        let by_path = lock(&self.copy).uses_server();
         let execution = lock(&self.execution);
-        execution.has_connected && !execution.has_bound
+        by_path || !execution.peer_ports.is_subset(&execution.own_ports)
     }
 
     pub(super) fn traces(&self, thread: c::pid_t) -> bool {

@@ -52,6 +52,8 @@ enum Sequel {
     /// The call has been replaced by the mapping of the room, and is to be made again.
     Room,
     Status(StatusBuffer),
+    /// The call binds a socket to this port, unless a server has it.
+    Bound(u16),
     /// The call gives the address of a socket, for which it has this many bytes.
     SocketName {
         address_idx: usize,
@@ -231,8 +233,17 @@ impl Tracer {
     ) -> Result<Verdict> {
         let mut texts = Vec::new();
         for operand in call.operands.iter().flatten() {
-            if is_internet(tracee, operand) {
-                self.supervisor.note_socket_call(operand.intent);
+            if let Text::Address(start, _) = operand.text
+                && let Some(port) = port_at(tracee, start)
+            {
+                if operand.intent == Intent::Bind {
+                    return Ok(Verdict::Made(
+                        before.number(),
+                        before.arguments(),
+                        Sequel::Bound(port),
+                    ));
+                }
+                self.supervisor.note_peer_port(port);
             }
             let Some((base, path)) = read_operand(tracee, operand)? else {
                 return Ok(Verdict::Unchanged);
@@ -251,7 +262,6 @@ impl Tracer {
                 copy.shortcuts().has_changes,
             ))
         })?;
-        self.supervisor.note_socket_call(accesses[0].intent);
         if paths.iter().all(Option::is_none) {
             // One of the test's own files may be a link to a copy.
             return Ok(match call.status.filter(|_| has_changes) {
@@ -408,9 +418,16 @@ impl Tracer {
                     tracee.write(buffer.address, &bytes)?;
                 }
             }
+            Sequel::Bound(port) if result == 0 => self.supervisor.note_own_port(port),
             Sequel::SocketName { address_idx, room } if result >= 0 => {
                 let [address, size] =
                     [0, 1].map(|offset| registers.arguments()[address_idx + offset]);
+                // This is how a process learns which port the kernel has chosen.
+                if registers.number() == c::SYS_getsockname
+                    && let Some(port) = port_at(tracee, address)
+                {
+                    self.supervisor.note_own_port(port);
+                }
                 let mut bytes = vec![0; room.min(ADDRESS_BYTES)];
                 tracee.read(address, &mut bytes)?;
                 let path =
@@ -464,10 +481,12 @@ fn read_operand(tracee: Tracee, operand: &Operand) -> Result<Option<(PathBuf, Pa
         .then(|| (base, OsStr::from_bytes(&path).into())))
 }
 
-fn is_internet(tracee: Tracee, operand: &Operand) -> bool {
-    let mut family = [0; 2];
-    matches!(operand.text, Text::Address(start, _) if tracee.read(start, &mut family).is_ok())
-        && matches!(u16::from_ne_bytes(family).into(), c::AF_INET | c::AF_INET6)
+/// Returns the port in the address of a socket, if that is one of the internet and has a port.
+fn port_at(tracee: Tracee, address: usize) -> Option<u16> {
+    let mut start = [[0; 2]; 2];
+    tracee.read(address, start.as_flattened_mut()).ok()?;
+    let (family, port) = (u16::from_ne_bytes(start[0]), u16::from_be_bytes(start[1]));
+    (matches!(family.into(), c::AF_INET | c::AF_INET6) && port != 0).then_some(port)
 }
 
 /// Converts an error from a thread's memory or from its directory in /proc.
