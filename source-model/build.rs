@@ -24,6 +24,11 @@ fn main() {
         hasher.finish()
     );
 
+    println!("cargo::rustc-check-cfg=cfg(dev_profile)");
+    if std::env::var("PROFILE").is_ok_and(|profile| profile == "debug") {
+        println!("cargo::rustc-cfg=dev_profile");
+    }
+
     // Cargo's `CARGO_CFG_*` variables would reflect this build's own profile and flags.
     let [rustc, target] =
         ["RUSTC", "TARGET"].map(|name| std::env::var(name).expect("cargo sets it"));

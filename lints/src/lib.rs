@@ -51,4 +51,11 @@ pub mod internal {
     pub use crate::findings::step::{Observation, Step, StepKind};
     pub use crate::fixes::{FixRun, fix, may_have_fix};
     pub use crate::recorded::{Joined, Record, RecordError, is_recorded, lock_names};
+
+    // Only the tests use these. As unit tests, they would compile this crate a second time.
+    pub use crate::explain::hang::columns::{has_macro, may_call_at};
+    pub use crate::explain::hang::named_frames;
+    pub use crate::explain::hang::symbol::Symbol;
+    pub use crate::findings::allow_comments::read as read_allow_comment;
+    pub use crate::queries::words::is_stop_name;
 }

@@ -9,6 +9,15 @@
     reason = "whether a name is `Copy` is its own affair"
 )]
 
+/// `debug_assert!` for this crate, whose `dev` profile has `debug-assertions` off (see the workspace's manifest).
+macro_rules! dev_assert {
+    ($($argument:tt)*) => {
+        if cfg!(dev_profile) {
+            assert!($($argument)*);
+        }
+    };
+}
+
 mod analysis;
 mod base;
 mod body;

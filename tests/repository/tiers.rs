@@ -45,6 +45,11 @@ fn is_named(bodies: &str, target: &str) -> bool {
         .any(|line| format!("{line} ").contains(&format!("--test {target} ")))
 }
 
+fn has_tests(file: &File) -> bool {
+    let mut lines = file.text.lines().map(str::trim_start);
+    lines.any(|line| line.starts_with("#[test]") || line.starts_with("#[tokio::test"))
+}
+
 /// Returns the files with tests that no `mod` names.
 fn unreachable<'f>(files: &'f [File], roots: &BTreeSet<String>) -> Vec<&'f str> {
     let is_declared = |path: &Path| {
@@ -65,10 +70,7 @@ fn unreachable<'f>(files: &'f [File], roots: &BTreeSet<String>) -> Vec<&'f str> 
             (is_parent && other.text.contains(&declaration)) || other.text.contains(&attribute)
         })
     };
-    let with_tests = files.iter().filter(|file| {
-        (file.text.lines())
-            .any(|line| line.starts_with("#[test]") || line.starts_with("#[tokio::test"))
-    });
+    let with_tests = files.iter().filter(|file| has_tests(file));
     let paths = with_tests.map(|file| file.path.as_str());
     // The self-tests and a benchmark's subject are crates that the command builds.
     let is_input = |path: &str| path.contains("/canaries/") || path.starts_with("benches/");
@@ -116,6 +118,23 @@ fn every_step_and_test_target_is_in_a_tier() {
 fn every_module_with_tests_is_in_a_target() {
     let roots = BTreeSet::from_iter(targets().into_iter().map(|(_, path)| path));
     assert_eq!(unreachable(&own_files(), &roots), [""; 0]);
+}
+
+#[test]
+fn a_library_whose_unit_tests_are_off_has_none() {
+    let (files, targets) = (own_files(), targets());
+    let untested = Vec::from_iter(
+        targets
+            .iter()
+            .filter(|(target, _)| target.is_lib() && !target.test),
+    );
+    assert!(!untested.is_empty());
+    for (_, root) in untested {
+        let folder = root.trim_end_matches("lib.rs");
+        for file in files.iter().filter(|file| file.path.starts_with(folder)) {
+            assert!(!has_tests(file), "no step runs the tests of {}", file.path);
+        }
+    }
 }
 
 /// The harness passes if a name matches nothing.

@@ -119,15 +119,3 @@ pub fn find(id: &str) -> Result<&'static Lint, UnknownLint> {
         }
     })
 }
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn a_misspelt_id_is_suggested() {
-        assert_eq!(
-            super::find("reentrant-locks").unwrap_err().suggestion,
-            Some("reentrant-lock")
-        );
-        assert_eq!(super::find("zzz").unwrap_err().suggestion, None);
-    }
-}

@@ -8,7 +8,7 @@ mod blockers;
 mod blocking;
 mod call_trees;
 mod candidates;
-mod columns;
+pub(crate) mod columns;
 mod deloxide;
 mod diagnosis;
 mod dump;
@@ -17,9 +17,7 @@ mod lines;
 mod naming;
 mod placing;
 mod stack_groups;
-mod symbol;
-#[cfg(test)]
-mod tests;
+pub(crate) mod symbol;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -415,4 +413,16 @@ fn sort_parties(hang: &mut Hang) {
     for party_idx in blockers.chain(hang.cycles.iter_mut().flat_map(|cycle| &mut cycle.parties)) {
         *party_idx = positions[*party_idx];
     }
+}
+
+/// Returns the function and the line of each frame of each stack. An unknown line is 0.
+#[must_use]
+pub fn named_frames(dump: &Dump) -> Vec<Vec<(String, u32)>> {
+    let stacks = dump.stacks.iter().map(|stack| {
+        stack.frames.iter().map(|frame| {
+            let line = frame.location.as_ref().map_or(0, |at| at.line);
+            (frame.symbol.name().to_owned(), line)
+        })
+    });
+    stacks.map(Iterator::collect).collect()
 }

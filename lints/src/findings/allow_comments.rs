@@ -78,7 +78,7 @@ pub(crate) fn covers(suppression: &Suppression<'_>, lint: &Lint, at: Span) -> bo
 }
 
 /// Parses `allow(a, b): reason` into ids and reason. Returns no ids if the text has another form.
-fn read(text: &str) -> (Vec<String>, String) {
+pub fn read(text: &str) -> (Vec<String>, String) {
     let allowed = text
         .split_once('(')
         .filter(|(word, _)| word.trim().eq_ignore_ascii_case("allow"));
@@ -96,20 +96,4 @@ fn read(text: &str) -> (Vec<String>, String) {
         .map(str::trim)
         .unwrap_or_default();
     (ids, reason.to_owned())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::read;
-
-    #[test]
-    fn ids_and_reason_are_read() {
-        let (ids, reason) = read("allow(a, b): because");
-        assert_eq!(
-            (ids, reason.as_str()),
-            (vec!["a".to_owned(), "b".to_owned()], "because")
-        );
-        assert_eq!(read("allow(a)").1, "");
-        assert!(read("deny(a)").0.is_empty());
-    }
 }

@@ -192,7 +192,7 @@ pub(crate) fn named(node: Node<'_>, words: &[&str]) -> Option<&'static str> {
 }
 
 /// Returns `true` if the name is typical of a stop signal or of a function that stops.
-pub(crate) fn is_stop_name(name: &str) -> bool {
+pub fn is_stop_name(name: &str) -> bool {
     has_word(name, STOP_WORDS) || has_word(name, RUN_WORDS)
 }
 
@@ -240,19 +240,4 @@ pub(crate) fn is_result_of(value: Node<'_>, behaviour: Behaviour) -> bool {
 /// Returns the name of a called function, if the workspace has chosen it.
 pub(crate) fn users_name(call: Node<'_>) -> Option<&'static str> {
     (!call.targets().is_empty()).then(|| call.name())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::is_stop_name;
-
-    #[test]
-    fn a_word_counts_in_its_forms_but_not_inside_another() {
-        for name in "stop2 stopflag isStopped SHUTTING_DOWN closing CancellationToken".split(' ') {
-            assert!(is_stop_name(name), "{name}");
-        }
-        for name in "stopwatch closure closest backstop shuttle größe".split(' ') {
-            assert!(!is_stop_name(name), "{name}");
-        }
-    }
 }

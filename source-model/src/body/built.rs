@@ -225,7 +225,7 @@ fn file_built(
         file
     });
     let file = decode_part(&bytes);
-    debug_assert!(file.is_some(), "what was encoded can be decoded");
+    dev_assert!(file.is_some(), "what was encoded can be decoded");
     (key, bytes, file.unwrap_or_default())
 }
 

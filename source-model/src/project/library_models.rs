@@ -115,7 +115,7 @@ pub(crate) fn parsed_model(at: usize) -> &'static EncodedFile {
     PARSED[at].get_or_init(|| {
         let text = MODELS[at].1;
         let parsed = encode_file(text, FileMacros::of_text(text));
-        debug_assert!(
+        dev_assert!(
             parsed
                 .outline()
                 .is_some_and(|outline| outline.gaps.is_empty())

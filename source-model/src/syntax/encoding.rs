@@ -187,7 +187,7 @@ impl EncodedFile {
                 let items = postcard::from_bytes::<Part<'_>>(rest).ok()?;
                 decode_in(Arc::new(FileCode::of(&items, &self.0)), 0, items.bytes.0)
             });
-        debug_assert!(items.is_some(), "what was encoded can be decoded");
+        dev_assert!(items.is_some(), "what was encoded can be decoded");
         items.unwrap_or_default()
     }
 }
@@ -304,7 +304,7 @@ impl<T: Default + DeserializeOwned> Code<T> {
     #[must_use]
     pub fn decode(&self) -> T {
         let decoded = decode_in(Arc::clone(&self.file), self.range.start.line, self.bytes());
-        debug_assert!(decoded.is_some(), "what was encoded can be decoded");
+        dev_assert!(decoded.is_some(), "what was encoded can be decoded");
         decoded.unwrap_or_default()
     }
 }

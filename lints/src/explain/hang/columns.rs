@@ -28,7 +28,7 @@ pub(super) fn is_without_code(text: &str) -> bool {
 }
 
 /// Returns `true` if the line has an attribute or calls a macro. A negation is neither.
-pub(super) fn has_macro(text: &str) -> bool {
+pub fn has_macro(text: &str) -> bool {
     let is_call = |(at, _): (usize, &str)| {
         text[..at].ends_with(is_in_word) && !text[at + 1..].starts_with('=')
     };
@@ -39,7 +39,7 @@ pub(super) fn has_macro(text: &str) -> bool {
 ///
 /// A call is shown at the method's name or at the start of an expression, and a drop at the last
 /// character of a scope. The column counts bytes, or characters in older compilers.
-pub(super) fn may_call_at(text: &str, column: u32, callee: &str) -> bool {
+pub fn may_call_at(text: &str, column: u32, callee: &str) -> bool {
     splits(text, column).any(|(before, rest)| {
         if rest.is_empty() || rest.starts_with(char::is_whitespace) {
             return false;
@@ -74,27 +74,4 @@ fn splits(text: &str, column: u32) -> impl Iterator<Item = (&str, &str)> {
 
 fn is_in_word(char: char) -> bool {
     char.is_alphanumeric() || char == '_'
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{has_macro, may_call_at};
-
-    #[test]
-    fn a_call_is_at_a_method_an_expression_or_the_end_of_a_scope() {
-        let columns = |text: &str, callee| -> Vec<u32> {
-            (1..20)
-                .filter(|at| may_call_at(text, *at, callee))
-                .collect()
-        };
-        assert_eq!(columns(" ab.cd.ef()", "ef"), [2, 4, 7, 8, 10, 11]);
-        assert_eq!(columns("|| abc", "drop_in_place"), [1, 2, 4, 6]);
-        assert!(may_call_at("a.r#try()", 3, "try"));
-    }
-
-    #[test]
-    fn a_negation_is_no_macro() {
-        assert!(has_macro("select! {") && has_macro("#[instrument]"));
-        assert!(!has_macro("if !(a!= b) {"));
-    }
 }

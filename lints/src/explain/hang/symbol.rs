@@ -22,21 +22,21 @@ const ESCAPES: [(&str, &str); 16] = [
 
 /// A function's path without type arguments and hashes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Symbol {
+pub struct Symbol {
     /// The named segments. `<a::Type as b::Trait>::run` has `a`, `Type` and `run`. A build with
     /// only line tables gives just the last one, and none for a closure.
-    pub(super) segments: Vec<String>,
+    pub segments: Vec<String>,
     /// The crate of the implemented trait, if the name has one.
     pub(super) trait_crate: Option<String>,
     /// `true` for a closure, an async block or the body of an async function.
-    pub(super) is_closure: bool,
+    pub is_closure: bool,
     /// `true` if the name has `{impl#3}` or the like in place of a type.
     pub(super) hides_type: bool,
 }
 
 impl Symbol {
     /// Parses the name at the start of `text`. Arguments or an offset may follow it.
-    pub(super) fn parse(text: &str) -> Symbol {
+    pub fn parse(text: &str) -> Symbol {
         let written = first_name(text.trim_start());
         let mut name = format!("{:#}", rustc_demangle::demangle(written));
         if name.contains('$') {
@@ -89,7 +89,7 @@ impl Symbol {
     }
 
     /// Returns `true` if the dump has no name for the function.
-    pub(super) fn is_missing(&self) -> bool {
+    pub fn is_missing(&self) -> bool {
         self.segments.is_empty() && !self.is_closure
     }
 }
@@ -136,51 +136,4 @@ fn identifier(segment: &str) -> Option<&str> {
 fn is_hash(word: &str) -> bool {
     word.strip_prefix('h')
         .is_some_and(|hex| hex.len() == 16 && hex.bytes().all(|byte| byte.is_ascii_hexdigit()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::Symbol;
-
-    #[track_caller]
-    fn check(text: &str, expected: &str) {
-        let symbol = Symbol::parse(text);
-        let closure = if symbol.is_closure { " closure" } else { "" };
-        assert_eq!(symbol.segments.join(" ") + closure, expected);
-    }
-
-    #[test]
-    fn every_spelling_gives_the_same_segments() {
-        for text in [
-            "app::Bank::audit (self=0x10) at src/bank.rs:3",
-            "app::Bank<fn() -> u8>::audit<(u8, u8)> ()",
-            "app::Bank$LT$T$GT$::audit::h33c4ca58346cc935(self=0x10) + 12",
-            "<app[e28293b1aa0f68bd]::Bank>::audit::<u8>",
-            "<&mut app::Bank<T> as other::Audit<u8>>::audit",
-            "_$LT$app..Bank$u20$as$u20$other..Audit$GT$::audit::h33c4ca58346cc935",
-            "_ZN3app4Bank5audit17h33c4ca58346cc935E.llvm.123",
-            "_RNvMCs1234_3appNtB2_4Bank5audit",
-        ] {
-            check(text, "app Bank audit");
-        }
-    }
-
-    #[test]
-    fn a_closure_is_named_after_its_function() {
-        check(
-            "app::run::{{closure}}::h96476d94563905b1",
-            "app run closure",
-        );
-        check("app::run::_$u7b$$u7b$closure$u7d$$u7d$", "app run closure");
-        check("app::{impl#3}::run::{async_fn#0}<u8> ()", "app run closure");
-        check("app::run::{closure#0}::nested ()", "app run nested");
-        check("{closure#0}<app::run::{closure_env#0}> ()", " closure");
-    }
-
-    #[test]
-    fn a_stripped_function_has_no_name() {
-        for text in ["?? ()", "<unknown>", "___lldb_unnamed_symbol86 + 33", ""] {
-            assert!(Symbol::parse(text).is_missing(), "{text}");
-        }
-    }
 }

@@ -47,29 +47,3 @@ impl ProofRecord {
         &self.0
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::ProofRecord;
-
-    #[test]
-    fn only_the_whole_record_of_the_same_finding_and_files_is_current() {
-        let read = |file: &str| file.ends_with(".rs").then(|| file.as_bytes().to_vec());
-        let record = ProofRecord::new("f1", &["Cargo.toml", "src/a.rs", "src/b.rs"], read);
-        let text = record.text();
-
-        assert!(ProofRecord::is_current(text, "f1", read));
-        assert!(!ProofRecord::is_current(text, "f2", read));
-        assert!(!ProofRecord::is_current(text, "f1", |_| None));
-        for at in 0..text.len() {
-            let (before, after) = text.split_at(at);
-            for damaged in [
-                before,
-                &format!("{before}é{after}"),
-                &format!("{before}{}", &after[1..]),
-            ] {
-                assert!(!ProofRecord::is_current(damaged, "f1", read), "{damaged}");
-            }
-        }
-    }
-}

@@ -75,7 +75,7 @@ impl Flow<'_> {
             }
             Op::Drop { slot } => {
                 for (resource, must) in state.by(*slot).filter(|(_, must)| *must) {
-                    debug_assert!(must);
+                    dev_assert!(must);
                     if let Some(point) = self.drop_point(resource, *slot, in_loop) {
                         dropped.entry(resource).or_insert(point);
                     }

@@ -121,7 +121,7 @@ impl Builder<'_> {
             );
             index = 1;
         }
-        debug_assert!(matches!(data.owner, Owner::Module) || self.types.self_ty.is_some());
+        dev_assert!(matches!(data.owner, Owner::Module) || self.types.self_ty.is_some());
 
         for param in &data.def.params {
             let ty = self.index.lower(&param.ty, &self.types);

@@ -153,7 +153,7 @@ impl Builder<'_> {
         let Some(&id) = inference.source_map.get(&ptr) else {
             return lower(self);
         };
-        debug_assert!(
+        dev_assert!(
             !inference.body.at(id).is_evaluated(),
             "code is lowered once"
         );

@@ -1,10 +1,10 @@
-//! Property tests of the reader of dumps.
+//! Tests of the reader of dumps, and of the symbols and columns in them.
 
+use interlock_lints::Dump;
+use interlock_lints::internal::{Symbol, has_macro, may_call_at, named_frames};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
-
-use super::Dump;
 
 /// The functions of generated stacks, each with the name that it must be read as.
 const SYMBOLS: [(&str, &str); 5] = [
@@ -71,17 +71,7 @@ fn generated(random: &mut SmallRng) -> (String, Threads) {
 }
 
 fn read(text: &str) -> Threads {
-    let stacks = Dump::parse(text).unwrap().stacks.into_iter();
-    let threads = stacks.map(|stack| {
-        let frames = stack.frames.into_iter();
-        frames.map(|frame| {
-            (
-                frame.symbol.name().into(),
-                frame.location.map_or(0, |at| at.line),
-            )
-        })
-    });
-    threads.map(Iterator::collect).collect()
+    named_frames(&Dump::parse(text).unwrap())
 }
 
 #[test]
@@ -141,4 +131,64 @@ fn each_branch_of_a_task_is_a_stack() {
         roots.into_iter().map(lines).collect::<Vec<Vec<u32>>>(),
         [[1], [2]]
     );
+}
+
+#[track_caller]
+fn check(text: &str, expected: &str) {
+    let symbol = Symbol::parse(text);
+    let closure = if symbol.is_closure { " closure" } else { "" };
+    assert_eq!(symbol.segments.join(" ") + closure, expected);
+}
+
+#[test]
+fn every_spelling_gives_the_same_segments() {
+    for text in [
+        "app::Bank::audit (self=0x10) at src/bank.rs:3",
+        "app::Bank<fn() -> u8>::audit<(u8, u8)> ()",
+        "app::Bank$LT$T$GT$::audit::h33c4ca58346cc935(self=0x10) + 12",
+        "<app[e28293b1aa0f68bd]::Bank>::audit::<u8>",
+        "<&mut app::Bank<T> as other::Audit<u8>>::audit",
+        "_$LT$app..Bank$u20$as$u20$other..Audit$GT$::audit::h33c4ca58346cc935",
+        "_ZN3app4Bank5audit17h33c4ca58346cc935E.llvm.123",
+        "_RNvMCs1234_3appNtB2_4Bank5audit",
+    ] {
+        check(text, "app Bank audit");
+    }
+}
+
+#[test]
+fn a_closure_is_named_after_its_function() {
+    check(
+        "app::run::{{closure}}::h96476d94563905b1",
+        "app run closure",
+    );
+    check("app::run::_$u7b$$u7b$closure$u7d$$u7d$", "app run closure");
+    check("app::{impl#3}::run::{async_fn#0}<u8> ()", "app run closure");
+    check("app::run::{closure#0}::nested ()", "app run nested");
+    check("{closure#0}<app::run::{closure_env#0}> ()", " closure");
+}
+
+#[test]
+fn a_stripped_function_has_no_name() {
+    for text in ["?? ()", "<unknown>", "___lldb_unnamed_symbol86 + 33", ""] {
+        assert!(Symbol::parse(text).is_missing(), "{text}");
+    }
+}
+
+#[test]
+fn a_call_is_at_a_method_an_expression_or_the_end_of_a_scope() {
+    let columns = |text: &str, callee| -> Vec<u32> {
+        (1..20)
+            .filter(|at| may_call_at(text, *at, callee))
+            .collect()
+    };
+    assert_eq!(columns(" ab.cd.ef()", "ef"), [2, 4, 7, 8, 10, 11]);
+    assert_eq!(columns("|| abc", "drop_in_place"), [1, 2, 4, 6]);
+    assert!(may_call_at("a.r#try()", 3, "try"));
+}
+
+#[test]
+fn a_negation_is_no_macro() {
+    assert!(has_macro("select! {") && has_macro("#[instrument]"));
+    assert!(!has_macro("if !(a!= b) {"));
 }
