@@ -32,7 +32,18 @@ fn an_install_from_git_picks_the_command() {
     let (repository, tree) = (path("repository"), root().display().to_string());
     scratch.git(&["init", "-q", "--bare", &repository]);
     let of_tree = ["-C", &tree, "--git-dir", &repository, "--work-tree", "."];
-    scratch.git(&[&of_tree[..], &["add", "-A"]].concat());
+    // Cargo finds packages and binaries by these. It would take seconds to pack all files.
+    let add = [
+        "add",
+        "*Cargo.*",
+        "*/lib.rs",
+        "*/main.rs",
+        "*/bin/*",
+        "benches",
+        "*/benches/*",
+        "*tests/*.rs",
+    ];
+    scratch.git(&[&of_tree[..], &add].concat());
     scratch.git(&[&of_tree[..], &["commit", "-q", "-m", "tree"]].concat());
 
     let binary = format!("cargo-interlock{}", std::env::consts::EXE_SUFFIX);

@@ -63,12 +63,13 @@ fn unreachable<'f>(files: &'f [File], roots: &BTreeSet<String>) -> Vec<&'f str> 
             format!("mod {};", name.display()),
             format!("{}\"]", path.strip_prefix(folder).unwrap().display()),
         );
-        files.iter().any(|other| {
+        let mut parents = files.iter().filter(|other| {
             let other_path = Path::new(&other.path);
-            let is_parent =
-                other_path.parent() == Some(folder) || other_path.with_extension("") == folder;
-            (is_parent && other.text.contains(&declaration)) || other.text.contains(&attribute)
-        })
+            other.path.starts_with(folder.to_str().unwrap())
+                && (other_path.parent() == Some(folder) || other_path.with_extension("") == folder)
+        });
+        parents.any(|parent| parent.text.contains(&declaration))
+            || files.iter().any(|other| other.text.contains(&attribute))
     };
     let with_tests = files.iter().filter(|file| has_tests(file));
     let paths = with_tests.map(|file| file.path.as_str());

@@ -133,7 +133,7 @@ fn the_bugs_of_earlier_releases_are_found_within_200_seeds() {
 fn the_seeds_of_ci_find_the_loss_of_a_kept_log() {
     Regression::set(Some(Regression::KeptLogIsSwept));
     // The search begins with a seed that is known to find it, which only saves time.
-    let mut seeds = (0..N_SEEDS_OF_CI).map(|n| (n + 8) % N_SEEDS_OF_CI);
+    let mut seeds = (0..N_SEEDS_OF_CI).map(|n| (n + 39) % N_SEEDS_OF_CI);
     let found = seeds.find_map(|seed| run(seed, None).err());
     Regression::set(None);
     let (found, _log) = found.unwrap();
