@@ -14,7 +14,7 @@ const FILE: &str = "interlock-accepted.toml";
 
 const HEADER: &str = "\
 # The results that do not fail `cargo interlock test --explore`. Commit this file.
-# `--accept` rewrites it, and keeps no comments. Delete a line to make its test count again.
+# `--accept` rewrites it. Delete a line to make its test count again.
 ";
 
 /// The accepted results, as they were when the run began.

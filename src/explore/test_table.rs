@@ -29,6 +29,14 @@ pub(super) struct TableFile {
     pub(super) header: &'static str,
 }
 
+/// The comments of such a file, as whole lines. Those of a removed entry go to the end.
+#[derive(Default)]
+struct Comments {
+    /// Those above and beside each key.
+    by_key: BTreeMap<String, String>,
+    at_end: String,
+}
+
 /// The part that all versions share.
 #[derive(Deserialize)]
 struct Versioned {
@@ -65,7 +73,8 @@ impl TableFile {
         if after == before {
             return Ok(false);
         }
-        write_file(&self.path, &render(self.header, &after))?;
+        let comments = Comments::of(&read_optional(&self.path)?.unwrap_or_default());
+        write_file(&self.path, &render(self.header, comments, &after))?;
         Ok(true)
     }
 
@@ -142,13 +151,55 @@ fn from_toml<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, UsageErr
     })
 }
 
-fn render<T: ToString>(header: &str, tests: &TestTable<T>) -> String {
+fn render<T: ToString>(header: &str, mut comments: Comments, tests: &TestTable<T>) -> String {
+    let header = comments
+        .by_key
+        .remove("version")
+        .unwrap_or_else(|| header.to_owned());
     let mut text = format!("{header}version = {VERSION}\n\n[tests]\n");
     for (name, values) in tests {
         let values = Vec::from_iter(values.iter().map(|value| quoted(&value.to_string())));
+        text.extend(comments.by_key.remove(name));
         text += &format!("{} = [{}]\n", quoted(name), values.join(", "));
     }
-    text
+    text.extend(comments.by_key.into_values());
+    text + &comments.at_end
+}
+
+impl Comments {
+    fn of(text: &str) -> Comments {
+        let (mut by_key, mut pending) = (BTreeMap::new(), String::new());
+        for line in text.lines() {
+            if let Some(start) = comment_start(line) {
+                pending += &format!("{}\n", &line[start..]);
+            }
+            let entry = line.parse::<toml::Table>().unwrap_or_default();
+            if let Some((key, _)) = entry.into_iter().find(|(_, value)| !value.is_table())
+                && !pending.is_empty()
+            {
+                by_key.insert(key, std::mem::take(&mut pending));
+            }
+        }
+        Comments {
+            by_key,
+            at_end: pending,
+        }
+    }
+}
+
+/// Returns the position of a line's first `#` that is in no string.
+fn comment_start(line: &str) -> Option<usize> {
+    let (mut chars, mut quote) = (line.char_indices(), None);
+    while let Some((position, char)) = chars.next() {
+        match (quote, char) {
+            (None, '#') => return Some(position),
+            (None, '"' | '\'') => quote = Some(char),
+            (Some('"'), '\\') => _ = chars.next(),
+            (Some(open), _) if char == open => quote = None,
+            _ => {}
+        }
+    }
+    None
 }
 
 /// Returns a TOML string on one line, without characters that a reviewer of the file cannot see.
@@ -227,15 +278,30 @@ mod tests {
         for text in ["", "\r\n", "# Commit this file.\n"] {
             std::fs::write(&file.path, text).unwrap();
             assert!(insert(&file, "a").unwrap());
-            assert_eq!(std::fs::read_to_string(&file.path).unwrap(), CLEAN);
+            assert_eq!(
+                std::fs::read_to_string(&file.path).unwrap(),
+                format!("{CLEAN}{}", text.trim_start())
+            );
         }
+    }
+
+    #[test]
+    fn comments_stay_with_their_entries() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = file_in(&folder);
+        let entry = "\"r#b\" = [\"\\\"#\"]";
+        let before = format!("# top\nversion = 1\n[tests]\n# above\n{entry} # beside\n# end\n");
+        std::fs::write(&file.path, before).unwrap();
+        assert!(insert(&file, "a").unwrap());
+        let after = format!("# top\n{CLEAN}# above\n# beside\n{entry}\n# end\n");
+        assert_eq!(std::fs::read_to_string(&file.path).unwrap(), after);
     }
 
     #[test]
     fn any_name_takes_one_line() {
         let name = "\"a\\\" = []\n=======\r\t\0\u{7f}\u{202e}'🦀";
         let tests = TestTable::from([(name.to_owned(), vec![name.to_owned()])]);
-        let text = render("", &tests);
+        let text = render("", Comments::default(), &tests);
         assert_eq!(text.lines().count(), 4);
         assert_eq!(parse::<String>(Path::new(""), &text).unwrap(), tests);
     }
