@@ -20,7 +20,7 @@ use rand::{Rng, SeedableRng};
 use serde_json::Value;
 
 use self::scripts::{End, Script};
-use self::tree::{Tree, plant};
+use self::tree::{FOLDERS, Tree, plant};
 use self::writer::Writer;
 use super::harness::{Run, Scratch, command, interlock_with};
 use super::processes::{descendants, freeze_when, is_alive, signal_to, wait_until};
@@ -154,13 +154,23 @@ impl Subject {
             {
                 let name = script.name.as_str();
                 self.plant_for(script);
+                let folder = self.path("data").join(name);
+                let inodes = || {
+                    FOLDERS.map(|name| {
+                        folder
+                            .join(name)
+                            .symlink_metadata()
+                            .ok()
+                            .filter(fs::Metadata::is_dir)
+                            .map(|file| file.ino())
+                    })
+                };
+                let planted = inodes();
                 self.run_plainly(name);
+                let keeps_folders = inodes() == planted;
                 let transcript = self.package.read(&format!("data/{name}/transcript"));
-                let (after, before) = (
-                    Tree::of(&self.path("data").join(name)),
-                    self.plant_for(script),
-                );
-                if after.has_folders_of(&before) == is_kept {
+                let (after, before) = (Tree::of(&folder), self.plant_for(script));
+                if keeps_folders == is_kept {
                     trees.insert(name, if is_kept { after } else { before });
                     transcripts.insert(name, transcript);
                 }
@@ -198,7 +208,7 @@ impl Subject {
         plant(&sibling);
         let before = Tree::of(&sibling);
         self.explore("sees:: --executions=6")
-            .assert_exit(0, "ok. 12 passed");
+            .assert_exit(0, "ok. 13 passed");
         assert_eq!(Tree::of(&sibling), before);
         self.assert_nothing_is_left();
     }

@@ -9,6 +9,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::lookup::{Entry, Node};
+use super::shadows::Place;
 use super::{PrivateCopy, id_of};
 use crate::private_folder::Keeping;
 
@@ -23,6 +24,8 @@ pub(crate) struct Changes {
     pub(crate) is_cut: bool,
     /// The user's files that the test has locked, or opened for writing.
     pub(super) claimed: BTreeSet<PathBuf>,
+    /// A directory that has been moved, or removed and not made again.
+    pub(super) lost_directory: Option<PathBuf>,
     n_compared: usize,
 }
 
@@ -156,6 +159,12 @@ impl PrivateCopy {
                 .filter(is_directory)
                 .map(|own| own.node.clone())
         });
+        let is_moved = !is_same_node && matches!(self.shadows.place_of(path), Place::At(_));
+        if directories[0].is_some() && (directories[1].is_none() || is_moved) {
+            changes
+                .lost_directory
+                .get_or_insert_with(|| path.to_owned());
+        }
         let copy_idx = (before.as_ref()).and_then(|own| self.copies.find(path, &own.metadata));
         // A name that has got a file of its own must not follow later changes of the other names.
         let is_unlinked = !is_same_node

@@ -76,6 +76,11 @@ impl Copies {
         (self.changed.iter()).map(|copy_idx| self.all[*copy_idx].original.as_path())
     }
 
+    /// Returns the paths of all originals that have a copy.
+    pub(super) fn originals(&self) -> impl Iterator<Item = &Path> {
+        self.all.iter().map(|copy| copy.original.as_path())
+    }
+
     /// Returns `true`, and counts the file, if the limits allow a copy for reading.
     pub(super) fn reserve_for_reading(&mut self, original: &Metadata) -> bool {
         let fits = original.len() <= READ_FILE_BYTES_MAX

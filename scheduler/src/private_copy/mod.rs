@@ -67,7 +67,7 @@ pub(crate) struct PrivateCopy {
     can_start_again: bool,
     /// `true` if it should have been.
     has_missed_start: bool,
-    /// The files that the test has changed, and still reads in their old versions.
+    /// The files and directories that the test has changed, and still reads in their old versions.
     stale_files: Vec<PathBuf>,
     shortcuts: Shortcuts,
 }

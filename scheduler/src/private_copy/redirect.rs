@@ -30,6 +30,9 @@ impl PrivateCopy {
         accesses: &[Access<'_>],
     ) -> Result<Vec<Option<PathBuf>>> {
         self.processes.insert(process);
+        if let [from, to] = accesses {
+            self.check_devices(process, *from, *to)?;
+        }
         if let [from, to] = accesses
             && from.intent == Intent::Move
         {
@@ -45,6 +48,25 @@ impl PrivateCopy {
         (accesses.iter())
             .map(|access| self.redirect_one(process, *access))
             .collect()
+    }
+
+    /// Refuses a rename or link between two file systems. Their private files may be on the same one.
+    fn check_devices(&mut self, process: i32, from: Access<'_>, to: Access<'_>) -> Result<()> {
+        let (source, target) = (self.walk(process, from)?, self.walk(process, to)?);
+        let exists = source.entry.is_some();
+        let devices = [source, target].map(|found| {
+            let directory = self.name_of(&found.name?.0)?;
+            let mut real = directory
+                .ancestors()
+                .filter_map(|path| self.originals.get(path).ok()?);
+            Some(real.find(|file| file.metadata.is_dir())?.metadata.dev())
+        });
+        match devices {
+            [Some(first), Some(second)] if exists && first != second => {
+                Err(Refusal::Errno(files::EXDEV))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns `true` if two paths lead to one of the user's files that has several names.
@@ -205,6 +227,7 @@ impl PrivateCopy {
                 && self.is_open(path)
             {
                 self.shadow_from_the_start(path)?;
+                self.stale_files.push(path.clone());
             }
             let is_foreign =
                 |entry: &Entry| !files::is_owner(&entry.metadata) && !files::is_owner(&parent);
@@ -420,6 +443,8 @@ impl PrivateCopy {
     fn shadow(&mut self, directory: &Path) -> Result {
         let metadata = self.metadata_of(directory)?;
         self.shortcuts.has_changes = true;
+        // Only `check_devices` can tell that such a directory is on another file system.
+        self.shortcuts.is_exposed |= !self.store.has_device(metadata.dev());
         let shadow = self.shadows.ensure(&mut self.store, directory, &metadata);
         Ok(shadow
             .map_err(|error| Refusal::not_copied(directory, &error))?

@@ -25,6 +25,7 @@ pub(super) struct Store {
     temporary_device: u64,
     /// The directories beside `TMPDIR` and in the target directory.
     roots: [PathBuf; 2],
+    target_device: u64,
     n_names: u64,
     /// The files that go when the execution has ended.
     transient: Vec<PathBuf>,
@@ -50,6 +51,7 @@ impl Store {
             temporary_device: temporary.metadata()?.dev(),
             temporary,
             roots: [first?, second?],
+            target_device: folder.metadata()?.dev(),
             n_names: 0,
             transient: Vec::new(),
             held: Vec::new(),
@@ -63,6 +65,11 @@ impl Store {
     /// Returns `false` if somebody has removed private files, which looks as if the test had.
     pub(super) fn is_intact(&self) -> bool {
         self.roots.iter().all(|root| root.join(SEAL).exists())
+    }
+
+    /// Returns `true` if the private files from a device are kept on that device.
+    pub(super) fn has_device(&self, device: u64) -> bool {
+        device == self.temporary_device || device == self.target_device
     }
 
     pub(super) fn is_root(&self, path: &Path) -> bool {

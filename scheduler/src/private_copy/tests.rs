@@ -255,6 +255,52 @@ fn nothing_comes_back_without_the_change_to_a_hard_link() {
 }
 
 #[test]
+fn nothing_comes_back_while_a_file_that_was_read_is_locked() {
+    let mut subject = Subject::new("locked");
+    subject.private("b", Intent::Read);
+    fs::write(subject.private("a", Intent::Write), "reset").unwrap();
+    let server = File::open(subject.real("b")).unwrap();
+    files::lock_for_reading(&server);
+    assert_eq!(subject.write_back(), Err(Obstacle::Open(subject.real("b"))));
+}
+
+#[test]
+fn nothing_comes_back_after_a_listing_that_has_missed_a_new_file() {
+    let mut subject = Subject::new("listing");
+    subject.copy.processes.insert(std::process::id() as i32);
+    let _listing = subject.private("d", Intent::Read).read_dir().unwrap();
+    fs::write(subject.private("d/new", Intent::Create), "").unwrap();
+    assert_eq!(
+        subject.write_back(),
+        Err(Obstacle::Stale(subject.real("d")))
+    );
+}
+
+#[test]
+fn an_updated_file_is_newer_than_a_build_beside_the_run() {
+    let mut subject = Subject::new("dated");
+    subject.change_everything();
+    let built = std::time::SystemTime::now();
+    subject.write_back().unwrap();
+    assert!(subject.real("a").metadata().unwrap().modified().unwrap() >= built);
+}
+
+#[test]
+fn no_folder_is_moved_even_if_it_is_made_again() {
+    let mut subject = Subject::new("rotated");
+    fs::rename(
+        subject.private("d", Intent::Move),
+        subject.private("e", Intent::Replace),
+    )
+    .unwrap();
+    fs::create_dir(subject.private("d", Intent::Create)).unwrap();
+    assert_eq!(
+        subject.write_back(),
+        Err(Obstacle::Directory(subject.real("d")))
+    );
+}
+
+#[test]
 fn no_folder_is_removed() {
     let mut subject = Subject::new("folder");
     subject.change_everything();

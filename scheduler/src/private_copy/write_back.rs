@@ -13,6 +13,7 @@ use std::os::unix::fs::{
     DirBuilderExt, FileExt, MetadataExt, PermissionsExt, fchown, lchown, symlink,
 };
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use super::changes::{Change, Changes, Scope, Version};
 use super::copies::CHANGED_BYTES_MAX;
@@ -60,11 +61,12 @@ struct Step<'a> {
     rewrites: bool,
 }
 
-/// What a file or directory holds besides its status.
+/// What a file or directory holds besides its owner and mode.
 #[derive(Default)]
 struct Content {
     bytes: Vec<u8>,
     attributes: Vec<files::Attribute>,
+    modified: Option<SystemTime>,
 }
 
 /// A change that has been made, as far as it is needed to take it back.
@@ -88,7 +90,13 @@ pub(crate) fn write_back(
     check_wholeness(copy, changes)?;
     check_expected(changes, expected)?;
     let request = &copy.request().clone();
-    let mut steps = plan(changes)?;
+    // The run has seen no such lock on its copy, and may have concluded that no server runs.
+    for path in Vec::from_iter(copy.copies.originals().map(Path::to_owned)) {
+        if copy.scope_of(&path) != Scope::Cache && files::has_record_lock(&path) {
+            return Err(Obstacle::Open(path));
+        }
+    }
+    let mut steps = plan(changes, request)?;
     if !copy.store.is_intact() {
         return Err(Obstacle::Damaged);
     }
@@ -134,7 +142,7 @@ pub(crate) fn write_back(
 /// Fails if the changes in the project need others, which cannot come back. Half of a move or of a
 /// `git stash` would destroy something.
 fn check_wholeness(copy: &PrivateCopy, changes: &Changes) -> Result<(), Obstacle> {
-    if let Some(path) = (copy.stale_files.iter()).find(|path| changes.by_path.contains_key(*path)) {
+    if let Some(path) = copy.stale_files.first() {
         return Err(Obstacle::Stale(path.clone()));
     }
     for (path, change) in &changes.by_path {
@@ -158,11 +166,10 @@ fn check_wholeness(copy: &PrivateCopy, changes: &Changes) -> Result<(), Obstacle
             return Err(Obstacle::Beyond(path.to_owned(), scope));
         }
     }
-    let mut all = changes.by_path.iter();
-    match all.find(|(_, change)| is_directory(&change.before) && !is_directory(&change.after)) {
-        Some((path, _)) => Err(Obstacle::Directory(path.clone())),
-        None => Ok(()),
-    }
+    changes
+        .lost_directory
+        .clone()
+        .map_or(Ok(()), |path| Err(Obstacle::Directory(path)))
 }
 
 /// Fails if the user has moved a file or folder into the test's way since its search, or has removed one.
@@ -195,7 +202,7 @@ fn check_read_set(copy: &mut PrivateCopy) -> Result<(), Obstacle> {
 }
 
 /// Reads all that the changes need. Parents come before their files.
-fn plan(changes: &Changes) -> Result<Vec<Step<'_>>, Obstacle> {
+fn plan<'a>(changes: &'a Changes, request: &CopyRequest) -> Result<Vec<Step<'a>>, Obstacle> {
     let in_project = || (changes.by_path.iter()).filter(|(_, own)| own.scope == Scope::Project);
     let versions = in_project()
         .flat_map(|(_, own)| [&own.before, &own.after])
@@ -210,6 +217,7 @@ fn plan(changes: &Changes) -> Result<Vec<Step<'_>>, Obstacle> {
         }
         _ => Ok(Content::default()),
     };
+    let command = UNIX_EPOCH + Duration::from_nanos(request.started_ns)..SystemTime::now();
     let mut steps = Vec::new();
     for (path, change) in in_project() {
         let read = |version| match content(version) {
@@ -218,7 +226,11 @@ fn plan(changes: &Changes) -> Result<Vec<Step<'_>>, Obstacle> {
             }
             read => read.map_err(failure(path)),
         };
-        let (old, new) = (read(&change.before)?, read(&change.after)?);
+        let (old, mut new) = (read(&change.before)?, read(&change.after)?);
+        // A build that has read the old version meanwhile must find the new one newer than its output.
+        if new.modified.is_some_and(|date| command.contains(&date)) {
+            new.modified = Some(command.end);
+        }
         steps.push(Step {
             path,
             change,
@@ -239,7 +251,11 @@ impl Content {
         let mut attributes = files::extended_attributes(&file);
         // A label of SELinux depends on the place, which is the store's.
         attributes.retain(|(name, _)| name != b"security.selinux\0");
-        Ok(Content { bytes, attributes })
+        Ok(Content {
+            bytes,
+            attributes,
+            modified: version.metadata.modified().ok(),
+        })
     }
 }
 
@@ -339,7 +355,7 @@ impl Step<'_> {
                 let mut file = File::create_new(&unfinished)?;
                 files::set_extended_attributes(&file, &content.attributes);
                 let created = (file.write_all(&content.bytes))
-                    .and_then(|()| set_attributes(&file, wanted))
+                    .and_then(|()| set_attributes(&file, wanted, content.modified))
                     .and_then(|()| files::rename_to_free(&unfinished, path));
                 created.inspect_err(|_| drop(fs::remove_file(&unfinished)))
             }
@@ -370,7 +386,7 @@ impl Step<'_> {
             return Err(disturbed());
         };
         files::set_extended_attributes(file, &to.attributes);
-        let to = &to.bytes;
+        let (to, modified) = (&to.bytes, to.modified);
         let is_same = |start: &usize| {
             let block = *start..to.len().min(start + BLOCK_BYTES);
             from.get(block.clone()) == to.get(block)
@@ -382,7 +398,7 @@ impl Step<'_> {
             file.write_all_at(&to[start..end], start as u64)?;
         }
         file.set_len(to.len() as u64)?;
-        set_attributes(file, wanted)
+        set_attributes(file, wanted, modified)
     }
 }
 
@@ -503,7 +519,7 @@ fn remove_created(step: &Step<'_>) -> io::Result<()> {
     }
 }
 
-fn set_attributes(file: &File, wanted: &Metadata) -> io::Result<()> {
+fn set_attributes(file: &File, wanted: &Metadata, modified: Option<SystemTime>) -> io::Result<()> {
     let owner = |file: &Metadata| (file.uid(), file.gid());
     if owner(&file.metadata()?) != owner(wanted) {
         // This fails for all but root, and then the file is the user's.
@@ -512,7 +528,7 @@ fn set_attributes(file: &File, wanted: &Metadata) -> io::Result<()> {
     if file.metadata()?.mode() != wanted.mode() {
         file.set_permissions(wanted.permissions())?;
     }
-    file.set_modified(wanted.modified()?)
+    modified.map_or(Ok(()), |date| file.set_modified(date))
 }
 
 fn set_permissions(path: &Path, wanted: Option<&Metadata>) -> io::Result<()> {

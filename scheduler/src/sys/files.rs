@@ -14,7 +14,7 @@ use super::footprint::c;
 use super::linux::kernel::{self, Errno};
 use super::linux::tasks::numbers_in;
 pub(crate) use c::{
-    EADDRINUSE, EEXIST, EINVAL, EISDIR, ELOOP, ENOENT, ENOTDIR, EPERM, EROFS, ETXTBSY,
+    EADDRINUSE, EEXIST, EINVAL, EISDIR, ELOOP, ENOENT, ENOTDIR, EPERM, EROFS, ETXTBSY, EXDEV,
 };
 
 /// The command of fcntl(2) that chooses the signal of a lease.
@@ -192,6 +192,39 @@ pub(crate) fn lease(file: &File) -> io::Result<bool> {
         }
     }
     Ok(false)
+}
+
+/// Returns `true` if another process has locked a part of a file with fcntl(2).
+pub(crate) fn has_record_lock(path: &Path) -> bool {
+    let Ok(file) = open_without_waiting(path, File::options().read(true)) else {
+        return false;
+    };
+    record_lock(&file, c::F_OFD_GETLK, c::F_WRLCK).is_ok_and(|kind| kind != c::F_UNLCK)
+}
+
+#[cfg(test)]
+pub(crate) fn lock_for_reading(file: &File) {
+    record_lock(file, c::F_OFD_SETLK, c::F_RDLCK).unwrap();
+}
+
+/// Makes a request about a lock on a whole file, and returns the kind of lock in the answer.
+fn record_lock(file: &File, command: i32, kind: i32) -> io::Result<i32> {
+    let mut lock = c::flock {
+        l_type: kind as _,
+        l_whence: 0,
+        l_start: 0,
+        l_len: 0,
+        l_pid: 0,
+    };
+    call(
+        c::SYS_fcntl,
+        [
+            file.as_raw_fd() as usize,
+            command as usize,
+            (&raw mut lock) as usize,
+        ],
+    )?;
+    Ok(lock.l_type.into())
 }
 
 /// Returns `true` if nobody has a lock on a directory. It stays locked until it is closed.

@@ -5,6 +5,9 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
+/// The folders that [`plant`] makes.
+pub(super) const FOLDERS: [&str; 3] = ["d", "d/e", "empty"];
+
 /// All that is below a folder, by path.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Tree(BTreeMap<PathBuf, Node>);
@@ -12,7 +15,6 @@ pub(super) struct Tree(BTreeMap<PathBuf, Node>);
 #[derive(Debug, PartialEq, Eq)]
 struct Node {
     mode: u32,
-    is_folder: bool,
     /// The text of a file, or the target of a link.
     content: String,
     /// The time of a file's last change.
@@ -46,12 +48,6 @@ impl Tree {
         }
     }
 
-    /// Returns `true` if each folder of another tree is one in this tree too.
-    pub(super) fn has_folders_of(&self, other: &Tree) -> bool {
-        let mut folders = other.0.iter().filter(|(_, node)| node.is_folder);
-        folders.all(|(path, _)| self.0.get(path).is_some_and(|node| node.is_folder))
-    }
-
     fn add(&mut self, root: &Path, below: &Path) {
         for entry in root.join(below).read_dir().unwrap() {
             let entry = entry.unwrap();
@@ -66,7 +62,6 @@ impl Tree {
             };
             let node = Node {
                 mode: metadata.mode(),
-                is_folder: metadata.is_dir(),
                 content,
                 modified: (metadata.is_file()).then(|| (metadata.mtime(), metadata.mtime_nsec())),
             };
