@@ -140,7 +140,7 @@ pub(crate) struct CargoTestArgs {
     future_incompat_report: bool,
     #[arg(long)]
     timings: bool,
-    filters: Vec<String>,
+    pub(crate) filters: Vec<String>,
 }
 
 /// The arguments of a test binary, which follow `--`.
@@ -186,7 +186,7 @@ impl RecordedBuildArgs {
         })?;
         cargo.selection.whole_workspace |= cargo.all;
         cargo.cargo.target_dir.clone_from(&self.target_dir);
-        libtest.filters.splice(..0, cargo.filters.drain(..));
+        libtest.filters.splice(..0, cargo.filters.iter().cloned());
         Ok((cargo, libtest))
     }
 

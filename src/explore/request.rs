@@ -36,6 +36,9 @@ pub(super) struct Request {
     pub(super) libtest: LibtestArgs,
     pub(super) no_run: bool,
     no_fail_fast: bool,
+    /// The first filter before `--`, with which cargo leaves out the doctests.
+    test_name: Option<String>,
+    is_for_nextest: bool,
     /// The values of `--format`.
     pub(super) formats: Vec<String>,
     pub(super) style: ExploreStyle,
@@ -60,6 +63,7 @@ impl Request {
                 pairs: args.suite.pairs.or(args.nextest.then_some(0)),
                 ..args.suite.clone()
             },
+            is_for_nextest: args.nextest,
             ..Request::new(&args.run, args.explore.clone(), cargo, libtest)?
         })
     }
@@ -149,6 +153,8 @@ impl Request {
             libtest,
             no_run: cargo.no_run,
             no_fail_fast: cargo.no_fail_fast,
+            test_name: cargo.filters.into_iter().next(),
+            is_for_nextest: false,
             formats: run.format.clone(),
             packages: cargo.selection,
             workspace,
@@ -221,13 +227,13 @@ impl Request {
         }
     }
 
-    /// Returns the arguments with which `cargo test` runs the same tests, unless it cannot select them.
+    /// Returns the arguments with which `cargo test` runs the same tests, unless this command stands for another.
     pub(super) fn cargo_test(&self) -> Option<CargoTest> {
-        if self.suite.since.is_some() || self.shard() != Shard::WHOLE {
+        if self.suite.since.is_some() || self.shard() != Shard::WHOLE || self.is_for_nextest {
             return None;
         }
         let build = &self.build;
-        let mut cargo = Vec::<OsString>::new();
+        let mut cargo = Vec::from_iter(self.test_name.iter().map(OsString::from));
         for (option, value) in [
             (
                 "--manifest-path",

@@ -91,6 +91,27 @@ fn a_program_keeps_nothing_and_its_build_survives_a_move() {
     }
 }
 
+#[test]
+fn the_last_run_has_the_users_filter_and_input() {
+    let package = Scratch::new("explore-last-run");
+    package.write("notes", "old").package(
+        r#"/// ```
+        /// std::fs::write("notes", "example").unwrap();
+        /// ```
+        pub fn save() {}
+        #[test]
+        fn saves() { std::fs::write("notes", std::io::read_to_string(std::io::stdin()).unwrap()).unwrap() }"#,
+    );
+    for (filter, expected) in [("save", "input\n"), ("-- save", "example")] {
+        bash(
+            &package,
+            &format!("echo input | cargo-interlock test --explore {filter}"),
+        )
+        .assert_exit(0, "has updated `notes`");
+        assert_eq!(package.read("notes"), expected);
+    }
+}
+
 impl Subject {
     fn new(scripts: Vec<Script>) -> Subject {
         let top = Scratch::new("explore-files");
@@ -420,9 +441,9 @@ impl Subject {
         self.package.write("journal", vec![0; 5 << 20]);
         fs::write(self.temporary.join("app.pid"), "1").unwrap();
         self.explore("reads_what_it_appends")
-            .assert_exit(0, "journal while it changes it");
+            .assert_exit(0, "journal while it reads it");
         self.explore("keeps:: --executions=6 --shard=0/2")
-            .assert_exit(0, "runs only a part of the tests");
+            .assert_exit(0, "keep no update");
         self.explore("keeps:: --executions=6")
             .assert_exit(0, "12 passed");
         assert_eq!(self.package.read("bundle"), "written");

@@ -122,8 +122,16 @@ pub(crate) fn run(
     life: Liveness,
     on_line: &mut dyn FnMut(Line),
 ) -> Ended {
-    match spawn(command) {
+    match spawn(command, Stdio::null()) {
         Ok(child) => supervise(child, lines, limits, life, on_line),
+        Err(error) => not_started(&error),
+    }
+}
+
+/// Runs a process that has no protocol, and gives it this command's standard input.
+pub(crate) fn run_with_input(command: &mut Command, limits: Limits) -> Ended {
+    match spawn(command, Stdio::inherit()) {
+        Ok(child) => supervise(child, None, limits, Liveness::Processor, &mut |_| ()),
         Err(error) => not_started(&error),
     }
 }
@@ -132,7 +140,7 @@ pub(crate) fn run(
 pub(crate) fn run_as_group(command: &mut Command, limits: Limits) -> Ended {
     #[cfg(unix)]
     std::os::unix::process::CommandExt::process_group(command, 0);
-    let child = match spawn(command) {
+    let child = match spawn(command, Stdio::null()) {
         Ok(child) => child,
         Err(error) => return not_started(&error),
     };
@@ -145,9 +153,9 @@ pub(crate) fn run_as_group(command: &mut Command, limits: Limits) -> Ended {
     ended
 }
 
-fn spawn(command: &mut Command) -> std::io::Result<Child> {
+fn spawn(command: &mut Command, input: Stdio) -> std::io::Result<Child> {
     command
-        .stdin(Stdio::null())
+        .stdin(input)
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()

@@ -14,7 +14,7 @@ use super::plain::{
 use super::{KEPT_BYTES, RunOptions};
 use crate::build::{TestBinary, cargo};
 use crate::discover::FoundModel;
-use crate::process::child::{self, Ended, Limits, Liveness, Stop, Termination};
+use crate::process::child::{self, Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
 use crate::process::notice::{FileNotice, as_shown};
 use crate::process::private_copy::PrivateCopies;
@@ -52,7 +52,7 @@ enum PlainEnd {
 }
 
 /// Keeps the updates of the tests that have passed, or says why not, and finishes their results. It follows
-/// all searches, which must find the same files. `arguments` is `None` if cargo cannot select those tests.
+/// all searches, which must find the same files. `arguments` is `None` if the command stands for no `cargo test`.
 pub fn keep_updates(
     tests: &[FoundModel],
     results: Vec<TestResult>,
@@ -74,7 +74,7 @@ pub fn keep_updates(
         ),
         (None, None) => refuse(
             runs,
-            "this command runs only a part of the tests".to_owned(),
+            "--since, --shard and --nextest keep no update".to_owned(),
             options,
         ),
         (Some((arguments, test)), None) => {
@@ -172,7 +172,7 @@ impl LastRun<'_> {
             memory_bytes: self.options.memory_bytes,
             kept_bytes: KEPT_BYTES,
         };
-        let ended = child::run(&mut command, None, limits, Liveness::Processor, &mut |_| ());
+        let ended = child::run_with_input(&mut command, limits);
         Ok(match (copy.write_back(), copy.finish(true)) {
             (Some(write_back), _) => PlainEnd::Passed(write_back),
             (None, Err(reason)) => refused(&reason),

@@ -8,9 +8,9 @@ use std::io::{self, BufRead, BufReader};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use super::PrivateCopy;
 use super::lookup::{Entry, Node};
 use super::shadows::Place;
-use super::{PrivateCopy, id_of};
 use crate::private_folder::Keeping;
 
 /// The number of paths that are compared. A test may move a huge folder in each execution.
@@ -35,8 +35,6 @@ pub(super) struct Change {
     pub(super) scope: Scope,
     pub(super) before: Option<Version>,
     pub(super) after: Option<Version>,
-    /// `true` if the test has written to the file itself, and has not replaced it.
-    pub(super) is_in_place: bool,
 }
 
 /// A file as it was, or as the test has left it.
@@ -165,7 +163,6 @@ impl PrivateCopy {
                 .lost_directory
                 .get_or_insert_with(|| path.to_owned());
         }
-        let copy_idx = (before.as_ref()).and_then(|own| self.copies.find(path, &own.metadata));
         // A name that has got a file of its own must not follow later changes of the other names.
         let is_unlinked = !is_same_node
             && (before.as_ref())
@@ -174,14 +171,10 @@ impl PrivateCopy {
         let new = after.map(|entry| self.last_version(entry)).transpose()?;
 
         if is_unlinked || differ(old.as_ref(), new.as_ref()) {
-            let is_in_place = (copy_idx.zip(new.as_ref())).is_some_and(|(copy_idx, new)| {
-                self.copies.get(copy_idx).is_working(id_of(&new.metadata))
-            });
             let change = Change {
                 scope,
                 before: old,
                 after: new,
-                is_in_place,
             };
             changes.by_path.insert(path.to_owned(), change);
         }

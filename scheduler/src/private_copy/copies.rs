@@ -215,11 +215,6 @@ impl FileCopy {
     pub(super) fn was_never_changed(&self) -> bool {
         !self.has_pristine
     }
-
-    /// Returns `true` if the file with this identity is the working copy.
-    pub(super) fn is_working(&self, id: FileId) -> bool {
-        self.working_id == Some(id)
-    }
 }
 
 /// Gives a new file or directory the owner, extended attributes, permissions and times of another.

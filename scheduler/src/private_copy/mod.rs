@@ -65,9 +65,7 @@ pub(crate) struct PrivateCopy {
     uses_server: bool,
     /// `false` if the execution cannot be repeated, as under a debugger.
     can_start_again: bool,
-    /// `true` if it should have been.
-    has_missed_start: bool,
-    /// The files and directories that the test has changed, and still reads in their old versions.
+    /// The files for which it should have been: the test has the real ones open, and changes or locks copies.
     stale_files: Vec<PathBuf>,
     shortcuts: Shortcuts,
 }
@@ -194,7 +192,6 @@ impl PrivateCopy {
             socket_names: HashMap::new(),
             uses_server: false,
             can_start_again,
-            has_missed_start: false,
             stale_files: Vec::new(),
             shortcuts: Shortcuts::default(),
         })
@@ -217,7 +214,7 @@ impl PrivateCopy {
     /// Returns `true` if the copy may be the cause of a failure: the test may have waited for what another
     /// process writes to the project, or has missed a change of its own.
     pub(crate) fn is_outdated(&self) -> bool {
-        self.has_missed_start || self.originals.have_changed()
+        !self.stale_files.is_empty() || self.originals.have_changed()
     }
 
     /// Lets later executions read the project's files as they are at that moment. This follows a `reset`.

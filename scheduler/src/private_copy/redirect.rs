@@ -227,7 +227,6 @@ impl PrivateCopy {
                 && self.is_open(path)
             {
                 self.shadow_from_the_start(path)?;
-                self.stale_files.push(path.clone());
             }
             let is_foreign =
                 |entry: &Entry| !files::is_owner(&entry.metadata) && !files::is_owner(&parent);
@@ -305,7 +304,7 @@ impl PrivateCopy {
             // A lock on the user's file would exclude other tests and the user's own programs.
             (Intent::Lock, None) if self.copies.has_room_for(file) => {
                 self.copy(original)?;
-                self.start_again().map(|()| original.to_owned())
+                self.start_again(original).map(|()| original.to_owned())
             }
             (_, Some(copy_idx)) => {
                 let copy = self.copies.get(copy_idx);
@@ -331,8 +330,7 @@ impl PrivateCopy {
         let working = self.copies.change(copy_idx)?;
         self.shortcuts.has_changes = true;
         if is_first_change && self.is_open(original) {
-            self.start_again()?;
-            self.stale_files.push(original.to_owned());
+            self.start_again(original)?;
         }
 
         // Under its own name, the file's changes reach those who watch its directory.
@@ -497,19 +495,19 @@ impl PrivateCopy {
     /// Has the test open a directory's shadow from now on. What it has open already must be opened again.
     fn shadow_from_the_start(&mut self, directory: &Path) -> Result<()> {
         match self.shadowed_directories.insert(directory.to_owned()) {
-            true => self.start_again(),
+            true => self.start_again(directory),
             false => Ok(()),
         }
     }
 
     /// Ends an execution that has one of the user's files open, where the next will have its copy.
-    fn start_again(&mut self) -> Result<()> {
+    fn start_again(&mut self, original: &Path) -> Result<()> {
         self.shortcuts.has_outside_copies = true;
-        self.has_missed_start = !self.can_start_again;
-        match self.can_start_again {
-            true => Err(Refusal::Stop(Stop::StartsAgain)),
-            false => Ok(()),
+        if self.can_start_again {
+            return Err(Refusal::Stop(Stop::StartsAgain));
         }
+        self.stale_files.push(original.to_owned());
+        Ok(())
     }
 
     /// Copies one of the user's files, and returns the copy's position.

@@ -243,10 +243,9 @@ fn nothing_comes_back_from_a_source_that_was_edited_after_the_start() {
 }
 
 #[test]
-fn nothing_comes_back_without_the_change_to_a_hard_link() {
+fn nothing_comes_back_after_a_change_to_a_hard_link() {
     let mut subject = Subject::new("linked");
     fs::hard_link(subject.real("a"), subject.real("mirror")).unwrap();
-    subject.change_everything();
     fs::remove_file(subject.private("a", Intent::Remove)).unwrap();
     assert_eq!(
         subject.write_back(),
@@ -274,6 +273,19 @@ fn nothing_comes_back_after_a_listing_that_has_missed_a_new_file() {
         subject.write_back(),
         Err(Obstacle::Stale(subject.real("d")))
     );
+}
+
+#[test]
+fn nothing_comes_back_after_a_lock_that_was_taken_on_the_real_file() {
+    for name in ["d", "../outside"] {
+        let mut subject = Subject::new("split-lock");
+        subject.private(name, Intent::Lock);
+        subject.change_everything();
+        assert!(
+            matches!(subject.write_back(), Err(Obstacle::Stale(_))),
+            "{name}"
+        );
+    }
 }
 
 #[test]
@@ -333,9 +345,8 @@ fn the_store_seems_empty_and_nothing_comes_back_once_it_was_cleaned() {
 }
 
 #[test]
-fn a_moved_file_keeps_its_attributes_and_a_replaced_link_its_content() {
+fn a_moved_file_keeps_its_attributes() {
     let mut subject = Subject::new("moved");
-    fs::hard_link(subject.real("a"), subject.real("new")).unwrap();
     File::open(subject.real("b"))
         .unwrap()
         .set_modified(UNIX_EPOCH)
@@ -347,11 +358,8 @@ fn a_moved_file_keeps_its_attributes_and_a_replaced_link_its_content() {
 
     let source = subject.private("b", Intent::Move);
     fs::rename(source, subject.private("d/c", Intent::Replace)).unwrap();
-    fs::remove_file(subject.private("new", Intent::Remove)).unwrap();
-    fs::write(subject.private("new", Intent::Create), "a").unwrap();
-    fs::write(subject.private("a", Intent::Write), "edited").unwrap();
     subject.write_back().unwrap();
-    assert_eq!(subject.texts(), ["edited", "-", "b", "-", "a"]);
+    assert_eq!(subject.texts(), ["a", "-", "b", "-", "-"]);
     assert_eq!(
         files::extended_attributes(&File::open(subject.real("d/c")).unwrap()),
         tags

@@ -32,13 +32,13 @@ pub(crate) enum Obstacle {
     Beyond(PathBuf, Scope),
     /// The test removes or moves this directory. No lease tells whether another process works in it.
     Directory(PathBuf),
-    /// The test writes to this file and takes its name away, so its other names would miss that.
+    /// The test changes a file with several names, whose copy cannot follow them all.
     Linked(PathBuf),
     /// The test has used a server, whose state the explored executions may have changed.
     Server,
     /// A program that the test has started has not ended, so its work may be half done.
     Running,
-    /// The test has changed this file while it was reading the real one.
+    /// The test has changed or locked the copy of this file while it had the real one open.
     Stale(PathBuf),
     /// Somebody has removed files of the private copy.
     Damaged,
@@ -141,16 +141,17 @@ pub(crate) fn write_back(
 
 /// Fails if the changes in the project need others, which cannot come back. Half of a move or of a
 /// `git stash` would destroy something.
-fn check_wholeness(copy: &PrivateCopy, changes: &Changes) -> Result<(), Obstacle> {
-    if let Some(path) = copy.stale_files.first() {
-        return Err(Obstacle::Stale(path.clone()));
+fn check_wholeness(copy: &mut PrivateCopy, changes: &Changes) -> Result<(), Obstacle> {
+    let mut stale = copy.stale_files.clone().into_iter();
+    if let Some(path) = stale.find(|path| copy.scope_of(path) != Scope::Cache) {
+        return Err(Obstacle::Stale(path));
     }
     for (path, change) in &changes.by_path {
         let has_links = change
             .before
             .as_ref()
             .is_some_and(|file| file.metadata.is_file() && file.metadata.nlink() > 1);
-        if has_links && !change.is_in_place && changes.claimed.contains(path) {
+        if has_links {
             return Err(Obstacle::Linked(path.clone()));
         }
     }
@@ -228,8 +229,10 @@ fn plan<'a>(changes: &'a Changes, request: &CopyRequest) -> Result<Vec<Step<'a>>
         };
         let (old, mut new) = (read(&change.before)?, read(&change.after)?);
         // A build that has read the old version meanwhile must find the new one newer than its output.
-        if new.modified.is_some_and(|date| command.contains(&date)) {
-            new.modified = Some(command.end);
+        // The new files keep their order, at a millionth of their distances.
+        if let Some(date) = new.modified.filter(|date| command.contains(date)) {
+            let age = command.end.duration_since(date).unwrap_or_default();
+            new.modified = Some(command.end - age / 1_000_000);
         }
         steps.push(Step {
             path,
@@ -294,15 +297,10 @@ impl Step<'_> {
         let Some(before) = self.before().filter(|file| file.is_file()) else {
             return Ok(());
         };
-        // The file's other names must keep their content if the test has replaced only this one.
-        let may_rewrite = self.after().is_some_and(Metadata::is_file)
-            && (self.change.is_in_place || before.nlink() == 1);
+        let may_rewrite = self.after().is_some_and(Metadata::is_file);
         let id = id_of(before);
         let is_writable = files::check_writable(self.path).is_ok();
         self.rewrites = may_rewrite && is_writable;
-        if leases.0.contains_key(&id) {
-            return Ok(());
-        }
 
         let opened =
             files::open_without_waiting(self.path, File::options().read(true).write(is_writable));
@@ -565,17 +563,19 @@ impl Display for Obstacle {
             Obstacle::Directory(path) => {
                 write!(f, "a test removes or moves the folder {}", path.display())
             }
-            Obstacle::Linked(path) => write!(
-                f,
-                "a test changes and moves {}, which has hard links",
-                path.display()
-            ),
+            Obstacle::Linked(path) => {
+                write!(f, "a test changes {}, which has hard links", path.display())
+            }
             Obstacle::Server => write!(
                 f,
                 "a test uses a server, whose state exploring may have changed"
             ),
             Obstacle::Stale(path) => {
-                write!(f, "a test reads {} while it changes it", path.display())
+                write!(
+                    f,
+                    "a test changes or locks {} while it reads it",
+                    path.display()
+                )
             }
             Obstacle::Damaged => write!(f, "the private files were removed while the tests ran"),
             Obstacle::Unexpected(path) => {
