@@ -29,7 +29,7 @@ pub(crate) enum ResourceKind {
 }
 
 /// The effect of one use of a resource.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Effect {
     Reads,
     /// The use adds or subtracts, as with a counter.
@@ -67,7 +67,7 @@ pub(crate) struct Uses {
     /// The addresses of the binary's writable data, and the amount by which they exceed those in its file.
     pub(crate) data: Range<usize>,
     pub(crate) base: usize,
-    /// The id of the process that has used the files.
+    /// The id of the process that has used the files, or 0 if no hook has seen a use.
     pub(crate) process: u32,
     /// The static whose `Once` was looked at last.
     pub(crate) last_once: usize,

@@ -454,6 +454,10 @@ impl Subject {
         assert_eq!(texts, ["today", "sorted\n", "log", "config", "settings"]);
         self.explore("a_first_snapshot")
             .assert_exit(0, "note: the tests would have created `first.snap`");
+        self.explore("shared_folder --pairs=1")
+            .assert_exit(1, "the folder `data/raw/empty`");
+        self.explore("shared_setting --pairs=1")
+            .assert_exit(1, "by_a_program + shared_setting_is_read");
         // The pair finds the file as it was before the update.
         self.explore("shared_fixture --pairs=1")
             .assert_exit(1, "is_read + shared_fixture_is_written");

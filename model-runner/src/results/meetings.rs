@@ -109,11 +109,14 @@ impl Resource {
             Resource::Variable(name) => format!("the environment variable `{name}`"),
             Resource::Directory => "the current directory".to_owned(),
             Resource::File(path) => {
+                let noun = if path.ends_with('/') {
+                    "folder"
+                } else {
+                    "file"
+                };
                 let path = Path::new(path);
-                format!(
-                    "the file `{}`",
-                    path.strip_prefix(root).unwrap_or(path).display()
-                )
+                let below = path.strip_prefix(root).ok().filter(|_| path != root);
+                format!("the {noun} `{}`", below.unwrap_or(path).display())
             }
         }
     }

@@ -74,7 +74,7 @@ pub fn keep_updates(
         ),
         (None, None) => refuse(
             runs,
-            "--since, --shard and --nextest keep no update".to_owned(),
+            "--since, --shard, --nextest and --nocapture keep no update".to_owned(),
             options,
         ),
         (Some((arguments, test)), None) => {

@@ -22,6 +22,7 @@ mod shadows;
 mod store;
 #[cfg(test)]
 mod tests;
+mod uses;
 mod write_back;
 
 use std::collections::{BTreeSet, HashMap};
@@ -51,6 +52,8 @@ pub(crate) struct PrivateCopy {
     originals: Originals,
     copies: Copies,
     shadows: Shadows,
+    /// The uses so far, during a dry run that lists them.
+    uses: Option<uses::FileUses>,
     /// The directories that executions open by their shadows from the start, and those of which it has been
     /// decided whether they need that.
     shadowed_directories: BTreeSet<PathBuf>,
@@ -190,6 +193,7 @@ impl PrivateCopy {
             locked: BTreeSet::new(),
             processes: BTreeSet::new(),
             socket_names: HashMap::new(),
+            uses: None,
             uses_server: false,
             can_start_again,
             stale_files: Vec::new(),

@@ -105,6 +105,7 @@ impl PrivateCopy {
 
     fn redirect_one(&mut self, process: i32, access: Access<'_>) -> Result<Option<PathBuf>> {
         let found = self.walk(process, access)?;
+        self.note_use(access.intent, &found);
         if access.path.as_os_str().is_empty() {
             let node = self.locate(access.base);
             let is_own = matches!(node, Node::Own(_));

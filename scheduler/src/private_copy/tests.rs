@@ -67,14 +67,14 @@ impl Subject {
         paths.unwrap().remove(0).unwrap_or_else(|| self.real(name))
     }
 
-    /// Changes `a`, removes `b` and `d/c`, and creates `e/f` and `new`.
+    /// Changes `a`, and moves the texts of `b` and `d/c` to `new` and `e/f`.
     fn change_everything(&mut self) {
         fs::write(self.private("a", Intent::Write), "a of the test").unwrap();
         fs::remove_file(self.private("b", Intent::Remove)).unwrap();
         fs::remove_file(self.private("d/c", Intent::Remove)).unwrap();
         fs::create_dir(self.private("e", Intent::Create)).unwrap();
-        for name in ["e/f", "new"] {
-            fs::write(self.private(name, Intent::Create), "of the test").unwrap();
+        for (name, text) in [("e/f", "d/c"), ("new", "b")] {
+            fs::write(self.private(name, Intent::Create), text).unwrap();
         }
     }
 
@@ -105,7 +105,7 @@ impl Drop for Subject {
 }
 
 const BEFORE: [&str; 5] = ["a", "b", "d/c", "-", "-"];
-const AFTER: [&str; 5] = ["a of the test", "-", "-", "of the test", "of the test"];
+const AFTER: [&str; 5] = ["a of the test", "-", "-", "d/c", "b"];
 
 #[test]
 fn all_changes_come_back_and_the_old_versions_are_saved() {
@@ -310,6 +310,17 @@ fn no_folder_is_moved_even_if_it_is_made_again() {
         subject.write_back(),
         Err(Obstacle::Directory(subject.real("d")))
     );
+}
+
+#[test]
+fn no_file_is_deleted() {
+    let mut subject = Subject::new("deleted");
+    fs::remove_file(subject.private("b", Intent::Remove)).unwrap();
+    assert_eq!(
+        subject.write_back(),
+        Err(Obstacle::Deleted(subject.real("b")))
+    );
+    assert_eq!(subject.texts(), BEFORE);
 }
 
 #[test]

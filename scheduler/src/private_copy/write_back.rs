@@ -32,6 +32,8 @@ pub(crate) enum Obstacle {
     Beyond(PathBuf, Scope),
     /// The test removes or moves this directory. No lease tells whether another process works in it.
     Directory(PathBuf),
+    /// The test removes this file, and no other gets its content.
+    Deleted(PathBuf),
     /// The test changes a file with several names, whose copy cannot follow them all.
     Linked(PathBuf),
     /// The test has used a server, whose state the explored executions may have changed.
@@ -97,6 +99,7 @@ pub(crate) fn write_back(
         }
     }
     let mut steps = plan(changes, request)?;
+    check_removals(&steps)?;
     if !copy.store.is_intact() {
         return Err(Obstacle::Damaged);
     }
@@ -185,6 +188,18 @@ fn check_expected(changes: &Changes, expected: &[(PathBuf, u64)]) -> Result<(), 
     let expected = BTreeSet::from_iter(expected.iter().map(|(path, _)| path));
     let unexpected = updated.into_keys().find(|path| !expected.contains(path));
     unexpected.map_or(Ok(()), |path| Err(Obstacle::Unexpected(path)))
+}
+
+/// Fails if a file is deleted, and not only moved. A test chooses such files by their times, links or order,
+/// which a copy cannot show exactly.
+fn check_removals(steps: &[Step<'_>]) -> Result<(), Obstacle> {
+    let kept = BTreeSet::from_iter(steps.iter().map(|step| &step.new.bytes));
+    let mut removed = steps
+        .iter()
+        .filter(|step| !step.after().is_some_and(Metadata::is_file));
+    let deleted =
+        removed.find(|step| !step.old.bytes.is_empty() && !kept.contains(&step.old.bytes));
+    deleted.map_or(Ok(()), |step| Err(Obstacle::Deleted(step.path.to_owned())))
 }
 
 /// Fails unless the run would see the same files now, and has seen those of the project that were explored.
@@ -566,6 +581,7 @@ impl Display for Obstacle {
             Obstacle::Linked(path) => {
                 write!(f, "a test changes {}, which has hard links", path.display())
             }
+            Obstacle::Deleted(path) => write!(f, "a test deletes {}", path.display()),
             Obstacle::Server => write!(
                 f,
                 "a test uses a server, whose state exploring may have changed"

@@ -5,6 +5,7 @@ use super::runs::{Ending, Run};
 use super::verdict::TruncationReason;
 use super::{Halt, Search, protocol};
 use crate::json::{Value, json};
+use crate::private_copy::PrivateCopy;
 use crate::shared::Seen;
 use crate::sys;
 use crate::uses::{ResourceKind, Used};
@@ -27,6 +28,12 @@ impl Search<'_> {
     /// Prepares the shared memory for the first execution.
     pub(super) fn begin_dry_run(&mut self) -> Result<(), Halt> {
         let request = &self.runs.settings.search;
+        if request.lists_uses {
+            self.runs
+                .server
+                .supervisor
+                .with_copy(PrivateCopy::begin_noting_uses);
+        }
         let shared = self.runs.server.shared();
         let (base, data) = sys::writable_data().unwrap_or_default();
         (shared.uses.base, shared.uses.data) = (base, data);
@@ -43,8 +50,18 @@ impl Search<'_> {
     /// Writes the line `dry_run`, if the request asks for it.
     pub(super) fn end_dry_run(&mut self, first: &Run) {
         let settings = self.runs.settings;
+        let file_uses = self
+            .runs
+            .server
+            .supervisor
+            .with_copy(PrivateCopy::end_noting_uses);
         let shared = self.runs.server.shared();
         shared.uses.is_on = false;
+        for (path, effect) in file_uses {
+            shared
+                .uses
+                .add_named(ResourceKind::File, path.as_encoded_bytes(), effect);
+        }
         if !settings.search.lists_uses && !settings.search.is_dry_run {
             return;
         }
@@ -70,7 +87,10 @@ impl Search<'_> {
 
 fn entry(used: &Used, process: u32) -> Value {
     // A name that has the id of the process is the same for all tests of one `cargo test`.
-    let path = used.name().replace(&process.to_string(), "{pid}");
+    let path = match process {
+        0 => used.name(),
+        _ => used.name().replace(&process.to_string(), "{pid}"),
+    };
     let resource = match used.kind {
         ResourceKind::Static => json!({"address": used.key}),
         ResourceKind::Variable => json!({"variable": used.name()}),

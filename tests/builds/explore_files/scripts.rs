@@ -81,7 +81,7 @@ pub(super) fn draw(random: &mut SmallRng, n_random: usize) -> Vec<Script> {
         if end == End::Passes {
             // Nothing comes back while a file is left in `TMPDIR`.
             calls.push("remove(\"~t\"); remove(\"~u\")".to_owned());
-            calls.push("write(\"snapshot\"); remove(\"b\")".to_owned());
+            calls.push("write(\"snapshot\"); remove(\"b\"); refill()".to_owned());
         }
         Script {
             name: format!("script_{number:03}"),
