@@ -13,6 +13,7 @@ pub(crate) fn print(notice: &FileNotice) {
         | FileNotice::Recovered(_) => "note",
         FileNotice::NotUpdated { .. }
         | FileNotice::NotPutBack { .. }
+        | FileNotice::RunnerSkipped(_)
         | FileNotice::SetAside(_)
         | FileNotice::NotUndone { .. } => "warning",
     };

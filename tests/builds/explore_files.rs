@@ -102,6 +102,13 @@ fn the_last_run_has_the_users_filter_and_input() {
         #[test]
         fn saves() { std::fs::write("notes", std::io::read_to_string(std::io::stdin()).unwrap()).unwrap() }"#,
     );
+    package.write(
+        ".cargo/config.toml",
+        "target.'cfg(unix)'.runner = 'env DATABASE=test'",
+    );
+    package
+        .run(&["test", "--explore"])
+        .assert_exit(0, "without your runner `env DATABASE=test`");
     for (filter, expected) in [("save", "input\n"), ("-- save", "example")] {
         bash(
             &package,
@@ -445,13 +452,15 @@ impl Subject {
         self.explore("keeps:: --executions=6 --shard=0/2")
             .assert_exit(0, "keep no update");
         self.explore("keeps:: --executions=6")
-            .assert_exit(0, "12 passed");
+            .assert_exit(0, "11 passed");
+        self.explore("does_not_wait --executions=6")
+            .assert_exit(0, "a test leaves a program running");
         assert_eq!(self.package.read("bundle"), "written");
         self.explore("fails_on_the_real_clock")
             .assert_exit(4, "without the scheduler has failed: assertion failed");
         let texts =
             ["today", "words", "log.1", "config", "settings"].map(|name| self.package.read(name));
-        assert_eq!(texts, ["today", "sorted\n", "log", "config", "settings"]);
+        assert_eq!(texts, ["today", "words", "log", "config", "settings"]);
         self.explore("a_first_snapshot")
             .assert_exit(0, "note: the tests would have created `first.snap`");
         self.explore("shared_folder --pairs=1")

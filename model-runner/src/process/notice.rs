@@ -35,6 +35,8 @@ pub enum FileNotice {
         /// The reason, which is only shown.
         reason: String,
     },
+    /// The tests run without cargo's runner, which is this command. It may keep them from the user's database.
+    RunnerSkipped(String),
     /// Passing tests would have left these new files.
     NotCreated(Vec<PathBuf>),
     /// An explored program would have changed these files.
@@ -101,6 +103,11 @@ impl fmt::Display for FileNotice {
                  the real files",
                 listed(tests),
                 listed(paths)
+            ),
+            FileNotice::RunnerSkipped(runner) => write!(
+                f,
+                "the tests run without your runner `{}`; if that chooses their database or server, put it before this command",
+                runner.escape_debug()
             ),
             FileNotice::NotCreated(paths) => write!(
                 f,

@@ -20,6 +20,8 @@ pub(crate) struct Platform {
     pub(crate) compiler: String,
     /// The command that starts a test, such as an emulator. It is empty for the compiler's own platform.
     pub(crate) runner: Vec<String>,
+    /// The runner that the user has set for the compiler's own platform, whose place the tool takes.
+    pub(crate) skipped_runner: Vec<String>,
 }
 
 /// Returns `true` if the compiler of the workspace in `folder` builds for a platform that
@@ -56,12 +58,16 @@ impl Platform {
                 .to_owned(),
             compiler: text.lines().next().unwrap_or_default().to_owned(),
             runner: Vec::new(),
+            skipped_runner: Vec::new(),
         };
-        if platform.triple != host {
-            platform.runner = match std::env::var(platform.runner_variable()) {
-                Ok(words) => words.split_whitespace().map(str::to_owned).collect(),
-                Err(_) => configured_runner(&configuration, &platform.triple).unwrap_or_default(),
-            };
+        let runner = match std::env::var(platform.runner_variable()) {
+            Ok(words) => words.split_whitespace().map(str::to_owned).collect(),
+            Err(_) => configured_runner(&configuration, &platform.triple).unwrap_or_default(),
+        };
+        if platform.triple == host {
+            platform.skipped_runner = runner;
+        } else {
+            platform.runner = runner;
             // Tests start in their packages' directories.
             if let Some(program) = platform
                 .runner

@@ -253,6 +253,16 @@ pub(crate) fn uninterrupted(work: impl FnOnce() -> Vec<u8>) -> io::Result<Vec<u8
     if child < 0 {
         return Err(io::Error::last_os_error());
     } else if child == 0 {
+        let all_signals = u64::MAX;
+        let _ = call(
+            c::SYS_rt_sigprocmask,
+            [
+                c::SIG_BLOCK as usize,
+                (&raw const all_signals) as usize,
+                0,
+                size_of::<u64>(),
+            ],
+        );
         // SAFETY: the call takes no pointer.
         unsafe { c::setpgid(0, 0) };
         let _ = writer.write_all(&work());

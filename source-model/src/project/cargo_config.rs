@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 
 use toml::{Table, Value};
 
-use super::{LoadOptions, manifest};
+use super::{LoadOptions, manifest, platform};
+use crate::base::cfg::CfgSet;
 use crate::base::real_path::RealPath;
 use crate::project::sources::relative;
 
@@ -48,12 +49,22 @@ pub fn configured_program(options: &LoadOptions, key: &str) -> Option<PathBuf> {
     })
 }
 
-/// Returns the words of the command that cargo's files set as `target.TRIPLE.runner`.
+/// Returns the words of the command that cargo's files set as `target.TRIPLE.runner`. For this tool's own
+/// platform, a table `cfg(..)` counts too.
 #[must_use]
 pub fn configured_runner(options: &LoadOptions, triple: &str) -> Option<Vec<String>> {
     let files = read(&options.dir, options, &mut Vec::new());
+    let host = CfgSet::host();
+    let applies = |key: &str| {
+        key == triple || (platform::triple(&host) == triple && platform::applies(key, &host))
+    };
     files.iter().find_map(|file| {
-        let mut words: Vec<String> = match file.get(&["target", triple, "runner"])? {
+        let mut tables = file
+            .get(&["target"])?
+            .as_table()?
+            .iter()
+            .filter(|(key, _)| applies(key));
+        let mut words: Vec<String> = match tables.find_map(|(_, table)| table.get("runner"))? {
             Value::String(text) => text.split_whitespace().map(str::to_owned).collect(),
             list => list.clone().try_into().ok()?,
         };

@@ -23,6 +23,7 @@ use crate::build::patches::Profile;
 use crate::build::wrapper::computing::UNOPTIMISED_VARIABLE;
 use crate::build::wrapper::{self, RUSTC};
 use crate::build::{TestBinary, mirror};
+use crate::process::notice::FileNotice;
 use crate::process::private_copy::{Places, PrivateCopies};
 use crate::stand_ins::{self, Overlay, OverlayError, OverlayRequest};
 use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
@@ -82,8 +83,7 @@ pub fn instrument_in(
     let started = SystemTime::now();
     let mut workspace = ModelWorkspace::load(manifest).map_err(OverlayError::from)?;
     workspace.flags = flags.clone();
-    let platform = Platform::of(&workspace.root, flags.target.as_deref())
-        .map_err(|error| OverlayError::Suite(cargo_metadata::Error::Io(error).into()))?;
+    let platform = platform_for(&workspace)?;
     let resolve = |manifest: Option<&Path>, options| {
         metadata(manifest, (request, flags), &tools, &platform, options)
     };
@@ -164,6 +164,16 @@ pub fn instrument_in(
         notes,
         lock,
     })
+}
+
+/// Returns the platform of a build. The warning about its runner must come before any test runs.
+fn platform_for(workspace: &ModelWorkspace) -> Result<Platform, OverlayError> {
+    let platform = Platform::of(&workspace.root, workspace.flags.target.as_deref())
+        .map_err(|error| OverlayError::Suite(cargo_metadata::Error::Io(error).into()))?;
+    if !platform.skipped_runner.is_empty() {
+        FileNotice::RunnerSkipped(platform.skipped_runner.join(" ")).tell();
+    }
+    Ok(platform)
 }
 
 /// Returns `false` if a build needs the dependencies of examples and benchmarks, which a mirror lacks.

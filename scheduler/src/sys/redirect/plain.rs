@@ -5,7 +5,6 @@ use std::io::{self, Read, Write};
 use std::os::fd::AsRawFd;
 use std::path::Path;
 use std::sync::atomic::Ordering::Release;
-use std::time::{Duration, Instant};
 
 use super::supervisor::Supervisor;
 use super::{MAILBOX, spawn};
@@ -18,8 +17,6 @@ use crate::sys::linux::kernel::{self, Errno};
 
 /// The time between two looks at the test's process.
 const POLL_MS: i32 = 10;
-/// The time that the programs of an ended test get, if its changes are to be kept.
-const LINGER_MAX: Duration = Duration::from_secs(5);
 
 /// What becomes of a run that cannot be traced.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -123,12 +120,7 @@ fn keep_changes(supervisor: &Supervisor, folder: &PrivateFolder, test: c::pid_t)
     while supervisor.traces(test) && supervisor.has_tracees() {
         kernel::poll(&mut [], 1);
     }
-    // Under `cargo test`, a program for which the test does not wait would finish its work.
-    let started = Instant::now();
-    while supervisor.has_succeeded() && supervisor.has_tracees() && started.elapsed() < LINGER_MAX {
-        kernel::poll(&mut [], POLL_MS);
-    }
-    let (has_succeeded, is_running) = (supervisor.has_succeeded(), supervisor.has_tracees());
+    let (has_succeeded, is_running) = (supervisor.has_succeeded(), supervisor.was_outlived());
     let uses_server = supervisor.uses_server();
     if let Some(stop) = supervisor.end_execution(has_succeeded) {
         let _ = std::fs::write(folder.path(Part::Stopped), stop.to_string());

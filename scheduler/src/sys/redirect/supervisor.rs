@@ -45,6 +45,8 @@ struct Execution {
     own_ports: BTreeSet<u16>,
     /// `true` if the test's own process was traced, and has exited with success.
     has_succeeded: bool,
+    /// `true` if another process was still running then. Nobody checks whether that finishes its work.
+    was_outlived: bool,
 }
 
 /// Returns `true` if the test waits for the supervisor, which may be copying a large file.
@@ -187,7 +189,15 @@ impl Supervisor {
     }
 
     pub(super) fn note_success(&self, tracee: Tracee) {
-        lock(&self.execution).has_succeeded |= tracee.0 == self.mailbox.test_process.load(Acquire);
+        if tracee.0 == self.mailbox.test_process.load(Acquire) {
+            let mut execution = lock(&self.execution);
+            execution.has_succeeded = true;
+            execution.was_outlived = execution.tracees.iter().any(|other| *other != tracee);
+        }
+    }
+
+    pub(super) fn was_outlived(&self) -> bool {
+        lock(&self.execution).was_outlived
     }
 
     pub(super) fn has_succeeded(&self) -> bool {
