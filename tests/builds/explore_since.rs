@@ -28,7 +28,7 @@ fn priced() { assert!(price(1) > 0); }
 ";
 
 fn shop(name: &str) -> Scratch {
-    let shop = Scratch::with_warm_target(name);
+    let shop = Scratch::new(name);
     shop.package(SHOP)
         .write("tests/shop.rs", TESTS)
         .write(".gitignore", "target\n");
