@@ -230,7 +230,7 @@ impl Request {
     /// Returns the arguments with which `cargo test` runs the same tests, unless this command stands for another.
     pub(super) fn cargo_test(&self) -> Option<CargoTest> {
         let is_part = self.suite.since.is_some() || self.shard() != Shard::WHOLE;
-        // The output of the last run is not shown, and may be all that is left of a file.
+        // The output of the last run does not reach stdout, and may be all that is left of a file.
         if is_part || self.is_for_nextest || self.libtest.nocapture {
             return None;
         }

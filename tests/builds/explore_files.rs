@@ -452,7 +452,8 @@ impl Subject {
         self.explore("keeps:: --executions=6 --shard=0/2")
             .assert_exit(0, "keep no update");
         self.explore("keeps:: --executions=6")
-            .assert_exit(0, "11 passed");
+            .assert_exit(0, "11 passed")
+            .assert_exit(0, "... exported");
         self.explore("does_not_wait --executions=6")
             .assert_exit(0, "a test leaves a program running");
         assert_eq!(self.package.read("bundle"), "written");

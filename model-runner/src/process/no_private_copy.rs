@@ -1,11 +1,10 @@
 //! The stand-in for `private_copy` on the systems that have no scheduler.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
-use std::time::SystemTime;
 
-use crate::protocol::exploration::WriteBack;
+use crate::protocol::exploration::{Exploration, WriteBack};
 
 #[derive(Clone, Debug)]
 pub(crate) struct PrivateCopies;
@@ -21,7 +20,7 @@ pub(crate) struct Places<'a> {
 }
 
 impl PrivateCopies {
-    pub(crate) fn prepare(_: &Places<'_>, _: SystemTime) -> io::Result<PrivateCopies> {
+    pub(crate) fn prepare(_: &Places<'_>) -> io::Result<PrivateCopies> {
         Ok(PrivateCopies)
     }
 
@@ -39,7 +38,7 @@ impl PrivateCopy {
         match *self {}
     }
 
-    pub(crate) fn allow_updates(&self, _: &[(PathBuf, u64)]) -> io::Result<()> {
+    pub(crate) fn allow_updates(&self, _: &[&Exploration]) -> io::Result<()> {
         match *self {}
     }
 

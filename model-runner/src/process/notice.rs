@@ -37,6 +37,8 @@ pub enum FileNotice {
     },
     /// The tests run without cargo's runner, which is this command. It may keep them from the user's database.
     RunnerSkipped(String),
+    /// The run whose changes are kept has printed this.
+    Printed(String),
     /// Passing tests would have left these new files.
     NotCreated(Vec<PathBuf>),
     /// An explored program would have changed these files.
@@ -108,6 +110,10 @@ impl fmt::Display for FileNotice {
                 f,
                 "the tests run without your runner `{}`; if that chooses their database or server, put it before this command",
                 runner.escape_debug()
+            ),
+            FileNotice::Printed(output) => write!(
+                f,
+                "the run that has updated your files has printed:\n{output}"
             ),
             FileNotice::NotCreated(paths) => write!(
                 f,

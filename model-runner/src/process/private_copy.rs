@@ -7,15 +7,15 @@ use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::UNIX_EPOCH;
 
 use interlock_source::internal::RealPath;
 
 use super::journal;
 use super::private_folder::{
-    CopyRequest, FOLDER_VARIABLE, Keeping, Part, PrivateFolder, remove_all,
+    CopyRequest, Expected, FOLDER_VARIABLE, Keeping, Part, PrivateFolder, remove_all,
 };
-use crate::protocol::exploration::WriteBack;
+use crate::protocol::exploration::{Exploration, WriteBack};
 
 /// The directories of a workspace and of its build.
 pub(crate) struct Places<'a> {
@@ -43,8 +43,8 @@ pub(crate) struct PrivateCopy {
 }
 
 impl PrivateCopies {
-    /// Clears up after killed commands. A file that changes after `started` is not written back.
-    pub(crate) fn prepare(places: &Places<'_>, started: SystemTime) -> io::Result<PrivateCopies> {
+    /// Clears up after killed commands. A file that changes from now on is not written back.
+    pub(crate) fn prepare(places: &Places<'_>) -> io::Result<PrivateCopies> {
         journal::recover(&places.tool.join("undo"))?;
         let folders = places.build.real_path()?.join("private");
         for entry in fs::read_dir(&folders).into_iter().flatten().flatten() {
@@ -57,7 +57,7 @@ impl PrivateCopies {
         // The target directory may be shared, and may even hold the project.
         let target = places.target.real_path().ok();
         let target = target.filter(|target| !project.starts_with(target));
-        let since_1970 = started.duration_since(UNIX_EPOCH).unwrap_or_default();
+        let since_1970 = UNIX_EPOCH.elapsed().unwrap_or_default();
         let request = CopyRequest {
             target: target.unwrap_or_else(|| tool.clone()),
             project,
@@ -115,9 +115,16 @@ impl PrivateCopy {
         )
     }
 
-    /// Names the only files of the project that a run may replace, with their inodes.
-    pub(crate) fn allow_updates(&self, files: &[(PathBuf, u64)]) -> io::Result<()> {
-        self.folder.write_expected(files)
+    /// Lets a run replace the files that these searches have changed, while their inputs are in place.
+    pub(crate) fn allow_updates(&self, searches: &[&Exploration]) -> io::Result<()> {
+        let mut expected = Expected::default();
+        for search in searches {
+            expected
+                .updated
+                .extend(search.updated_files.iter().cloned());
+            expected.inputs.extend(search.inputs.iter().cloned());
+        }
+        self.folder.write_expected(&expected)
     }
 
     /// Waits for the write-back after a run that has ended, and returns its result if it was tried.

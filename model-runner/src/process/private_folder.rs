@@ -1,6 +1,7 @@
 //! The folder that a test's process gets for its private copy of the user's files, and the request that
 //! describes those files. The scheduler includes this file, so it needs only `std`.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::{self, Permissions};
 use std::io::{self, ErrorKind};
@@ -33,7 +34,7 @@ pub(crate) enum Part {
     Stopped,
     /// The reason why a failure of such a run may be due to the copy.
     Doubt,
-    /// The files that a run is expected to update: for each its inode, a space, its path and a null byte.
+    /// An [`Expected`]: for each file its inode or `-`, a space, its path and a null byte.
     Expected,
     /// The result of writing a run's changes to the user's files, as JSON.
     WriteBack,
@@ -66,6 +67,15 @@ pub(crate) struct CopyRequest {
     pub(crate) replaced: PathBuf,
     /// The date at which the command started.
     pub(crate) started_ns: u64,
+}
+
+/// What the searches of the updating tests have seen, which the last run must find too.
+#[derive(Debug, Default)]
+pub(crate) struct Expected {
+    /// The files of the project that they have changed.
+    pub(crate) updated: BTreeSet<PathBuf>,
+    /// Those that they have found, each with its inode.
+    pub(crate) inputs: BTreeSet<(PathBuf, u64)>,
 }
 
 impl Part {
@@ -134,20 +144,32 @@ impl PrivateFolder {
         fs::write(self.path(Part::Request), fields.join(&0))
     }
 
-    pub(crate) fn write_expected(&self, files: &[(PathBuf, u64)]) -> io::Result<()> {
-        let entries = files
+    pub(crate) fn write_expected(&self, expected: &Expected) -> io::Result<()> {
+        let inputs = expected
+            .inputs
             .iter()
             .map(|(path, inode)| format!("{inode} {}\0", path.display()));
-        fs::write(self.path(Part::Expected), String::from_iter(entries))
+        let updated = expected
+            .updated
+            .iter()
+            .map(|path| format!("- {}\0", path.display()));
+        fs::write(
+            self.path(Part::Expected),
+            String::from_iter(inputs.chain(updated)),
+        )
     }
 
     /// Returns the expected files. If they cannot be read, a run may replace none.
-    pub(crate) fn read_expected(&self) -> Vec<(PathBuf, u64)> {
+    pub(crate) fn read_expected(&self) -> Expected {
         let text = fs::read_to_string(self.path(Part::Expected)).unwrap_or_default();
-        let entries = text.split('\0').filter_map(|entry| entry.split_once(' '));
-        entries
-            .filter_map(|(inode, path)| Some((path.into(), inode.parse().ok()?)))
-            .collect()
+        let mut expected = Expected::default();
+        for (inode, path) in text.split('\0').filter_map(|entry| entry.split_once(' ')) {
+            match inode.parse() {
+                Ok(inode) => expected.inputs.insert((path.into(), inode)),
+                Err(_) => expected.updated.insert(path.into()),
+            };
+        }
+        expected
     }
 
     pub(crate) fn read_request(&self) -> io::Result<CopyRequest> {

@@ -4,7 +4,7 @@
 //! | --- | --- | --- |
 //! | `collision` | `resource` | when another test is using a port; the process ends without `end` |
 //! | `stopped` | `reason` | when the test's files cannot be kept private; the process ends likewise |
-//! | `updates` | `paths older` | at the end, if every pass of a test has changed a file of the project |
+//! | `updates` | `paths older inputs` | at the end, if every pass of a test has changed a file of the project |
 //! | `created` | `paths` | after the first pass of a test that has left only new files in the project |
 //! | `dropped` | `paths` | after an execution of a program that has changed further files |
 //! | `survey` | those of [`DryRun`] | after the first execution, if the request asks for it |
@@ -52,8 +52,10 @@ pub struct Exploration {
     pub(crate) ran_in_turn: bool,
     /// The paths that the test changes, if every pass has changed a file of the project.
     pub(crate) updates: Vec<PathBuf>,
-    /// Those of them that were taken before, each with its inode.
-    pub(crate) updated_files: Vec<(PathBuf, u64)>,
+    /// Those of them that were taken before.
+    pub(crate) updated_files: Vec<PathBuf>,
+    /// The files of the project that such a test has seen, each with its inode.
+    pub(crate) inputs: Vec<(PathBuf, u64)>,
     /// The new paths in the project, after a pass that has changed no older file.
     pub(crate) created: Vec<PathBuf>,
 }

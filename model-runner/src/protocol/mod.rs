@@ -199,7 +199,8 @@ pub(crate) enum Line {
         reason: String,
     },
     Updates {
-        older: Vec<(std::path::PathBuf, u64)>,
+        older: Vec<std::path::PathBuf>,
+        inputs: Vec<(std::path::PathBuf, u64)>,
         paths: Vec<std::path::PathBuf>,
     },
     Created {

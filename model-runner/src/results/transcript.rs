@@ -60,7 +60,12 @@ impl Transcript {
             Line::End(end) => self.end = Some(end.clone()),
             Line::Collision { resource } => self.exploration.collision = Some(resource.clone()),
             Line::Stopped { reason } => self.halt = Some(reason.clone()),
-            Line::Updates { paths, older } => {
+            Line::Updates {
+                paths,
+                older,
+                inputs,
+            } => {
+                self.exploration.inputs.clone_from(inputs);
                 self.exploration.updates.clone_from(paths);
                 self.exploration.updated_files.clone_from(older);
             }

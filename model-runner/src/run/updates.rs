@@ -7,11 +7,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use super::RunOptions;
 use super::explore::ExploreEvent;
 use super::plain::{
     LAUNCHER, launcher_variables, n_tried_in_vain, reported_result, without_scheduler,
 };
-use super::{KEPT_BYTES, RunOptions};
 use crate::build::{TestBinary, cargo};
 use crate::discover::FoundModel;
 use crate::process::child::{self, Ended, Limits, Stop, Termination};
@@ -22,6 +22,7 @@ use crate::protocol::exploration::WriteBack;
 use crate::results::model_run::ModelRun;
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
+const OUTPUT_BYTES_MAX: usize = 16 << 20;
 const INTERRUPTED: &str = "the command was interrupted";
 
 /// The arguments with which `cargo test` runs the explored tests, in this process's working directory.
@@ -162,19 +163,23 @@ impl LastRun<'_> {
         }
 
         let copy = without_scheduler(&binary, &mut command)?;
-        let files = updating
-            .iter()
-            .flat_map(|result| &result.run.exploration.updated_files);
-        copy.allow_updates(&Vec::from_iter(files.cloned()))?;
+        copy.allow_updates(&Vec::from_iter(
+            updating.iter().map(|result| &result.run.exploration),
+        ))?;
         let limits = Limits {
             time: self.options.budget,
             silence: self.options.silence,
             memory_bytes: self.options.memory_bytes,
-            kept_bytes: KEPT_BYTES,
+            kept_bytes: OUTPUT_BYTES_MAX,
         };
         let ended = child::run_with_input(&mut command, limits);
         Ok(match (copy.write_back(), copy.finish(true)) {
-            (Some(write_back), _) => PlainEnd::Passed(write_back),
+            (Some(write_back), _) => {
+                if matches!(write_back, WriteBack::Written { .. }) {
+                    tell_output(&ended.stdout_text());
+                }
+                PlainEnd::Passed(write_back)
+            }
             (None, Err(reason)) => refused(&reason),
             (None, Ok(())) => end_without_write_back(&ended),
         })
@@ -195,6 +200,23 @@ fn tell_created(results: &[TestResult], root: &Path) {
     let paths = as_shown(created.filter(is_named), root);
     if !paths.is_empty() {
         FileNotice::NotCreated(paths).tell();
+    }
+}
+
+/// Shows what the tests of a kept run have printed, which may be what they have taken from a file.
+fn tell_output(output: &str) {
+    let is_of_harness = |line: &str| match line.strip_prefix("test ") {
+        Some(rest) => {
+            rest.starts_with("result: ")
+                || rest.ends_with(" ... ok")
+                || rest.contains(" ... ignored")
+        }
+        None => {
+            line.is_empty() || line.starts_with("running ") || line.starts_with("all doctests ran")
+        }
+    };
+    if !output.lines().all(is_of_harness) {
+        FileNotice::Printed(output.trim().to_owned()).tell();
     }
 }
 

@@ -70,12 +70,9 @@ impl Changes {
         changes.map(|(path, _)| path.as_path())
     }
 
-    /// Returns the changed files that the project had, with their inodes. New files alone are taken for litter.
-    pub(crate) fn updated(&self) -> impl Iterator<Item = (PathBuf, u64)> {
-        self.paths(Scope::Project).filter_map(|path| {
-            let before = self.by_path[path].before.as_ref()?;
-            Some((path.to_owned(), before.metadata.ino()))
-        })
+    /// Returns the changed files that the project had. New files alone are taken for litter.
+    pub(crate) fn updated(&self) -> impl Iterator<Item = &Path> {
+        (self.paths(Scope::Project)).filter(|path| self.by_path[*path].before.is_some())
     }
 }
 

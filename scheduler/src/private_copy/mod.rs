@@ -227,6 +227,13 @@ impl PrivateCopy {
         self.copies = Copies::default();
     }
 
+    /// Returns the files of the project that the executions so far have seen, with their inodes.
+    pub(crate) fn inputs(&mut self) -> BTreeSet<(PathBuf, u64)> {
+        let mut inputs = BTreeSet::from_iter(self.originals.found());
+        inputs.retain(|(path, _)| path.to_str().is_some() && self.scope_of(path) == Scope::Project);
+        inputs
+    }
+
     pub(crate) fn uses_server(&self) -> bool {
         self.uses_server
     }

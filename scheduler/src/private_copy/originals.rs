@@ -88,6 +88,27 @@ impl Originals {
         })
     }
 
+    /// Returns the project's files that the test has found or listed, with their inodes.
+    pub(super) fn found(&self) -> impl Iterator<Item = (PathBuf, u64)> {
+        let known = self
+            .known
+            .iter()
+            .filter_map(|(path, file)| Some((PathBuf::from(path), file.as_ref()?.metadata.ino())));
+        let names = self.listings.iter().flat_map(|(directory, names)| {
+            names
+                .iter()
+                .map(move |name| Path::new(directory).join(name))
+        });
+        // A file that has gone already gets an inode that none has.
+        let listed = names.map(|path| {
+            let inode = path.symlink_metadata().map_or(0, |file| file.ino());
+            (path, inode)
+        });
+        known
+            .chain(listed)
+            .filter(|(path, _)| self.is_in_project(path))
+    }
+
     pub(super) fn forget(&mut self) {
         self.remembers_project = false;
         self.known.clear();

@@ -44,10 +44,11 @@ impl ReadSet {
         outdated.map(|(path, _)| path.as_path())
     }
 
-    /// Returns the regular files that had changed since a date when the run found them.
+    /// Returns the files and links that had changed since a date when the run found them.
     pub(super) fn newer_than(&self, date_ns: u64) -> impl Iterator<Item = &Path> {
-        let is_newer =
-            move |file: &Metadata| file.is_file() && changed_ns(file) >= i128::from(date_ns);
+        let is_newer = move |file: &Metadata| {
+            (file.is_file() || file.is_symlink()) && changed_ns(file) >= i128::from(date_ns)
+        };
         let newer = self
             .found
             .iter()

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::{Access, Intent, Obstacle, PrivateCopy, Scope, write_back};
-use crate::private_folder::{CopyRequest, Keeping, PrivateFolder, remove_all};
+use crate::private_folder::{CopyRequest, Expected, Keeping, PrivateFolder, remove_all};
 use crate::random::Random;
 use crate::sys::{coarse_date_ns, files};
 
@@ -16,7 +16,7 @@ struct Subject {
     top: PathBuf,
     copy: PrivateCopy,
     /// The files that the explored executions have updated, if not the same.
-    expected: Option<Vec<(PathBuf, u64)>>,
+    expected: Option<Expected>,
 }
 
 impl Subject {
@@ -80,10 +80,10 @@ impl Subject {
 
     fn write_back(&mut self) -> Result<PathBuf, Obstacle> {
         let changes = self.copy.changes();
-        let expected = self
-            .expected
-            .take()
-            .unwrap_or_else(|| changes.updated().collect());
+        let expected = self.expected.take().unwrap_or_else(|| Expected {
+            updated: changes.updated().map(Path::to_owned).collect(),
+            ..Expected::default()
+        });
         write_back(&mut self.copy, &changes, &expected)
     }
 
@@ -190,20 +190,25 @@ fn nothing_comes_back_without_a_file_in_a_dropped_place() {
 fn nothing_comes_back_if_a_file_has_come_or_gone_since_the_search() {
     let mut subject = Subject::new("unexpected");
     subject.change_everything();
-    let updated = Vec::from_iter(subject.copy.changes().updated());
-    subject.expected = Some(updated[..2].to_vec());
+    subject.expected = Some(Expected::default());
     assert_eq!(
         subject.write_back(),
-        Err(Obstacle::Unexpected(subject.real("d/c")))
+        Err(Obstacle::Unexpected(subject.real("a")))
     );
-    for name in ["a", "new"] {
-        subject.expected = Some([&updated[..], &[(subject.real(name), 0)]].concat());
-        assert_eq!(
-            subject.write_back(),
-            Err(Obstacle::Changed(subject.real(name)))
-        );
-    }
     assert_eq!(subject.texts(), BEFORE);
+
+    let mut subject = Subject::new("stashed");
+    subject.private("d", Intent::Read);
+    subject.expected = Some(Expected {
+        updated: [subject.real("a")].into(),
+        inputs: subject.copy.inputs(),
+    });
+    fs::remove_file(subject.real("d/c")).unwrap();
+    fs::write(subject.private("a", Intent::Write), "index").unwrap();
+    assert_eq!(
+        subject.write_back(),
+        Err(Obstacle::Changed(subject.real("d/c")))
+    );
 }
 
 #[test]
@@ -232,14 +237,14 @@ fn nothing_comes_back_once_something_that_was_only_read_has_changed() {
 
 #[test]
 fn nothing_comes_back_from_a_source_that_was_edited_after_the_start() {
-    let mut subject = Subject::new("source");
-    fs::write(subject.real("lib.rs"), "half done").unwrap();
-    subject.private("lib.rs", Intent::Inspect);
-    subject.change_everything();
-    assert_eq!(
-        subject.write_back(),
-        Err(Obstacle::Changed(subject.real("lib.rs")))
-    );
+    for name in ["lib.rs", "../sibling.rs"] {
+        let mut subject = Subject::new("source");
+        fs::write(subject.real(name), "half done").unwrap();
+        subject.private(name, Intent::Inspect);
+        subject.change_everything();
+        let source = subject.real(name).canonicalize().unwrap();
+        assert_eq!(subject.write_back(), Err(Obstacle::Changed(source)));
+    }
 }
 
 #[test]

@@ -19,7 +19,7 @@ use super::changes::{Change, Changes, Scope, Version};
 use super::copies::CHANGED_BYTES_MAX;
 use super::originals::{changed_ns, is_unchanged};
 use super::{FileId, PrivateCopy, id_of};
-use crate::private_folder::{CopyRequest, remove_all};
+use crate::private_folder::{CopyRequest, Expected, remove_all};
 use crate::sys::files;
 
 /// The unit in which a file is compared with its new content. An unchanged hole stays one.
@@ -83,11 +83,10 @@ enum Done<'a> {
 struct Leases(BTreeMap<FileId, File>);
 
 /// Writes the changes in the project to the user's files. Returns the folder that has the old versions.
-/// `expected` has the files that existed, and were changed, in the explored executions, with their inodes.
 pub(crate) fn write_back(
     copy: &mut PrivateCopy,
     changes: &Changes,
-    expected: &[(PathBuf, u64)],
+    expected: &Expected,
 ) -> Result<PathBuf, Obstacle> {
     check_wholeness(copy, changes)?;
     check_expected(changes, expected)?;
@@ -176,18 +175,17 @@ fn check_wholeness(copy: &mut PrivateCopy, changes: &Changes) -> Result<(), Obst
         .map_or(Ok(()), |path| Err(Obstacle::Directory(path)))
 }
 
-/// Fails if the user has moved a file or folder into the test's way since its search, or has removed one.
-/// The times of files tell neither.
-fn check_expected(changes: &Changes, expected: &[(PathBuf, u64)]) -> Result<(), Obstacle> {
-    let updated = BTreeMap::from_iter(changes.updated());
-    for (path, inode) in expected {
-        if changes.by_path.contains_key(path) && updated.get(path) != Some(inode) {
+/// Fails if the user has moved or removed a file or folder since the search. The times of files tell neither.
+fn check_expected(changes: &Changes, expected: &Expected) -> Result<(), Obstacle> {
+    for (path, inode) in &expected.inputs {
+        if !path.symlink_metadata().is_ok_and(|now| now.ino() == *inode) {
             return Err(Obstacle::Changed(path.clone()));
         }
     }
-    let expected = BTreeSet::from_iter(expected.iter().map(|(path, _)| path));
-    let unexpected = updated.into_keys().find(|path| !expected.contains(path));
-    unexpected.map_or(Ok(()), |path| Err(Obstacle::Unexpected(path)))
+    let unexpected = changes
+        .updated()
+        .find(|path| !expected.updated.contains(*path));
+    unexpected.map_or(Ok(()), |path| Err(Obstacle::Unexpected(path.to_owned())))
 }
 
 /// Fails if a file is deleted, and not only moved. A test chooses such files by their times, links or order,
@@ -202,13 +200,13 @@ fn check_removals(steps: &[Step<'_>]) -> Result<(), Obstacle> {
     deleted.map_or(Ok(()), |step| Err(Obstacle::Deleted(step.path.to_owned())))
 }
 
-/// Fails unless the run would see the same files now, and has seen those of the project that were explored.
+/// Fails unless the run would see the same files now, and has seen the versions that were explored.
 fn check_read_set(copy: &mut PrivateCopy) -> Result<(), Obstacle> {
     let read_set = copy.originals.read_set.take().ok_or(Obstacle::Damaged)?;
-    // The command's own build may have written the lock file.
-    let edited = read_set
-        .newer_than(copy.request.started_ns)
-        .find(|path| !path.ends_with("Cargo.lock") && copy.scope_of(path) == Scope::Project);
+    let target = copy.request.target.clone();
+    let edited = read_set.newer_than(copy.request.started_ns).find(|path| {
+        !path.starts_with(&target) && matches!(copy.scope_of(path), Scope::Project | Scope::Outside)
+    });
     let changed = edited.or_else(|| {
         read_set
             .outdated()

@@ -23,9 +23,9 @@ pub(super) enum Changing {
     Never,
     /// Each pass, if there was any, has changed a file that the project had.
     Always {
-        /// All changed paths, and those of them that were taken, with their inodes.
+        /// All changed paths, and those of them that were taken.
         paths: BTreeSet<PathBuf>,
-        older: BTreeSet<(PathBuf, u64)>,
+        older: BTreeSet<PathBuf>,
     },
     /// The executions are those of a program, which would have changed these paths.
     Program(BTreeSet<PathBuf>),
@@ -90,12 +90,13 @@ impl Runs<'_> {
         if let Changing::Always { paths, older } = &self.changing
             && !paths.is_empty()
         {
-            let older = Vec::from_iter(
-                older
+            let inputs = self.server.supervisor.with_copy(PrivateCopy::inputs);
+            let inputs = Vec::from_iter(
+                inputs
                     .iter()
                     .map(|(path, inode)| vec![json!(path.display().to_string()), json!(*inode)]),
             );
-            let line = json!({"line": "updates", "paths": texts(paths), "older": older});
+            let line = json!({"line": "updates", "paths": texts(paths), "older": texts(older), "inputs": inputs});
             protocol::write(self.settings, &line);
         }
     }
@@ -136,7 +137,7 @@ impl Runs<'_> {
                     Some(_) if paths.len() >= N_NAMED_MAX => {}
                     Some(changes) => {
                         paths.extend(changes.paths(Scope::Project).map(Path::to_owned));
-                        older.extend(changes.updated());
+                        older.extend(changes.updated().map(Path::to_owned));
                     }
                     None => self.changing = Changing::Never,
                 }

@@ -12,7 +12,6 @@ pub(crate) mod symbols;
 use std::io;
 use std::path::Path;
 use std::process::Command;
-use std::time::SystemTime;
 
 use cargo_metadata::{Metadata, MetadataCommand, Package};
 use interlock_source::internal::{RealPath, configured_program};
@@ -80,7 +79,6 @@ pub fn instrument_in(
     options: BuildOptions,
     waits: &dyn Fn(),
 ) -> Result<Overlay, InstrumentError> {
-    let started = SystemTime::now();
     let mut workspace = ModelWorkspace::load(manifest).map_err(OverlayError::from)?;
     workspace.flags = flags.clone();
     let platform = platform_for(&workspace)?;
@@ -125,7 +123,7 @@ pub fn instrument_in(
         .target
         .push(name + if optimises_nothing { "-all" } else { "" });
     let lock = stand_ins::lock(&workspace.target, waits)?;
-    let mut copies = prepare_folder(&workspace, &metadata, started)?;
+    let mut copies = prepare_folder(&workspace, &metadata)?;
     // Only audits choose a directory. They run a test many times, and on old code too.
     if target.is_some() {
         copies.keep_nothing();
@@ -196,7 +194,6 @@ fn mark_as_overlaid(workspace: &mut ModelWorkspace, asked: &[Package]) {
 fn prepare_folder(
     workspace: &ModelWorkspace,
     metadata: &Metadata,
-    started: SystemTime,
 ) -> Result<PrivateCopies, OverlayError> {
     let build = workspace.target.as_path();
     let places = Places {
@@ -205,12 +202,12 @@ fn prepare_folder(
         tool: build.parent().unwrap_or(build),
         build,
     };
-    (discard_if_moved(build).and_then(|()| PrivateCopies::prepare(&places, started))).map_err(
-        |error| OverlayError::File {
+    (discard_if_moved(build).and_then(|()| PrivateCopies::prepare(&places))).map_err(|error| {
+        OverlayError::File {
             path: places.tool.display().to_string(),
             error,
-        },
-    )
+        }
+    })
 }
 
 /// Removes a build that was made in another place. Cargo would keep it, although its binaries look for the
