@@ -108,12 +108,6 @@ fn recorded_tests_give_the_right_answers() {
 #[test]
 fn explored_tests_give_the_right_answers() {
     let package = Scratch::lasting("lock-table-overlay").with_fixture("lock-table");
-    // With the default profile, tokio is the one that the other explored fixtures build.
-    let manifest = package.read("Cargo.toml");
-    package.write(
-        "Cargo.toml",
-        manifest.replace("[profile.dev]", "[profile.dev.package.lock-table]"),
-    );
     let tests = add_tests(&package);
     let lines = run(
         &package.0,
