@@ -44,7 +44,10 @@ impl PrivateCopy {
         // Like additions to a counter, new and removed entries disturb only a test that lists them.
         let changes_entries = match file {
             Some(_) => matches!(intent, Intent::Remove | Intent::Move),
-            None => intent.changes(),
+            None => matches!(
+                intent,
+                Intent::Create | Intent::CreateSymlink | Intent::WriteOrCreate | Intent::Replace
+            ),
         };
         if let Some(directory) = path.parent().filter(|_| changes_entries) {
             uses.insert((directory.join("").into(), Effect::Counts));
