@@ -236,7 +236,7 @@ impl Subject {
         plant(&sibling);
         let before = Tree::of(&sibling);
         self.explore("sees:: --executions=6")
-            .assert_exit(0, "ok. 13 passed");
+            .assert_exit(0, "ok. 14 passed");
         assert_eq!(Tree::of(&sibling), before);
         self.assert_nothing_is_left();
     }
@@ -453,7 +453,8 @@ impl Subject {
             .assert_exit(0, "keep no update");
         self.explore("keeps:: --executions=6")
             .assert_exit(0, "11 passed")
-            .assert_exit(0, "... exported");
+            .assert_exit(0, "... exported")
+            .assert_exit(0, "with a warning");
         self.explore("does_not_wait --executions=6")
             .assert_exit(0, "a test leaves a program running");
         assert_eq!(self.package.read("bundle"), "written");

@@ -176,7 +176,7 @@ impl LastRun<'_> {
         Ok(match (copy.write_back(), copy.finish(true)) {
             (Some(write_back), _) => {
                 if matches!(write_back, WriteBack::Written { .. }) {
-                    tell_output(&ended.stdout_text());
+                    tell_output(&ended.stdout_text(), &ended.stderr_text());
                 }
                 PlainEnd::Passed(write_back)
             }
@@ -204,7 +204,7 @@ fn tell_created(results: &[TestResult], root: &Path) {
 }
 
 /// Shows what the tests of a kept run have printed, which may be what they have taken from a file.
-fn tell_output(output: &str) {
+fn tell_output(output: &str, errors: &str) {
     let is_of_harness = |line: &str| match line.strip_prefix("test ") {
         Some(rest) => {
             rest.starts_with("result: ")
@@ -215,8 +215,12 @@ fn tell_output(output: &str) {
             line.is_empty() || line.starts_with("running ") || line.starts_with("all doctests ran")
         }
     };
-    if !output.lines().all(is_of_harness) {
-        FileNotice::Printed(output.trim().to_owned()).tell();
+    // Cargo repeats the compiler's warnings before it starts the first binary.
+    let is_of_cargo = |line: &str| line.contains("  Running") || line.contains("  Doc-tests");
+    let errors = errors.lines().skip_while(|line| !is_of_cargo(line));
+    let errors = Vec::from_iter(errors.filter(|line| !is_of_cargo(line))).join("\n");
+    if !output.lines().all(is_of_harness) || !errors.is_empty() {
+        FileNotice::Printed(format!("{output}{errors}").trim().to_owned()).tell();
     }
 }
 

@@ -35,6 +35,8 @@ pub(super) struct Change {
     pub(super) scope: Scope,
     pub(super) before: Option<Version>,
     pub(super) after: Option<Version>,
+    /// `true` if only the time differs. That comes back beside an update, and is none itself.
+    is_touch: bool,
 }
 
 /// A file as it was, or as the test has left it.
@@ -72,7 +74,8 @@ impl Changes {
 
     /// Returns the changed files that the project had. New files alone are taken for litter.
     pub(crate) fn updated(&self) -> impl Iterator<Item = &Path> {
-        (self.paths(Scope::Project)).filter(|path| self.by_path[*path].before.is_some())
+        (self.paths(Scope::Project))
+            .filter(|path| self.by_path[*path].before.is_some() && !self.by_path[*path].is_touch)
     }
 }
 
@@ -167,11 +170,22 @@ impl PrivateCopy {
         let old = before.map(|entry| self.first_version(entry));
         let new = after.map(|entry| self.last_version(entry)).transpose()?;
 
-        if is_unlinked || differ(old.as_ref(), new.as_ref()) {
+        let differs = is_unlinked || differ(old.as_ref(), new.as_ref());
+        let time = |version: &Option<Version>| {
+            version
+                .as_ref()
+                .filter(|file| file.metadata.is_file())?
+                .metadata
+                .modified()
+                .ok()
+        };
+        let is_kept = scope == Scope::Project && self.request.keeping == Keeping::Now;
+        if differs || (is_kept && time(&old) != time(&new)) {
             let change = Change {
                 scope,
                 before: old,
                 after: new,
+                is_touch: !differs,
             };
             changes.by_path.insert(path.to_owned(), change);
         }

@@ -177,7 +177,16 @@ impl Copies {
         let n_unplaced = copy.metadata.nlink().saturating_sub(n_gone);
         // The working copy's own name is none of the test's.
         let n_links = private.n_links.saturating_sub(1) + n_unplaced;
-        Some(Identity::of(&copy.metadata, n_links))
+        let state = |file: &Metadata| (file.len(), file.mode(), file.modified().ok());
+        let is_untouched = !copy.is_changed
+            || copy
+                .working
+                .metadata()
+                .is_ok_and(|now| state(&now) == state(&copy.metadata));
+        Some(Identity {
+            changed: is_untouched.then(|| (copy.metadata.ctime(), copy.metadata.ctime_nsec())),
+            ..Identity::of(&copy.metadata, n_links)
+        })
     }
 
     pub(super) fn reset(&mut self) {

@@ -162,6 +162,8 @@ pub(crate) struct Identity {
     pub(crate) n_links: u64,
     /// The date of its creation, if that is known.
     pub(crate) birth: Option<Duration>,
+    /// Its `ctime` in seconds and nanoseconds, unless that of its copy is right.
+    pub(crate) changed: Option<(i64, i64)>,
 }
 
 impl Identity {
@@ -170,6 +172,7 @@ impl Identity {
         Identity {
             id: id_of(file),
             n_links,
+            changed: None,
             birth: birth.and_then(|date| date.duration_since(UNIX_EPOCH).ok()),
         }
     }

@@ -9,7 +9,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File, Metadata, Permissions};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use super::copies::copy_attributes;
@@ -123,7 +123,10 @@ impl Shadows {
         };
         let created = with_access(&shadow.folder, || {
             match &original.target {
-                Some(target) => return symlink(target, &path).map(|()| None),
+                Some(target) => {
+                    return files::create_link_like(target, &path, &original.metadata)
+                        .map(|()| None);
+                }
                 None if original.metadata.is_dir() => fs::create_dir(&path)?,
                 None => files::create_like(&path, &original.metadata)?,
             }

@@ -319,13 +319,16 @@ fn no_folder_is_moved_even_if_it_is_made_again() {
 
 #[test]
 fn no_file_is_deleted() {
-    let mut subject = Subject::new("deleted");
-    fs::remove_file(subject.private("b", Intent::Remove)).unwrap();
-    assert_eq!(
-        subject.write_back(),
-        Err(Obstacle::Deleted(subject.real("b")))
-    );
-    assert_eq!(subject.texts(), BEFORE);
+    for name in ["b", "empty", "link"] {
+        let mut subject = Subject::new("deleted");
+        fs::write(subject.real("empty"), "").unwrap();
+        std::os::unix::fs::symlink("a", subject.real("link")).unwrap();
+        fs::remove_file(subject.private(name, Intent::Remove)).unwrap();
+        assert_eq!(
+            subject.write_back(),
+            Err(Obstacle::Deleted(subject.real(name)))
+        );
+    }
 }
 
 #[test]
@@ -396,7 +399,20 @@ fn a_file_that_is_moved_back_or_repaired_is_unchanged() {
     for text in ["damage", "a"] {
         fs::write(subject.private("a", Intent::Write), text).unwrap();
     }
-    assert_eq!(subject.copy.changes().paths(Scope::Project).count(), 0);
+    assert_eq!(subject.copy.changes().updated().count(), 0);
+}
+
+#[test]
+fn a_new_time_comes_back_beside_an_update() {
+    let mut subject = Subject::new("touched");
+    fs::write(subject.private("a", Intent::Write), "index").unwrap();
+    let touched = File::open(subject.private("b", Intent::SetAttributes)).unwrap();
+    touched.set_modified(UNIX_EPOCH).unwrap();
+    subject.write_back().unwrap();
+    assert_eq!(
+        subject.real("b").metadata().unwrap().modified().unwrap(),
+        UNIX_EPOCH
+    );
 }
 
 #[test]

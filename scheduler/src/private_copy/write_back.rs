@@ -9,9 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 use std::fs::{self, DirBuilder, File, Metadata, Permissions};
 use std::io::{self, ErrorKind, Read, Write};
-use std::os::unix::fs::{
-    DirBuilderExt, FileExt, MetadataExt, PermissionsExt, fchown, lchown, symlink,
-};
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, PermissionsExt, fchown, lchown};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -191,12 +189,22 @@ fn check_expected(changes: &Changes, expected: &Expected) -> Result<(), Obstacle
 /// Fails if a file is deleted, and not only moved. A test chooses such files by their times, links or order,
 /// which a copy cannot show exactly.
 fn check_removals(steps: &[Step<'_>]) -> Result<(), Obstacle> {
-    let kept = BTreeSet::from_iter(steps.iter().map(|step| &step.new.bytes));
-    let mut removed = steps
-        .iter()
-        .filter(|step| !step.after().is_some_and(Metadata::is_file));
-    let deleted =
-        removed.find(|step| !step.old.bytes.is_empty() && !kept.contains(&step.old.bytes));
+    let kept = BTreeSet::from_iter(steps.iter().filter_map(|step| {
+        let after = step
+            .change
+            .after
+            .as_ref()
+            .filter(|after| !after.metadata.is_dir())?;
+        Some((&step.new.bytes, &after.target))
+    }));
+    let deleted = steps.iter().find(|step| {
+        step.change.before.as_ref().is_some_and(|before| {
+            let is_replaced = step.after().is_some_and(|after| {
+                after.is_file() || after.file_type() == before.metadata.file_type()
+            });
+            !is_replaced && !kept.contains(&(&step.old.bytes, &before.target))
+        })
+    });
     deleted.map_or(Ok(()), |step| Err(Obstacle::Deleted(step.path.to_owned())))
 }
 
@@ -352,7 +360,7 @@ impl Step<'_> {
         // Only root can give a file away, as it must if the test has moved somebody's.
         let give_away = |()| drop(lchown(path, Some(wanted.uid()), Some(wanted.gid())));
         match &version.target {
-            Some(target) => symlink(target, path).map(give_away),
+            Some(target) => files::create_link_like(target, path, wanted).map(give_away),
             None if wanted.is_dir() => {
                 fs::create_dir(path).map(give_away)?;
                 files::set_extended_attributes(&File::open(path)?, &content.attributes);

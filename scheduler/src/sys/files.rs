@@ -65,6 +65,27 @@ pub(crate) fn is_used_by(process: i32, path: &Path) -> bool {
     numbers_in(format!("/proc/{process}/fd")).any(is_at) || is_mapped()
 }
 
+/// Creates a symbolic link with the times of another.
+pub(crate) fn create_link_like(target: &Path, path: &Path, like: &Metadata) -> io::Result<()> {
+    std::os::unix::fs::symlink(target, path)?;
+    let path = c_string(path)?;
+    let times = [
+        like.atime(),
+        like.atime_nsec(),
+        like.mtime(),
+        like.mtime_nsec(),
+    ];
+    let arguments = [
+        c::AT_FDCWD as usize,
+        path.as_ptr() as usize,
+        times.as_ptr() as usize,
+        c::AT_SYMLINK_NOFOLLOW as usize,
+    ];
+    // Not every file system has times for links.
+    let _ = call(c::SYS_utimensat, arguments);
+    Ok(())
+}
+
 /// Returns `true` if a process executes the file at `path`.
 pub(crate) fn is_program_of(process: i32, path: &Path) -> bool {
     fs::read_link(format!("/proc/{process}/exe")).is_ok_and(|program| program == path)

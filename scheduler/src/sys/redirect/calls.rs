@@ -135,7 +135,7 @@ impl PathCall {
 impl StatusBuffer {
     /// The number of bytes that hold the fields of an [`Identity`].
     pub(super) fn length(self) -> usize {
-        if self.is_statx { 144 } else { 24 }
+        if self.is_statx { 144 } else { 120 }
     }
 
     pub(super) fn read(self, bytes: &[u8]) -> Identity {
@@ -152,6 +152,7 @@ impl StatusBuffer {
             id: (device, inode),
             n_links,
             birth: None,
+            changed: None,
         }
     }
 
@@ -162,8 +163,14 @@ impl StatusBuffer {
             id: (device, inode),
             n_links,
             birth,
+            changed,
         }: Identity,
     ) {
+        if let Some((seconds, nanoseconds)) = changed {
+            let start = if self.is_statx { 96 } else { 104 };
+            bytes[start..start + 8].copy_from_slice(&seconds.to_le_bytes());
+            bytes[start + 8..start + 16].copy_from_slice(&nanoseconds.to_le_bytes());
+        }
         if let Some(birth) = birth.filter(|_| self.is_statx) {
             bytes[80..88].copy_from_slice(&birth.as_secs().to_le_bytes());
             bytes[88..92].copy_from_slice(&birth.subsec_nanos().to_le_bytes());
@@ -439,6 +446,7 @@ mod tests {
             id,
             n_links: 3,
             birth: None,
+            changed: None,
         };
         // SAFETY: any bytes are a valid `stat` or `statx`, and each slice is within its structure.
         unsafe {
