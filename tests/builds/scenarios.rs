@@ -79,7 +79,7 @@ fn the_bugs_of_published_crates_are_found_and_shrunk() {
 fn sound_types_pass() {
     let copy = copy();
     explore(&copy, "--test=published --steps=1500000 sound").assert_exit(0, "5 passed");
-    explore(&copy, "--test=rules --steps=2500000").assert_exit(0, "0 failed");
+    explore(&copy, "--test=rules --steps=3500000").assert_exit(0, "0 failed");
     explore(&copy, "--test=published --executions=20 dashmap")
         .assert_exit(4, "pairs of operations untried");
 }
@@ -123,7 +123,7 @@ fn each_rule_fails_its_smallest_scenario() {
     // the layout of the code. Shrinking needs more.
     explore(
         &copy(),
-        &format!("BUG --test=rules --steps=2500000 -- --exact {names}"),
+        &format!("BUG --test=rules --steps=3500000 -- --exact {names}"),
     )
     .assert_exit(1, "0 passed; 6 failed");
     let results = results(
