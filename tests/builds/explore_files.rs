@@ -100,7 +100,10 @@ fn the_last_run_has_the_users_filter_and_input() {
         /// ```
         pub fn save() {}
         #[test]
-        fn saves() { std::fs::write("notes", std::io::read_to_string(std::io::stdin()).unwrap()).unwrap() }"#,
+        fn saves() {
+            assert!(std::env::temp_dir().join("..").exists());
+            std::fs::write("notes", std::io::read_to_string(std::io::stdin()).unwrap()).unwrap();
+        }"#,
     );
     package.write(
         ".cargo/config.toml",
@@ -112,7 +115,9 @@ fn the_last_run_has_the_users_filter_and_input() {
     for (filter, expected) in [("save", "input\n"), ("-- save", "example")] {
         bash(
             &package,
-            &format!("echo input | cargo-interlock test --explore {filter}"),
+            &format!(
+                "mkdir -p tmp; echo input | TMPDIR=$PWD/tmp cargo-interlock test --explore {filter}"
+            ),
         )
         .assert_exit(0, "has updated `notes`");
         assert_eq!(package.read("notes"), expected);

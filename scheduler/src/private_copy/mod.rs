@@ -234,7 +234,15 @@ impl PrivateCopy {
     pub(crate) fn inputs(&mut self) -> BTreeSet<(PathBuf, u64)> {
         let mut inputs = BTreeSet::from_iter(self.originals.found());
         inputs.retain(|(path, _)| path.to_str().is_some() && self.scope_of(path) == Scope::Project);
+        // `TMPDIR` may be in the project, and the search's folder in it will be gone.
+        inputs.retain(|(path, _)| path != self.temporary());
         inputs
+    }
+
+    /// Returns a file whose copy the test has changed or locked while it had the real one open.
+    pub(crate) fn stale_file(&mut self) -> Option<PathBuf> {
+        let mut stale = self.stale_files.clone().into_iter();
+        stale.find(|path| self.scope_of(path) != Scope::Cache)
     }
 
     pub(crate) fn uses_server(&self) -> bool {

@@ -142,8 +142,7 @@ pub(crate) fn write_back(
 /// Fails if the changes in the project need others, which cannot come back. Half of a move or of a
 /// `git stash` would destroy something.
 fn check_wholeness(copy: &mut PrivateCopy, changes: &Changes) -> Result<(), Obstacle> {
-    let mut stale = copy.stale_files.clone().into_iter();
-    if let Some(path) = stale.find(|path| copy.scope_of(path) != Scope::Cache) {
+    if let Some(path) = copy.stale_file() {
         return Err(Obstacle::Stale(path));
     }
     for (path, change) in &changes.by_path {

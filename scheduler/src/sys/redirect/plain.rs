@@ -134,7 +134,10 @@ fn keep_changes(supervisor: &Supervisor, folder: &PrivateFolder, test: c::pid_t)
         let paths = texts(changes.paths(Scope::Project));
         let written = if is_running {
             Err(Obstacle::Running)
-        } else if changes.updated().next().is_none() && !changes.is_cut {
+        } else if changes.updated().next().is_none()
+            && !changes.is_cut
+            && copy.stale_file().is_none()
+        {
             return json!({"result": "unchanged"});
         } else if uses_server {
             Err(Obstacle::Server)
