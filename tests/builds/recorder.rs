@@ -139,6 +139,7 @@ fn a_hang_lists_every_wait_and_unread_task() {
     ] {
         run.assert_exit(1, text);
     }
+    test("full_queue_of_std", "|--tests|--hang-after=1s").assert_exit(1, "for room in the channel");
 }
 
 #[test]

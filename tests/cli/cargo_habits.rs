@@ -243,3 +243,27 @@ fn without_a_manifest_those_below_are_named() {
         );
     }
 }
+
+#[test]
+fn the_edition_chooses_the_resolver() {
+    let scratch = Scratch::new("resolver-of-edition");
+    let source = format!("#[cfg(feature = \"a\")] {}", super::harness::TWICE);
+    scratch.package("").write("part/src/lib.rs", source).write(
+        "part/Cargo.toml",
+        "[package]\nname = 'part'\n[features]\na = []",
+    );
+    // Only the first resolver turns on what another platform asks for.
+    for (edition, is_on) in [("2015", true), ("2018", true), ("2021", false)] {
+        let manifest = format!(
+            "[package]\nname = 'app'\nedition = '{edition}'\n[workspace]\n[dependencies]\npart.path = 'part'\n\
+             [target.'cfg(any())'.dependencies]\npart = {{ path = 'part', features = ['a'] }}"
+        );
+        let run = scratch.write("Cargo.toml", manifest).run(&["--workspace"]);
+        assert_eq!(
+            run.out.contains("deny[reentrant-lock]"),
+            is_on,
+            "{edition}: {}",
+            run.out
+        );
+    }
+}

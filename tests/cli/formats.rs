@@ -193,3 +193,13 @@ fn a_link_or_a_pipe_is_written_into() {
         .run(&["--message-format", "short=real/below"])
         .assert_exit(101, "failed to write real/below");
 }
+
+#[test]
+fn an_editor_gets_both_ends_of_a_span() {
+    let scratch = Scratch::new("span-of-two-lines");
+    scratch.package("pub fn f(m: &std::sync::Mutex<u8>) { let a = m.lock(); m.lock(\n); }");
+    let run = scratch.run(&["--format=rustc-json"]);
+    let line: serde_json::Value = serde_json::from_str(run.out.lines().next().unwrap()).unwrap();
+    let span = &line["message"]["spans"][0];
+    assert_eq!([&span["line_start"], &span["line_end"]], [1, 2], "{line}");
+}

@@ -252,3 +252,25 @@ fn a_feature_that_implies_a_refused_one_stays_off() {
         .run(&[])
         .assert_exit(0, "(see --each-feature): a, b, c");
 }
+
+#[test]
+fn a_suppression_is_unused_only_if_no_feature_needs_it() {
+    let scratch = Scratch::new("unused-in-each-feature");
+    scratch.package(
+        "pub fn f(m: &std::sync::Mutex<u8>) {
+            #[cfg(feature = \"a\")]
+            let a = m.lock();
+            let b = m.lock(); // interlock: allow(reentrant-lock): needed with `a`
+        }
+        pub fn g() {} // interlock: allow(reentrant-lock): never needed
+        ",
+    );
+    scratch.write(
+        "Cargo.toml",
+        scratch.read("Cargo.toml") + "[features]\na = []\n",
+    );
+    scratch
+        .run(&["--each-feature", "--format=short"])
+        .assert_exit(1, "src/lib.rs:6:")
+        .assert_exit(1, "1 finding:");
+}

@@ -486,6 +486,16 @@ mod tests {
     }
 
     #[test]
+    fn shards_with_different_budgets_are_named() {
+        let mut parts = parts();
+        parts[1].budget_ms += 1;
+        check_problem(
+            &parts,
+            "0.jsonl and 1.jsonl were run with different values of INTERLOCK_SCALE or --budget",
+        );
+    }
+
+    #[test]
     fn a_shard_that_is_missing_is_named() {
         check_problem(&parts()[..1], "shard 1/2 is missing");
         check_problem(&parts()[..1], "slot: shard 1/2 is missing");
