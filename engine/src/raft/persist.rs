@@ -40,7 +40,7 @@ impl Driver {
             let result = work(vfs, &mut writer);
             (writer, result)
         });
-        let impatience = async {
+        let timeout_elapsed = async {
             shared.quit.cancelled().await;
             sleep(shared.options.timing.stop_patience).await;
         };
@@ -51,7 +51,7 @@ impl Driver {
                 self.writer = Some(returned);
                 Ok(result)
             }
-            () = impatience => Err(ExitReason::Quit),
+            () = timeout_elapsed => Err(ExitReason::Quit),
         }
     }
 

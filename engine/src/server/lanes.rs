@@ -179,7 +179,7 @@ impl<R: Reply> Lanes<R> {
         let Some(engine) = self.server.engine() else {
             return ApiError::NOT_ENABLED;
         };
-        let impatience = async {
+        let timeout_elapsed = async {
             sleep(SORT_TIMEOUT).await;
             while !self.is_held_up.load(Ordering::Acquire) {
                 sleep(SORT_TIMEOUT).await;
@@ -188,7 +188,7 @@ impl<R: Reply> Lanes<R> {
         select! {
             biased;
             refusal = engine.refusal_of_unknown_subjects(deadline) => refusal,
-            () = impatience => ApiError::UNAVAILABLE.because("the subject is unknown here, and the meta layer does not answer"),
+            () = timeout_elapsed => ApiError::UNAVAILABLE.because("the subject is unknown here, and the meta layer does not answer"),
         }
     }
 

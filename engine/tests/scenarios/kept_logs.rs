@@ -245,7 +245,7 @@ async fn grow_alone(world: &World) -> Result<ServerId, String> {
 }
 
 /// Restarts all servers on healthy disks.
-pub(crate) async fn mend_all(world: &mut World) {
+pub(crate) async fn repair_all(world: &mut World) {
     stop_all(world).await;
     for id in world.ids() {
         world.disk(*id).heal();
@@ -261,7 +261,7 @@ scenario!(a_reset_does_not_wipe_the_only_copy, "S-00", [], async {
     let _unanswered = world.publish(owner, "T.a", b"causes the reset").await;
     sleep(SOON).await;
 
-    mend_all(&mut world).await;
+    repair_all(&mut world).await;
     is_whole(&world, world.ids()).await
 });
 
@@ -309,7 +309,7 @@ scenario!(
         world.disk(owner).fail(fault);
         restart_and_wait(&mut world, owner).await;
 
-        mend_all(&mut world).await;
+        repair_all(&mut world).await;
         sleep(SOON).await;
         consumes_from(&world, owner, 5).await
     }
@@ -370,7 +370,7 @@ scenario!(
         stop_all(&mut world).await;
         cut_short(&world.disk(owner), "groups/S-T", "snapshot")?;
 
-        mend_all(&mut world).await;
+        repair_all(&mut world).await;
         accept_loss_when_asked(&mut world, owner).await?;
         is_whole(&world, world.ids()).await
     }
@@ -387,7 +387,7 @@ scenario!(
         stop_all(&mut world).await;
         flip_byte(&world.disk(owner), "streams/T", "blk")?;
 
-        mend_all(&mut world).await;
+        repair_all(&mut world).await;
         let asks = |world: &World| is_red(world, owner, "--accept-loss");
         expect(world.until(MINUTE, asks).await, "no repair is asked for")?;
         world.stop(owner).await;
@@ -395,7 +395,7 @@ scenario!(
         sleep(MINUTE).await;
 
         // The consent lasts for one start.
-        mend_all(&mut world).await;
+        repair_all(&mut world).await;
         sleep(SOON).await;
         for id in world.ids() {
             let found = world.payloads(*id, "T");
@@ -443,7 +443,7 @@ scenario!(
 /// Leaves a stopped server with ten messages in its store, and an eleventh only in a kept log.
 async fn stopped_with_kept_log(seed: u64) -> Result<(World, ServerId), String> {
     let mut world = replicated(seed).await?;
-    mend_all(&mut world).await;
+    repair_all(&mut world).await;
     sleep(SOON).await;
     world.publish(leader(&world)?, "T.a", &[10]).await?;
     let owner = keep_log(&world).await?;

@@ -9,7 +9,7 @@ use interlock_engine::sim::World;
 use tokio::time::sleep;
 
 use crate::harness::{Outcome, expect};
-use crate::kept_logs::{accept_loss_when_asked, mend_all, resize};
+use crate::kept_logs::{accept_loss_when_asked, repair_all, resize};
 use crate::operator::{cut_short, is_whole, stop_all};
 use crate::write_errors::{
     EIO, MINUTE, SOON, filled, is_red, leader, node, publish_refused, replicated, stream,
@@ -90,7 +90,7 @@ async fn founds_again_after_damage(mut world: World, owner: ServerId) -> Outcome
     cut_short(&world.disk(owner), &log, "snapshot")?;
 
     world.network.heal();
-    mend_all(&mut world).await;
+    repair_all(&mut world).await;
     let advises = |world: &World| is_red(world, owner, &format!("move `{log}` out"));
     expect(world.until(MINUTE, advises).await, "no way out is named")?;
     for id in others(&world, owner) {

@@ -39,7 +39,7 @@ fn record(runs: &mut Runs<'_>, run: &Run) -> Result<Vec<Row>, &'static str> {
     runs.stream = Some(Rows::new(&mut runs.places, &run.injected_faults));
     let again = runs.execute(&run.schedule, Recording::Streams);
     let mut rows = runs.stream.take().unwrap_or_default();
-    if again.ok_or("the time limit struck")?.ending != run.ending {
+    if again.ok_or("the time limit was reached")?.ending != run.ending {
         return Err("the schedule ended in another way when it was repeated");
     }
     let shared = runs.server.shared();

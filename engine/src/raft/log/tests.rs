@@ -306,7 +306,7 @@ fn run(seed: u64) {
         } else {
             fault
         });
-        let n_struck = disk.n_faults_struck();
+        let n_injected = disk.n_faults_struck();
         let (before, after) = loop {
             let before = model.clone();
             let act = any_act(&model, &mut random);
@@ -314,7 +314,7 @@ fn run(seed: u64) {
             if act_on_disk(&disk, &mut writer, &act).is_err() {
                 break (before, model);
             }
-            if disk.n_faults_struck() > n_struck {
+            if disk.n_faults_struck() > n_injected {
                 // The fault hit the mark, which fails no write.
                 break (model.clone(), model);
             }
