@@ -1,7 +1,7 @@
 //! Checks that `.ci/run` has every test target and module in a tier.
 
-use std::collections::BTreeSet;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use cargo_metadata::{MetadataCommand, Target};
 
@@ -14,9 +14,8 @@ fn read(path: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()
 }
 
-/// Returns the bodies of the steps that a tier runs, and the names of those that none does.
-fn steps(script: &str) -> (String, Vec<&str>) {
-    let tiers = ["gate_lanes=", "all_lanes=", "full_steps="];
+/// Returns the bodies of the steps that one of these tiers runs, and the names of the others.
+fn steps<'s>(script: &'s str, tiers: &[&str]) -> (String, Vec<&'s str>) {
     let lists = (script.lines()).filter(|line| tiers.iter().any(|tier| line.starts_with(tier)));
     let listed = BTreeSet::from_iter(lists.flat_map(|line| line.split(['(', ')', '\'', ' '])));
     let (mut bodies, mut unlisted) = (String::new(), Vec::new());
@@ -50,33 +49,52 @@ fn has_tests(file: &File) -> bool {
     lines.any(|line| line.starts_with("#[test]") || line.starts_with("#[tokio::test"))
 }
 
-/// Returns the files with tests that no `mod` names.
+/// Returns the files with tests to which no chain of `mod` declarations leads from a root.
 fn unreachable<'f>(files: &'f [File], roots: &BTreeSet<String>) -> Vec<&'f str> {
-    let is_declared = |path: &Path| {
-        let module = if path.ends_with("mod.rs") {
-            path.parent().unwrap()
-        } else {
-            path
-        };
-        let (folder, name) = (module.parent().unwrap(), module.file_stem().unwrap());
-        let (declaration, attribute) = (
-            format!("mod {};", name.display()),
-            format!("{}\"]", path.strip_prefix(folder).unwrap().display()),
-        );
-        let mut parents = files.iter().filter(|other| {
-            let other_path = Path::new(&other.path);
-            other.path.starts_with(folder.to_str().unwrap())
-                && (other_path.parent() == Some(folder) || other_path.with_extension("") == folder)
-        });
-        parents.any(|parent| parent.text.contains(&declaration))
-            || files.iter().any(|other| other.text.contains(&attribute))
-    };
-    let with_tests = files.iter().filter(|file| has_tests(file));
-    let paths = with_tests.map(|file| file.path.as_str());
+    let mut unreached = BTreeMap::from_iter(files.iter().map(|file| (Path::new(&file.path), file)));
+    let mut pending = Vec::from_iter(roots.iter().map(PathBuf::from));
+    while let Some(path) = pending.pop() {
+        if let Some(file) = unreached.remove(path.as_path()) {
+            pending.extend(submodules(file, roots.contains(&file.path)));
+        }
+    }
     // The self-tests and a benchmark's subject are crates that the command builds.
     let is_input = |path: &str| path.contains("/canaries/") || path.starts_with("benches/");
-    let paths = paths.filter(|path| !roots.contains(*path) && !is_input(path));
-    paths.filter(|path| !is_declared(Path::new(path))).collect()
+    let lost = unreached
+        .into_values()
+        .filter(|file| !is_input(&file.path) && has_tests(file));
+    lost.map(|file| file.path.as_str()).collect()
+}
+
+/// Returns the paths at which the modules may be that a file declares.
+fn submodules(file: &File, is_root: bool) -> Vec<PathBuf> {
+    let path = Path::new(&file.path);
+    let beside = path.parent().unwrap();
+    let folder = if is_root || path.ends_with("mod.rs") {
+        beside.to_owned()
+    } else {
+        path.with_extension("")
+    };
+    let mut paths = Vec::new();
+    for line in file
+        .text
+        .lines()
+        .filter(|line| line.starts_with(['#', 'm', 'p']))
+    {
+        match Vec::from_iter(line.split([' ', '"', ';']))[..] {
+            ["#[path", "=", "", given, "]"] => {
+                let n_levels = given.matches("../").count();
+                let start = beside.ancestors().nth(n_levels).unwrap();
+                paths.push(start.join(given.trim_start_matches("../")));
+            }
+            [.., "mod", name, ""] => paths.extend([
+                folder.join(format!("{name}.rs")),
+                folder.join(name).join("mod.rs"),
+            ]),
+            _ => {}
+        }
+    }
+    paths
 }
 
 fn targets() -> Vec<(Target, String)> {
@@ -101,8 +119,16 @@ fn targets() -> Vec<(Target, String)> {
 fn every_step_and_test_target_is_in_a_tier() {
     let script = ["run", "full", "platforms", "compilers"].map(|name| read(&format!(".ci/{name}")));
     let script = script.join("\n");
-    let (bodies, unlisted) = steps(&script);
-    assert_eq!(unlisted, [""; 0]);
+    let (bodies, unlisted) = steps(&script, &["all_lanes=", "full_steps="]);
+    // These are the gate's short forms of `seeds`, `builds` and `audits`.
+    assert_eq!(unlisted, ["tests", "smoke", "static-audits"]);
+    let (_, beyond_gate) = steps(&script, &["gate_lanes="]);
+    for step in unlisted
+        .iter()
+        .chain(&["format", "clippy", "scheduler", "self-check"])
+    {
+        assert!(!beyond_gate.contains(step), "the gate lacks {step}");
+    }
 
     for (target, path) in targets().iter().filter(|(target, _)| target.is_test()) {
         // The engine's `server` is a default feature, and plain `cargo test` has no others.
@@ -117,7 +143,9 @@ fn every_step_and_test_target_is_in_a_tier() {
 
 #[test]
 fn every_module_with_tests_is_in_a_target() {
-    let roots = BTreeSet::from_iter(targets().into_iter().map(|(_, path)| path));
+    let mut roots = BTreeSet::from_iter(targets().into_iter().map(|(_, path)| path));
+    // These are workspaces of their own. The steps `scheduler` and `builds` run their tests.
+    roots.extend(["scheduler/src/lib.rs", "recorder/src/lib.rs"].map(str::to_owned));
     assert_eq!(unreachable(&own_files(), &roots), [""; 0]);
 }
 
@@ -156,7 +184,7 @@ fn every_smoke_test_exists() {
 fn a_forgotten_step_target_and_module_are_caught() {
     let script = "gate_lanes=('a')\nstep_a() {\n    cargo clippy --test x\n    cargo test --test y\n}\n\
                   step_b() {\n    cargo test --test z\n}";
-    let (bodies, unlisted) = steps(script);
+    let (bodies, unlisted) = steps(script, &["gate_lanes="]);
     assert_eq!(unlisted, ["b"]);
     assert_eq!(
         ["x", "y", "z"].map(|name| is_named(&bodies, name)),
@@ -164,7 +192,7 @@ fn a_forgotten_step_target_and_module_are_caught() {
     );
 
     let files = [
-        ("t/main.rs", "mod a;"),
+        ("t/main.rs", "mod a;\n// mod b;"),
         ("t/a.rs", "#[test]"),
         ("t/b.rs", "#[test]"),
     ];
@@ -172,5 +200,8 @@ fn a_forgotten_step_target_and_module_are_caught() {
         path: path.to_owned(),
         text: text.to_owned(),
     });
-    assert_eq!(unreachable(&files, &BTreeSet::new()), ["t/b.rs"]);
+    assert_eq!(
+        unreachable(&files, &["t/main.rs".to_owned()].into()),
+        ["t/b.rs"]
+    );
 }

@@ -438,7 +438,7 @@ fn polled(state: &State, target: &Place, to: &Place, ty: &str) -> Option<Vec<Sta
     ready.guards.remove(&promise);
     ready.known.insert(to.clone(), 0);
     let lock = promise.0.lock.trim_start_matches(PROMISE).to_owned();
-    debug_assert!(names_guard(ty), "the future of a lock yields a guard");
+    assert!(names_guard(ty), "the future of a lock yields a guard");
     ready
         .guards
         .insert((Guard { lock, ..promise.0 }, to.clone()));
