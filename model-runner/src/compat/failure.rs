@@ -151,7 +151,10 @@ impl FailureStep {
         old_wording::step_kind(&self.what) == StepKind::Stuck
     }
 
-    fn to_internal(&self) -> step::FailureStep {
+    /// Recovers the kind of the step from its wording.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn to_internal(&self) -> step::FailureStep {
         let holders = self.holders.iter().map(|holder| step::HolderAt {
             task: holder.task.clone(),
             operation: holder.operation.clone(),

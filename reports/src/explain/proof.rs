@@ -7,10 +7,10 @@ use interlock_model_runner::{Failure, FailureStep};
 use serde_json::{Value, json};
 
 use crate::Heading;
-use crate::findings::explanation::short;
+use crate::findings::explanation::{self, short};
 use crate::findings::json::span_object;
 use crate::model::text::table;
-use crate::model::words::declared;
+use crate::model::words::{action, declared};
 use crate::story::markdown::story_markdown;
 use crate::story::text::story_text;
 use crate::text::markdown::{code, fenced, prose};
@@ -49,7 +49,7 @@ pub struct ProofReport {
 pub fn proof_text(report: &ProofReport, finding: &Finding, files: &dyn Files) -> String {
     let mut lines = vec![
         title(finding, files),
-        format!("  {}\n", short(&finding.message)),
+        format!("  {}\n", short(&explanation::title(finding))),
     ];
 
     let Some((name, failure)) = &report.proof else {
@@ -94,7 +94,7 @@ pub fn proof_markdown(report: &ProofReport, finding: &Finding, files: &dyn Files
     let (Some((name, _)), Some(story)) = (&report.proof, &report.story) else {
         return text + &fenced("text", &proof_text(report, finding, files));
     };
-    text += &format!("{}\n", prose(&short(&finding.message)));
+    text += &format!("{}\n", prose(&short(&explanation::title(finding))));
     if !report.statements.is_empty() {
         text += &format!("\n{}", fenced("rust", &report.statements.join("\n")));
     }
@@ -176,14 +176,15 @@ fn shown(steps: &[FailureStep]) -> Vec<&FailureStep> {
 }
 
 fn row(step: &FailureStep) -> [String; 5] {
+    let action = action(&step.to_internal());
     let place = step.file.as_ref().zip(step.line);
     let cells = [
         step.step.to_string(),
         step.task.clone(),
         place.map_or_else(String::new, |(file, line)| format!("{file}:{line}")),
         match &step.class {
-            Some(class) => format!("{} {} ({})", step.what, step.object, declared(class)),
-            None => format!("{} {}", step.what, step.object),
+            Some(class) => format!("{action} {} ({})", step.object, declared(class)),
+            None => format!("{action} {}", step.object),
         },
         step.held_by.clone().unwrap_or_default(),
     ];

@@ -246,10 +246,18 @@ fn step_row(row: StepRow<'_>) -> [String; 6] {
         step.step.to_string(),
         step.task.clone(),
         place,
-        step.what.clone(),
+        action(step),
         object_cell(step),
         held_by,
     ]
+}
+
+/// Returns a step's verb. That of a release differs from the one that programs read in the JSON.
+pub(crate) fn action(step: &FailureStep) -> String {
+    match step.kind {
+        StepKind::Release => "releases".to_owned(),
+        _ => step.what.clone(),
+    }
 }
 
 fn object_cell(step: &FailureStep) -> String {
