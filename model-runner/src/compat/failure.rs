@@ -151,10 +151,7 @@ impl FailureStep {
         old_wording::step_kind(&self.what) == StepKind::Stuck
     }
 
-    /// Recovers the kind of the step from its wording.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn to_internal(&self) -> step::FailureStep {
+    fn to_internal(&self) -> step::FailureStep {
         let holders = self.holders.iter().map(|holder| step::HolderAt {
             task: holder.task.clone(),
             operation: holder.operation.clone(),

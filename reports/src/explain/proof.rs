@@ -10,7 +10,7 @@ use crate::Heading;
 use crate::findings::explanation::{self, short};
 use crate::findings::json::span_object;
 use crate::model::text::table;
-use crate::model::words::{action, declared};
+use crate::model::words::declared;
 use crate::story::markdown::story_markdown;
 use crate::story::text::story_text;
 use crate::text::markdown::{code, fenced, prose};
@@ -176,15 +176,14 @@ fn shown(steps: &[FailureStep]) -> Vec<&FailureStep> {
 }
 
 fn row(step: &FailureStep) -> [String; 5] {
-    let action = action(&step.to_internal());
     let place = step.file.as_ref().zip(step.line);
     let cells = [
         step.step.to_string(),
         step.task.clone(),
         place.map_or_else(String::new, |(file, line)| format!("{file}:{line}")),
         match &step.class {
-            Some(class) => format!("{action} {} ({})", step.object, declared(class)),
-            None => format!("{action} {}", step.object),
+            Some(class) => format!("{} {} ({})", step.what, step.object, declared(class)),
+            None => format!("{} {}", step.what, step.object),
         },
         step.held_by.clone().unwrap_or_default(),
     ];

@@ -253,7 +253,7 @@ fn step_row(row: StepRow<'_>) -> [String; 6] {
 }
 
 /// Returns a step's verb. That of a release differs from the one that programs read in the JSON.
-pub(crate) fn action(step: &FailureStep) -> String {
+fn action(step: &FailureStep) -> String {
     match step.kind {
         StepKind::Release => "releases".to_owned(),
         _ => step.what.clone(),
