@@ -161,6 +161,7 @@ impl ModelBuildArgs {
             target: self.target.as_ref().map(|own| own.triple.clone()),
             targets: self.targets.clone(),
             passed_on: self.passed_on.clone(),
+            is_copy: false,
         }
     }
 

@@ -92,6 +92,37 @@ fn a_program_keeps_nothing_and_its_build_survives_a_move() {
 }
 
 #[test]
+fn a_build_script_changes_only_what_it_would_under_cargo() {
+    let package = Scratch::new("explore-build-script");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        let script = "echo >> runs; echo 1 > limit; echo 2 > $OUT_DIR/factor";
+        std::process::Command::new("sh").args(["-c", script]).status().unwrap();
+    }"#;
+    package.write("build.rs", script).package(
+        r#"#[test]
+        fn has_the_default() {
+            assert_eq!(include!("../limit") * include!(concat!(env!("OUT_DIR"), "/factor")), 2);
+        }"#,
+    );
+    let target = [("CARGO_TARGET_DIR", Path::new("target"))];
+    let explore = || {
+        interlock_with(
+            &package.0,
+            &target,
+            &["test", "--explore", "--executions=4"],
+        )
+    };
+    explore().assert_exit(0, "has_the_default ... ok");
+    assert_eq!(package.read("runs"), "\n");
+
+    package.write("limit", "21");
+    fs::remove_dir_all(package.0.join("target/interlock")).unwrap();
+    explore().assert_exit(1, "left: 42");
+    assert_eq!([package.read("runs"), package.read("limit")], ["\n", "21"]);
+}
+
+#[test]
 fn the_last_run_has_the_users_filter_and_input() {
     let package = Scratch::new("explore-last-run");
     package.write("notes", "old").package(

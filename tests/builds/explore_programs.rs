@@ -150,6 +150,18 @@ fn tests_that_take_turns_pass_and_a_common_set_up_makes_no_pair() {
 }
 
 #[test]
+fn two_tests_that_create_one_folder_are_a_pair() {
+    let package = Scratch::new("explore-one-folder");
+    package.package(
+        r#"#[test] fn first() { std::fs::create_dir("out").unwrap(); }
+        #[test] fn second() { std::fs::create_dir("out").unwrap(); }"#,
+    );
+    package
+        .run(&["test", "--explore"])
+        .assert_exit(1, "AlreadyExists");
+}
+
+#[test]
 fn pairs_can_be_limited_turned_off_and_accepted() {
     test(&copy(), &["meet::", "--pairs=1"]).assert_exit(1, "5 pairs of tests with");
     let copy = copy();

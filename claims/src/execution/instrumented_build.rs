@@ -34,6 +34,7 @@ pub(super) fn build(site: &Site, target: &TestTarget) -> Result<(Overlay, Vec<Fo
     if let Some(name) = &target.package {
         flags.packages = vec![name.clone()];
     }
+    flags.is_copy = site.shared.is_for_copy();
     flags.passed_on.extend_from_slice(&site.shared.arguments);
     let request = OverlayRequest {
         packages: flags.packages.clone(),
@@ -73,6 +74,9 @@ pub(super) fn build_programs(
     tests: &[FoundModel],
 ) -> Result<(), NoRun> {
     let mut workspace = site.workspace.clone();
+    if let Some(name) = &target.package {
+        workspace.flags.packages = vec![name.clone()];
+    }
     if site.shared.is_for_copy() {
         // A directory that the user has configured must not get a program with the bug.
         let folders = ["--target-dir=target", "--config=build.build-dir='target'"];

@@ -86,6 +86,21 @@ pub(super) fn original(folder: &Path) -> Option<PathBuf> {
         .map(PathBuf::from)
 }
 
+/// Adds the entries that the original of `folder` has gained, if that is a directory of a mirror in `target`.
+pub(super) fn link_new_entries(folder: &Path, target: &Path) -> io::Result<()> {
+    let Some(original) = original(folder) else {
+        return Ok(());
+    };
+    for entry in std::fs::read_dir(original)? {
+        let entry = entry?;
+        let link = folder.join(entry.file_name());
+        if link.symlink_metadata().is_err() && !target.starts_with(entry.path()) {
+            symlink(&entry.path(), &link)?;
+        }
+    }
+    Ok(())
+}
+
 /// Mirrors the directory `from`, with the content of `files` replaced and without `target`. All that is
 /// right already stays, because a build script is run again if a file of its package is newer.
 fn link(

@@ -10,9 +10,11 @@ pub(crate) mod canary;
 pub(crate) mod files;
 pub(crate) mod instrument;
 mod invocation;
+pub(crate) mod launcher;
 mod mirror;
 pub(crate) mod patches;
 pub(crate) mod recording;
+mod scripts;
 pub(crate) mod shared_folder;
 pub(crate) mod wrapper;
 
@@ -135,6 +137,24 @@ pub(crate) struct BuiltSuite {
 
 /// Builds a suite. Cargo's diagnostics go straight to stderr.
 pub(crate) fn build(
+    workspace: &ModelWorkspace,
+    suite: &Suite,
+    options: BuildOptions,
+) -> Result<BuiltSuite, BuildError> {
+    let build = || run_cargo(workspace, suite, options);
+    match workspace
+        .instrumented
+        .as_ref()
+        .and_then(|own| own.ordinary_build.as_ref())
+    {
+        Some(ordinary) => {
+            scripts::with_ordinary_build(&workspace.target, &workspace.root, ordinary, build)?
+        }
+        None => build(),
+    }
+}
+
+fn run_cargo(
     workspace: &ModelWorkspace,
     suite: &Suite,
     options: BuildOptions,

@@ -62,7 +62,7 @@ impl OrdinaryBuild<'_> {
             && test.binary.starts_processes()
         {
             // Plain `cargo test` builds these too. One that does not compile may be of no concern to the test.
-            self.command(&["build"], test, None, "--examples")
+            self.command(&["build"], "--examples")
                 .stdout(Stdio::null())
                 .status()?;
         }
@@ -70,14 +70,12 @@ impl OrdinaryBuild<'_> {
     }
 
     fn build_test(&self, test: &FoundModel) -> io::Result<PathBuf> {
-        let name = (test.binary.kind == TargetKind::Test).then(|| test.binary.name.clone());
+        let package = self
+            .workspace
+            .package(&test.id.package)
+            .map_err(io::Error::other)?;
         let output = self
-            .command(
-                &["test", "--no-run"],
-                test,
-                name,
-                &test.target_filter().to_string(),
-            )
+            .command(&["test", "--no-run"], &test.target_filter().to_string())
             .stderr(Stdio::inherit())
             .output()?;
         if !output.status.success() {
@@ -90,6 +88,7 @@ impl OrdinaryBuild<'_> {
         for message in Message::parse_stream(output.stdout.as_slice()) {
             if let Message::CompilerArtifact(artifact) = message?
                 && artifact.profile.test
+                && artifact.package_id == package.id
                 && artifact.target.name == binary.name
                 && TargetKind::of(&artifact.target) == binary.kind
                 && let Some(executable) = artifact.executable
@@ -108,37 +107,18 @@ impl OrdinaryBuild<'_> {
             && binary.starts_processes()
     }
 
-    /// Returns cargo's command for the integration test `name`, or else for the targets of `filter`.
-    fn command(
-        &self,
-        subcommand: &[&str],
-        test: &FoundModel,
-        name: Option<String>,
-        filter: &str,
-    ) -> Command {
+    /// Returns cargo's command for the targets of `filter`.
+    fn command(&self, subcommand: &[&str], filter: &str) -> Command {
         let target = TestTarget {
-            package: Some(test.id.package.clone()),
-            name,
             features: self.features.clone(),
             no_default_features: self.no_default_features,
+            ..TestTarget::default()
         };
-        let mut arguments = self.workspace.test_arguments(&target);
-        // A `TestTarget` can name only an integration test or the library.
-        if let Some(all) = arguments.iter_mut().find(|word| *word == "--tests") {
-            filter.clone_into(all);
-        }
-
-        let flags = &self.workspace.flags;
         let mut command = cargo(&self.workspace.root);
         command
             .args(subcommand)
-            .arg("--message-format=json-render-diagnostics")
-            .args(arguments)
-            .args(flags.target.iter().flat_map(|triple| ["--target", triple]))
-            .args(&flags.passed_on)
-            .args(self.options.locked.then_some("--locked"))
-            .args(self.options.offline.then_some("--offline"))
-            .args(self.options.quiet.then_some("--quiet"))
+            .args(["--message-format=json-render-diagnostics", filter])
+            .args(self.workspace.ordinary_arguments(target, self.options))
             .stdin(Stdio::null());
         command
     }

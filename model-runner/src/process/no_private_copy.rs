@@ -24,6 +24,10 @@ impl PrivateCopies {
         Ok(PrivateCopies)
     }
 
+    pub(crate) fn for_build_scripts(_: &Path) -> io::Result<PrivateCopies> {
+        Ok(PrivateCopies)
+    }
+
     pub(crate) fn keep_nothing(&mut self) {}
 
     pub(crate) fn keep_now(&mut self) {}
@@ -43,6 +47,10 @@ impl PrivateCopy {
     }
 
     pub(crate) fn write_back(&self) -> Option<WriteBack> {
+        match *self {}
+    }
+
+    pub(crate) fn has_changes(&self) -> bool {
         match *self {}
     }
 

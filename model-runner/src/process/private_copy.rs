@@ -17,6 +17,9 @@ use super::private_folder::{
 };
 use crate::protocol::exploration::{Exploration, WriteBack};
 
+/// The directory of the processes' folders, in that of the build.
+const FOLDERS: &str = "private";
+
 /// The directories of a workspace and of its build.
 pub(crate) struct Places<'a> {
     pub(crate) root: &'a Path,
@@ -46,7 +49,8 @@ impl PrivateCopies {
     /// Clears up after killed commands. A file that changes from now on is not written back.
     pub(crate) fn prepare(places: &Places<'_>) -> io::Result<PrivateCopies> {
         journal::recover(&places.tool.join("undo"))?;
-        let folders = places.build.real_path()?.join("private");
+        let build = places.build.real_path()?;
+        let folders = build.join(FOLDERS);
         for entry in fs::read_dir(&folders).into_iter().flatten().flatten() {
             remove(&PrivateFolder::at(&entry.path()));
         }
@@ -61,13 +65,25 @@ impl PrivateCopies {
         let request = CopyRequest {
             target: target.unwrap_or_else(|| tool.clone()),
             project,
+            build,
             caches: caches(),
             keeping: Keeping::Later,
             replaced: tool.join("replaced"),
             started_ns: u64::try_from(since_1970.as_nanos()).unwrap_or(u64::MAX),
             ..CopyRequest::default()
         };
+        PrivateFolder::at(&request.build).write_request(&request)?;
         Ok(PrivateCopies { folders, request })
+    }
+
+    /// Returns the copies for the scripts of the build in this directory, which the command has prepared.
+    pub(crate) fn for_build_scripts(build: &Path) -> io::Result<PrivateCopies> {
+        let mut request = PrivateFolder::at(build).read_request()?;
+        request.keeping = Keeping::OnlyBuild;
+        Ok(PrivateCopies {
+            folders: request.build.join(FOLDERS),
+            request,
+        })
     }
 
     /// Keeps even passing tests from changing the project.
@@ -131,6 +147,12 @@ impl PrivateCopy {
     pub(crate) fn write_back(&self) -> Option<WriteBack> {
         await_users(&self.folder);
         serde_json::from_slice(&fs::read(self.folder.path(Part::WriteBack)).ok()?).ok()
+    }
+
+    /// Returns `true` if a build script that has ended has changed a file on this copy.
+    pub(crate) fn has_changes(&self) -> bool {
+        await_users(&self.folder);
+        self.folder.path(Part::Changed).exists()
     }
 
     /// Removes the copy of a process that has ended.

@@ -38,6 +38,8 @@ pub(crate) enum Part {
     Expected,
     /// The result of writing a run's changes to the user's files, as JSON.
     WriteBack,
+    /// An empty file, which says that a build script has changed a file on its copy.
+    Changed,
 }
 
 /// The time at which a test's changes are written to the user's files.
@@ -49,6 +51,8 @@ pub(crate) enum Keeping {
     Later,
     /// At the end of this run without the scheduler.
     Now,
+    /// This is a build script. Its changes to [`CopyRequest::build`] are real, and no others.
+    OnlyBuild,
 }
 
 /// The places that a private copy must know. All paths are canonical.
@@ -60,6 +64,8 @@ pub(crate) struct CopyRequest {
     pub(crate) project: PathBuf,
     /// Cargo's target directory, which is no part of the project.
     pub(crate) target: PathBuf,
+    /// The directory of the instrumented build.
+    pub(crate) build: PathBuf,
     /// The caches in cargo's home, of which nothing is worth keeping.
     pub(crate) caches: Vec<PathBuf>,
     pub(crate) keeping: Keeping,
@@ -78,6 +84,13 @@ pub(crate) struct Expected {
     pub(crate) inputs: BTreeSet<(PathBuf, u64)>,
 }
 
+impl Keeping {
+    /// Returns `true` for a run that must find all files as cargo would give them to it.
+    pub(crate) fn is_as_under_cargo(self) -> bool {
+        matches!(self, Keeping::Now | Keeping::OnlyBuild)
+    }
+}
+
 impl Part {
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -90,6 +103,7 @@ impl Part {
             Part::Doubt => "doubt",
             Part::Expected => "expected",
             Part::WriteBack => "write-back",
+            Part::Changed => "changed",
         }
     }
 }
@@ -135,6 +149,7 @@ impl PrivateFolder {
         let fixed = [
             &request.project,
             &request.target,
+            &request.build,
             &keeping,
             &request.replaced,
             &started,
@@ -181,9 +196,11 @@ impl PrivateFolder {
             folder: self.0.clone(),
             project: next()?,
             target: next()?,
+            build: next()?,
             keeping: match next()?.to_str() {
                 Some("Later") => Keeping::Later,
                 Some("Now") => Keeping::Now,
+                Some("OnlyBuild") => Keeping::OnlyBuild,
                 _ => Keeping::Never,
             },
             replaced: next()?,

@@ -8,23 +8,13 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use super::RunOptions;
-use crate::build::TestBinary;
 use crate::build::instrument::OPTIONS_VARIABLE;
+use crate::build::launcher::{LAUNCHER, launcher_variables, without_scheduler};
 use crate::discover::{FoundModel, LIST_LIMITS};
 use crate::process::child::{self, Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
-use crate::process::private_copy::PrivateCopy;
 use crate::protocol::note::{Note, NoteKind};
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
-
-/// The variable that marks the process of a plain run. Its value is the user's `LD_PRELOAD`
-/// (`scheduler/src/sys/footprint/mod.rs`).
-const PLAIN_VARIABLE: &str = "INTERLOCK_OVERLAY_PLAIN";
-
-/// The variable with which the scheduler's library replaces its process by the program in the arguments, and
-/// a harmless program to load it into. In the test itself, it would begin after other libraries.
-const LAUNCH_VARIABLE: &str = "INTERLOCK_OVERLAY_LAUNCH";
-pub(super) const LAUNCHER: &str = "false";
 
 /// A function that builds a test's binary as `cargo test` would, and returns its path.
 pub(super) type BuildOrdinary<'a> = &'a dyn Fn(&FoundModel) -> io::Result<PathBuf>;
@@ -245,41 +235,6 @@ impl<'a> PlainRuns<'a> {
         self.doubt.replace(doubt.clone());
         doubt.is_none().then_some(ended)
     }
-}
-
-/// Returns the variables with which [`LAUNCHER`] gives a private copy to a program that is not instrumented.
-pub(super) fn launcher_variables(binary: &TestBinary) -> Option<[(&'static str, String); 3]> {
-    // The library must be loaded first, by a name without spaces. An emulator would load it itself.
-    let library = &binary.scheduler;
-    let name = library
-        .file_name()?
-        .to_str()
-        .filter(|_| binary.runner.is_empty())?;
-    let inherited = |name: &str| {
-        let value = binary.environment.get(name).cloned();
-        value.or_else(|| std::env::var(name).ok()).into_iter()
-    };
-    let folders = inherited("LD_LIBRARY_PATH").chain([library.parent()?.to_str()?.to_owned()]);
-    let libraries = std::iter::once(name.to_owned()).chain(inherited("LD_PRELOAD"));
-    Some([
-        ("LD_LIBRARY_PATH", Vec::from_iter(folders).join(":")),
-        ("LD_PRELOAD", Vec::from_iter(libraries).join(":")),
-        (LAUNCH_VARIABLE, "1".to_owned()),
-    ])
-}
-
-/// Makes a command of an instrumented binary run without the scheduler, on the private copy that it returns.
-pub(super) fn without_scheduler(
-    binary: &TestBinary,
-    command: &mut Command,
-) -> io::Result<PrivateCopy> {
-    let preload = binary.environment.get("LD_PRELOAD").cloned();
-    let preload = preload.or_else(|| std::env::var("LD_PRELOAD").ok());
-    command.env(PLAIN_VARIABLE, preload.unwrap_or_default());
-    let copy = binary.attach_copy(command)?;
-    let copy = copy.ok_or(io::ErrorKind::Unsupported)?;
-    copy.require_use()?;
-    Ok(copy)
 }
 
 /// Returns whether a test has passed, if libtest's output has its result. A logger may write between the

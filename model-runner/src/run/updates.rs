@@ -9,9 +9,8 @@ use std::process::{Command, Stdio};
 
 use super::RunOptions;
 use super::explore::ExploreEvent;
-use super::plain::{
-    LAUNCHER, launcher_variables, n_tried_in_vain, reported_result, without_scheduler,
-};
+use super::plain::{n_tried_in_vain, reported_result};
+use crate::build::launcher::{LAUNCHER, launcher_variables, without_scheduler};
 use crate::build::{TestBinary, cargo};
 use crate::discover::FoundModel;
 use crate::process::child::{self, Ended, Limits, Stop, Termination};

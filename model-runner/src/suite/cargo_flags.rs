@@ -40,6 +40,8 @@ pub struct CargoFlags {
     pub optimises_nothing: bool,
     /// The arguments of a program, if the only target is built as one and not as a test.
     pub program: Option<Vec<std::ffi::OsString>>,
+    /// `true` if the workspace is a temporary copy, whose files a build may change.
+    pub is_copy: bool,
 }
 
 impl CargoFlags {
@@ -73,6 +75,40 @@ impl ModelWorkspace {
         }
         more.extend(self.flags.profile_argument());
         [target.arguments(), more].concat()
+    }
+
+    /// Returns the arguments of the user's own build with the features of `target`, without those that select
+    /// targets. It has all selected members: one alone may get other features, and run a build script again.
+    pub(crate) fn ordinary_arguments(
+        &self,
+        mut target: TestTarget,
+        options: BuildOptions,
+    ) -> Vec<String> {
+        let flags = &self.flags;
+        target.name = None;
+        target.package = flags
+            .packages
+            .first()
+            .filter(|_| flags.packages.len() == 1)
+            .cloned();
+        let mut arguments = self.test_arguments(&target);
+        arguments.retain(|word| word != "--tests");
+        arguments.extend(
+            flags
+                .target
+                .iter()
+                .map(|triple| format!("--target={triple}")),
+        );
+        arguments.extend_from_slice(&flags.passed_on);
+        for (is_on, flag) in [
+            (flags.packages.is_empty(), "--workspace"),
+            (options.locked, "--locked"),
+            (options.offline, "--offline"),
+            (options.quiet, "--quiet"),
+        ] {
+            arguments.extend(is_on.then(|| flag.to_owned()));
+        }
+        arguments
     }
 
     /// Returns `target` with the features that its package is built with. One that the package has

@@ -38,5 +38,7 @@ pub(crate) struct Instrumented {
     pub(crate) optimises_nothing: bool,
     /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
     pub(crate) is_mirrored: bool,
+    /// The arguments of cargo for the build in which a build script may change the user's files.
+    pub(crate) ordinary_build: Option<Vec<String>>,
     pub(crate) copies: PrivateCopies,
 }

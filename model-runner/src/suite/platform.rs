@@ -16,6 +16,8 @@ pub(crate) const AARCH64: &str = "aarch64-unknown-linux-gnu";
 #[derive(Clone, Debug)]
 pub(crate) struct Platform {
     pub(crate) triple: String,
+    /// `true` if it is the compiler's own.
+    pub(crate) is_host: bool,
     /// The compiler's name and version, such as `rustc 1.95.0 (59807616e 2026-04-14)`.
     pub(crate) compiler: String,
     /// The command that starts a test, such as an emulator. It is empty for the compiler's own platform.
@@ -51,11 +53,10 @@ impl Platform {
         let host = text.lines().find_map(|line| line.strip_prefix("host: "));
         let host = host.ok_or_else(|| io::Error::other(String::from_utf8_lossy(&output.stderr)))?;
 
+        let triple = target.filter(|name| *name != "host-tuple").unwrap_or(host);
         let mut platform = Platform {
-            triple: target
-                .filter(|name| *name != "host-tuple")
-                .unwrap_or(host)
-                .to_owned(),
+            triple: triple.to_owned(),
+            is_host: triple == host,
             compiler: text.lines().next().unwrap_or_default().to_owned(),
             runner: Vec::new(),
             skipped_runner: Vec::new(),
@@ -64,7 +65,7 @@ impl Platform {
             Ok(words) => words.split_whitespace().map(str::to_owned).collect(),
             Err(_) => configured_runner(&configuration, &platform.triple).unwrap_or_default(),
         };
-        if platform.triple == host {
+        if platform.is_host {
             platform.skipped_runner = runner;
         } else {
             platform.runner = runner;

@@ -63,6 +63,11 @@ pub(crate) enum Scope {
 }
 
 impl Changes {
+    /// Returns `true` if nothing has changed but what git notes for its own speed.
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.is_cut && self.by_path.values().all(|own| own.scope == Scope::Index)
+    }
+
     /// Returns the changed paths in a scope.
     pub(crate) fn paths(&self, scope: Scope) -> impl Iterator<Item = &Path> {
         let changes = self
@@ -280,8 +285,8 @@ impl PrivateCopy {
             .ancestors()
             .any(|above| above.ends_with(".git") && above.exists());
         match () {
-            // A file there may be the backup of one that the run replaces.
-            () if is_cached && request.keeping == Keeping::Now => Scope::Outside,
+            // A file there may be the backup of one that the run replaces, or the output of a build script.
+            () if is_cached && request.keeping.is_as_under_cargo() => Scope::Outside,
             () if is_cached => Scope::Cache,
             () if is_in_git && path.ends_with("index") => Scope::Index,
             () if is_in_git => Scope::Repository,

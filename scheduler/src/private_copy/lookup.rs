@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use super::originals::{Original, names_in};
 use super::shadows::Place;
 use super::{Access, PrivateCopy, Refusal};
+use crate::private_folder::Keeping;
 use crate::sys::files::{ELOOP, ENOENT, ENOTDIR};
 
 /// The number of symbolic links that Linux follows in one path.
@@ -329,6 +330,7 @@ impl PrivateCopy {
     fn is_own_root(&self, path: &Path) -> bool {
         path.as_os_str() == self.store.temporary().as_os_str()
             || self.store.is_root(path)
+            || (self.request.keeping == Keeping::OnlyBuild && path == self.request.build)
             || (KERNEL_FOLDERS.iter()).any(|folder| path.as_os_str() == *folder)
     }
 }

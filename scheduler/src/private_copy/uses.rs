@@ -57,6 +57,8 @@ impl PrivateCopy {
                 Some((path.join("").into(), Effect::Reads))
             }
             Intent::Read => Some((path.into(), Effect::Reads)),
+            // The second test to create it gets an error.
+            Intent::Create if file.is_none() => Some((path.into(), Effect::Writes)),
             Intent::Write
             | Intent::WriteOrCreate
             | Intent::Remove

@@ -21,7 +21,7 @@ use crate::build::files::digest;
 use crate::build::patches::Profile;
 use crate::build::wrapper::computing::UNOPTIMISED_VARIABLE;
 use crate::build::wrapper::{self, RUSTC};
-use crate::build::{TestBinary, mirror};
+use crate::build::{TestBinary, mirror, scripts};
 use crate::process::notice::FileNotice;
 use crate::process::private_copy::{Places, PrivateCopies};
 use crate::stand_ins::{self, Overlay, OverlayError, OverlayRequest};
@@ -29,6 +29,7 @@ use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
 use crate::suite::instrumented::{Instrumentation, Instrumented};
 use crate::suite::platform::Platform;
 use crate::suite::target_filter::TargetFilter;
+use crate::suite::test_target::TestTarget;
 use crate::suite::{self, ModelWorkspace, OverlaidFrom, SuiteError, configuration_at};
 
 /// The environment variable with the scheduler's options. Cargo passes it on to the tests.
@@ -147,6 +148,7 @@ pub fn instrument_in(
 
     mark_as_overlaid(&mut workspace, &asked);
     workspace.instrumented = Some(Instrumented {
+        ordinary_build: ordinary_build(&workspace, request, &tools, options),
         tools,
         platform,
         users_wrapper,
@@ -162,6 +164,30 @@ pub fn instrument_in(
         notes,
         lock,
     })
+}
+
+/// Returns the arguments of the build that cargo makes without this command, unless the files are not the user's.
+fn ordinary_build(
+    workspace: &ModelWorkspace,
+    request: &OverlayRequest,
+    tools: &Instrumentation,
+    options: BuildOptions,
+) -> Option<Vec<String>> {
+    let flags = &workspace.flags;
+    let subcommand: &[&str] = match flags.program {
+        _ if flags.is_copy => return None,
+        Some(_) => &["build"],
+        None => &["test", "--no-run"],
+    };
+    let mut arguments = Vec::from_iter(subcommand.iter().map(ToString::to_string));
+    let target = TestTarget {
+        features: request.features.clone(),
+        no_default_features: tools.no_default_features,
+        ..TestTarget::default()
+    };
+    arguments.extend(workspace.ordinary_arguments(target, options));
+    arguments.extend(flags.targets.iter().map(ToString::to_string));
+    Some(arguments)
 }
 
 /// Returns the platform of a build. The warning about its runner must come before any test runs.
@@ -260,6 +286,13 @@ impl Instrumented {
     ) -> io::Result<()> {
         scheduler::install(&self.tools.scheduler, &self.platform, workspace, options)?;
         self.wrap_compiler(cargo, &workspace.target);
+        // A build script cannot load the scheduler of another platform.
+        if self.ordinary_build.is_some() && self.platform.is_host {
+            cargo.env(
+                scripts::SCHEDULER_VARIABLE,
+                scheduler::library(&workspace.target, &self.platform),
+            );
+        }
 
         let runner = [
             &self.tools.wrapper.display().to_string(),

@@ -25,6 +25,7 @@ use crate::build::instrument::environment::{self, RUNNER_ARGUMENT};
 use crate::build::instrument::symbols::{SYMBOLIZER_ARGUMENT, symbolize};
 use crate::build::invocation::{Invocation, run_aloud};
 use crate::build::patches::{self, LibraryCopy, Patch, Profile};
+use crate::build::scripts::{self, STUB_ARGUMENT};
 
 /// The environment variable that makes the command act as an overlay's wrapper. It names the overlay's
 /// target directory.
@@ -111,8 +112,8 @@ pub fn run_as_wrapper(arguments: &[OsString]) -> Option<io::Result<ExitStatus>> 
 }
 
 /// Runs the compiler if cargo started this process as an overlay's wrapper, and otherwise returns
-/// `None`. It also acts as cargo's test runner, which reports a test's environment, and as the
-/// scheduler's symbolizer. `arguments` excludes the program's own name.
+/// `None`. It also acts as cargo's test runner, which reports a test's environment, as the stub of a build
+/// script, and as the scheduler's symbolizer. `arguments` excludes the program's own name.
 pub fn run_as_compiler(arguments: &[OsString]) -> Option<io::Result<ExitStatus>> {
     let (first, rest) = arguments
         .split_first()
@@ -123,6 +124,8 @@ pub fn run_as_compiler(arguments: &[OsString]) -> Option<io::Result<ExitStatus>>
     let folder = PathBuf::from(std::env::var_os(FOLDER_VARIABLE)?);
     if first == RUNNER_ARGUMENT {
         return Some(environment::print(rest.first()?).map(|()| ExitStatus::default()));
+    } else if first == STUB_ARGUMENT {
+        return Some(scripts::run(&folder, rest.first()?.as_ref()));
     }
     Some(compile(Profile::Schedule, &folder, arguments))
 }
@@ -138,6 +141,7 @@ pub(super) fn fingerprint(profile: Profile, users_wrapper: &Path) -> String {
     let flags: &[&str] = match profile {
         Profile::Record => &[include_str!("record.rs")],
         Profile::Schedule => &[
+            include_str!("../scripts.rs"),
             include_str!("computing.rs"),
             include_str!("optimised.rs"),
             include_str!("schedule.rs"),
@@ -164,7 +168,11 @@ fn compile(profile: Profile, folder: &Path, given: &[OsString]) -> io::Result<Ex
         }
     };
     if !is_instrumented {
-        return rustc.run(folder, Command::status);
+        let status = rustc.run(folder, Command::status)?;
+        if status.success() && profile == Profile::Schedule {
+            scripts::install_stub(folder, &rustc)?;
+        }
+        return Ok(status);
     }
 
     rustc.keep_true_paths();

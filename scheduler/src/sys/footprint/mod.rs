@@ -75,8 +75,7 @@ pub(super) unsafe fn begin_unscheduled() {
         new_temporary()
             .ok_or_else(io::Error::last_os_error)
             .and_then(|temporary| {
-                // A run whose changes are kept must find the files that `cargo test` would.
-                if folder.read_request()?.keeping != Keeping::Now {
+                if !folder.read_request()?.keeping.is_as_under_cargo() {
                     std::env::set_var("TMPDIR", &temporary);
                     detach_inherited_files();
                 }

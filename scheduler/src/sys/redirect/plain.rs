@@ -106,6 +106,11 @@ fn supervise(
                 if let Some(doubt) = stop.map(|stop| stop.to_string()).or(doubt) {
                     let _ = std::fs::write(folder.path(Part::Doubt), doubt);
                 }
+                if keeping == Keeping::OnlyBuild
+                    && !supervisor.with_copy(|copy| copy.changes().is_empty())
+                {
+                    let _ = std::fs::write(folder.path(Part::Changed), "");
+                }
             }
         }
         Err(error) => drop(ready.write_all(error.to_string().as_bytes())),
