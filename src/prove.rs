@@ -13,7 +13,9 @@ use interlock_claims::shell_word;
 use interlock_lints::ProofGoal;
 use interlock_lints::internal::{Finding, join_places, waiting_lines};
 use interlock_model_runner::can_instrument;
-use interlock_model_runner::internal::{CutReason, Failure, ModelRun, StaticFacts, Verdict};
+use interlock_model_runner::internal::{
+    CutReason, Failure, ModelRun, StaticFacts, StepKind, Verdict,
+};
 use interlock_reports::internal::{
     NextCommand, proof_html, proof_json, proof_markdown, proof_text, provable_text,
 };
@@ -428,6 +430,11 @@ impl Attempt<'_> {
                 Ok(mut failure) => {
                     StaticFacts::new(self.workspace, &[]).add_classes(&mut failure);
                     report.story = failure.story.take();
+                    let releases = failure
+                        .steps
+                        .iter()
+                        .filter(|step| step.kind == StepKind::Release);
+                    report.releases = releases.map(|step| step.step).collect();
                     report.proof = Some((name, failure.into()));
                     return;
                 }

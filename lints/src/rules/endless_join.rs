@@ -155,7 +155,7 @@ fn open_channel<'t>(
         "this waits until a channel closes, but its sender `{name}` is still alive: the wait never ends"
     );
     let at = |node: Node<'t>| place_of(node.child(0).filter(|_| node.is_loop()).unwrap_or(node));
-    let finding = Finding::new(&LINT, Certainty::Derived, at(waiter), message)
+    let mut finding = Finding::new(&LINT, Certainty::Derived, at(waiter), message)
         .with_subject(name)
         .because(place_of(holder), "this sender is still alive")
         .because(
@@ -163,6 +163,7 @@ fn open_channel<'t>(
             "this loop only ends when all senders are dropped",
         )
         .with_help(format!("drop `{name}` before waiting"));
+    finding.implies_deadlock = true;
     Some(if waiter == drain {
         finding
     } else {

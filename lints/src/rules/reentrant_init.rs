@@ -175,7 +175,10 @@ fn of_cell<'t>(trees: &'t Trees<'t>, first: &Operation) -> Option<Finding> {
         follows,
         again,
     )?;
-    Some(finding(&class, place_of(call), &chain, second))
+    let mut finding = finding(&class, place_of(call), &chain, second);
+    // The cell of one thread panics instead.
+    finding.implies_deadlock = !first.ty.starts_with("std::cell::");
+    Some(finding)
 }
 
 fn of_static<'t>(trees: &'t Trees<'t>, lazy: &LazyStatic) -> Option<Finding> {

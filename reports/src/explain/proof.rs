@@ -42,6 +42,9 @@ pub struct ProofReport {
     /// The story of the hang.
     #[doc(hidden)]
     pub story: Option<Story>,
+    /// The numbers of the steps that release a lock, whose verb differs from that in the JSON.
+    #[doc(hidden)]
+    pub releases: Vec<u64>,
 }
 
 /// Renders an attempt for a terminal.
@@ -80,7 +83,11 @@ pub fn proof_text(report: &ProofReport, finding: &Finding, files: &dyn Files) ->
         lines.push(story_text(story));
     } else {
         let mut rows = vec![["step", "task", "place", "what", "held by"].map(str::to_owned)];
-        rows.extend(shown(&failure.steps).into_iter().map(row));
+        rows.extend(
+            shown(&failure.steps)
+                .into_iter()
+                .map(|step| row(report, step)),
+        );
         lines.extend(table(&rows, &[0]).iter().map(|own| format!("  {own}")));
     }
     lines.push(format!("\n{}", proven(name)));
@@ -175,15 +182,20 @@ fn shown(steps: &[FailureStep]) -> Vec<&FailureStep> {
     kept.split_off(kept.len().saturating_sub(N_STEPS_MAX))
 }
 
-fn row(step: &FailureStep) -> [String; 5] {
+fn row(report: &ProofReport, step: &FailureStep) -> [String; 5] {
+    let action = if report.releases.contains(&step.step) {
+        "releases"
+    } else {
+        &step.what
+    };
     let place = step.file.as_ref().zip(step.line);
     let cells = [
         step.step.to_string(),
         step.task.clone(),
         place.map_or_else(String::new, |(file, line)| format!("{file}:{line}")),
         match &step.class {
-            Some(class) => format!("{} {} ({})", step.what, step.object, declared(class)),
-            None => format!("{} {}", step.what, step.object),
+            Some(class) => format!("{action} {} ({})", step.object, declared(class)),
+            None => format!("{action} {}", step.object),
         },
         step.held_by.clone().unwrap_or_default(),
     ];
