@@ -25,6 +25,42 @@ fn review(name: &str, before: &str, after: &str) -> Run {
     scratch.package(after).run(&REVIEW)
 }
 
+/// Reviews a change beside an audit whose claim is about the function `fixed`.
+fn audited_review(name: &str, fixed: &str, before: &str, after: &str) -> Run {
+    let scratch = Scratch::new(&format!("review-{name}"));
+    scratch
+        .write("audit.toml", audit_of(fixed))
+        .package(before)
+        .commit();
+    scratch.package(after).run(&REVIEW)
+}
+
+fn audit_of(function: &str) -> String {
+    let check =
+        format!("kind = 'lint-absent', lint = 'restart-before-join', within = '{function}'");
+    format!("[target]\npath = '.'\n[[claim]]\nid = 'a'\ntitle = 'a'\ncheck = [{{ {check} }}]")
+}
+
+#[test]
+fn siblings_are_compared_only_for_a_function_that_had_a_bug() {
+    review("unaudited", &stream(""), &stream(HURRIES)).assert_exit(0, "**UNCHANGED**");
+}
+
+#[test]
+fn a_changed_copy_of_read_data_is_no_write() {
+    let source = "pub struct Shop { shelf: std::sync::RwLock<Vec<[usize; 4]>> }
+    impl Shop {
+        fn label(&self, tag: usize) -> [usize; 4] {
+            let shelf = self.shelf.read().unwrap();
+            let mut label = shelf[0];
+            label[0] = tag;
+            label
+        }
+        pub fn show(&self) { let n = self.shelf.read().unwrap().len(); self.label(0); }
+    }";
+    review("copy", source, &source.replace("label(0)", "label(n)")).assert_exit(0, "**UNCHANGED**");
+}
+
 #[test]
 fn a_removed_wait_is_named_with_its_siblings_as_in_the_manual() {
     let page = std::fs::read_to_string(root().join("docs/check.md")).unwrap();
@@ -32,7 +68,7 @@ fn a_removed_wait_is_named_with_its_siblings_as_in_the_manual() {
         .split("```")
         .find_map(|block| block.strip_prefix("markdown\n"));
     assert!(page.contains(&format!("-{WAITS}\n+{HURRIES}")));
-    let run = review("removed", &stream(WAITS), &stream(HURRIES));
+    let run = audited_review("removed", "reset", &stream(WAITS), &stream(HURRIES));
     assert_eq!(run.assert_exit(0, "").out, example.unwrap());
 }
 
@@ -40,7 +76,7 @@ fn a_removed_wait_is_named_with_its_siblings_as_in_the_manual() {
 fn an_added_wait_names_the_sibling_that_lacks_it() {
     let with_other =
         |remap: &str| stream(&format!("{remap}\n{}", HURRIES.replace("remap", "shrink")));
-    review("added", &with_other(HURRIES), &with_other(WAITS))
+    audited_review("added", "reset", &with_other(HURRIES), &with_other(WAITS))
         .assert_exit(0, "**READ CLOSELY**")
         .assert_exit(
             0,
@@ -56,12 +92,13 @@ fn a_wait_that_moves_into_a_task_is_a_risk() {
 
 #[test]
 fn a_new_place_needs_the_usual_step_unless_its_caller_has_it() {
-    review("new", &stream(""), &stream(HURRIES)).assert_exit(
+    audited_review("new", "reset", &stream(""), &stream(HURRIES)).assert_exit(
         0,
         "`src/lib.rs:8`: `Stream::remap` now has `Stream::remove_node` without `Stream::wait`",
     );
     let with_caller = format!("{HURRIES} pub fn outer(&mut self) {{ self.remap(); self.wait(); }}");
-    review("caller", &stream(""), &stream(&with_caller)).assert_exit(0, "**CHANGED**");
+    audited_review("caller", "reset", &stream(""), &stream(&with_caller))
+        .assert_exit(0, "**CHANGED**");
 }
 
 #[test]
@@ -73,7 +110,7 @@ fn a_variant_in_a_plan_is_the_step_that_its_arm_takes() {
             + "pub fn shrink() -> Vec<Step> { vec![Step::Remove, Step::Wait] }\n"
             + &format!("pub fn grow(plan: &mut Vec<Step>) {{ plan.push(Step::Remove); {last} }}")
     };
-    review("plan", &source("plan.push(Step::Wait);"), &source(""))
+    audited_review("plan", "shrink", &source("plan.push(Step::Wait);"), &source(""))
         .assert_exit(0, "no longer lists `Step::Wait` (`Stream::wait`). 1 other place with `Step::Remove` has it (`src/lib.rs:11`)");
 }
 
@@ -97,7 +134,7 @@ fn guards_and_lock_orders_are_compared() {
         )
     };
     let guarded = source("let _a = s.a.lock(); save();");
-    review("guard", &guarded, &source("save();")).assert_exit(
+    audited_review("guard", "one", &guarded, &source("save();")).assert_exit(
         0,
         "no longer calls `save` while it holds `a`. 1 other place with `save` has it (`src/lib.rs:3`)",
     );
@@ -231,6 +268,7 @@ fn a_wait_for_the_engines_monitor_is_named_with_its_siblings() {
         let text = std::fs::read(root().join("engine/src").join(file)).unwrap();
         scratch.write(&format!("src/{file}"), text);
     }
+    scratch.write("audit.toml", audit_of("Engine::recreate"));
     scratch.package(&scratch.read("src/lib.rs")).commit();
     let text = scratch.read("src/engine/removal.rs");
     let line = 1 + text.lines().position(|own| own.contains(WAIT)).unwrap();

@@ -1,8 +1,8 @@
 //! Finds the values that a function carries from one hold of a lock into a change under the next.
 //! Another thread can change the data in between.
 
-use interlock_source::Node;
 use interlock_source::internal::{NodeFacts, derivation, inputs};
+use interlock_source::{Mode, Node};
 
 use super::alignment::statement_of;
 use super::{Event, Role, Trace};
@@ -107,7 +107,16 @@ fn writes<'a, 't>(trace: &'a Trace<'t>) -> impl Iterator<Item = (Event<'a, 't>, 
                         && outermost(*acquisition) == outermost(write)
                 }
             };
-            Some((write, acquisitions(trace).find(gives_guard)?))
+            // What is changed under a read guard is a copy of the data.
+            let is_exclusive = |it: &Event<'a, 't>| {
+                it.node()
+                    .acquisition()
+                    .is_none_or(|own| own.mode != Mode::Shared)
+            };
+            Some((
+                write,
+                acquisitions(trace).find(gives_guard).filter(is_exclusive)?,
+            ))
         })
 }
 

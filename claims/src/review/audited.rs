@@ -1,5 +1,9 @@
 //! Finds the edits of functions that an audited fix has changed, or that a claim is about.
 
+use std::collections::BTreeSet;
+
+use interlock_lints::Level;
+use interlock_lints::internal::Finding;
 use interlock_source::{Function, Workspace};
 
 use super::{ReviewItem, ReviewTopic};
@@ -45,6 +49,42 @@ pub(super) fn items(
         }
     }
     items
+}
+
+/// Returns the paths of the functions that had a bug: those of the `removed` warnings, and of the audits' claims.
+pub(super) fn fixed_functions(
+    workspace: &Workspace,
+    removed: &[Finding],
+    audits: &[SavedAudit],
+) -> BTreeSet<String> {
+    let mut paths = BTreeSet::new();
+    for finding in removed
+        .iter()
+        .filter(|finding| finding.level >= Level::Warn)
+    {
+        let steps = finding.steps.iter().map(|step| &step.place);
+        paths.extend(
+            steps
+                .chain([&finding.primary])
+                .map(|place| place.item.clone()),
+        );
+    }
+    for claim in audits.iter().flat_map(|audit| &audit.manifest.claims) {
+        let edits = claim
+            .bugs
+            .iter()
+            .filter_map(|bug| bug.by.undo())
+            .flat_map(|undo| {
+                undo.pieces
+                    .iter()
+                    .chain(undo.edits.iter().flat_map(|edit| &edit.function))
+            });
+        let functions = patterns(claim)
+            .chain(edits)
+            .flat_map(|symbol| workspace.find_functions(symbol));
+        paths.extend(functions.map(|function| function.path.to_string()));
+    }
+    paths
 }
 
 impl SavedAudit {

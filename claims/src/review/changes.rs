@@ -43,11 +43,13 @@ impl Risk {
 /// An action with the outline that it belongs to.
 type Placed<'t> = (Rc<Outline<'t>>, Action<'t>);
 
-/// Returns the riskiest item for each changed line.
+/// Returns the riskiest item for each changed line. `fixed` has the paths of the functions in which a finding
+/// or an audit shows a fixed bug. Only their steps are expected of siblings.
 pub(super) fn items<'t>(
     before: &Outlines<'t>,
     after: &Outlines<'t>,
     functions: &[FunctionChange<'_>],
+    fixed: &BTreeSet<String>,
 ) -> Vec<ReviewItem> {
     let mut items = Vec::new();
     for function in functions {
@@ -55,11 +57,13 @@ pub(super) fn items<'t>(
             .changes
             .iter()
             .filter(|it| !has_moved(functions, function, it));
-        items.extend(changes.filter_map(|change| of_event((before, after), function, change)));
+        items.extend(
+            changes.filter_map(|change| of_event((before, after), function, change, fixed)),
+        );
     }
     // These come second, so that the changes of synchronisation get the budget first.
     for function in functions {
-        items.extend(of_actions((before, after), function));
+        items.extend(of_actions((before, after), function, fixed));
     }
 
     items.sort_by_key(|own| Reverse(own.risk));
@@ -119,6 +123,7 @@ fn of_event<'t>(
     (before, after): (&Outlines<'t>, &Outlines<'t>),
     function: &FunctionChange<'_>,
     change: &EventChange,
+    fixed: &BTreeSet<String>,
 ) -> Option<ReviewItem> {
     if change.kind == ChangeKind::Split {
         let text = format!(
@@ -158,7 +163,8 @@ fn of_event<'t>(
         let new = function.after.and_then(|new| after.get(new));
         new.is_some_and(|new| has_successor(event, (&outline.trace, &new.trace)))
     };
-    let siblings = siblings_of(after, newest, &outline, event, &change.kind);
+    let siblings = siblings_of(after, newest, &outline, event, &change.kind)
+        .filter(|it| is_step_of_fix(fixed, newest, it));
     let risk = among_siblings(&change.kind, siblings.as_ref()).or_else(|| {
         loss(event, change).filter(|_| change.kind != ChangeKind::Removed || !is_kept())
     })?;
@@ -251,6 +257,15 @@ fn loss(event: Event<'_, '_>, change: &EventChange) -> Option<Risk> {
     }
 }
 
+/// Returns `true` if the changed function, or a sibling with the step, has fixed a bug.
+fn is_step_of_fix(fixed: &BTreeSet<String>, function: &Function, siblings: &Siblings) -> bool {
+    fixed.contains(&*function.path)
+        || siblings
+            .having
+            .iter()
+            .any(|place| fixed.contains(&place.item))
+}
+
 /// Returns the risk of a change after which siblings differ.
 fn among_siblings(kind: &ChangeKind, siblings: Option<&Siblings>) -> Option<Risk> {
     let siblings = siblings?;
@@ -303,6 +318,7 @@ fn siblings_of<'t>(
 fn of_actions<'t>(
     (before, after): (&Outlines<'t>, &Outlines<'t>),
     change: &FunctionChange<'_>,
+    fixed: &BTreeSet<String>,
 ) -> Vec<ReviewItem> {
     let (Some(function), Some(old), Some(new)) = (
         change.after,
@@ -322,7 +338,8 @@ fn of_actions<'t>(
             let anchors = outline.around(action.node, N_NEIGHBOURS);
             let siblings =
                 siblings::of_removed(after, function, &anchors, Step::Named(&action.name))
-                    .or_else(|| siblings::namesakes(after, action));
+                    .or_else(|| siblings::namesakes(after, action))
+                    .filter(|it| is_step_of_fix(fixed, function, it));
             let risk =
                 among_siblings(&ChangeKind::Removed, siblings.as_ref()).unwrap_or(Risk::LostStep);
             let at = ChangedPlace::Old(before.place(action.node));
@@ -342,13 +359,19 @@ fn of_actions<'t>(
                 action,
                 &outline.around(action.node, 1),
                 Step::Named(&action.name),
-            );
+            )
+            .filter(|it| is_step_of_fix(fixed, function, it));
             if let Some(risk) = among_siblings(&ChangeKind::Added, siblings.as_ref()) {
                 items.push(item(&at, &format!("now lists {entry}"), risk, siblings));
             }
         }
-        if siblings::has_custom(before, action)
+        if !fixed.is_empty()
+            && siblings::has_custom(before, action)
             && let Some((step, siblings)) = siblings::missing_step(after, outline, action)
+            && siblings
+                .having
+                .iter()
+                .any(|place| fixed.contains(&place.item))
         {
             let predicate = format!("now has {} without {}", action.name.quoted(), step.quoted());
             items.push(item(&at, &predicate, Risk::Outlier, Some(siblings)));

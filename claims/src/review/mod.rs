@@ -173,7 +173,8 @@ impl Review {
                 outline::Outlines::of(&trees.0),
                 outline::Outlines::of(&trees.1),
             );
-            items.extend(changes::items(&versions.0, &versions.1, &functions));
+            let fixed = audited::fixed_functions(new, before.findings, audits);
+            items.extend(changes::items(&versions.0, &versions.1, &functions, &fixed));
             items.extend(lock_orders(old, new));
             items.extend(audited::items((old, new), &functions, audits));
 
