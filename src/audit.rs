@@ -1,5 +1,6 @@
 //! `cargo interlock audit`.
 
+mod accepted;
 mod blame;
 mod change;
 mod decide;
@@ -9,6 +10,7 @@ mod fix_tests;
 mod from_fix;
 mod given_build;
 mod kept_tests;
+mod later_tests;
 mod manifests;
 mod moved_target;
 mod needed_build;
@@ -27,13 +29,13 @@ mod write;
 use interlock_claims::internal::{Audit, ControlVerdict, FixCoverage, Terms, Verdict};
 use interlock_claims::{NotRunPolicy, Record};
 use interlock_reports::internal::{
-    NextCommand, ONLY_PINS, claim_override, counted, fix_lines, only_pins,
+    NextCommand, ONLY_PINS, audit_result, claim_override, counted, fix_lines, only_pins,
 };
 
 use crate::args::{AuditArgs, AuditCommand};
 use crate::ending::{advised, print_next, print_result};
 use crate::exit_code::{Outcome, UsageError};
-use crate::output::{print_stderr, progress};
+use crate::output::{print_stderr, print_stderr_lines, progress};
 use decide::{Decided, Decider, RecordUse};
 pub(crate) use manifests::saved_audits;
 use manifests::{Loaded, Selection};
@@ -105,7 +107,12 @@ fn conclude(decided: &[Decided], args: &AuditArgs) -> Outcome {
     let codes = decided.iter().map(|own| own.audit.exit_code(policy));
     let outcome = outcome(codes.filter(|code| *code != 0).min().unwrap_or(0));
     if !args.decide.quiet || outcome != Outcome::Clean {
-        print_result("audit", outcome);
+        if outcome == Outcome::Clean {
+            let result = audit_result(&Vec::from_iter(decided.iter().map(write::page)));
+            print_stderr_lines(&format!("\naudit result: {result}"));
+        } else {
+            print_result("audit", outcome);
+        }
         if let Some(next) = next_command::next_command(decided, args, policy) {
             print_next(&next);
         }
@@ -123,7 +130,7 @@ fn record_of(loaded: &Loaded, args: &AuditArgs) -> anyhow::Result<Option<Record>
         ))
         .into()),
         Err(error) if !args.recorded => {
-            crate::output::print_stderr_lines(&format!(
+            print_stderr_lines(&format!(
                 "note: the audit's saved results are ignored: {error:#}"
             ));
             Ok(None)

@@ -88,7 +88,9 @@ pub mod internal {
     pub use crate::draft::other_changes::{
         FixedFile, unguarded_in_dependencies, unguarded_in_file,
     };
-    pub use crate::draft::test_choice::{FixTests, FoundTest, TestFile, TestRequest, TestTree};
+    pub use crate::draft::test_choice::{
+        FixTests, FoundTest, TestFeatures, TestFile, TestRequest, TestTree,
+    };
     pub use crate::draft::trials::{TrialError, Trials};
     pub use crate::draft::upgrade::Upgrade;
     pub use crate::events::Role;
@@ -100,8 +102,8 @@ pub mod internal {
     };
     pub use crate::manifest::VerdictKind;
     pub use crate::manifest::{
-        Account, Build, FixOutline, Manifest, SearchOptions, Terms, Unguarded, Watch,
-        parse_with_terms,
+        Account, Build, FixOutline, Leads, Manifest, PublicFunction, RemovedLine, SearchOptions,
+        Terms, Unguarded, Watch, parse_with_terms,
     };
     pub use crate::manifest::{Diff, OldCode, Undo, UndoEdit};
     pub use crate::record::reading::Reading;

@@ -37,7 +37,7 @@ pub use fixes::{AppliedFix, Fixes, RefusedFix, automatic_fix};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::driver::causes::join_callers;
-    pub use crate::driver::run::{join_places, run, run_by_place, run_joined};
+    pub use crate::driver::run::{join_places, run, run_by_place, run_joined, single_cycles};
     pub use crate::driver::shared_suppressions::AcceptedHolders;
     pub use crate::explain::hang::{Hang, explain_hang};
     pub use crate::explain::proof::aims::{SourceLines, locking_lines, waiting_lines};

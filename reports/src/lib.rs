@@ -54,7 +54,9 @@ pub use text::visible::visible;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::audit::draft::{audit_draft, audit_watches};
-    pub use crate::audit::fix::{ONLY_PINS, fix_lines, fixes_markdown, only_pins};
+    pub use crate::audit::fix::{
+        ONLY_PINS, audit_result, fix_lines, fixes_markdown, only_pins, warning_lines,
+    };
     pub use crate::audit::html::pages_html;
     pub use crate::audit::in_toto::pages_in_toto;
     pub use crate::audit::json::{audit_record, pages_json, records_agree};
@@ -62,7 +64,7 @@ pub mod internal {
     pub use crate::audit::markdown::{page_brief, page_markdown};
     pub use crate::audit::report::{AuditPage, AuditReport, claim_override, claim_reason};
     pub use crate::audit::sarif::pages_sarif;
-    pub use crate::audit::summary::pages_github_summary;
+    pub use crate::audit::summary::{page_comment, pages_github_summary};
     pub use crate::explain::hang::{hang_json, hang_text};
     pub use crate::explain::proof::{proof_json, proof_markdown, proof_text, provable_text};
     pub use crate::explain::why::{why_second_pass_text, why_text_with};

@@ -538,6 +538,7 @@ pub mod thread {
 }
 
 pub mod panic {
+    pub fn resume_unwind<T>(payload: T) -> ! {} pub fn panic_any<T>(payload: T) -> ! {}
     pub fn catch_unwind<R, F: FnOnce() -> R>(f: F) -> Result<R, Box<dyn std::any::Any>> {}
     // The wrapper is transparent: a wrapped closure or future stays one.
     #[same] pub fn AssertUnwindSafe<T>(value: T) -> T {}

@@ -108,6 +108,9 @@ pub(crate) struct DecideArgs {
     /// Do not print progress to stderr
     #[arg(long, short)]
     pub(crate) quiet: bool,
+    /// Also show cargo's output for the copies that have the old code
+    #[arg(long, short, conflicts_with = "quiet")]
+    pub(crate) verbose: bool,
 }
 
 #[derive(Args, Debug)]

@@ -162,6 +162,7 @@ impl ModelBuildArgs {
             targets: self.targets.clone(),
             passed_on: self.passed_on.clone(),
             is_copy: false,
+            is_silent: false,
         }
     }
 

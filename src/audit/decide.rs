@@ -129,7 +129,7 @@ impl<'a> Decider<'a> {
         let mut copies = TreeCopy::of_workspace(&builds[0], &manifest.builds[0]);
         let (mut audit, listings) = run(
             (manifest, &loaded.terms),
-            builds,
+            &Vec::from_iter(builds),
             (runner, &mut copies, record),
             args,
         );
@@ -173,7 +173,12 @@ impl<'a> Decider<'a> {
         let mut runner = runner.map(|own| own.for_copy(&snapshot.root()));
         let mut copies = TreeCopy::of_snapshot(&snapshot, &manifest.builds[0]);
         let means = (runner.as_mut(), &mut copies, RecordUse::None);
-        let (mut audit, listings) = run((manifest, &loaded.terms), &builds, means, args);
+        let (mut audit, listings) = run(
+            (manifest, &loaded.terms),
+            &Vec::from_iter(&builds),
+            means,
+            args,
+        );
         start.stamp(&mut audit);
 
         let checkout = Checkout {
@@ -201,7 +206,7 @@ impl Start {
 
 pub(super) fn run(
     manifest: (&Manifest, &Terms),
-    builds: &[Workspace],
+    builds: &[&Workspace],
     (runner, copies, record): (Option<&mut Runner>, &mut TreeCopy, RecordUse<'_>),
     args: &DecideArgs,
 ) -> (Audit, Vec<Listing>) {
@@ -221,7 +226,7 @@ pub(super) fn run(
         today: Some(&today),
     };
     let mut tell = |at: Progress<'_>| progress(args.quiet, &described(&at));
-    run_with_listings(manifest, &Vec::from_iter(builds), means, &mut tell)
+    run_with_listings(manifest, builds, means, &mut tell)
 }
 
 pub(super) fn finish(
@@ -289,10 +294,15 @@ pub(super) fn new_runner(
         jobs: args.jobs.map_or_else(available, usize::from),
         say: |text| progress(false, text),
     };
-    Ok(Runner::new(root, options)
+    let runner = Runner::new(root, options)
         .with_flags(flags)
         .with_search(saved, args.limits.budget.unwrap_or(TIME_LIMIT))
-        .with_tools(instrumentation()?, recorder))
+        .with_tools(instrumentation()?, recorder);
+    Ok(if args.verbose {
+        runner
+    } else {
+        runner.with_silent_copies()
+    })
 }
 
 fn analyse_builds(

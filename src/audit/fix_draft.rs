@@ -6,19 +6,21 @@ use std::rc::Rc;
 
 use anyhow::Context;
 use interlock_claims::internal::{
-    Build, DraftedFix, FixTests, FixedFile, SavedSchedules, TestFile, TestRequest, TestTree,
-    unguarded_in_dependencies, unguarded_in_file,
+    Build, DraftedFix, FixTests, FixedFile, SavedSchedules, TestFeatures, TestFile, TestRequest,
+    TestTree, unguarded_in_dependencies, unguarded_in_file,
 };
 use interlock_claims::{TestCheck, shell_word};
 use interlock_model_runner::can_instrument;
-use interlock_reports::internal::NextCommand;
-use interlock_source::internal::{LineState, RealPath, TestFunction, discover};
+use interlock_reports::internal::{NextCommand, warning_lines};
+use interlock_source::internal::{LineState, RealPath, Switches, TestFunction, discover};
 use interlock_source::{LoadError, LoadOptions, Project, Workspace};
 
+use super::accepted::Accepted;
 use super::blame::blamed_lines;
 use super::change::{Change, ChangedFile};
-use super::decide::{analysed, load};
+use super::decide::{analyse, analysed, load};
 use super::given_build::select_packages;
+use super::later_tests::{LaterTest, files_naming, later_tests};
 use super::needed_build::{Candidate, Lines, needed_build};
 use super::test_builds::checks;
 use super::tree_copy::{Origin, Snapshot, TreeCopy};
@@ -55,6 +57,8 @@ pub(super) struct FixDraft {
     pub(super) drafted: DraftedFix,
     /// The analysis of the fix.
     pub(super) after: Workspace,
+    /// The analysis with the features whose code the checks would otherwise doubt.
+    pub(super) second_build: Option<Workspace>,
     /// The analysis of the parent, unless no Rust code has changed.
     pub(super) before: Option<Rc<Workspace>>,
     /// The copy of the fix, unless it is checked out.
@@ -83,6 +87,7 @@ struct FixFiles<'a> {
     change: &'a Change,
     build: &'a Build,
     after: &'a Workspace,
+    later: &'a [LaterTest],
 }
 
 /// Reads the manifests of the whole workspace around a manifest, or around the current directory.
@@ -107,8 +112,8 @@ impl Request<'_> {
 
     /// Returns the tree of the workspace that the user names. If none is named, and the one around
     /// the current directory has no changed file, it is the one that has most of them.
-    fn tree(&self, change: &Change) -> anyhow::Result<Tree> {
-        let is_checked_out = change.is_checked_out()?;
+    fn tree(&self, change: &Change, later: &[LaterTest]) -> anyhow::Result<Tree> {
+        let is_checked_out = later.is_empty() && change.is_checked_out()?;
         let tree_of = |manifest: Option<&Path>| {
             let today = project_at(manifest)?;
             match is_checked_out {
@@ -209,6 +214,31 @@ impl Tree {
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
+    /// Lists the changes that no watch covers. `states` are those of each file's changed lines.
+    fn add_unguarded(
+        &self,
+        change: &Change,
+        (after, states): (&Workspace, &[Vec<LineState>]),
+        drafted: &mut DraftedFix,
+    ) {
+        let unguarded = &mut drafted.draft.fix.get_or_insert_default().unguarded;
+        for (changed, states) in change.files.iter().zip(states) {
+            let file = FixedFile {
+                name_in_checkout: &changed.name,
+                lines: &changed.lines,
+                states,
+                name: relative(&self.fixed_root(), &self.top.join(&changed.name)),
+                old_text: change.text_at(&change.parent, &changed.name),
+                text: self.text(changed),
+            };
+            unguarded.extend(unguarded_in_file(after, &file, &drafted.objects));
+        }
+        for name in &change.cargo_files {
+            let texts = [&change.parent, &change.id].map(|commit| change.text_at(commit, name));
+            unguarded.extend(unguarded_in_dependencies(name, texts));
+        }
+    }
+
     /// Describes the packages outside the workspace that the change touches.
     fn outside(&self, change: &Change) -> Vec<String> {
         let mut folders = BTreeMap::new();
@@ -240,7 +270,8 @@ impl Tree {
 
 impl FixDraft {
     pub(super) fn of(request: &Request<'_>, change: Change) -> anyhow::Result<FixDraft> {
-        let (tree, id) = (request.tree(&change)?, &change.id);
+        let later = later_tests(&change, request.tests);
+        let (mut tree, id) = (request.tree(&change, &later)?, &change.id);
         let (root, fixed_root) = (tree.root.clone(), tree.fixed_root());
         progress(
             request.quiet,
@@ -254,6 +285,7 @@ impl FixDraft {
         let needed = needed_build(&given, &wanted, |_| true, |own| load(own, &fixed_root));
         let needed = needed.with_context(|| format!("in commit {id}"))?;
         let remarks = [tree.outside(&change), unread(&change, &needed)].concat();
+        let accepted = Accepted::read(&needed.sources, &root)?;
         let (build, after) = (needed.build, analysed(needed.sources)?);
         crate::run::note_gaps(&after);
         if build != given {
@@ -279,26 +311,17 @@ impl FixDraft {
                 let name = relative(&tree.top, &normalised(&fixed_root.join(file)));
                 blamed_lines(&change, version, &name)
             };
-            drafted = DraftedFix::of((&before, &after), &change.commit(), request.limit, &blame);
+            drafted = DraftedFix::of(
+                (&before, &after),
+                &change.commit(),
+                request.limit,
+                &blame,
+                &|findings| accepted.of(&after, findings),
+            );
             parent = Some(before);
         }
 
-        let unguarded = &mut drafted.draft.fix.get_or_insert_default().unguarded;
-        for (changed, states) in change.files.iter().zip(&needed.states) {
-            let file = FixedFile {
-                name_in_checkout: &changed.name,
-                lines: &changed.lines,
-                states,
-                name: relative(&fixed_root, &tree.top.join(&changed.name)),
-                old_text: change.text_at(&change.parent, &changed.name),
-                text: tree.text(changed),
-            };
-            unguarded.extend(unguarded_in_file(&after, &file, &drafted.objects));
-        }
-        for name in &change.cargo_files {
-            let texts = [&change.parent, id].map(|commit| change.text_at(commit, name));
-            unguarded.extend(unguarded_in_dependencies(name, texts));
-        }
+        tree.add_unguarded(&change, (&after, &needed.states), &mut drafted);
         drafted.draft.remarks.extend(remarks);
 
         let mut fix = FixDraft {
@@ -307,18 +330,60 @@ impl FixDraft {
             build,
             drafted,
             after,
+            second_build: None,
             before: parent,
             snapshot: None,
             copies,
             tests: FixTests::default(),
             saved: SavedSchedules::new(),
         };
-        fix.find_tests(&tree, request)?;
+        fix.add_later_tests(&mut tree, &later)?;
+        fix.read_doubted_features()?;
+        fix.find_tests(&tree, request, &later)?;
         fix.snapshot = tree.snapshot;
         Ok(fix)
     }
 
-    fn find_tests(&mut self, tree: &Tree, request: &Request<'_>) -> anyhow::Result<()> {
+    /// Puts the later tests into the copy of the fix. The draft is made by then, so they are no part of the change.
+    fn add_later_tests(&mut self, tree: &mut Tree, later: &[LaterTest]) -> anyhow::Result<()> {
+        let check = |test: &LaterTest| {
+            Some(test.in_package(tree.package_of(&unchanged(test.file.clone()))?.0))
+        };
+        let checks = Vec::from_iter(later.iter().filter_map(check));
+        if let Some(snapshot) = tree.snapshot.as_mut().filter(|_| !checks.is_empty()) {
+            snapshot.add_tests(checks)?;
+            self.after = analyse(&self.build, &snapshot.root())?;
+        }
+        Ok(())
+    }
+
+    /// Adds a second build to the draft, if features would let its checks read code that they doubt.
+    fn read_doubted_features(&mut self) -> anyhow::Result<()> {
+        let root = self.after.root();
+        let wanted = Vec::from_iter(
+            self.drafted
+                .unread
+                .iter()
+                .map(|(file, line)| (root.join(file), vec![*line])),
+        );
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        let adds_features = |own: &Switches| own.cfgs.is_empty() && !own.removes();
+        let needed = needed_build(&self.build, &wanted, adds_features, |own| load(own, root))?;
+        if needed.build != self.build {
+            self.second_build = Some(analysed(needed.sources)?);
+            self.drafted.draft.fix.get_or_insert_default().second_build = Some(needed.build);
+        }
+        Ok(())
+    }
+
+    fn find_tests(
+        &mut self,
+        tree: &Tree,
+        request: &Request<'_>,
+        later: &[LaterTest],
+    ) -> anyhow::Result<()> {
         let explores = request.runs && can_instrument(&self.root);
         if explores {
             if let Some(snapshot) = &tree.snapshot {
@@ -330,6 +395,7 @@ impl FixDraft {
         }
         let wanted = TestRequest {
             names: request.tests.to_vec(),
+            has_later_tests: !later.is_empty(),
             limit: request.limit,
             explores,
             asks_for_faults: request.asks_for_faults,
@@ -341,6 +407,7 @@ impl FixDraft {
             change: &self.change,
             build: &self.build,
             after: &self.after,
+            later,
         };
         self.tests =
             FixTests::find(&self.after, &files, &mut self.drafted, wanted).map_err(UsageError)?;
@@ -367,20 +434,34 @@ impl FixDraft {
         ));
     }
 
-    /// Prints the remarks. If there is nothing to claim or watch, says why and returns the command's outcome.
-    pub(super) fn tell(&self) -> Option<Outcome> {
+    /// Returns `true` if a bug is claimed, or synchronisation changes as it might in a fix.
+    pub(super) fn looks_like_fix(&self) -> bool {
+        !self.drafted.draft.claims.is_empty() || self.drafted.changes_synchronisation
+    }
+
+    /// Returns `true` if a function that both versions have is edited, so that its old code can be watched for.
+    pub(super) fn edits_function(&self) -> bool {
+        let mut watches = self.drafted.draft.fix.iter().flat_map(|fix| &fix.watches);
+        watches.any(|watch| watch.old_digest.is_some() && watch.new_digest.is_some())
+    }
+
+    pub(super) fn print_remarks(&self) {
         for remark in &self.drafted.draft.remarks {
             print_stderr(&format!("note: {remark}"));
         }
-        if !self.drafted.draft.claims.is_empty() || self.drafted.changes_synchronisation {
-            return None;
-        }
+    }
+
+    /// Says why there is no audit to write, and returns the command's outcome.
+    pub(super) fn give_up(&self) -> Outcome {
         if self.after.coverage().n_bodies == 0 {
             print_stderr(&format!(
                 "the workspace has no function to read with {}",
                 self.build
             ));
-            return Some(Outcome::NothingAnalysed);
+            return Outcome::NothingAnalysed;
+        }
+        for warning in self.drafted.draft.fix.iter().flat_map(warning_lines) {
+            print_stderr(&warning);
         }
         print_stderr(&self.why_empty());
         print_next(&if self.change.files.is_empty() {
@@ -392,7 +473,7 @@ impl FixDraft {
                 typed_with_value("--from-fix", &range, &["--no-run"]),
             )
         });
-        Some(Outcome::Undecided)
+        Outcome::Undecided
     }
 
     fn why_empty(&self) -> String {
@@ -468,36 +549,32 @@ impl TestTree for FixFiles<'_> {
     }
 
     fn files_naming(&self, word: &str) -> Vec<TestFile> {
-        self.read(&files_naming(self.change, word))
+        let mut names = files_naming(&self.change.repository, Some(&self.change.id), word);
+        names.extend(
+            self.later
+                .iter()
+                .filter(|test| test.name == word)
+                .map(|test| test.file.clone()),
+        );
+        self.read(&Vec::from_iter(names.into_iter().map(unchanged)))
     }
 
-    fn checks(&self, tests: &[(&TestFile, TestFunction)]) -> Vec<Result<TestCheck, String>> {
-        checks(self.after, self.build, tests).unwrap_or_else(|error| {
+    fn checks(
+        &self,
+        tests: &[(&TestFile, TestFunction)],
+        features: TestFeatures,
+    ) -> Vec<Result<TestCheck, String>> {
+        checks(self.after, self.build, tests, features).unwrap_or_else(|error| {
             vec![Err(format!("its package could not be loaded: {error:#}")); tests.len()]
         })
     }
 }
 
-/// Returns the Rust files of the fix that contain a word.
-fn files_naming(change: &Change, word: &str) -> Vec<ChangedFile> {
-    let search = [
-        "grep",
-        "-lzwF",
-        "--no-color",
-        "-e",
-        word,
-        &change.id,
-        "--",
-        "*.rs",
-    ];
-    let found = crate::git::git(&change.repository, &search).unwrap_or_default();
-    let files = found.split('\0').filter_map(|own| own.split_once(':'));
-    files
-        .map(|(_, name)| ChangedFile {
-            name: name.to_owned(),
-            lines: Vec::new(),
-        })
-        .collect()
+fn unchanged(name: String) -> ChangedFile {
+    ChangedFile {
+        name,
+        lines: Vec::new(),
+    }
 }
 
 /// Returns the manifest nearest above the file `name` in the tree at `top`.

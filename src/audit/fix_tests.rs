@@ -53,7 +53,7 @@ impl<'a> Trial<'a> {
         let means = (self.runner.as_mut(), &mut self.fix.copies, RecordUse::None);
         decide::run(
             manifest,
-            std::slice::from_ref(&self.fix.after),
+            &Vec::from_iter([&self.fix.after].into_iter().chain(&self.fix.second_build)),
             means,
             self.args,
         )

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use interlock_claims::internal::{Audit, Listing, Manifest, parse_with_terms};
+use interlock_claims::internal::{Audit, Listing, Manifest, Verdict, parse_with_terms};
 use interlock_claims::shell_word;
 use interlock_reports::internal::{NextCommand, audit_draft};
 
@@ -61,13 +61,19 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
         print_next(&NextCommand::new("to audit only the source", command));
         return Ok(Outcome::Undecided);
     }
-    if let Some(outcome) = trial.fix.tell() {
-        return Ok(outcome);
+    trial.fix.print_remarks();
+    let looks_like_fix = trial.fix.looks_like_fix();
+    if !looks_like_fix && !trial.fix.edits_function() {
+        return Ok(trial.fix.give_up());
     }
 
     let loaded = manifest(&trial.fix, out)?;
     let (mut audit, listings) = trial.decide((&loaded.manifest, &loaded.terms));
     start.stamp(&mut audit);
+    // In the tree of the fix, a bug has not come back. A second build or a longer search has found it.
+    for result in &mut audit.claims {
+        result.account.is_incomplete |= result.verdict == Verdict::Refuted;
+    }
     let decided = [with_provenance(
         &trial.fix,
         &loaded,
@@ -80,7 +86,15 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
     };
     outputs.write(&selection, &decided, &Vec::new())?;
     super::summarise(&decided[0].audit, &loaded.terms);
-    Ok(super::conclude(&decided, args))
+    if !looks_like_fix {
+        print_stderr(
+            "note: no change of joins, signals, guards or atomic accesses looks like a fix, so the exit code is 4",
+        );
+    }
+    Ok(match super::conclude(&decided, args) {
+        Outcome::Clean if !looks_like_fix => Outcome::Undecided,
+        outcome => outcome,
+    })
 }
 
 /// Returns a manifest without the line that lets a later draft replace it.
@@ -163,6 +177,10 @@ fn manifest(fix: &FixDraft, out: Option<&Path>) -> anyhow::Result<Loaded> {
         .context("failed to draft a manifest")?;
     if let (Some(parsed), Some(drafted)) = (&mut terms.fix, &fix.drafted.draft.fix) {
         parsed.new_warnings.clone_from(&drafted.new_warnings);
+        parsed
+            .remaining_warnings
+            .clone_from(&drafted.remaining_warnings);
+        parsed.leads.clone_from(&drafted.leads);
         parsed.vain_tests.clone_from(&drafted.vain_tests);
     }
     Ok(Loaded {

@@ -91,8 +91,9 @@ fn of_fix(args: &AuditNewArgs, revision: &str, build: Build) -> anyhow::Result<O
     let change = request.change(revision)?;
     let mut fix = FixDraft::of(&request, change)?;
     fix.claim_untried_tests();
-    if let Some(outcome) = fix.tell() {
-        return Ok(outcome);
+    fix.print_remarks();
+    if !fix.looks_like_fix() {
+        return Ok(fix.give_up());
     }
 
     let manifest = write(args, &fix.drafted.draft, (&fix.root, &fix.build))?;

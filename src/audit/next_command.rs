@@ -7,7 +7,7 @@ use interlock_reports::internal::NextCommand;
 
 use super::decide::Decided;
 use crate::args::AuditArgs;
-use crate::ending::{typed_with, typed_without};
+use crate::ending::{typed_with, typed_with_value, typed_without};
 
 /// Returns the advice for the worst claim that fails the command, or for an audit that is not saved.
 pub(super) fn next_command(
@@ -29,6 +29,11 @@ pub(super) fn next_command(
         audit.whole_command,
         shell_word(&result.claim.id)
     );
+    let parent = audit
+        .fix
+        .as_ref()
+        .and_then(|fix| fix.outline.parent.as_deref())
+        .unwrap_or_default();
     let unskipped = typed_without(&["--no-run", "--no-controls"]);
     Some(match result.verdict.kind() {
         VerdictKind::Stale => NextCommand::new(
@@ -41,6 +46,10 @@ pub(super) fn next_command(
         VerdictKind::Inconclusive if args.decide.no_controls => {
             NextCommand::new("to put the bugs back too", unskipped)
         }
+        VerdictKind::Refuted if args.from_fix.is_some() => NextCommand::new(
+            "once you have committed the rest of the fix",
+            typed_with_value("--from-fix", &format!("{parent:.12}..HEAD"), &[]),
+        ),
         _ if is_unsaved => save("to save the audit, so that you can edit its claims"),
         VerdictKind::Refuted => NextCommand::new(
             "to see the steps of the bug, or to check your correction",

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use interlock_claims::TestCheck;
-use interlock_claims::internal::{Build, TestFile};
+use interlock_claims::internal::{Build, TestFeatures, TestFile};
 use interlock_model_runner::TestTarget;
 use interlock_source::internal::{LineState, Switches, TestFunction, tested_module};
 use interlock_source::{LoadOptions, Membership, Sources, Workspace};
@@ -16,6 +16,7 @@ pub(super) fn checks(
     after: &Workspace,
     audited: &Build,
     tests: &[(&TestFile, TestFunction)],
+    features: TestFeatures,
 ) -> anyhow::Result<Vec<Result<TestCheck, String>>> {
     if tests.is_empty() {
         return Ok(Default::default());
@@ -24,16 +25,19 @@ pub(super) fn checks(
     // A test gets the features and the profile of a build, but not its cfgs.
     let mut build = audited.clone();
     build.cfgs.clear();
-    build
-        .features
-        .extend(tests.iter().flat_map(|(file, _)| required_features(file)));
+    let may_add = features == TestFeatures::Needed;
+    if may_add {
+        build
+            .features
+            .extend(tests.iter().flat_map(|(file, _)| required_features(file)));
+    }
     let packages = Vec::from_iter(tests.iter().map(|(file, _)| file.package.0.clone()));
     let wanted = Vec::from_iter(
         tests
             .iter()
             .map(|(file, test)| (file.path.clone(), vec![test.line])),
     );
-    let adds_features = |own: &Switches| own.cfgs.is_empty() && !own.removes();
+    let adds_features = |own: &Switches| may_add && own.cfgs.is_empty() && !own.removes();
     let needed = needed_build(&build, &wanted, adds_features, |build| {
         let options = LoadOptions {
             all_targets: true,
@@ -66,7 +70,15 @@ pub(super) fn checks(
                 checks.push(Ok(check));
                 continue;
             }
+            (_, [LineState::Off(predicate, Some(switches))])
+                if !may_add && switches.cfgs.is_empty() =>
+            {
+                format!("it is behind `cfg({predicate})`; `--test NAME` enables that")
+            }
             (_, [LineState::Off(predicate, _)]) => format!("it is behind `cfg({predicate})`"),
+            _ if !may_add && !required_features(file).is_empty() => {
+                "its target requires features; `--test NAME` enables them".to_owned()
+            }
             _ => "`cargo test` does not build it".to_owned(),
         };
         checks.push(Err(why));

@@ -40,6 +40,8 @@ pub(super) struct Snapshot {
     pub(super) commit: String,
     origin: Origin,
     files: Files,
+    /// The tests of the working tree that are added to the commit's files.
+    later_tests: Vec<TestCheck>,
     folder: Folder,
 }
 
@@ -230,13 +232,27 @@ impl Snapshot {
             commit,
             origin,
             files,
+            later_tests: Vec::new(),
             folder,
         })
+    }
+
+    /// Adds tests of the working tree, with what they need to be built.
+    pub(super) fn add_tests(&mut self, tests: Vec<TestCheck>) -> anyhow::Result<()> {
+        self.later_tests = tests;
+        self.complete()
     }
 
     /// Writes all files of the commit anew, so that cargo takes none of them for built.
     pub(super) fn complete(&mut self) -> anyhow::Result<()> {
         self.files = self.origin.files_at(&self.commit, Extent::Whole)?;
+        if !self.later_tests.is_empty() {
+            let (today, tests) = (
+                self.origin.working_files(Extent::Whole)?,
+                Vec::from_iter(&self.later_tests),
+            );
+            keep_tests(&mut self.files, &today, (&self.origin.workspace, &tests))?;
+        }
         self.folder.set(&Files::new())?;
         self.folder
             .set(&with_original_sources(&self.files, &self.origin.top))

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use interlock_claims::Record;
 use interlock_reports::audit_overview;
 use interlock_reports::internal::{
-    AuditPage, AuditReport, audit_record, fixes_markdown, page_brief, page_markdown,
+    AuditPage, AuditReport, audit_record, fixes_markdown, page_brief, page_comment, page_markdown,
     pages_github_summary, pages_html, pages_in_toto, pages_json, pages_junit, pages_sarif,
     records_agree,
 };
@@ -101,7 +101,9 @@ impl Outputs {
                 (Renderer::Pages(render), _) => render(&pages),
                 (Renderer::Markdown, Some(_)) => overview(&pages, skipped),
                 (Renderer::Markdown, None) if self.is_brief => page_brief(&pages[0]),
-                (Renderer::Markdown, None) => markdown(&decided[0], target.path.as_deref()),
+                (Renderer::Markdown, None) => {
+                    markdown(&decided[0], target.path.as_deref(), page_markdown)
+                }
             })?;
         }
 
@@ -111,7 +113,7 @@ impl Outputs {
         for own in decided {
             let folder = out.join(selection.folder.as_ref().map_or("", |_| &own.name));
             let [file, html] = reports_in(&folder);
-            write_own(&file, &markdown(own, Some(&file)))?;
+            write_own(&file, &markdown(own, Some(&file), page_comment))?;
             write_own(&html, &pages_html(&[page(own)]))?;
             crate::output::print_stderr(&format!("wrote {} and report.html", file.display()));
         }
@@ -130,7 +132,7 @@ fn renew_record(file: &Path, text: &str) -> anyhow::Result<()> {
     }
 }
 
-fn page(decided: &Decided) -> AuditPage<'_> {
+pub(super) fn page(decided: &Decided) -> AuditPage<'_> {
     AuditPage {
         report: decided.report(),
         listings: &decided.listings,
@@ -139,11 +141,15 @@ fn page(decided: &Decided) -> AuditPage<'_> {
 }
 
 /// Renders a report for `file`, from which local links start. On stdout, it has no such links.
-fn markdown(decided: &Decided, file: Option<&Path>) -> String {
+fn markdown(
+    decided: &Decided,
+    file: Option<&Path>,
+    render: fn(&AuditPage<'_>) -> String,
+) -> String {
     let base = file.and_then(|file| link_base(file, decided.local_root()?));
     let mut page = page(decided);
     page.report.provenance.source_base = base.as_deref();
-    page_markdown(&page)
+    render(&page)
 }
 
 fn overview(pages: &[AuditPage<'_>], skipped: &Skipped) -> String {

@@ -72,7 +72,7 @@ mod tests {
 }
 
 #[test]
-fn a_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
+fn a_named_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
     let scratch = Scratch::with_warm_target("fix-module");
     let features = format!("{PACKAGE}[workspace]\n[features]\nextra = []\n");
     scratch
@@ -93,7 +93,9 @@ fn a_test_in_a_new_module_runs_with_its_feature_in_a_copy_of_the_fix() {
         .commit();
     scratch.git(&["checkout", "-q", &parent]);
 
-    one_command(&scratch, &fix, &["--out", "out"]).assert_exit(0, "VERIFIED     adds-passes");
+    one_command(&scratch, &fix, &[]).assert_exit(4, "`--test NAME` enables that");
+    one_command(&scratch, &fix, &["--out", "out", "--test", "adds"])
+        .assert_exit(0, "VERIFIED     adds-passes");
     let manifest = scratch.read("out/audit.toml");
     assert!(
         scratch
@@ -327,7 +329,8 @@ fn the_report_names_the_tests_that_still_fail_or_show_nothing() {
     scratch
         .run(&["audit", "out", "--format=markdown"])
         .assert_exit(0, "- The test `broken` still failed after the fix")
-        .assert_exit(0, "warning: the test `broken` still failed");
+        .assert_exit(0, "warning: the test `broken` still failed")
+        .assert_exit(0, "; 1 test failed with the fix)");
 }
 
 #[test]
@@ -345,6 +348,43 @@ fn a_test_of_a_new_field_is_no_witness() {
         );
     let test = "#[test]\nfn shuts() { let gate = Gate::default(); gate.close(); assert!(gate.is_shut.into_inner()); }";
     scratch.package(&(feature + test)).commit();
-    one_command(&scratch, "HEAD", &[])
-        .assert_exit(0, "`shuts` shows no bug, because it needs the new types");
+    let run = one_command(&scratch, "HEAD", &[]);
+    run.assert_exit(0, "`shuts` shows no bug, because it needs the new types");
+    assert!(!run.err.contains("error"), "{}", run.err);
+    one_command(&scratch, "HEAD", &["-v"]).assert_exit(0, "no field `is_shut`");
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn a_later_test_refutes_a_narrowed_race_and_verifies_its_whole_fix() {
+    let meter = |code: &str| {
+        format!(
+            "#[derive(Default)]\npub struct Meter {{ pub total: std::sync::Mutex<u32> }}\nimpl Meter {{ pub fn add(&self) {{\n{code}\n}} }}"
+        )
+    };
+    let racy = "let seen = *self.total.lock().unwrap();\nstd::thread::yield_now();\n*self.total.lock().unwrap() = seen + 1;";
+    let scratch = Scratch::with_warm_target("fix-later");
+    scratch.package(&meter(racy)).commit();
+    let half = scratch
+        .package(&meter(&racy.replace("std::thread::yield_now();", "")))
+        .commit();
+    let whole = scratch
+        .package(&meter("*self.total.lock().unwrap() += 1;"))
+        .commit();
+    let test = "#[test]
+fn adds() {
+    let meter = sample::Meter::default();
+    std::thread::scope(|scope| { scope.spawn(|| meter.add()); meter.add() });
+    assert_eq!(*meter.total.lock().unwrap(), 2);
+}";
+    scratch.write("tests/later.rs", test);
+
+    one_command(&scratch, &half, &["--test", "adds"])
+        .assert_exit(3, "the fix is incomplete, and a race is left")
+        .assert_exit(3, "In the other order, the test passes.");
+    one_command(&scratch, &whole, &["--test", "adds", "--out", "out"])
+        .assert_exit(0, "VERIFIED     add-no-check-then-act");
+    scratch
+        .run(&["audit", "out"])
+        .assert_exit(0, "audit result: ok\n");
 }

@@ -30,7 +30,7 @@ fn a_change_that_moves_or_adds_a_bug_is_no_fix() {
         )
     };
     scratch.package(&pair("ab", "ab")).commit();
-    for (one, two, exit_code) in [("ab", "ba", 4), ("ba", "ab", 4), ("ab", "ab", 0)] {
+    for (one, two, exit_code) in [("ab", "ba", 4), ("ba", "ab", 3), ("ab", "ab", 0)] {
         scratch.package(&pair(one, two)).commit();
         one_command(&scratch, "HEAD", &[]).assert_exit(exit_code, "");
     }
@@ -95,7 +95,11 @@ fn a_change_that_adds_or_keeps_a_deadlock_gets_no_claim_about_its_calls() {
 
     let noting = DEPOT.replace("let mut", "note(); let mut") + "fn note() {}";
     commit_as(scratch.package(&noting), "Fix a hang");
-    one_command(&scratch, "HEAD", &[]).assert_exit(4, "no audit was written");
+    one_command(&scratch, "HEAD", &[]).assert_exit(
+        4,
+        "not verified (no finding or test shows the bug; 1 remaining finding)",
+    );
+    scratch.package(&(noting + "\nfn idle() {}")).commit();
     scratch
         .run(&["audit", "--from-fix=HEAD", "--no-run", "-p", "sample"])
         .assert_exit(4, "..HEAD -p sample\n");
@@ -112,7 +116,8 @@ fn a_fix_is_not_said_to_work_while_the_lock_is_still_reached() {
         ))
         .commit();
     one_command(&scratch, "HEAD", &[])
-        .assert_exit(0, "**Fix.** The old path is gone, but the bug may remain");
+        .assert_exit(0, "**Fix.** `restock` no")
+        .assert_exit(0, " The bug may remain in src/lib.rs:7");
 }
 
 #[test]

@@ -117,7 +117,7 @@ fn a_shallow_clone_is_told_to_fetch() {
 fn without_a_claim_the_message_says_what_was_tried() {
     let (scratch, ..) = depot("fix-nothing");
     scratch
-        .package(&fixed(DEPOT).replace("+= 1", "+= 2"))
+        .package(&(fixed(DEPOT) + "pub fn idle() {}"))
         .commit();
     let run = one_command(&scratch, "HEAD", &["--out", "out"]);
     run.assert_exit(4, "tests: it adds or changes none")

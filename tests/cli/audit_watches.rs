@@ -295,10 +295,10 @@ fn a_commit_that_only_respells_the_fix_gives_it_no_words() {
 
 #[test]
 fn a_fix_that_brings_a_warning_says_so_in_its_summary() {
-    let after =
-        kiln(&[RAISE, WAKE]) + &format!("impl Kiln {{ pub fn double(&self) {{ {TWICE} }} }}");
+    let after = kiln(&[RAISE, WAKE]) + DEPOT.trim_start_matches("use std::sync::Mutex;");
     let run = one_command(&history("warning", &kiln(&[TWICE]), &after), "HEAD", &[]);
-    run.assert_exit(0, "The change also brings [1 new warning]");
+    run.assert_exit(0, "The change also brings [1 new warning]")
+        .assert_exit(0, "audit result: ok (1 new warning)");
 }
 
 #[test]
@@ -316,12 +316,8 @@ fn a_change_that_synchronises_as_before_gets_no_claim_and_builds_nothing() {
         ),
     ] {
         let scratch = history("none", before, after);
-        assert_eq!(
-            one_command(&scratch, "HEAD", &[])
-                .assert_exit(4, "no audit was written")
-                .out,
-            ""
-        );
+        one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(4, "not verified");
+        later(&scratch, before).assert_exit(3, "watched-edits");
         assert!(!scratch.0.join("Cargo.lock").exists());
     }
 }

@@ -10,6 +10,7 @@ mod audit_from_fix;
 mod audit_new;
 mod audit_records;
 mod audit_upkeep;
+mod audit_verdicts;
 mod audit_watches;
 mod audit_wording;
 mod audits;

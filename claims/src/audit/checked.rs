@@ -2,7 +2,6 @@
 //! need.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 
 use interlock_source::{Name, Workspace};
 
@@ -47,6 +46,8 @@ struct SortedDoubts {
     guarded: Vec<usize>,
     /// The indices of those among them that have a doubt which the manifest does not record.
     excused: Vec<usize>,
+    /// `true` if a doubt leads to the lock without a guess, which speaks against the claim.
+    reaches_lock: bool,
     /// The doubts that need an assumption.
     open: Vec<Doubt>,
     remarks: Vec<Remark>,
@@ -70,6 +71,8 @@ pub(super) struct Checked<'m> {
     guarded: Vec<usize>,
     /// The indices of the checks that pass only because the audit is not strict.
     excused: Vec<usize>,
+    /// `true` if a run that catches the old bug verifies the claim in spite of its recorded doubts.
+    trusts_runs: bool,
     /// The objections that only lower the verdict. It is `None` in a strict audit.
     objections: Option<Vec<String>>,
 }
@@ -89,6 +92,7 @@ impl SortedDoubts {
             _ if policy == Policy::Lenient => &[],
             _ => return self.open.extend(doubts),
         };
+        self.reaches_lock |= doubts.iter().any(|doubt| doubt.reaches_lock);
         match accept(outcome, idx + 1, &doubts, recorded) {
             Ok(()) => {
                 self.guarded
@@ -209,6 +213,7 @@ impl<'m> Checked<'m> {
             assumed,
             guarded: sorted.guarded,
             excused: sorted.excused,
+            trusts_runs: is_lenient && !sorted.reaches_lock,
             objections: is_lenient.then_some(objections),
         }
     }
@@ -288,6 +293,7 @@ impl<'m> Checked<'m> {
         } = self;
         let workspaces: Vec<&Workspace> = builds.iter().map(|build| build.workspace).collect();
 
+        let is_run_decisive = self.trusts_runs && checks.iter().any(|check| check.is_executed);
         let (verdict, mut lapses) = match objections {
             Some(_) => lenient_verdict(&checks, &controls),
             None => (verdict(&checks, &controls), Vec::new()),
@@ -296,26 +302,10 @@ impl<'m> Checked<'m> {
         let verdict = match scope_verdict(workspaces[0], claim, verdict) {
             Verdict::Verified if !doubts.is_empty() => Verdict::Inconclusive(doubts.join("; ")),
             Verdict::Verified if !lapses.is_empty() || !excused.is_empty() => Verdict::Lowered,
-            Verdict::Verified if !guarded.is_empty() => Verdict::Guarded,
+            Verdict::Verified if !guarded.is_empty() && !is_run_decisive => Verdict::Guarded,
             Verdict::Inconclusive(why) => {
-                let rename = suggestions::for_rename(&builds[0], claim, &checks);
-                // Editing the check alone would leave the old name in the kept code.
-                let (advice, rename) = match claim.bugs.iter().any(|bug| bug.by.undo().is_some()) {
-                    true => (BTreeSet::new(), rename),
-                    false => {
-                        remarks.extend(rename.map(Remark::new));
-                        (suggestions::for_names(&builds[0], claim), None)
-                    }
-                };
-                Verdict::Inconclusive(
-                    [why]
-                        .into_iter()
-                        .chain(doubts)
-                        .chain(advice)
-                        .chain(rename)
-                        .collect::<Vec<_>>()
-                        .join("; "),
-                )
+                let advice = advice_on_names(&builds[0], claim, &checks, &mut remarks);
+                Verdict::Inconclusive([vec![why], doubts, advice].concat().join("; "))
             }
             verdict => verdict,
         };
@@ -365,6 +355,22 @@ impl<'m> Checked<'m> {
             remarks,
         }
     }
+}
+
+/// Returns the advice for an undecided claim whose functions may have been renamed, or adds it to `remarks`.
+fn advice_on_names(
+    analysis: &Analysis<'_>,
+    claim: &Claim,
+    checks: &[CheckResult],
+    remarks: &mut Vec<Remark>,
+) -> Vec<String> {
+    let rename = suggestions::for_rename(analysis, claim, checks);
+    // Editing the check alone would leave the old name in the kept code.
+    if claim.bugs.iter().any(|bug| bug.by.undo().is_some()) {
+        return Vec::from_iter(rename);
+    }
+    remarks.extend(rename.map(Remark::new));
+    Vec::from_iter(suggestions::for_names(analysis, claim))
 }
 
 /// Runs a check in every build. Also returns its doubts, unless something else keeps it from

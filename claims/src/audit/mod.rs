@@ -17,7 +17,7 @@ use crate::audit::listing::Listing;
 use crate::base::analysis::Analysis;
 use crate::controls::watch::{self, Watched};
 use crate::internal::{Manifest, Reading, Remark};
-use crate::manifest::{Terms, VerdictKind, Watch};
+use crate::manifest::{Terms, VerdictKind};
 use crate::record::{Recall, definition, moved_symbols};
 use crate::upkeep::rename::relocation::{Relocation, relocate};
 use crate::verdict::{ClaimResult, Verdict};
@@ -167,7 +167,7 @@ pub fn run_with_listings(
 
     if let Some(fix) = &terms.fix {
         let is_decided =
-            |watch: &Watch| audit.claims.iter().any(|it| old_code::outranks(it, watch));
+            |edit: &Watched| audit.claims.iter().any(|it| old_code::outranks(it, edit));
         audit.watched = watch::judge(builds[0], &fix.watches, &is_decided);
     }
     if let Some(result) = old_code::refutation(&audit.watched) {

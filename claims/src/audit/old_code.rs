@@ -6,6 +6,7 @@ use interlock_lints::Certainty;
 use interlock_source::{LineCol, TextRange};
 
 use crate::base::evidence::Evidence;
+use crate::base::nearest::last_two_segments;
 use crate::checks::outcome::{CheckResult, Outcome, Status};
 use crate::controls::watch::Watched;
 use crate::manifest::{Account, Watch};
@@ -13,10 +14,12 @@ use crate::verdict::{ClaimResult, Grounds, Verdict};
 use crate::{Check, Claim, Method, Place};
 
 /// Returns `true` if a claim knows better than a watch whether the old code of its function does harm.
-pub(super) fn outranks(result: &ClaimResult, watch: &Watch) -> bool {
+pub(super) fn outranks(result: &ClaimResult, edit: &Watched) -> bool {
+    let watch = &edit.watch;
     let mut undos = result.claim.bugs.iter().filter_map(|bug| bug.by.undo());
     let is_piece = undos.any(|undo| undo.pieces.contains(&watch.function));
-    if !result.verdict.kind().holds() {
+    // A claim that holds may be about another line of the function.
+    if !result.verdict.kind().holds() || edit.returned_line.is_some() {
         return is_piece && result.verdict == Verdict::Refuted;
     }
 
@@ -86,7 +89,13 @@ pub(super) fn refutation(watched: &[Watched]) -> Option<ClaimResult> {
 fn evidence(edit: &Watched) -> Evidence {
     let Watch { function, file, .. } = &edit.watch;
     if let Some(place) = &edit.place {
-        let message = format!("`{function}` has its code from before the fix again");
+        let message = match &edit.returned_line {
+            Some(line) => format!(
+                "`{}` has a line from before the fix again: `{line}`",
+                last_two_segments(&place.item)
+            ),
+            None => format!("`{function}` has its code from before the fix again"),
+        };
         return Evidence::new(Certainty::Derived, place.clone(), message);
     }
     let start = LineCol { line: 1, column: 1 };

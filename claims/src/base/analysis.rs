@@ -4,9 +4,9 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use interlock_lints::internal::{Finding, Report};
+use interlock_lints::internal::{Finding, Report, single_cycles};
 use interlock_lints::{Config, Level, Lint, lints};
-use interlock_lockgraph::LockGraph;
+use interlock_lockgraph::{LockGraph, Witness};
 use interlock_source::{Acquisition, LockClass, PointKind, Prover, Workspace};
 
 /// The lints that report a thread acquiring a lock it already holds.
@@ -26,6 +26,7 @@ pub(crate) struct Analysis<'w> {
     graph: OnceCell<LockGraph>,
     /// The findings of each group of lints.
     reports: [OnceCell<Report>; 4],
+    cycles: OnceCell<Vec<(Finding, Vec<Witness>)>>,
     prover: OnceCell<Prover<'w>>,
     locks: OnceCell<BTreeMap<&'w LockClass, &'w Arc<Acquisition>>>,
 }
@@ -44,6 +45,17 @@ pub(crate) enum LintGroup {
 }
 
 impl LintGroup {
+    /// Returns the levels with which only this group runs.
+    fn config(self) -> Config {
+        let level = |lint: &Lint| match self == LintGroup::All || self == LintGroup::of(lint) {
+            true => lint.level.max(Level::Warn),
+            false => Level::Allow,
+        };
+        Config {
+            levels: lints().map(|own| (own.id.to_owned(), level(own))).collect(),
+        }
+    }
+
     pub(crate) fn of(lint: &Lint) -> LintGroup {
         match lint.id {
             id if REENTRIES.contains(&id) => LintGroup::Guards,
@@ -59,12 +71,13 @@ impl LintGroup {
 
 impl<'w> Analysis<'w> {
     pub(crate) fn of(workspace: &'w Workspace, original: Option<&'w Workspace>) -> Self {
-        let (graph, reports, prover, locks) = Default::default();
+        let (graph, reports, cycles, prover, locks) = Default::default();
         Analysis {
             workspace,
             original,
             graph,
             reports,
+            cycles,
             prover,
             locks,
         }
@@ -90,17 +103,7 @@ impl<'w> Analysis<'w> {
         group: LintGroup,
     ) -> impl Iterator<Item = (&Finding, Option<&str>)> {
         let report = self.reports[group as usize].get_or_init(|| {
-            let level = |lint: &Lint| match group == LintGroup::All || group == LintGroup::of(lint)
-            {
-                true => lint.level.max(Level::Warn),
-                false => Level::Allow,
-            };
-            let levels = lints().map(|own| (own.id.to_owned(), level(own))).collect();
-            interlock_lints::internal::run_by_place(
-                self.workspace,
-                self.graph(),
-                &Config { levels },
-            )
+            interlock_lints::internal::run_by_place(self.workspace, self.graph(), &group.config())
         });
         let suppressed = report
             .suppressed
@@ -111,6 +114,13 @@ impl<'w> Analysis<'w> {
             .iter()
             .map(|finding| (finding, None))
             .chain(suppressed)
+    }
+
+    /// Returns each lock cycle as a finding of its own, with all code that closes it.
+    pub(crate) fn single_cycles(&self) -> &[(Finding, Vec<Witness>)] {
+        self.cycles.get_or_init(|| {
+            single_cycles(self.workspace, self.graph(), &LintGroup::Guards.config())
+        })
     }
 
     pub(crate) fn prover(&self) -> &Prover<'w> {

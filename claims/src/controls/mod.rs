@@ -7,6 +7,7 @@
 mod batches;
 mod hiding;
 mod plan;
+pub(crate) mod removed_lines;
 pub(crate) mod undo;
 pub(crate) mod watch;
 

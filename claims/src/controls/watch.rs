@@ -26,6 +26,8 @@ pub struct Watched {
     pub place: Option<Place>,
     /// `true` if the old code is back in a way that fails the audit.
     pub is_failure: bool,
+    /// The removed line that is back, if the rest of the function is not as it was.
+    pub returned_line: Option<String>,
 }
 
 /// The fate of a watched edit.
@@ -59,13 +61,13 @@ impl WatchState {
 pub(crate) fn judge(
     workspace: &Workspace,
     watches: &[Watch],
-    is_decided: &dyn Fn(&Watch) -> bool,
+    is_decided: &dyn Fn(&Watched) -> bool,
 ) -> Vec<Watched> {
     let mut all = Vec::from_iter(watches.iter().map(|watch| Watched::of(workspace, watch)));
     let is_reverted = all.iter().all(|edit| edit.state == WatchState::OldCode);
     for edit in all.iter_mut().filter(|it| it.state == WatchState::OldCode) {
         let watch = &edit.watch;
-        edit.is_failure = (watch.fails || is_reverted) && !is_decided(watch);
+        edit.is_failure = (watch.fails || is_reverted) && !is_decided(edit);
         // Functions are deleted for many reasons, so the absence of a new one says little.
         if !edit.is_failure && edit.place.is_none() {
             edit.state = WatchState::Gone;
@@ -93,11 +95,24 @@ impl Watched {
             None if watch.is_addition() && watch.is_deleted(workspace) => WatchState::OldCode,
             None => WatchState::Gone,
         };
+        if matches!(state, WatchState::Edited | WatchState::Gone)
+            && let Some((line, function)) = watch.returned_line(workspace)
+        {
+            let first = line.code.lines().next().unwrap_or_default();
+            return Watched {
+                watch: watch.clone(),
+                state: WatchState::OldCode,
+                place: Some(place_of_line(workspace, function, first)),
+                is_failure: false,
+                returned_line: Some(line.code.replace('\n', " ")),
+            };
+        }
         Watched {
             watch: watch.clone(),
             state,
-            place: found.map(|(_, function)| watch.place_in(workspace, function)),
+            place: found.map(|(_, function)| place_of_line(workspace, function, &watch.code)),
             is_failure: false,
+            returned_line: None,
         }
     }
 }
@@ -206,16 +221,17 @@ impl Watch {
             !function.is_test && workspace.file(function.span.file).path == self.file
         })
     }
+}
 
-    fn place_in(&self, workspace: &Workspace, function: &Function) -> Place {
-        let mut span = function.span;
-        let mut lines = (span.range.start.line..).zip(workspace.text(span).lines());
-        if let Some((number, _)) = lines.find(|(_, line)| line.trim() == self.code) {
-            span.range.start.line = number;
-        }
-        span.range.end = span.range.start;
-        Place::new(workspace, span, &function.path)
+/// Returns the place of the line with this code, or else that of the function.
+fn place_of_line(workspace: &Workspace, function: &Function, code: &str) -> Place {
+    let mut span = function.span;
+    let mut lines = (span.range.start.line..).zip(workspace.text(span).lines());
+    if let Some((number, _)) = lines.find(|(_, line)| line.trim() == code) {
+        span.range.start.line = number;
     }
+    span.range.end = span.range.start;
+    Place::new(workspace, span, &function.path)
 }
 
 /// Counts the calls in a function and its callees that synchronise like the lines which a fix has

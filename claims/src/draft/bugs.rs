@@ -17,7 +17,7 @@ use crate::events::difference::{ChangeKind, ChangedPlace, FunctionChange};
 use crate::{Bound, CheckKind, EventRule, Method, Place, Undo};
 
 /// The lints that fall silent once a task's handle is kept, whether or not anything joins it.
-const ABOUT_HANDLES: [&str; 2] = ["dropped-task-handle", "unawaited-task-handle"];
+pub(super) const ABOUT_HANDLES: [&str; 2] = ["dropped-task-handle", "unawaited-task-handle"];
 
 /// A removed bug, with its witness.
 pub(super) struct Bug {
@@ -66,6 +66,20 @@ impl Bug {
 
     pub(super) fn has_check(&self, check: &Method) -> bool {
         self.checks.iter().any(|own| own.claim.check == *check)
+    }
+
+    /// Returns the lines behind a false `cfg` that keep a check from being a proof.
+    pub(super) fn unread(&self) -> impl Iterator<Item = (String, u32)> {
+        self.checks.iter().flat_map(|trial| trial.unread.clone())
+    }
+
+    /// Returns the old steps of a bug of locks. Its checks know whether such a line does harm.
+    pub(super) fn checked_steps(&self) -> impl Iterator<Item = &Place> {
+        let proofs = self
+            .checks
+            .iter()
+            .filter(|trial| trial.is_proof && !self.locks.is_empty());
+        proofs.flat_map(|trial| places(&trial.counterexample))
     }
 
     fn lay_in(&self, change: &FunctionChange<'_>) -> bool {

@@ -14,7 +14,7 @@ use crate::checks::outcome::{Outcome, Status};
 use crate::checks::{check, doubts};
 use crate::internal::Evidence;
 use crate::upkeep::neighbours::Neighbours;
-use crate::{Check, Claim, Method, Place};
+use crate::{Assumed, Check, Claim, Method, Place};
 
 /// The alternative claims about one bug or change, strongest first. There is at least one.
 pub(super) struct Candidate(pub(super) Vec<DraftClaim>);
@@ -31,6 +31,8 @@ pub(super) struct Trial {
     pub(super) counterexample: Evidence,
     /// The functions that the check examined after the change.
     pub(super) followed: BTreeSet<Name>,
+    /// The files and lines of the code behind a false `cfg`, if that causes a doubt.
+    pub(super) unread: Vec<(String, u32)>,
 }
 
 impl Candidate {
@@ -60,14 +62,7 @@ impl Trial {
         (before, after): (&Analysis<'_>, &Analysis<'_>),
         draft: &DraftClaim,
     ) -> Result<Trial, Rejection> {
-        let guarded = |doubts| DraftClaim {
-            check: Method::Guarded {
-                check: Box::new(draft.check.clone()),
-                doubts,
-            },
-            ..draft.clone()
-        };
-        let open = guarded(Vec::new());
+        let open = guarded(draft, Vec::new());
         let counterexample = failure(outcome(before, &open.check)).ok_or(Rejection::Silent)?;
 
         let (trail, builds) = (RefCell::default(), [after.workspace]);
@@ -92,8 +87,18 @@ impl Trial {
         {
             return Err(Rejection::Hidden(found.evidence.located()));
         }
+        let VisitedCode {
+            followed,
+            mut left_out,
+            ..
+        } = trail.into_inner();
+        left_out.retain(|(predicate, ..)| {
+            doubts
+                .iter()
+                .any(|own| own.assumption == Some(Assumed::Cfg(predicate.clone())))
+        });
         Ok(Trial {
-            claim: guarded(doubts::recorded(&doubts)),
+            claim: guarded(draft, doubts::recorded(&doubts)),
             is_proof: doubts
                 .iter()
                 .all(|own| own.relevance == Relevance::Elsewhere),
@@ -102,8 +107,23 @@ impl Trial {
                 .find(|own| own.reaches_lock)
                 .map(|own| own.evidence),
             counterexample,
-            followed: trail.into_inner().followed,
+            followed,
+            unread: left_out
+                .into_iter()
+                .map(|(_, file, line)| (file, line))
+                .collect(),
         })
+    }
+}
+
+/// Returns a claim whose check records these doubts.
+pub(super) fn guarded(draft: &DraftClaim, doubts: Vec<String>) -> DraftClaim {
+    DraftClaim {
+        check: Method::Guarded {
+            check: Box::new(draft.check.clone()),
+            doubts,
+        },
+        ..draft.clone()
     }
 }
 

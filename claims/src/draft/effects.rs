@@ -1,18 +1,41 @@
 //! Names the bug behind a finding, and says what it does to a running program.
 
-use interlock_lints::Certainty;
-use interlock_lints::internal::Finding;
+use interlock_lints::internal::{Finding, StepKind};
+use interlock_lints::{Certainty, Level};
 
 use crate::base::callee::bare_name;
 use crate::base::nearest::field_name;
 use crate::manifest::Account;
+
+/// The kind of a deadlock of which no lint warns.
+const POSSIBLE_DEADLOCK: &str = "possible deadlock";
 
 /// Returns the account of a finding whose bug is in the function at `path`.
 pub(super) fn of_finding(finding: &Finding, path: &str) -> Account {
     let subject = finding.locks.first().or(finding.subject.as_ref());
     let object = subject.map_or("the lock".to_owned(), |it| format!("`{}`", field_name(it)));
     let function = format!("`{}`", bare_name(path));
+    if finding
+        .steps
+        .iter()
+        .any(|step| step.kind == StepKind::LostUpdate)
+    {
+        let bug = format!("{object} is read and written under two separate locks");
+        return account(
+            "lost update",
+            bug,
+            &format!("{function} overwrites what another thread writes in between."),
+        );
+    }
     let (kind, effect) = effect(finding.lint.id, &function, &object).unzip();
+    let is_note = finding.level.min(finding.lint.level) < Level::Warn;
+    let kind = kind.map(|kind| {
+        if is_note && kind == "deadlock" {
+            POSSIBLE_DEADLOCK
+        } else {
+            kind
+        }
+    });
 
     let bug = match finding.lint.id {
         _ if subject.is_none() => finding.message.clone(),
@@ -21,7 +44,9 @@ pub(super) fn of_finding(finding: &Finding, path: &str) -> Account {
         "dashmap-mutation-in-iteration" => format!("{object} is changed while it is iterated"),
         "guard-across-await" => format!("{object} is held across an await"),
         "unawaited-future" => format!("{object} never runs"),
-        "lock-order-inversion" => return of_cycle(&finding.locks),
+        "temporary-guard-extended" => format!("{object} is held longer than it is used"),
+        "lock-order-inversion" if is_note => return of_possible_cycle(&finding.locks),
+        "lock-order-inversion" => opposite_orders(&finding.locks),
         _ => finding.message.clone(),
     };
     Account {
@@ -35,30 +60,36 @@ pub(super) fn of_finding(finding: &Finding, path: &str) -> Account {
     }
 }
 
-/// Returns the account of locks that were taken in contradicting orders.
-pub(super) fn of_cycle(locks: &[String]) -> Account {
+/// Returns the account of locks that were taken in contradicting orders, perhaps never at once.
+pub(super) fn of_possible_cycle(locks: &[String]) -> Account {
+    account(
+        POSSIBLE_DEADLOCK,
+        opposite_orders(locks),
+        "If threads take these locks at the same time, they can wait for each other for ever.",
+    )
+}
+
+fn opposite_orders(locks: &[String]) -> String {
     let names = Vec::from_iter(locks.iter().map(|lock| format!("`{}`", field_name(lock))));
     let names = match &names[..] {
         [only] => format!("two instances of {only}"),
         _ => names.join(" and "),
     };
-    deadlock(
-        format!("{names} are locked in opposite orders"),
-        "Threads that take these locks at the same time can wait for each other for ever.",
-    )
+    format!("{names} are locked in opposite orders")
 }
 
 /// Returns the account of a second acquisition that may be of another instance.
 pub(super) fn of_possible_reentry(lock: &str) -> Account {
-    deadlock(
+    account(
+        POSSIBLE_DEADLOCK,
         format!("`{}` can be locked twice", field_name(lock)),
         "If both are the same lock, the thread can wait for itself for ever.",
     )
 }
 
-fn deadlock(bug: String, effect: &str) -> Account {
+fn account(kind: &str, bug: String, effect: &str) -> Account {
     Account {
-        kind: Some("deadlock".to_owned()),
+        kind: Some(kind.to_owned()),
         bug: Some(bug),
         effect: Some(effect.to_owned()),
         ..Account::default()
@@ -84,7 +115,15 @@ pub(super) fn effect(lint: &str, function: &str, object: &str) -> Option<(&'stat
             "deadlock",
             "While FUNCTION is suspended, a task that needs OBJECT blocks its thread, perhaps the one that should resume it.",
         ),
-        "lock-order-inversion" | "lock-order-violation" | "temporary-guard-extended" => (
+        "temporary-guard-extended" => (
+            "stall",
+            "Whoever needs OBJECT waits until FUNCTION has finished that statement.",
+        ),
+        "lock-order-inversion" => (
+            "deadlock",
+            "Threads that take these locks at the same time can wait for each other for ever.",
+        ),
+        "lock-order-violation" => (
             "deadlock",
             "FUNCTION and a thread that takes the locks in the other order can wait for each other for ever.",
         ),
@@ -122,10 +161,9 @@ pub(super) fn effect(lint: &str, function: &str, object: &str) -> Option<(&'stat
             "misplaced step",
             "A step of FUNCTION can run without what it needs.",
         ),
-        "dropped-task-handle" | "unawaited-task-handle" | "task-outlives-owner" => (
-            "leaked task",
-            "Nothing waits for the task, so it can run on or fail unnoticed.",
-        ),
+        "dropped-task-handle" | "unawaited-task-handle" | "task-outlives-owner" => {
+            ("leaked task", "The task can run on or fail unnoticed.")
+        }
         "swallowed-io-error" | "unflushed-writer" => (
             "lost write",
             "FUNCTION can go on as if data were written, although it is not.",

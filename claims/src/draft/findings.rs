@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use interlock_lints::Place;
 use interlock_lints::internal::{Finding, Step, StepKind};
-use interlock_source::Workspace;
+use interlock_source::{Span, Workspace};
 
 use super::candidates::Candidate;
 use super::names::Names;
@@ -134,13 +134,13 @@ pub(super) fn add_control(
     }
 }
 
-/// Returns the findings of `before` that `after` lacks, most severe first. Suppressing a finding
-/// does not remove it.
-pub(super) fn gone<'a>(
+/// Returns the findings of the quiet lints that `before` has and `after` lacks, most severe first.
+/// Suppressing a finding does not remove it.
+pub(super) fn gone_notes<'a>(
     (before, after): (&'a Analysis<'_>, &Analysis<'_>),
-    group: LintGroup,
     is_wanted: impl Fn(&Finding) -> bool,
 ) -> Vec<&'a Finding> {
+    let group = LintGroup::Quiet;
     let mut gone: Vec<&Finding> = before.findings_of(group).map(|(own, _)| own).collect();
     gone.retain(|own| is_wanted(own));
     // The lints need not run a second time.
@@ -168,7 +168,7 @@ pub(super) fn no_reentry(names: &Names<'_, '_>, holder: &str, class: &str) -> Op
 
 /// Returns the location of the bug. A reentry is reported at the second acquisition, which may be
 /// in a harmless callee, so its bug is in the function that holds the guard.
-fn culprit(finding: &Finding) -> &Place {
+pub(super) fn culprit(finding: &Finding) -> &Place {
     match finding.steps.first() {
         Some(first) if REENTRIES.contains(&finding.lint.id) => &first.place,
         _ => &finding.primary,
@@ -179,6 +179,10 @@ fn culprit(finding: &Finding) -> &Place {
 pub(super) fn places(finding: &Finding) -> impl Iterator<Item = &Place> {
     let steps = finding.steps.iter().map(|step| &step.place);
     std::iter::once(culprit(finding)).chain(steps)
+}
+
+pub(super) fn overlap(one: Span, other: Span) -> bool {
+    one.file == other.file && one.range.start < other.range.end && other.range.start < one.range.end
 }
 
 fn location(workspace: &Workspace, place: &Place) -> String {

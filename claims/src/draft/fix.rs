@@ -1,27 +1,28 @@
 //! Drafts one claim for each bug that a change removes, and a watch for each function that it edits.
 //!
-//! 1. `suspects` finds the witnesses: the findings and the nestings of locks that are gone.
-//! 2. `bugs` sets their functions back one by one, to see which checks notice it, and makes a claim.
-//! 3. `watches` keeps the old code of every changed function.
+//! 1. `bug_list` pairs the findings of both versions, and `progress` judges each bug.
+//! 2. `leftovers` makes a refuted claim of each incomplete fix.
+//! 3. `suspects` finds the witnesses: the findings and the nestings of locks that are gone.
+//! 4. `bugs` sets their functions back one by one, to see which checks notice it, and makes a claim.
+//! 5. `watches` keeps the old code of every changed function.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-use interlock_lints::Level;
-use interlock_lints::internal::Finding;
-use interlock_source::{BodyId, Function, Workspace, in_pool};
+use interlock_source::{Function, Name, Workspace, in_pool};
 
+use super::bug_list::{self, Acceptance, ListedBug};
+use super::bugs::Bug;
 use super::fault_concern::concerns_faults;
 use super::history::{Blame, BlamedLines, History};
 use super::names::Names;
 use super::trials::changes_locks;
-use super::{Draft, DraftControl, FixCommit, bugs, findings, prose, suspects, watches};
-use crate::base::analysis::{Analysis, LintGroup};
+use super::{Draft, DraftControl, FixCommit, bugs, leads, prose, suspects, watches};
+use crate::base::analysis::Analysis;
 use crate::base::callee::bare_name;
 use crate::events::Role;
 use crate::events::changed_code::synchronises;
 use crate::events::difference::{FunctionChange, differences};
-use crate::internal::Evidence;
 use crate::{FixOutline, Undo};
 
 /// The static claims of a fix, with the facts that are needed to add its tests.
@@ -32,8 +33,8 @@ pub struct DraftedFix {
     pub draft: Draft,
     /// `true` if a function synchronises in a new way, and that may be a fix.
     pub changes_synchronisation: bool,
-    /// The bodies of the changed functions, at the fix.
-    pub bodies: Vec<BodyId>,
+    /// The paths of the changed functions, at the fix.
+    pub functions: BTreeSet<Name>,
     /// `true` if a changed function synchronises, even if it does so as before.
     pub is_concurrent: bool,
     /// `true` if the fix changes locks, or the code that runs under them.
@@ -44,6 +45,8 @@ pub struct DraftedFix {
     pub objects: BTreeSet<String>,
     /// The control that undoes the whole fix, unless the fix is too large.
     pub whole: Option<Undo>,
+    /// The files and lines behind a false `cfg` that keep a check from being a proof.
+    pub unread: BTreeSet<(String, u32)>,
 }
 
 /// A workspace before and after a change.
@@ -53,6 +56,7 @@ pub(super) struct Change<'a, 'w> {
     pub(super) names: Names<'a, 'w>,
     /// The functions that differ. Tests are left out.
     pub(super) differences: Vec<FunctionChange<'w>>,
+    pub(super) bugs: Vec<ListedBug<'a>>,
     pub(super) history: History<'a>,
     /// The id of the commit before the change.
     pub(super) parent: &'a str,
@@ -68,8 +72,15 @@ impl Draft {
         fix: &FixCommit<'_>,
         limit: usize,
     ) -> Draft {
-        let mut draft =
-            DraftedFix::of((before, after), fix, limit, &|_, _| BlamedLines::new()).draft;
+        let mut draft = DraftedFix::of(
+            (before, after),
+            fix,
+            limit,
+            &|_, _| BlamedLines::new(),
+            &|findings| vec![false; findings.len()],
+        )
+        .draft;
+        draft.claims.retain(|claim| !claim.account.is_incomplete);
         draft.fix = None;
         for claim in &mut draft.claims {
             claim.undos.clear();
@@ -87,16 +98,19 @@ impl DraftedFix {
         fix: &FixCommit<'_>,
         limit: usize,
         blame: Blame<'_>,
+        accepts: Acceptance<'_>,
     ) -> DraftedFix {
         // The prover lowers functions in the pool, and would otherwise change threads for each.
         in_pool(|| {
             // The parent has every bug, and is analysed as a control is.
             let analyses = [Analysis::of(before, Some(after)), Analysis::of(after, None)];
+            let differences = differences(before, after);
             let change = Change {
                 before: &analyses[0],
                 after: &analyses[1],
                 names: Names(&analyses),
-                differences: differences(before, after),
+                bugs: bug_list::list((&analyses[0], &analyses[1]), &differences, accepts),
+                differences,
                 history: History::new((before, after), fix, blame),
                 parent: fix.parent,
                 whole: OnceCell::new(),
@@ -138,7 +152,10 @@ impl<'w> Change<'_, 'w> {
     }
 
     fn drafted(&self, fix: &FixCommit<'_>, limit: usize) -> DraftedFix {
-        let mut draft = Draft::default();
+        let mut draft = Draft {
+            claims: self.incomplete_claims(),
+            ..Draft::default()
+        };
         let mut found = suspects::search(self, limit, &mut draft);
         for bug in &mut found.bugs {
             bug.require_join(self);
@@ -146,11 +163,14 @@ impl<'w> Change<'_, 'w> {
         for function in &self.differences {
             bugs::challenge(self, function, &mut found.bugs);
         }
+        let checked = Vec::from_iter(found.bugs.iter().flat_map(Bug::checked_steps));
         draft.fix = Some(FixOutline {
             commit: Some(fix.id.to_owned()),
             parent: Some(fix.parent.to_owned()),
             message: prose::symptom(fix.subject),
-            watches: watches::watches(self.workspaces(), &self.differences),
+            watches: watches::watches(self.workspaces(), &self.differences, &checked),
+            remaining_warnings: self.remaining_warnings(),
+            leads: leads::leads(self.after.workspace, &self.differences),
             new_warnings: self.new_warnings(),
             ..FixOutline::default()
         });
@@ -160,11 +180,10 @@ impl<'w> Change<'_, 'w> {
             .iter()
             .flat_map(|bug| bug.locks.clone())
             .collect();
-        draft.claims = found
-            .bugs
-            .into_iter()
-            .map(|bug| bug.into_claim(self))
-            .collect();
+        let unread = found.bugs.iter().flat_map(Bug::unread).collect();
+        draft
+            .claims
+            .extend(found.bugs.into_iter().map(|bug| bug.into_claim(self)));
         let changed = self.differences.iter().filter_map(|change| change.after);
         DraftedFix {
             changes_locks: !draft.claims.is_empty()
@@ -177,45 +196,13 @@ impl<'w> Change<'_, 'w> {
                 .differences
                 .iter()
                 .any(|it| may_be_fix(it, &found.unfixed)),
-            bodies: changed
-                .flat_map(|function| function.bodies.clone())
-                .collect(),
+            functions: changed.map(|function| function.path).collect(),
             is_concurrent: self.is_concurrent(),
             concerns_faults: concerns_faults(self.workspaces(), &self.differences),
             objects,
+            unread,
             whole: self.whole().cloned(),
         }
-    }
-
-    /// Returns the warnings that only the fixed code has, unless a comment accepts them.
-    fn new_warnings(&self) -> Vec<Evidence> {
-        let warns = |finding: &Finding| finding.level.min(finding.lint.level) >= Level::Warn;
-        let mut warnings = Vec::new();
-        for group in [LintGroup::Guards, LintGroup::Default] {
-            let mut gone = findings::gone((self.before, self.after), group, warns);
-            gone.retain(|old| {
-                findings::places(old)
-                    .any(|it| self.after.workspace.find_functions(&it.item).is_empty())
-            });
-            for finding in findings::gone((self.after, self.before), group, warns) {
-                // The finding of a renamed function is both gone and new.
-                if let Some(idx) = gone
-                    .iter()
-                    .position(|old| old.lint == finding.lint && old.message == finding.message)
-                {
-                    gone.remove(idx);
-                    continue;
-                }
-                let is_accepted = self
-                    .after
-                    .findings_of(group)
-                    .any(|(own, reason)| std::ptr::eq(own, finding) && reason.is_some());
-                if !is_accepted {
-                    warnings.push(Evidence::of_finding(self.after.workspace, finding));
-                }
-            }
-        }
-        warnings
     }
 
     fn is_concurrent(&self) -> bool {

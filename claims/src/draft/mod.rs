@@ -1,6 +1,7 @@
 //! Drafts of manifests: the claims that today's code, or a commit that fixes a bug, suggests.
 
 mod added_tests;
+mod bug_list;
 mod bugs;
 mod candidates;
 mod effects;
@@ -8,10 +9,13 @@ mod fault_concern;
 mod findings;
 pub(crate) mod fix;
 pub(crate) mod history;
+mod leads;
+mod leftovers;
 mod lock_order;
 mod names;
 mod nestings;
 pub(crate) mod other_changes;
+mod progress;
 mod prose;
 mod reaching_tests;
 mod suspects;

@@ -9,6 +9,8 @@ use interlock_source::{Function, LockClass, Wait, Workspace};
 
 use super::candidates::Candidate;
 use super::fix::{Change, counterpart};
+use super::names::Names;
+use super::progress::Edge;
 use super::suspects::Suspect;
 use super::{DraftClaim, effects, findings};
 use crate::Method;
@@ -28,17 +30,18 @@ struct Nesting<'w> {
 
 /// Proposes `acquired-before` for each removed nesting that was part of a reported cycle.
 pub(super) fn uncycled(change: &Change<'_, '_>) -> Vec<Suspect> {
-    let cycles = findings::gone((change.before, change.after), LintGroup::Guards, |own| {
-        own.lint.id == INVERSION
-    });
+    let cycles = change.removed(LintGroup::Guards, |own| own.lint.id == INVERSION);
     let suspect = |own: Nesting<'_>| {
         let locks = [own.held.to_string(), own.wanted.to_string()];
         let has_both = |cycle: &&&Finding| locks.iter().all(|lock| cycle.locks.contains(lock));
-        let cycle = cycles.iter().find(has_both)?;
+        let cycle = cycles
+            .iter()
+            .filter(has_both)
+            .min_by_key(|cycle| cycle.locks.len())?;
         let mut suspect = in_order(change, &own)?;
         let root_cause = findings::root_cause(change.before.workspace, cycle);
         suspect.candidate.0[0].root_cause = Some(root_cause);
-        suspect.candidate.0[0].account = effects::of_cycle(&cycle.locks);
+        suspect.candidate.0[0].account = effects::of_finding(cycle, &own.function.path);
         suspect.locks.clone_from(&cycle.locks);
         Some(suspect)
     };
@@ -57,28 +60,46 @@ pub(super) fn reordered(change: &Change<'_, '_>) -> Vec<Suspect> {
 }
 
 fn in_order(change: &Change<'_, '_>, nesting: &Nesting<'_>) -> Option<Suspect> {
-    let (held, wanted) = (nesting.held.to_string(), nesting.wanted.to_string());
+    let edge = (nesting.held.to_string(), nesting.wanted.to_string());
+    // No deadlock is fixed while other code closes the same cycle.
+    if change
+        .bugs
+        .iter()
+        .any(|bug| !bug.after.is_empty() && !bug.before.is_empty() && bug.id.edges.contains(&edge))
+    {
+        return None;
+    }
     let path = &nesting.function.path;
+    Some(Suspect {
+        candidate: Candidate(vec![never_nested(&change.names, path, &edge)?]),
+        function: path.to_string(),
+        is_cycle: true,
+        at: None,
+        locks: vec![edge.0, edge.1],
+    })
+}
+
+/// Returns the claim that the function at `path` does not make an edge of the lock order.
+pub(super) fn never_nested(
+    names: &Names<'_, '_>,
+    path: &str,
+    (held, wanted): &Edge,
+) -> Option<DraftClaim> {
     let check = Method::AcquiredBefore {
-        first: change.names.lock(&wanted).filter(|_| held != wanted)?,
-        second: change.names.lock(&held)?,
-        within: change.names.function(path)?,
+        first: names.lock(wanted).filter(|_| held != wanted)?,
+        second: names.lock(held)?,
+        within: names.function(path)?,
     };
     let parts = [
         bare_name(path),
         "locks",
-        bare_name(&wanted),
+        bare_name(wanted),
         "before",
-        bare_name(&held),
+        bare_name(held),
     ];
-    let mut claim = DraftClaim::new(&parts, check);
-    claim.account = effects::of_cycle(&[held.clone(), wanted.clone()]);
-    Some(Suspect {
-        candidate: Candidate(vec![claim]),
-        function: path.to_string(),
-        is_cycle: true,
-        at: None,
-        locks: vec![held, wanted],
+    Some(DraftClaim {
+        account: effects::of_possible_cycle(&[held.clone(), wanted.clone()]),
+        ..DraftClaim::new(&parts, check)
     })
 }
 
@@ -95,8 +116,14 @@ pub(super) fn reentered(change: &Change<'_, '_>) -> Vec<Suspect> {
             candidate: Candidate(vec![claim]),
         })
     };
+    let is_left = |lock: &LockClass| {
+        change
+            .bugs
+            .iter()
+            .any(|bug| bug.is_incomplete() && bug.id.objects == [lock.to_string()])
+    };
     let twice = removed(change).into_iter();
-    let twice = twice.filter(|own| own.held == own.wanted);
+    let twice = twice.filter(|own| own.held == own.wanted && !is_left(&own.held));
     twice.filter_map(suspect).collect()
 }
 

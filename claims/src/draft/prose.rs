@@ -27,13 +27,15 @@ pub(super) fn told(
     let (mut claim, found) = (trial.claim.clone(), &trial.counterexample);
     claim.title = plain_title(claim.check.unguarded()).unwrap_or(claim.title);
     claim.root_cause.get_or_insert_with(|| root_cause(found));
+    let fix = why_it_works(change, claim.check.unguarded(), found);
     claim.fix = match &trial.remaining {
         Some(Evidence { primary, .. }) => Some(format!(
-            "The old path is gone, but the bug may remain in {}:{}, or in a function that this \
-             line calls: read that code.",
-            primary.file, primary.range.start.line
+            "{} The bug may remain in {}:{}, or in a function that this line calls.",
+            edits(fixed).unwrap_or_else(|| "The old path is gone.".to_owned()),
+            primary.file,
+            primary.range.start.line
         )),
-        None => why_it_works(change, claim.check.unguarded(), found).or_else(|| edits(fixed)),
+        None => fix.or_else(|| edits(fixed)),
     };
     // The manifest's reader has a report of the finding in `root_cause`, and needs no advice on it.
     (claim.notes, claim.assumption) = (None, None);

@@ -2,10 +2,12 @@
 
 use std::cmp::Reverse;
 
+use interlock_lints::internal::SourceLines;
 use interlock_source::Workspace;
 
 use super::fix::DraftedFix;
-use super::test_choice::{FixTests, FoundTest};
+use super::test_choice::{FixTests, FoundTest, Origin};
+use super::trials::Session;
 use crate::Runner;
 use crate::events::changed_code::function_lines;
 use crate::execution::NoRun;
@@ -24,11 +26,7 @@ impl FixTests {
         after: &Workspace,
         fix: &mut DraftedFix,
     ) -> Vec<FoundTest> {
-        let functions = after
-            .functions()
-            .iter()
-            .filter(|it| it.bodies.iter().any(|body| fix.bodies.contains(body)));
-        let changed = Vec::from_iter(functions.map(|function| function_lines(after, function)));
+        let changed = changed_lines(after, fix);
         let mut open = Vec::from_iter(
             self.older
                 .iter()
@@ -88,4 +86,49 @@ impl FixTests {
         });
         tests.take(self.request.limit).collect()
     }
+}
+
+impl Session<'_> {
+    /// Removes the tests of one binary that are seen to execute no changed function, unless they are named.
+    pub(super) fn keep_related(&mut self, batch: &mut Vec<usize>) {
+        let tests = &self.tests.found;
+        let mut unknown = Vec::from_iter(batch.iter().map(|idx| &tests[*idx]));
+        unknown.retain(|test| !matches!(test.origin, Origin::Named | Origin::Reaching));
+        let unrelated = self.unrelated(&unknown);
+        batch.retain(|idx| !unrelated.contains(&tests[*idx].check.name.as_str()));
+        let why = "in the search with faults, for executing none of the fix";
+        self.fix.draft.left_out(unrelated.len(), "test", why);
+    }
+
+    /// Returns the names of those tests of one binary that are seen to execute no changed function.
+    pub(super) fn unrelated<'t>(&self, tests: &[&'t FoundTest]) -> Vec<&'t str> {
+        let changed = changed_lines(self.means.workspaces.1, self.fix);
+        let Some(first) = tests
+            .first()
+            .filter(|_| self.tests.request.explores && !changed.is_empty())
+        else {
+            return Vec::new();
+        };
+        let mut names = Vec::from_iter(tests.iter().map(|test| test.check.name.as_str()));
+        let reaching = self
+            .means
+            .runner
+            .reaching_tests(&first.check.target, &names, &changed);
+        names.retain(|name| {
+            reaching
+                .as_ref()
+                .is_ok_and(|known| !known.contains_key(*name))
+        });
+        names
+    }
+}
+
+fn changed_lines(after: &Workspace, fix: &DraftedFix) -> Vec<SourceLines> {
+    let functions = after
+        .functions()
+        .iter()
+        .filter(|it| fix.functions.contains(&it.path));
+    functions
+        .map(|function| function_lines(after, function))
+        .collect()
 }

@@ -11,16 +11,19 @@ use interlock_lints::internal::Finding;
 use interlock_lints::{Certainty, Level};
 use interlock_source::{Function, Point, Span, Workspace};
 
-use super::bugs::Bug;
+use super::bug_list::ListedBug;
+use super::bugs::{ABOUT_HANDLES, Bug};
 use super::candidates::{Candidate, Rejection, Trial};
+use super::findings::overlap;
 use super::fix::Change;
 use super::{Draft, effects, findings, nestings};
 use crate::base::analysis::{LintGroup, REENTRIES};
 use crate::base::callee::Callee;
 use crate::base::points::points;
-use crate::events::difference::FunctionChange;
+use crate::events::Role;
+use crate::events::difference::{ChangeKind, FunctionChange};
 use crate::internal::Evidence;
-use crate::{CheckKind, Method};
+use crate::{CheckKind, Method, QualifierKey};
 
 /// The number of suspects whose checks are tried.
 const N_SUSPECTS_MAX: usize = 200;
@@ -110,7 +113,8 @@ pub(super) fn search(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -
     let (mut claimed, mut checks) = (Vec::<(Suspect, usize)>::new(), BTreeSet::new());
     let (mut n_tried, mut n_untried, mut rejected) = (0, 0, Vec::new());
     for (kind, weight, source) in SOURCES {
-        let is_explained = !claimed.is_empty() || !found.unfixed.is_empty();
+        let is_explained =
+            !claimed.is_empty() || !draft.claims.is_empty() || !found.unfixed.is_empty();
         // The lints that are off by default are often wrong, so they only explain a fix that nothing
         // else explains.
         if is_explained && (kind, weight) == (Kind::Finding, Weight::Hint) {
@@ -127,7 +131,7 @@ pub(super) fn search(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -
             }
             let same = claimed
                 .iter()
-                .find(|(own, _)| own.is_like(&suspect))
+                .find(|(own, _)| own.is_like(&suspect, weight))
                 .map(|(_, idx)| *idx);
             let is_new_place = change.has_changed(path)
                 && !found.unfixed.contains(path)
@@ -198,15 +202,16 @@ fn remark_on_rejected(rejected: &[String], draft: &mut Draft) {
 }
 
 impl Suspect {
-    /// Returns `true` if both are the same bug.
-    fn is_like(&self, other: &Suspect) -> bool {
+    /// Returns `true` if both are the same bug. A mere hint belongs to any bug of its function and lock.
+    fn is_like(&self, other: &Suspect, weight: Weight) -> bool {
         let n_shared = self.locks.iter().filter(|own| other.locks.contains(own));
         let (n_shared, n_fewest) = (n_shared.count(), self.locks.len().min(other.locks.len()));
         let is_one_place = self
             .at
             .zip(other.at)
             .is_some_and(|(one, other)| overlap(one, other));
-        (self.function == other.function && (n_shared > 0 || is_one_place))
+        let may_join = weight == Weight::Hint || !(self.is_cycle || other.is_cycle);
+        (may_join && self.function == other.function && (n_shared > 0 || is_one_place))
             || (self.is_cycle && other.is_cycle && n_shared >= n_fewest.min(2))
     }
 }
@@ -215,23 +220,38 @@ fn is_cycle(finding: &Finding) -> bool {
     finding.lint.id == nestings::INVERSION
 }
 
-fn overlap(one: Span, other: Span) -> bool {
-    one.file == other.file && one.range.start < other.range.end && other.range.start < one.range.end
-}
-
 impl Change<'_, '_> {
     /// Returns the cycles and certain reentries that the changed functions have only after the change.
     fn added_deadlocks(&self) -> Vec<&Finding> {
-        let is_new = |cycle: &Finding| {
-            self.before
-                .findings(nestings::INVERSION)
-                .all(|(old, _)| old.locks != cycle.locks)
-        };
-        findings::gone((self.after, self.before), LintGroup::Guards, |own| {
+        let mut added = Vec::from_iter(self.added_paths().into_iter().map(|path| path.finding));
+        added.retain(|own| {
             let is_reentry =
                 REENTRIES.contains(&own.lint.id) && own.certainty == Certainty::Derived;
-            is_reentry || is_cycle(own) && self.touches(own) && is_new(own)
-        })
+            is_reentry || is_cycle(own) && self.touches(own)
+        });
+        added
+    }
+
+    /// Returns the findings of a group that the change removes, most severe first.
+    pub(super) fn removed(
+        &self,
+        group: LintGroup,
+        keep: impl Fn(&Finding) -> bool,
+    ) -> Vec<&Finding> {
+        if group == LintGroup::Quiet {
+            return findings::gone_notes((self.before, self.after), keep);
+        }
+        let mut gone = Vec::from_iter(self.bugs.iter().flat_map(ListedBug::removed));
+        gone.retain(|own| LintGroup::of(own.lint) == group && keep(own));
+        gone.sort_by_key(|own| {
+            let at = own.primary.span;
+            (
+                std::cmp::Reverse(own.level.min(own.lint.level)),
+                &self.before.workspace.file(at.file).path,
+                at,
+            )
+        });
+        gone
     }
 
     fn touches(&self, finding: &Finding) -> bool {
@@ -250,7 +270,24 @@ impl Change<'_, '_> {
         };
         finding.lint.level == Level::Deny
             || !finding.locks.is_empty()
-            || findings::places(finding).any(is_edited)
+            || findings::places(finding).any(is_edited) && !self.only_wraps(finding)
+    }
+
+    /// Returns `true` if a finding is about a lost result, and its functions do the same as before inside
+    /// some wrapper. The lint does not follow the result through that.
+    fn only_wraps(&self, finding: &Finding) -> bool {
+        let is_involved = |it: &&FunctionChange<'_>| {
+            findings::places(finding).any(|place| *it.function().path == *place.item)
+        };
+        let edits = Vec::from_iter(
+            self.differences
+                .iter()
+                .filter(is_involved)
+                .flat_map(|it| &it.changes),
+        );
+        (ABOUT_HANDLES.contains(&finding.lint.id) || finding.lint.id == "swallowed-io-error")
+&& edits.iter().any(|edit| matches!(&edit.kind, ChangeKind::Gained(it) if it.key == QualifierKey::Inside))
+&& !edits.iter().any(|edit| edit.kind == ChangeKind::Added && matches!(edit.role, Role::Join | Role::Abort | Role::Flush))
     }
 
     /// Returns `true` if a finding's call is deleted in a wider rewrite, which then says nothing about
@@ -300,7 +337,7 @@ impl Change<'_, '_> {
                 candidate: findings::candidate(&self.names, self.before.workspace, finding)?,
             })
         };
-        let gone = findings::gone((self.before, self.after), group, keep);
+        let gone = self.removed(group, keep);
         gone.into_iter().filter_map(suspect).collect()
     }
 

@@ -41,7 +41,20 @@ pub trait TestTree {
     fn files_naming(&self, word: &str) -> Vec<TestFile>;
 
     /// Returns the way to run each test, or the reason why it cannot run.
-    fn checks(&self, tests: &[(&TestFile, TestFunction)]) -> Vec<Result<TestCheck, String>>;
+    fn checks(
+        &self,
+        tests: &[(&TestFile, TestFunction)],
+        features: TestFeatures,
+    ) -> Vec<Result<TestCheck, String>>;
+}
+
+/// The features with which tests are built.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum TestFeatures {
+    /// Those of the audit.
+    Audited,
+    /// Also those that the tests are behind, since the user has asked for these tests.
+    Needed,
 }
 
 /// The wishes of the user, and the settings of the workspace.
@@ -49,6 +62,8 @@ pub trait TestTree {
 pub struct TestRequest {
     /// The names of further tests to try.
     pub names: Vec<String>,
+    /// `true` if some of those were written after the fix, and have been added to its tree.
+    pub has_later_tests: bool,
     /// The largest number of tests of one origin.
     pub limit: usize,
     /// `true` if the tests will run under the scheduler.
@@ -313,7 +328,13 @@ fn located(
     remarks: &mut Vec<String>,
 ) -> Vec<FoundTest> {
     let (mut found, mut items_by_file) = (Vec::new(), BTreeMap::new());
-    for ((file, test), check) in tests.iter().zip(tree.checks(tests)) {
+    // A feature may turn on tests that use a server, or replace the locks by those of a model checker.
+    let features = if origin == Origin::Named {
+        TestFeatures::Needed
+    } else {
+        TestFeatures::Audited
+    };
+    for ((file, test), check) in tests.iter().zip(tree.checks(tests, features)) {
         let items = items_by_file
             .entry(&file.name)
             .or_insert_with(|| written_items(&file.text));

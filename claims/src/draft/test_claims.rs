@@ -2,6 +2,7 @@
 
 use super::added_tests::{make_ids_unique, test_claim};
 use super::fix::DraftedFix;
+use super::progress::Symptom;
 use super::test_choice::{FixTests, FoundTest, Origin};
 use super::trials::Session;
 use super::{DraftClaim, DraftControl};
@@ -122,6 +123,30 @@ impl Session<'_> {
             }
         }
         None
+    }
+
+    /// Adds a test that fails with the fix as it does without, to the claim about its bug or to a new one.
+    pub(super) fn claim_incomplete(
+        &mut self,
+        test: &FoundTest,
+        method: Method,
+        by: &Restoration,
+        symptom: Symptom,
+    ) {
+        let claims = &self.fix.draft.claims;
+        let same = self
+            .left
+            .iter()
+            .find(|(known, _)| *known == symptom)
+            .map(|(_, idx)| *idx);
+        // No build can tell whose bug it is, since the test fails in all of them.
+        let is_of_only_claim =
+            claims.len() == 1 && (self.fix.only_function().is_some() || symptom == Symptom::Hang);
+        let host = same.or(is_of_only_claim.then_some(0));
+        let idx = host.unwrap_or(claims.len());
+        self.claim(test, method, by, host);
+        self.fix.draft.claims[idx].account.is_incomplete = true;
+        self.left.push((symptom, idx));
     }
 
     /// Adds a test that fails under the control `by` to the claim at `host`, or to a new one.

@@ -25,6 +25,7 @@ impl<'a> Session<'a> {
         let mut is_built = false;
         for by in self.forms_of_old_code(group) {
             let is_open = |candidate: &Candidate<'_>| match is_built {
+                _ if candidate.at_fix.status == Status::Fail => true,
                 true => self.may_add_witness(candidate.test),
                 false => self.is_worth_trying(candidate.test),
             };
@@ -39,9 +40,9 @@ impl<'a> Session<'a> {
             let runs = self.observe(&methods, &by);
             if runs.iter().any(|run| run.is_unbuilt) {
                 self.n_failed_builds += 1;
-                self.means
-                    .runner
-                    .say("the errors above are in a temporary copy with the old code put back");
+                self.means.runner.say(
+                    "the tests do not compile with this form of the old code (`-v` shows why)",
+                );
                 if is_built {
                     return;
                 }
@@ -87,6 +88,10 @@ impl<'a> Session<'a> {
         let (workspaces, parent) = (self.means.workspaces, self.means.parent);
         let words = self.tests.words_of(workspaces.1, &tests);
         let except = |kept, id: &str| {
+            // The later test's own files and helpers are no part of the fix.
+            if self.tests.request.has_later_tests {
+                return None;
+            }
             let undo = Undo::of_fix_except(workspaces, parent, kept).ok()?;
             let whole = self
                 .fix

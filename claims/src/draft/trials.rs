@@ -11,6 +11,7 @@ use interlock_source::{PointKind, Workspace};
 use super::added_tests::make_ids_unique;
 use super::fix::DraftedFix;
 use super::history::Commit;
+use super::progress::{Progress, Side, Symptom, progress};
 use super::reaching_tests::N_REACHING_MAX;
 use super::test_choice::{FixTests, FoundTest, Origin};
 use super::test_controls::OLD_BODIES;
@@ -63,8 +64,12 @@ pub(super) struct Session<'a> {
     /// The numbers of builds of old code that failed, and of those that looked for a test's claim.
     pub(super) n_failed_builds: usize,
     pub(super) n_host_builds: usize,
+    /// The symptoms that the fix has left, each with the index of its claim.
+    pub(super) left: Vec<(Symptom, usize)>,
     /// The reason why each tried test is no witness, by its index.
     in_vain: BTreeMap<usize, String>,
+    /// The failure of each test that fails at the fix and has no claim, by its index.
+    failing: BTreeMap<usize, String>,
     /// The explored tests that are not worth the build for a plain run.
     exhausted: BTreeSet<usize>,
     /// The tests that no later stage can use.
@@ -73,12 +78,12 @@ pub(super) struct Session<'a> {
     has_unbuilt_test: bool,
 }
 
-/// A test that passes at the fix.
+/// A test that has given a result at the fix.
 pub(super) struct Candidate<'a> {
     idx: usize,
     pub(super) test: &'a FoundTest,
     pub(super) method: Method,
-    at_fix: Observed,
+    pub(super) at_fix: Observed,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -133,6 +138,8 @@ impl DraftedFix {
             n_failed_builds: 0,
             n_host_builds: 0,
             in_vain: BTreeMap::new(),
+            left: Vec::new(),
+            failing: BTreeMap::new(),
             exhausted: BTreeSet::new(),
             unusable: BTreeSet::new(),
         };
@@ -180,24 +187,26 @@ impl<'a> Session<'a> {
         }
         while let Some(&first) = open.first() {
             let is_alike = |idx: &mut usize| tests[*idx].check.target == tests[first].check.target;
-            let batch = Vec::from_iter(open.extract_if(.., is_alike));
+            let mut batch = Vec::from_iter(open.extract_if(.., is_alike));
+            if stage == Stage::Faults {
+                self.keep_related(&mut batch);
+            }
+            if batch.is_empty() {
+                continue;
+            }
             let n_tests = counted(batch.len(), "test");
             self.means.runner.say(&format!(
                 "trying {n_tests} with and without the fix, {}",
                 stage.manner()
             ));
 
-            let passing = self.passing_at_fix(stage, &batch)?;
-            self.try_without_fix(&passing, &mut |session, candidate, by, run| {
+            let candidates = self.run_at_fix(stage, &batch)?;
+            self.try_without_fix(&candidates, &mut |session, candidate, by, run| {
                 session.judge(stage, candidate, by, run)
             });
             open.retain(|idx| !self.unusable.contains(idx));
-            let n_skipped = open
-                .extract_if(.., |idx| !self.is_worth_trying(&tests[*idx]))
-                .filter(|idx| !tests[*idx].origin.is_older())
-                .count();
-            let why = "of the fix, since another shows its bug (`--test NAME` tries one)";
-            self.fix.draft.left_out(n_skipped, "test", why);
+            // The fix's own tests must all pass with it, even if none is needed as a witness.
+            open.retain(|idx| !tests[*idx].origin.is_older() || self.is_worth_trying(&tests[*idx]));
         }
         Ok(())
     }
@@ -247,7 +256,7 @@ impl<'a> Session<'a> {
         }
     }
 
-    fn passing_at_fix(
+    fn run_at_fix(
         &mut self,
         stage: Stage,
         batch: &[usize],
@@ -258,11 +267,14 @@ impl<'a> Session<'a> {
             .runner
             .prepare(&Vec::from_iter(&methods), ControlMode::Skip);
 
-        let mut passing = Vec::new();
+        let mut candidates = Vec::new();
         for (&idx, method) in batch.iter().zip(methods) {
             let (test, at_fix) = (&tests[idx], self.means.runner.observed(&method, None));
-            if at_fix.status == Status::Pass {
-                passing.push(Candidate {
+            if at_fix.status != Status::Pass {
+                self.note_failure_at_fix(stage, idx, &at_fix);
+            }
+            if at_fix.status == Status::Pass || self.may_refute(stage, test, &at_fix) {
+                candidates.push(Candidate {
                     idx,
                     test,
                     method,
@@ -280,28 +292,64 @@ impl<'a> Session<'a> {
                 self.unusable
                     .extend((0..tests.len()).filter(|idx| tests[*idx].origin.is_older()));
             }
-            self.note_failure_at_fix(stage, idx, &at_fix);
         }
-        Ok(passing)
+        Ok(candidates)
     }
 
-    /// Notes a test that does not pass at the fix. A failure is told even if a later stage claims
-    /// the test, because the fix may be incomplete.
+    /// Returns `true` if a run at the fix has failed, and the test is about that fix.
+    fn may_refute(&self, stage: Stage, test: &FoundTest, run: &Observed) -> bool {
+        let story = run.execution.iter().flat_map(|run| &run.story);
+        let mut sites = story
+            .flat_map(|story| &story.steps)
+            .flat_map(|step| &step.calls);
+        let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
+        let mut is_own = || match test.origin {
+            Origin::Named => true,
+            Origin::Added => run.depends_on_concurrency() || self.unrelated(&[test]).is_empty(),
+            Origin::Changed | Origin::Saved => {
+                sites.any(|site| watches().any(|watch| watch.has_site(site)))
+            }
+            Origin::Reaching => false,
+        };
+        // Most tests are not written to survive faults.
+        run.status == Status::Fail && stage != Stage::Faults && is_own()
+    }
+
+    /// Claims a test that fails with the fix as it does without.
+    fn refute(&mut self, candidate: &Candidate<'_>, by: &Restoration, [old, new]: [&Observed; 2]) {
+        let [before, after] = [old, new].map(|run| Side {
+            failure: symptom(run),
+            ..Side::default()
+        });
+        let (Progress::Incomplete { .. }, Some(symptom)) =
+            (progress(&before, &after), after.failure)
+        else {
+            return;
+        };
+        if self.failing.remove(&candidate.idx).is_some() {
+            self.claim_incomplete(
+                candidate.test,
+                new.demand_on(&candidate.method),
+                by,
+                symptom,
+            );
+        }
+    }
+
+    /// Notes a test that does not pass at the fix. Once it has failed there, no later stage may claim it.
     fn note_failure_at_fix(&mut self, stage: Stage, idx: usize, run: &Observed) {
         let (manner, why) = (stage.manner(), reason(run));
-        if stage == Stage::Plain {
+        if stage == Stage::Plain || run.status == Status::Fail && stage != Stage::Faults {
             self.unusable.insert(idx);
         }
         if run.status == Status::Fail {
             let name = &self.tests.found[idx].check.name;
             let remark = format!("the test `{name}` still failed after the fix, {manner}: {why}");
-            // Most tests are not written to survive faults, and an older one may have a bug of its own.
-            let is_telling =
-                stage != Stage::Faults && self.tests.found[idx].origin != Origin::Reaching;
-            if let Some(outline) = self.fix.draft.fix.as_mut().filter(|_| is_telling) {
-                outline.failing_tests.push(remark.clone());
+            if stage == Stage::Faults {
+                self.fix.draft.remarks.push(remark);
+            } else {
+                self.failing.insert(idx, remark);
             }
-            self.fix.draft.remarks.push(remark);
         } else {
             let why = format!("it gives no result after the fix, {manner}: {why}");
             self.in_vain.entry(idx).or_insert(why);
@@ -310,6 +358,9 @@ impl<'a> Session<'a> {
 
     /// Claims a test if its `run` with the old code is a witness, and otherwise notes why not.
     fn judge(&mut self, stage: Stage, candidate: &Candidate<'_>, by: &Restoration, run: &Observed) {
+        if candidate.at_fix.status == Status::Fail {
+            return self.refute(candidate, by, [run, &candidate.at_fix]);
+        }
         let idx = candidate.idx;
         // An earlier form of the old code may not have compiled.
         self.unusable.remove(&idx);
@@ -368,15 +419,19 @@ impl<'a> Session<'a> {
         let at_fix = self.means.runner.observed(&method, None);
         if at_fix.status != Status::Pass {
             self.note_failure_at_fix(stage, candidate.idx, &at_fix);
+            // It has passed a shorter search, so even an older test is about this fix.
+            if at_fix.status == Status::Fail {
+                let harder = Candidate {
+                    method,
+                    at_fix,
+                    ..*candidate
+                };
+                self.refute(&harder, by, [failure, &harder.at_fix]);
+            }
             return Ok(());
         }
 
-        let is_concurrency_bug = failure.hangs()
-            || stage == Stage::Recorded
-            || failure
-                .search
-                .iter()
-                .any(|facts| facts.has_passing_schedule);
+        let is_concurrency_bug = failure.depends_on_concurrency() || stage == Stage::Recorded;
         // This mixture never existed, and a test of any new feature fails in it.
         if !is_concurrency_bug && by.undo().is_some_and(|undo| undo.id == OLD_BODIES) {
             return Err("it needs the new types, and with the old functions it neither hangs nor depends on the schedule".to_owned());
@@ -443,7 +498,11 @@ impl<'a> Session<'a> {
                     .push(format!("{tests} shows no bug, because {why}"));
             }
         }
-        make_ids_unique(&mut self.fix.draft);
+        draft.remarks.extend(self.failing.values().cloned());
+        if let Some(outline) = &mut draft.fix {
+            outline.failing_tests.extend(self.failing.into_values());
+        }
+        make_ids_unique(draft);
     }
 }
 
@@ -465,6 +524,13 @@ pub(super) fn changes_locks(after: &Workspace, change: &FunctionChange<'_>) -> b
     let mut points = bodies.flat_map(|body| &after.body(*body).points);
     points.any(|point| matches!(point.kind, PointKind::Acquire(_)))
         || change.changes.iter().any(|edit| edit.role == Role::Acquire)
+}
+
+fn symptom(run: &Observed) -> Option<Symptom> {
+    (run.status == Status::Fail).then(|| match run.hangs() {
+        true => Symptom::Hang,
+        false => Symptom::of_panic(&reason(run)),
+    })
 }
 
 fn racers(run: &Observed) -> Option<Racers> {

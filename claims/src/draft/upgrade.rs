@@ -264,7 +264,7 @@ fn watches_of(today: &Workspace, mut undos: Vec<&Undo>) -> Result<Vec<Watch>, St
     let mut all = Vec::<Watch>::new();
     for undo in undos {
         let mut found = match undo.applied_to(today) {
-            Ok(old) => watches((&old, today), &differences(&old, today)),
+            Ok(old) => watches((&old, today), &differences(&old, today), &[]),
             Err(why) => {
                 vec![of_stored_diff(undo).ok_or(format!("its old code does not fit: {why}"))?]
             }
@@ -290,6 +290,7 @@ fn of_stored_diff(undo: &Undo) -> Option<Watch> {
         return None;
     };
     Some(Watch {
+        removed_lines: Vec::new(),
         function: edit.function.clone()?,
         file: edit.file.clone()?,
         change: "is edited".to_owned(),

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use interlock_source::{Function, Workspace};
 
-use crate::Diff;
 use crate::base::callee::bare_name;
+use crate::controls::removed_lines::removed_lines;
 use crate::controls::watch::count_inserted_calls;
 use crate::events::difference::{ChangedPlace, EventChange, FunctionChange};
 use crate::manifest::Watch;
 use crate::manifest::diff::code_digest;
 use crate::manifest::subject::{counted, symbol_of};
+use crate::{Diff, Place};
 
 /// The number of changes of one function that are put into words.
 const N_CHANGES_MAX: usize = 2;
@@ -18,16 +19,18 @@ const N_CHANGES_MAX: usize = 2;
 /// The length from which a diff is not kept. The digest still shows that the whole function is back.
 const N_DIFF_LINES_MAX: usize = 60;
 
-/// Returns one watch for each function whose text has changed, the most telling first.
+/// Returns one watch for each function whose text has changed, the most telling first. The `checked` steps
+/// of the old code are left to their claims.
 pub(crate) fn watches(
     workspaces @ (before, after): (&Workspace, &Workspace),
     differences: &[FunctionChange<'_>],
+    checked: &[&Place],
 ) -> Vec<Watch> {
     let mut ranked = Vec::from_iter(differences);
     ranked.sort_by_key(|it| std::cmp::Reverse(it.changes.first().map(|first| first.role)));
 
     let mut seen = BTreeSet::from_iter(ranked.iter().map(|it| it.function().path));
-    let mut all = Vec::from_iter(ranked.iter().map(|it| of_function(workspaces, it)));
+    let mut all = Vec::from_iter(ranked.iter().map(|it| of_function(workspaces, it, checked)));
     for caller in ranked {
         let name = bare_name(&caller.function().path);
         for path in caller.helpers.iter().filter(|path| seen.insert(**path)) {
@@ -61,6 +64,7 @@ fn described(changes: &[EventChange]) -> String {
 fn of_function(
     workspaces @ (before, after): (&Workspace, &Workspace),
     difference: &FunctionChange<'_>,
+    checked: &[&Place],
 ) -> Watch {
     let versions = (difference.before, difference.after);
     let change = match (versions, difference.changes.first()) {
@@ -87,6 +91,16 @@ fn of_function(
     if watch.fails {
         watch.diff = Diff::between(after.text(new.span), before.text(old.span))
             .filter(|diff| (1..=N_DIFF_LINES_MAX).contains(&diff.n_lines()));
+    }
+    if !difference.changes.is_empty() {
+        for (line, span) in removed_lines(workspaces, (old, new), &difference.touched) {
+            let is_checked = checked.iter().any(|step| {
+                *step.item == *old.path && step.range.start.line == span.range.start.line
+            });
+            if !is_checked && !watch.removed_lines.contains(&line) {
+                watch.removed_lines.push(line);
+            }
+        }
     }
     if let Some(diff) = &watch.diff {
         watch.n_old_calls = count_inserted_calls(before, old, diff);
@@ -123,6 +137,7 @@ fn plain(
         old_digest: old_text.map(code_digest),
         new_digest: new_text.map(code_digest),
         diff: None,
+        removed_lines: Vec::new(),
         lookalikes: Vec::new(),
         n_old_calls: 0,
         n_old_functions: 0,

@@ -466,7 +466,7 @@ fn reads_shared_state(event: Event<'_, '_>) -> bool {
 }
 
 /// Returns the largest expression around a node that has no branch of its own.
-pub(super) fn statement_of(node: Node<'_>) -> Node<'_> {
+pub(crate) fn statement_of(node: Node<'_>) -> Node<'_> {
     let is_simple = |outer: &Node<'_>| {
         !outer.is_loop()
             && !matches!(

@@ -27,6 +27,7 @@ mod tests;
 mod trace;
 mod wording;
 
+pub(crate) use alignment::statement_of;
 pub(crate) use qualifiers::{LOOP, TASK};
 pub use roles::Role;
 pub(crate) use trace::{Event, Trace};

@@ -158,6 +158,11 @@ impl Observed {
                 .any(|run| run.result == ExecutionResult::Hung)
     }
 
+    /// Returns `true` if the test hangs, or fails under only some schedules.
+    pub(crate) fn depends_on_concurrency(&self) -> bool {
+        self.hangs() || self.search.iter().any(|facts| facts.has_passing_schedule)
+    }
+
     /// Returns `method` with the demand to search at least as hard as this failing run did.
     pub(crate) fn demand_on(&self, method: &Method) -> Method {
         let (Some((test, mut options)), Some(facts)) = (method.search(), &self.search) else {

@@ -84,6 +84,8 @@ pub(super) struct Site {
     pub(super) timeout: Option<Duration>,
     /// `true` if the runs choose the tests for a manifest.
     pub(super) is_drafting: bool,
+    /// `true` if cargo prints nothing about changed copies, whose errors are not the user's.
+    hides_builds_of_copies: bool,
 }
 
 impl Runner {
@@ -121,6 +123,16 @@ impl Runner {
     pub fn for_drafting(mut self) -> Runner {
         if let Ok(site) = &mut self.site {
             site.is_drafting = true;
+        }
+        self
+    }
+
+    /// Returns a runner that hides cargo's output while it builds a changed copy.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_silent_copies(mut self) -> Runner {
+        if let Ok(site) = &mut self.site {
+            site.hides_builds_of_copies = true;
         }
         self
     }
@@ -196,7 +208,7 @@ impl Runner {
             .map_err(|why| NoRun::Other(why.clone()))?;
         let (_overlay, mut tests) = instrumented_build::build(site, target)?;
         tests.retain(|test| names.contains(&test.id.path.as_str()));
-        site.say("running the older tests once, to see which execute the fix");
+        site.say("running the tests once, to see which execute the fix");
         let reach = Reach::of(&tests, changed, &site.search_options())
             .map_err(|error| NoRun::Other(error.to_string()))?;
         let seen = reach
@@ -246,6 +258,7 @@ impl Runner {
                 overlay: site.overlay.clone(),
                 recorder: site.recorder,
                 is_drafting: site.is_drafting,
+                hides_builds_of_copies: site.hides_builds_of_copies,
                 ..copy
             })
         });
@@ -278,6 +291,9 @@ impl Runner {
                 .iter()
                 .filter_map(|own| self.tests.duration(&Request::of(own)?));
             site.timeout = today.max().map(|own| TIMEOUT_MIN.max(own * TIMEOUT_FACTOR));
+        }
+        if let Ok(site) = &mut runner.site {
+            site.workspace.flags.is_silent = site.hides_builds_of_copies;
         }
         runner.prepare(methods, ControlMode::Skip);
         let observed = Vec::from_iter(methods.iter().map(|own| runner.observed(own, bug)));
@@ -432,6 +448,7 @@ impl Site {
             recorder: None,
             timeout: None,
             is_drafting: false,
+            hides_builds_of_copies: false,
         })
     }
 

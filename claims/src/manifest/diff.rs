@@ -362,7 +362,7 @@ pub(crate) fn code_digest(text: &str) -> String {
 }
 
 /// Returns a line without the characters that a formatter adds and removes. It is never empty.
-fn key(line: &str) -> String {
+pub(crate) fn key(line: &str) -> String {
     match tokens(line).replace([' ', ','], "") {
         key if key.is_empty() => line.trim().to_owned(),
         key => key,

@@ -21,7 +21,10 @@ pub use event_rule::{Bound, EventRule, Qualifier, QualifierKey};
 pub use method::{
     Method, ModelCheck, OrderRule, Restoration, RestoredBug, SearchOptions, TestCheck,
 };
-pub use terms::{Account, FixOutline, Terms, Unguarded, Watch, parse_with_terms};
+pub use terms::{
+    Account, FixOutline, Leads, PublicFunction, RemovedLine, Terms, Unguarded, Watch,
+    parse_with_terms,
+};
 pub use undo::{OldCode, Undo, UndoEdit};
 pub use verdict_kind::VerdictKind;
 

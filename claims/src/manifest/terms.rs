@@ -3,8 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use interlock_source::internal::PublicSignature;
+
 use super::table::Table;
-use super::{Manifest, ManifestError};
+use super::{Build, Manifest, ManifestError};
 use crate::base::evidence::Evidence;
 use crate::base::place::ListedLine;
 use crate::{Diff, OldCode, Undo, UndoEdit};
@@ -34,6 +36,10 @@ pub struct Account {
     pub effect: Option<String>,
     /// The lines that had the bug, in the commit before the fix.
     pub old_lines: Vec<ListedLine>,
+    /// `true` if the audited fix has left the bug, so that a refutation is no return of it.
+    pub is_incomplete: bool,
+    /// The paths to the bug that such a fix has removed, each as `file:line: text` in the commit before.
+    pub gone: Vec<String>,
 }
 
 /// The edit that a fix has made in one function.
@@ -56,6 +62,8 @@ pub struct Watch {
     pub new_digest: Option<String>,
     /// The lines that turn the new code into the old.
     pub diff: Option<Diff>,
+    /// The lines whose return fails the audit, whatever else has changed.
+    pub removed_lines: Vec<RemovedLine>,
     /// The paths of the other functions that could be taken for this one when the fix was made. Its
     /// own path stands for a namesake that had the old code.
     pub lookalikes: Vec<String>,
@@ -63,6 +71,42 @@ pub struct Watch {
     pub n_old_calls: usize,
     /// For a new function, the number of functions that its file had before.
     pub n_old_functions: usize,
+}
+
+/// A line that synchronises, and that a fix has removed or changed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RemovedLine {
+    /// The old line, or the lines of a wrapped statement.
+    pub code: String,
+    /// The new line that is most like it.
+    pub replacement: Option<String>,
+    /// The number of equal lines that the fix has left in the function.
+    pub n_kept: usize,
+    /// The number of those in the whole file.
+    pub n_in_file: usize,
+}
+
+/// The public functions from which a test of a fix could be written, the nearest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Leads {
+    /// Those that reach the changed code.
+    pub reaching: Vec<PublicFunction>,
+    /// The others that use its locks, atomics or channels.
+    pub sharing: Vec<PublicFunction>,
+    /// `true` if a search has spent its budget.
+    pub is_cut: bool,
+}
+
+/// A function that a test can call.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PublicFunction {
+    /// Its path.
+    pub path: String,
+    /// Its parameters.
+    pub signature: PublicSignature,
 }
 
 impl Watch {
@@ -88,6 +132,13 @@ pub struct FixOutline {
     pub unguarded: Vec<Unguarded>,
     /// The warnings that the fix brings. A manifest does not keep them, since later commits fix them.
     pub new_warnings: Vec<Evidence>,
+    /// The older warnings about the changed code that refute no claim. A manifest does not keep them.
+    pub remaining_warnings: Vec<Evidence>,
+    /// A second build, which reads the code that the checks would otherwise doubt. A manifest
+    /// has it in `[[target.build]]`.
+    pub second_build: Option<Build>,
+    /// The functions for a test. A manifest does not keep them.
+    pub leads: Leads,
     /// The tests that fail although the fix is in place, one fragment each.
     pub failing_tests: Vec<String>,
     /// The reasons why the tried tests show no bug, if none does. A manifest does not keep them.
@@ -149,15 +200,14 @@ pub(super) fn read_fix(root: &Table<'_>) -> Option<FixOutline> {
         parent: table.optional("parent"),
         message: table.optional("message"),
         watches,
-        new_warnings: Vec::new(),
         failing_tests: table.texts("failing_tests"),
-        vain_tests: Vec::new(),
         pieces: table.texts("pieces"),
         unguarded: table
             .tables("unguarded", "an entry of `unguarded`")
             .iter()
             .map(unguarded)
             .collect(),
+        ..FixOutline::default()
     };
     table.reject_unknown_keys();
     Some(outline)
@@ -168,6 +218,16 @@ fn read_watch(table: &Table<'_>) -> Watch {
         let report = |why| table.document.problem(text.line, format!("the diff {why}"));
         Diff::parse(&text.value).map_err(report).ok()
     });
+    let removed_line = |entry: &Table<'_>| {
+        let line = RemovedLine {
+            code: entry.required("code").value,
+            replacement: entry.optional("replacement"),
+            n_kept: entry.count("kept").unwrap_or(0),
+            n_in_file: entry.count("in_file").unwrap_or(0),
+        };
+        entry.reject_unknown_keys();
+        line
+    };
     let watch = Watch {
         function: table.required("function").value,
         file: table.required("file").value,
@@ -177,6 +237,11 @@ fn read_watch(table: &Table<'_>) -> Watch {
         old_digest: table.optional("old_digest"),
         new_digest: table.optional("new_digest"),
         diff,
+        removed_lines: table
+            .tables("removed", "`[[watch.removed]]`")
+            .iter()
+            .map(removed_line)
+            .collect(),
         lookalikes: table.texts("lookalikes"),
         n_old_calls: table.count("old_calls").unwrap_or(0),
         n_old_functions: table.count("old_functions").unwrap_or(0),
@@ -216,6 +281,8 @@ pub(super) fn read_account(claim: &Table<'_>) -> Account {
         bug: claim.optional("bug"),
         effect: claim.optional("effect"),
         old_lines,
+        is_incomplete: claim.flag("incomplete") == Some(true),
+        gone: claim.texts("gone"),
     }
 }
 

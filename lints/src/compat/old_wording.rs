@@ -79,6 +79,7 @@ fn step_kind(message: &str) -> StepKind {
         "another blocks the task here, for ever" => StepKind::BlockedTask,
         "the task is spawned here" => StepKind::ListenerSpawn,
         "this wakes only those that already listen" => StepKind::Notification,
+        "this overwrites the other call's update" => StepKind::LostUpdate,
         _ if message.starts_with("also holds ") => StepKind::FurtherHold(name),
         _ if message.starts_with("also") => StepKind::Further,
         _ if message.starts_with("calls `") => StepKind::Call(name),

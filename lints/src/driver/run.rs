@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use interlock_lockgraph::LockGraph;
+use interlock_lockgraph::{LockGraph, Witness};
 use interlock_source::internal::{cuts_note, node_at, written_class};
 use interlock_source::{Node, Trees, Workspace};
 use rayon::prelude::*;
@@ -16,8 +16,9 @@ use crate::findings::identity::identity_with;
 use crate::findings::levels::set_level;
 use crate::findings::report::Report;
 use crate::findings::step::Step;
+use crate::queries::deadlock_cycles::{DeadlockCycle, Excluded, cycles};
 use crate::recorded::Joined;
-use crate::rules::RULES;
+use crate::rules::{RULES, lock_order_inversion};
 use crate::{Certainty, Config, Level, LintContext};
 
 /// Runs all enabled lints and returns their findings, merged by cause.
@@ -96,12 +97,9 @@ pub fn run_joined(
     });
     let findings: Vec<Finding> = interlock_source::in_pool(|| found.collect());
     let trees = workspace.trees();
-    let reported = findings.into_iter().map(|finding| {
-        let finding = set_level(cap_if_long(&trees, config, finding), config)
-            .with_primary_step()
-            .without_redundant_macro_steps();
-        demote_if_unused(workspace, finding)
-    });
+    let reported = findings
+        .into_iter()
+        .map(|finding| as_reported(&trees, config, finding));
     let mut findings: Vec<Finding> = reported.collect();
     if let Some(joined) = joined {
         sort(&mut findings);
@@ -109,6 +107,41 @@ pub fn run_joined(
     }
     sort(&mut findings);
     suppressions::apply(workspace, config, findings)
+}
+
+/// Returns each lock cycle that can deadlock as a finding of its own, with all code that closes it. The lint
+/// joins the cycles of one type, and applies suppressions.
+#[must_use]
+pub fn single_cycles(
+    workspace: &Workspace,
+    graph: &LockGraph,
+    config: &Config,
+) -> Vec<(Finding, Vec<Witness>)> {
+    let context = LintContext {
+        workspace,
+        graph,
+        config,
+    };
+    let trees = workspace.trees();
+    let single = |cycle: DeadlockCycle| {
+        let links = cycle.links.iter();
+        let places = links.flat_map(|link| std::iter::once(&link.witness).chain(&link.others));
+        let places = places.cloned().collect();
+        let finding = lock_order_inversion::with_level(&context, vec![cycle]);
+        (as_reported(&trees, config, finding), places)
+    };
+    cycles(&context, &Excluded::default())
+        .into_iter()
+        .map(single)
+        .collect()
+}
+
+/// Gives a rule's finding its level and its final steps.
+fn as_reported<'t>(trees: &'t Trees<'t>, config: &Config, finding: Finding) -> Finding {
+    let finding = set_level(cap_if_long(trees, config, finding), config)
+        .with_primary_step()
+        .without_redundant_macro_steps();
+    demote_if_unused(trees.workspace(), finding)
 }
 
 /// Calls each lock by a field that the finding's code uses. `locks` keeps the name by which

@@ -38,6 +38,8 @@ pub enum StepKind {
     ListenerSpawn,
     /// A notification that is not stored for later listeners.
     Notification,
+    /// The write of a value that was computed from an outdated read.
+    LostUpdate,
     /// An acquisition in the definition of the macro that the previous step invokes.
     InMacro,
     /// The primary location, where no other step shows it.

@@ -6,6 +6,7 @@ use interlock_source::internal::{NodeFacts, derivation, inputs, is_view};
 use interlock_source::{LockFamily, Node, NodeKind, Primitive, Trees};
 
 use crate::findings::finding::{Finding, place_of};
+use crate::findings::step::StepKind;
 use crate::queries::branches::{controls, is_claimed, neighbours, spawns};
 use crate::queries::polled::awaits;
 use crate::queries::sections::{Access, Sections, is_among};
@@ -73,13 +74,23 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 
             let class = &act.section.lock().class;
             let message = format!("this relies on a check of `{class}` that may be out of date");
+            // A variable may carry the value from its read into the later statement.
+            let mut read = place_of(look.site);
+            if act.site.contains(look.site) {
+                read.span = look.section.point.span;
+            }
+            let stored = Vec::from_iter(act.values().flat_map(inputs));
+            let last = match act.is_write() && is_written_back(look, act, &stored) {
+                true => StepKind::LostUpdate,
+                false => StepKind::Plain,
+            };
             let finding = Finding::new(&LINT, Certainty::Derived, place_of(act.site), message)
                 .because(
-                    place_of(look.site),
-                    "the state is read here, and the lock is released",
+read,
+"the state is read here, and the lock is released",
                 )
                 .racing(act, &other, "another thread may change the state here")
-                .because(place_of(act.site), outcome)
+                .with_step(last, place_of(act.site), outcome)
                 .with_help("check and act under one guard, or check again under the second");
             findings.push(finding.about([class]));
         }

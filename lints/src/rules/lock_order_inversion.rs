@@ -229,7 +229,7 @@ fn needs_writer(cycle: &DeadlockCycle) -> bool {
 
 /// Builds the finding. It is `deny` only if one of its cycles needs few threads, and if those are
 /// seen to run at once or the user has set the level.
-fn with_level(context: &LintContext<'_>, cycles: Vec<DeadlockCycle>) -> Finding {
+pub(crate) fn with_level(context: &LintContext<'_>, cycles: Vec<DeadlockCycle>) -> Finding {
     let small = || cycles.iter().filter(|cycle| cycle.n_parties <= MAX_PARTIES);
     let (is_small, is_seen) = (small().next().is_some(), small().any(|cycle| cycle.is_seen));
     let found = with_likeliest_party(context, cycles);

@@ -316,7 +316,7 @@ fn command(
     options: BuildOptions,
 ) -> Command {
     let mut command = cargo(&workspace.root);
-    command.args(words);
+    command.args(words).stderr(workspace.flags.stderr());
     if workspace.flags.program.is_some() {
         // The canary is a test, which cannot link libraries that abort. A panic fails the program anyway.
         let profile = workspace.flags.profile.as_deref().unwrap_or("dev");

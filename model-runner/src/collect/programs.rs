@@ -76,7 +76,7 @@ impl OrdinaryBuild<'_> {
             .map_err(io::Error::other)?;
         let output = self
             .command(&["test", "--no-run"], &test.target_filter().to_string())
-            .stderr(Stdio::inherit())
+            .stderr(self.workspace.flags.stderr())
             .output()?;
         if !output.status.success() {
             return Err(io::Error::other(format!(

@@ -91,6 +91,7 @@ impl TestBinaries {
             .args(["--no-run", "--message-format=json-render-diagnostics"])
             .args(options.quiet.then_some("--quiet"))
             .stdout(Stdio::piped())
+            .stderr(workspace.flags.stderr())
             .spawn()?;
 
         let messages = child.stdout.take().map(BufReader::new);

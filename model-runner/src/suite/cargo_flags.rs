@@ -3,6 +3,8 @@
 //! Cargo applies features to all selected members at once, whereas each member's tests are built
 //! alone here. So a member gets its own features, and `MEMBER?/FEATURE` for those that it depends on.
 
+use std::process::Stdio;
+
 use cargo_metadata::Package;
 
 use crate::suite::features::enabled;
@@ -42,9 +44,20 @@ pub struct CargoFlags {
     pub program: Option<Vec<std::ffi::OsString>>,
     /// `true` if the workspace is a temporary copy, whose files a build may change.
     pub is_copy: bool,
+    /// `true` if not even cargo's errors are shown.
+    pub is_silent: bool,
 }
 
 impl CargoFlags {
+    /// Returns the place for cargo's progress and errors.
+    pub(crate) fn stderr(&self) -> Stdio {
+        if self.is_silent {
+            Stdio::null()
+        } else {
+            Stdio::inherit()
+        }
+    }
+
     /// Returns the argument of cargo that selects the profile.
     #[must_use]
     pub fn profile_argument(&self) -> Option<String> {

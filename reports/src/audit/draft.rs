@@ -22,15 +22,10 @@ pub fn audit_draft(draft: &Draft, path: &str, build: &Build) -> String {
                       [target]\n"
         .to_owned();
     target += &key("path", path);
-    target += &list("features", &build.features);
-    target += &list("cfg", &build.cfgs);
+    target += &build_keys(build);
     target += &list("packages", &build.packages);
-    target.extend(build.profile.as_ref().map(|name| key("profile", name)));
-    if build.all_features {
-        target += "all_features = true\n";
-    }
-    if build.no_default_features {
-        target += "default_features = false\n";
+    if let Some(second) = draft.fix.as_ref().and_then(|fix| fix.second_build.as_ref()) {
+        target += &format!("\n[[target.build]]\n{}", build_keys(second));
     }
 
     let mut parts = vec![target, LENIENT.to_owned()];
@@ -73,6 +68,13 @@ pub fn audit_watches(watches: &[Watch]) -> String {
                 .as_ref()
                 .map(|diff| source("diff", &diff.to_string())),
         );
+        for line in &watch.removed_lines {
+            text += &format!("\n[[watch.removed]]\n{}", paragraph("code", &line.code));
+            text.extend(line.replacement.as_ref().map(|it| key("replacement", it)));
+            for (name, count) in [("kept", line.n_kept), ("in_file", line.n_in_file)] {
+                text.extend((count > 0).then(|| format!("{name} = {count}\n")));
+            }
+        }
         text
     };
     if watches.is_empty() {
@@ -87,6 +89,19 @@ pub fn audit_watches(watches: &[Watch]) -> String {
 #[must_use]
 pub fn audit_draft_tests(draft: &Draft) -> String {
     offered_tests(draft, &Build::default())
+}
+
+fn build_keys(build: &Build) -> String {
+    let mut text = list("features", &build.features);
+    text += &list("cfg", &build.cfgs);
+    text.extend(build.profile.as_ref().map(|name| key("profile", name)));
+    if build.all_features {
+        text += "all_features = true\n";
+    }
+    if build.no_default_features {
+        text += "default_features = false\n";
+    }
+    text
 }
 
 fn offered_tests(draft: &Draft, build: &Build) -> String {
@@ -114,6 +129,8 @@ fn claim(claim: &DraftClaim, build: &Build) -> String {
         text += &paragraph(name, value.as_deref().unwrap_or_default());
     }
 
+    text.extend(claim.account.is_incomplete.then_some("incomplete = true\n"));
+    text += &list("gone", &claim.account.gone);
     text += &old_lines(&claim.account.old_lines);
 
     for method in claim.checks() {

@@ -2,7 +2,8 @@
 
 use interlock_claims::Method;
 use interlock_claims::internal::{
-    Audit, ClaimResult, FixCoverage, Piece, Unguarded, Verdict, WatchState, Watched,
+    Audit, ClaimResult, Evidence, FixCoverage, FixOutline, Piece, Unguarded, Verdict, VerdictKind,
+    WatchState, Watched,
 };
 use serde_json::{Value, json};
 
@@ -23,16 +24,101 @@ pub fn only_pins(result: &ClaimResult) -> bool {
     result.claim.methods.iter().all(Method::is_pin)
 }
 
-/// Returns the new warnings of a fix and the state of its watched edits, as unescaped text.
+/// Returns the warnings that a fix brings or leaves, as unescaped text.
+#[must_use]
+pub fn warning_lines(fix: &FixOutline) -> Vec<String> {
+    let new = fix
+        .new_warnings
+        .iter()
+        .map(|warning| ("introduces a warning", warning));
+    let all = new.chain(
+        fix.remaining_warnings
+            .iter()
+            .map(|warning| ("leaves a finding", warning)),
+    );
+    let line = |(verb, warning): (&str, &Evidence)| {
+        let (file, line) = (&warning.primary.file, warning.primary.range.start.line);
+        format!("the change {verb} at {file}:{line}: {}", warning.message)
+    };
+    all.map(line).collect()
+}
+
+/// Returns the last line's words for audits that refute nothing: `ok` or `not verified`, and all that is open.
+#[must_use]
+pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
+    let mut parts = unverified_parts(pages);
+    let word = if parts.is_empty() {
+        "ok"
+    } else {
+        "not verified"
+    };
+    let of_fixes = pages
+        .iter()
+        .filter(|page| page.fix.is_some())
+        .flat_map(|page| &page.report.audit.claims);
+    let is_only_tested = |it: &&ClaimResult| {
+        it.verdict == Verdict::Verified && it.claim.methods.iter().all(Method::is_executed)
+    };
+    if let n_tested @ 1.. = of_fixes.filter(is_only_tested).count() {
+        parts.push(format!(
+            "{} only for the cases that the tests run",
+            counted(n_tested, "claim")
+        ));
+    }
+    for fix in pages.iter().filter_map(|page| page.fix) {
+        for (warnings, noun) in [
+            (&fix.outline.new_warnings, "new warning"),
+            (&fix.outline.remaining_warnings, "remaining finding"),
+        ] {
+            parts.extend((!warnings.is_empty()).then(|| counted(warnings.len(), noun)));
+        }
+    }
+    match parts.is_empty() {
+        true => word.to_owned(),
+        false => format!("{word} ({})", parts.join("; ")),
+    }
+}
+
+fn unverified_parts(pages: &[AuditPage<'_>]) -> Vec<String> {
+    let claims = || pages.iter().flat_map(|page| &page.report.audit.claims);
+    let mut parts = Vec::new();
+    for kind in VerdictKind::ALL
+        .into_iter()
+        .filter(|kind| *kind != VerdictKind::Verified)
+    {
+        if let n_claims @ 1.. = claims().filter(|it| it.verdict.kind() == kind).count() {
+            parts.push(format!("{} {kind}", counted(n_claims, "claim")));
+        }
+    }
+    let fixes = || {
+        pages
+            .iter()
+            .filter_map(|page| Some((page.report.audit, page.fix?)))
+    };
+    match fixes()
+        .filter(|(audit, _)| audit.claims.iter().all(only_pins))
+        .count()
+    {
+        0 => {}
+        _ if pages.len() == 1 => parts.push("no finding or test shows the bug".to_owned()),
+        n_audits => parts.push(format!(
+            "no finding or test shows the bug in {}",
+            counted(n_audits, "audit")
+        )),
+    }
+    if let n_tests @ 1.. = fixes()
+        .map(|(_, fix)| fix.outline.failing_tests.len())
+        .sum()
+    {
+        parts.push(format!("{} failed with the fix", counted(n_tests, "test")));
+    }
+    parts
+}
+
+/// Returns the warnings of a fix and the state of its watched edits, as unescaped text.
 #[must_use]
 pub fn fix_lines(audit: &Audit, fix: &FixCoverage) -> Vec<String> {
-    let mut lines = Vec::from_iter(fix.outline.new_warnings.iter().map(|warning| {
-        let (file, line) = (&warning.primary.file, warning.primary.range.start.line);
-        format!(
-            "the change introduces a warning at {file}:{line}: {}",
-            warning.message
-        )
-    }));
+    let mut lines = warning_lines(&fix.outline);
     let failing = fix.outline.failing_tests.iter();
     lines.extend(failing.map(|text| format!("warning: {text} (`failing_tests` in the manifest)")));
     let n_unclaimed = fix.pieces.iter().filter(|it| it.claims.is_empty()).count();

@@ -18,6 +18,7 @@ mod control;
 mod evidence;
 mod execution;
 mod footer;
+mod leads;
 mod link;
 mod listing;
 mod steps;
@@ -138,7 +139,7 @@ pub(crate) fn parts(page: &AuditPage<'_>) -> Vec<Part> {
             }),
     );
 
-    let opening = summary::title(page, &sections) + &summary::summary(page, &sections);
+    let opening = summary::title(page, &sections) + &summary::summary(page, &links, &sections);
     let mut parts = vec![Part::new(PartKind::Frame, &opening)];
     for section in &sections {
         if page.fix.is_some() && bug::is_untried(section.result) {

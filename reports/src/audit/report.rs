@@ -82,6 +82,10 @@ pub(crate) fn counterexample(result: &ClaimResult) -> Option<&Evidence> {
 #[must_use]
 pub fn claim_reason(result: &ClaimResult) -> Option<String> {
     match &result.verdict {
+        Verdict::Refuted if result.account.is_incomplete => Some(format!(
+            "the fix is incomplete: {}",
+            failures(result).join("; ")
+        )),
         Verdict::Refuted => Some(failures(result).join("; ")),
         Verdict::Stale if result.changes.is_empty() => {
             Some("a function that the saved verdict depends on has changed since".to_owned())

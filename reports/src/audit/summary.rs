@@ -1,10 +1,22 @@
-//! Renders audits as the summary of a GitHub Actions step.
+//! Renders audits within the limits of GitHub: as the summary of a step, or as a comment.
 
-use crate::audit::markdown::parts;
+use crate::audit::markdown::{Part, parts};
 use crate::audit::report::AuditPage;
 
 /// The size of a step's summary above which GitHub drops all of it, less room for the last line.
 const N_BYTES_MAX: usize = 1024 * 1024 - 1024;
+
+/// The length of a pull request's comment, less room for the last lines.
+const N_COMMENT_BYTES_MAX: usize = 65_536 - 512;
+
+/// Renders as much of an audit as fits into a comment.
+#[must_use]
+pub fn page_comment(page: &AuditPage<'_>) -> String {
+    fitted(parts(page), N_COMMENT_BYTES_MAX, "`report.html`")
+        .trim_end()
+        .to_owned()
+        + "\n"
+}
 
 /// Renders [`audit_github_summary`](crate::audit_github_summary) with the code of each claim.
 #[must_use]
@@ -14,7 +26,12 @@ pub fn pages_github_summary(pages: &[AuditPage<'_>]) -> String {
 
 fn within(pages: &[AuditPage<'_>], n_bytes_max: usize) -> String {
     let parts = pages.iter().flat_map(|page| parts(&page.travelling()));
-    let mut parts: Vec<_> = parts.enumerate().collect();
+    fitted(parts.collect(), n_bytes_max, "The full report")
+}
+
+/// Joins the most important parts that fit. `whole` names the document that has all.
+fn fitted(parts: Vec<Part>, n_bytes_max: usize, whole: &str) -> String {
+    let mut parts: Vec<_> = parts.into_iter().enumerate().collect();
     parts.sort_by_key(|(_, part)| part.kind);
 
     let (n_parts, mut n_bytes) = (parts.len(), 0);
@@ -27,7 +44,7 @@ fn within(pages: &[AuditPage<'_>], n_bytes_max: usize) -> String {
 
     let mut text: String = parts.iter().map(|(_, part)| &*part.text).collect();
     if let n_left_out @ 1.. = n_parts - parts.len() {
-        text += &format!("**{n_left_out} sections did not fit. The full report has them.**\n");
+        text += &format!("**{n_left_out} sections did not fit. {whole} has them.**\n");
     }
     text
 }

@@ -24,6 +24,7 @@ pub(crate) mod objects;
 pub(crate) mod positions;
 pub(crate) mod preconditions;
 pub(crate) mod second_pass;
+pub(crate) mod signatures;
 pub(crate) mod substitution;
 pub(crate) mod summaries;
 pub(crate) mod suspended_conditions;

@@ -1,13 +1,15 @@
 //! Renders the section of one claim: the bug's effect, cause, fix and evidence, then its open points.
 
+use std::collections::BTreeSet;
+
 use interlock_claims::internal::{
     ClaimResult, ControlVerdict, Evidence, Execution, ExecutionResult, ListedLine, Listing, Verdict,
 };
-use interlock_claims::{Method, Restoration, Status};
+use interlock_claims::{CheckKind, Method, Restoration, Status};
 use interlock_model_runner::internal::story::Site;
 
 use super::link::Links;
-use super::words::{paragraph, short_commit, short_path, with_short_paths};
+use super::words::{listed_in_words, paragraph, short_commit, short_path, with_short_paths};
 use super::{listing, one_line, steps, witness};
 use crate::audit::fix::only_pins;
 use crate::audit::report::{AuditPage, claim_override, claim_reason, unfollowed};
@@ -35,6 +37,12 @@ impl<'a> Section<'a> {
     pub(super) fn render(self) -> String {
         let heading = format!("## {}. {}\n", self.position, one_line(&self.name()));
         let parts = match self.result.verdict {
+            Verdict::Refuted if self.is_incomplete() => vec![
+                self.status(),
+                self.further_places(),
+                self.gone(),
+                self.effect(),
+            ],
             // The account of the fix does not apply to code that has the bug.
             Verdict::Refuted => vec![self.status(), self.effect()],
             _ => vec![
@@ -48,6 +56,45 @@ impl<'a> Section<'a> {
         };
         let parts = parts.into_iter().flatten().map(|part| format!("\n{part}"));
         heading + &String::from_iter(parts)
+    }
+
+    /// Returns `true` if the claim is refuted because its fix has left the bug.
+    pub(super) fn is_incomplete(self) -> bool {
+        self.result.verdict == Verdict::Refuted && self.result.account.is_incomplete
+    }
+
+    /// Lists the counterexamples after the first.
+    fn further_places(self) -> Option<String> {
+        let outcomes = self.result.checks.iter().map(|check| &check.outcome);
+        let found = outcomes
+            .filter(|it| it.status == Status::Fail)
+            .flat_map(|it| &it.evidence);
+        let mut seen = BTreeSet::new();
+        let lines = found
+            .map(|it| (&it.primary.file, it.primary.range.start.line))
+            .filter(|line| seen.insert(*line));
+        let places = Vec::from_iter(
+            lines
+                .skip(1)
+                .map(|(file, line)| self.links.line(file, line)),
+        );
+        (!places.is_empty()).then(|| format!("**Also left** at {}.\n", listed_in_words(places)))
+    }
+
+    /// Lists the paths to the bug that an incomplete fix has removed.
+    fn gone(self) -> Option<String> {
+        let (parent, written) = (self.parent()?, self.result.account.gone.join("\n"));
+        let (commit, (_, paths)) = (code(short_commit(parent)), steps::split(&written));
+        Some(if !paths.is_empty() {
+            let paths = steps::list(&self.links.at_commit(parent, &[]), &paths, N_STEPS_MAX);
+            format!("**Gone.** The change removes this from {commit}:\n\n{paths}")
+        } else if self.failed_run().is_some() {
+            "**Before.** The test failed in the same way without the change.\n".to_owned()
+        } else {
+            format!(
+                "**Before.** {commit} had this bug too. The change edits its code, and does not remove it.\n"
+            )
+        })
     }
 
     /// Returns the bug in a few words, or else the claim's title, as unescaped text.
@@ -102,6 +149,7 @@ impl<'a> Section<'a> {
         let test = &run.name;
         let plain = match run.result {
             ExecutionResult::Hung => ("hang", format!("`{test}` does not end")),
+            _ if run.control.is_none() => ("bug", format!("the test `{test}` fails")),
             _ => ("bug", format!("the test `{test}` fails without the fix")),
         };
         Some(run.story.as_ref().and_then(bug_of).unwrap_or(plain))
@@ -265,12 +313,45 @@ impl<'a> Section<'a> {
 
         let prose = Some(prose.trim()).filter(|it| !it.is_empty());
         let prose = prose.map(|it| format!(" {}", capitalised(&paragraph(&with_short_paths(it)))));
+        if !written.is_empty() && !self.shows_bug() {
+            let steps = steps::list(&links, &found, N_STEPS_MAX);
+            let source = source
+                .filter(|_| !found.is_empty())
+                .map(|it| format!("{it}\n\n{steps}"));
+            return Some(format!(
+                "**Cause, according to the author.**{} No finding or run of this audit shows a bug.{}",
+                prose.unwrap_or_default(),
+                source.as_deref().unwrap_or("\n")
+            ));
+        }
         if found.is_empty() {
             return Some(format!("**Cause.**{}\n", prose?));
         }
         let (prose, source) = (prose.unwrap_or_default(), source.unwrap_or_default());
         let found = steps::list(&links, &found, N_STEPS_MAX);
         Some(format!("**Cause.**{prose}{source}\n\n{found}"))
+    }
+
+    /// Returns `true` if the old code has a finding or fails a run. A rule of the author's only tells it from the new.
+    fn shows_bug(self) -> bool {
+        let claim = &self.result.claim;
+        let is_witness = |idx: &usize| {
+            claim.methods[*idx].is_executed()
+                || matches!(claim.methods[*idx], Method::GraphAcyclic { .. })
+                || matches!(
+                    claim.checks[*idx].kind,
+                    CheckKind::LintAbsent { .. } | CheckKind::LockNotAcquiredWhile { .. }
+                )
+        };
+        let failed = self
+            .result
+            .controls
+            .iter()
+            .flat_map(|control| &control.failed_checks);
+        self.page.fix.is_some()
+            || failed
+                .filter(|idx| **idx < claim.methods.len())
+                .any(is_witness)
     }
 
     /// Lists the lines with the bug. Code that a control has put back has other line numbers than

@@ -7,9 +7,9 @@ use super::bug::is_untried;
 use super::link::Links;
 use super::summary::revision;
 use super::words::{short_path, with_short_paths};
-use super::{Fold, Part, PartKind};
+use super::{Fold, Part, PartKind, leads};
 use crate::audit::report::AuditPage;
-use crate::text::markdown::{cell, code, code_cell, fenced};
+use crate::text::markdown::{cell, code_cell, fenced};
 use crate::text::plural::counted;
 use crate::text::visible::visible_line;
 
@@ -61,7 +61,9 @@ pub(super) fn edits(links: &Links, page: &AuditPage<'_>, fix: &FixCoverage) -> V
     } else {
         let places = counted(rows.len(), "place");
         let mut methods = audit.claims.iter().flat_map(|it| &it.claim.methods);
-        let intro = if edits.len() == audit.watched.len() && methods.all(Method::is_executed) {
+        let intro = if audit.claims.iter().any(|it| it.account.is_incomplete) {
+            format!("## Changes\n\nThe fix changes {places}.\n")
+        } else if edits.len() == audit.watched.len() && methods.all(Method::is_executed) {
             format!(
                 "## All changes\n\nThe fix changes {places}. It is not known which of them a test needs.\n"
             )
@@ -85,14 +87,7 @@ pub(super) fn edits(links: &Links, page: &AuditPage<'_>, fix: &FixCoverage) -> V
     }
     if let Some(first) = edits.first().filter(|_| audit.claims.is_empty()) {
         let revision = revision(page).unwrap_or("REV".to_owned());
-        let mut advice = format!(
-            "To verify the fix, commit a test that reaches {} and fails without it, and audit both commits.",
-            code(short_path(&first.watch.function)),
-        );
-        if fix.outline.vain_tests.is_empty() {
-            let command = format!("cargo interlock audit --from-fix {revision} --test NAME");
-            advice += &format!(" If the fix has such a test, run {}.", code(&command));
-        }
+        let advice = leads::section(&fix.outline.leads, &first.watch.function, &revision);
         parts.push(Part::new(PartKind::Frame, &advice));
     }
     parts

@@ -1,11 +1,14 @@
 //! The frame of a report: its title, its summary with a table of the bugs, and its conclusion.
 
-use interlock_claims::internal::{Audit, Build, ClaimResult, Verdict, VerdictKind};
+use interlock_claims::internal::{Audit, Build, ClaimResult, Evidence, Verdict, VerdictKind};
 use interlock_claims::{ControlMode, Method};
 
 use super::bug::{Section, is_untried};
+use super::link::Links;
 use super::one_line;
-use super::words::{clipped, listed_in_words, paragraph, short_commit, short_path, spelt};
+use super::words::{
+    clipped, listed_in_words, paragraph, short_commit, short_path, spelt, with_short_paths,
+};
 use crate::audit::fix::ONLY_PINS;
 use crate::audit::report::{AuditPage, first_place};
 use crate::story::sentences::capitalised;
@@ -45,7 +48,7 @@ pub(super) fn revision(page: &AuditPage<'_>) -> Option<String> {
     })
 }
 
-pub(super) fn summary(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
+pub(super) fn summary(page: &AuditPage<'_>, links: &Links, sections: &[Section<'_>]) -> String {
     let audit = page.report.audit;
     let about = audit.preface.about.iter().flat_map(|it| it.split("\n\n"));
     let mut paragraphs = Vec::from_iter(about.map(one_line));
@@ -68,6 +71,7 @@ pub(super) fn summary(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String 
     paragraphs.push(sentences.join(" "));
     if let Some(fix) = page.fix {
         paragraphs.extend(tests("**Look at this first:**", &fix.outline.failing_tests));
+        paragraphs.extend(remaining(links, &fix.outline.remaining_warnings));
         if sections.is_empty() {
             paragraphs.extend(tests("These tests were tried:", &fix.outline.vain_tests));
         }
@@ -116,11 +120,32 @@ fn tests(intro: &str, remarks: &[String]) -> Option<String> {
             capitalised(&paragraph(&clipped(remark, N_REMARK_WORDS_MAX)))
         )
     };
-    let mut rows = String::from_iter(remarks.iter().take(N_REMARKS_MAX).map(row));
-    if let Some(n_more @ 1..) = remarks.len().checked_sub(N_REMARKS_MAX) {
-        rows += &format!("\n- And {n_more} more.");
+    first_rows(intro, remarks.iter().map(row).collect())
+}
+
+/// Lists the first of the older warnings that a fix leaves.
+fn remaining(links: &Links, warnings: &[Evidence]) -> Option<String> {
+    let row = |Evidence {
+                   primary, message, ..
+               }: &Evidence| {
+        format!(
+            "\n- {}: {}",
+            links.line(&primary.file, primary.range.start.line),
+            paragraph(&with_short_paths(message))
+        )
+    };
+    first_rows(
+        "These findings were there before, and remain:",
+        warnings.iter().map(row).collect(),
+    )
+}
+
+fn first_rows(intro: &str, mut rows: Vec<String>) -> Option<String> {
+    if let Some(n_more @ 1..) = rows.len().checked_sub(N_REMARKS_MAX) {
+        rows.truncate(N_REMARKS_MAX);
+        rows.push(format!("\n- And {n_more} more."));
     }
-    (!remarks.is_empty()).then(|| format!("{intro}\n{rows}"))
+    (!rows.is_empty()).then(|| format!("{intro}\n{}", rows.concat()))
 }
 
 /// Says which code the checks have left out, unless that is none of the default build.
@@ -139,6 +164,7 @@ fn outcome(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
     let refuted = with_verdict(sections, |kind| kind == VerdictKind::Refuted);
     let mut returned = refuted.clone();
     returned.retain(|it| it.result.claim.methods != [Method::Watches]);
+    let left = Vec::from_iter(sections.iter().copied().filter(|it| it.is_incomplete()));
     let open = with_verdict(sections, |kind| !kind.holds());
     let is_of_bugs = is_of_bugs(page, sections);
     let of_all = |such: &[Section<'_>]| match sections.len() {
@@ -148,6 +174,12 @@ fn outcome(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
 
     if sections.is_empty() && page.fix.is_none() {
         "nothing is claimed".to_owned()
+    } else if !left.is_empty() {
+        format!(
+            "the fix is incomplete, and {} {} left",
+            bugs(&left),
+            is(&left)
+        )
     } else if returned.is_empty() && !refuted.is_empty() {
         "the old code is back".to_owned()
     } else if !refuted.is_empty() && is_of_bugs {
@@ -158,6 +190,16 @@ fn outcome(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
         "the fix could not be verified".to_owned()
     } else if !open.is_empty() {
         format!("{} not decided", of_all(&open))
+    } else if is_of_bugs
+        && page
+            .fix
+            .is_some_and(|fix| !fix.outline.failing_tests.is_empty())
+    {
+        format!(
+            "{} {} no longer found, but a test fails",
+            bugs(sections),
+            is(sections)
+        )
     } else if is_of_bugs {
         fixed(sections)
     } else if sections.len() == 1 {
@@ -188,7 +230,13 @@ fn fixed(sections: &[Section<'_>]) -> String {
 /// Returns the summary's first sentences.
 fn finding(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
     if sections.is_empty() {
-        return "No check or test was shown to find a bug in the old code.".to_owned();
+        return "No finding or failing test of the old code was shown to be gone in the new."
+            .to_owned();
+    }
+    if let [only] = sections
+        && only.is_incomplete()
+    {
+        return "The bug was found in the old code, and is still found in the new.".to_owned();
     }
     if page.fix.is_some() && sections.iter().all(|it| is_untried(it.result)) {
         return "Only a test can show the bug, and none was run.".to_owned();
@@ -312,6 +360,9 @@ fn advice(page: &AuditPage<'_>, such: &[Section<'_>], n_all: usize) -> String {
         _ => capitalised(&format!("{nouns} {numbers}")),
     };
     let state = match such[0].result.verdict.kind() {
+        VerdictKind::Refuted if such.iter().all(|it| it.is_incomplete()) => {
+            "incomplete: correct what is left.".to_owned()
+        }
         VerdictKind::Refuted if page.fix.is_some() => "undone: correct the code.".to_owned(),
         VerdictKind::Refuted => "refuted: correct the code, or withdraw the claim.".to_owned(),
         VerdictKind::Inconclusive => "neither shown to hold nor refuted.".to_owned(),

@@ -53,7 +53,7 @@ fn check(section: Section<'_>, idx: usize) -> String {
     let is_caught = is_caught(result, idx);
     match &result.checks[idx].outcome.status {
         Status::Pass => {}
-        Status::Unresolved(_) if result.verdict.is_guarded() => {}
+        Status::Unresolved(_) if result.verdict.kind().holds() => {}
         Status::NotRun(_) => return format!("Not run: {}", paragraph(&statement)),
         _ => return format!("Not decided: {}", paragraph(&statement)),
     }

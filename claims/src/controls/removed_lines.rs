@@ -1,0 +1,133 @@
+//! The lines of synchronisation that a fix has removed or changed, and their return.
+
+use std::collections::BTreeSet;
+
+use interlock_source::{Function, Span, Workspace};
+
+use crate::base::words::words;
+use crate::events::{Role, Trace, statement_of};
+use crate::manifest::diff::{is_code, key};
+use crate::manifest::{RemovedLine, Watch};
+
+/// The number of lines up to which a wrapped statement counts as one.
+const N_WRAPPED_MAX: u32 = 6;
+/// The length below which a line, such as `.await`, could be any.
+const N_CHARS_MIN: usize = 10;
+
+/// Returns the lines that only the `old` version of a function has, each with the span of its event.
+pub(crate) fn removed_lines(
+    (before, after): (&Workspace, &Workspace),
+    (old, new): (&Function, &Function),
+    touched: &[Span],
+) -> Vec<(RemovedLine, Span)> {
+    let [old_text, new_text] = [before.text(old.span), after.text(new.span)];
+    let [old_code, new_code] = [old_text, new_text].map(key);
+    let added = Vec::from_iter(
+        new_text
+            .lines()
+            .map(str::trim)
+            .filter(|line| is_code(line) && n_copies(&new_code, line) > n_copies(&old_code, line)),
+    );
+    let n_in_file = |workspace: &Workspace, function: &Function, line: &str| {
+        n_copies_in_file(workspace, &workspace.file(function.span.file).path, line)
+    };
+
+    let trees = before.trees();
+    let trace = Trace::of(&trees, old);
+    let own = trace
+        .events()
+        .filter(|event| event.depth() == 0 && touched.contains(&event.node().span()));
+    let mut removed = Vec::<(RemovedLine, Span)>::new();
+    for event in own.filter(|event| event.strength() >= Role::Release) {
+        let (span, statement) = (event.node().span(), statement_of(event.node()));
+        let parts = || {
+            statement
+                .descendants()
+                .chain([statement])
+                .map(|node| node.span())
+                .filter(|it| it.file == old.span.file && old.span.range.contains(it.range))
+        };
+        let first = parts().map(|it| it.range.start.line).min();
+        let Some((first, last)) = first.zip(parts().map(|it| it.range.end.line).max()) else {
+            continue;
+        };
+        let numbers = if last - first < N_WRAPPED_MAX {
+            first..=last
+        } else {
+            span.range.start.line..=span.range.start.line
+        };
+        let lines = (old.span.range.start.line..).zip(old_text.lines());
+        let lines = lines.filter(|(number, line)| numbers.contains(number) && is_code(line));
+        let code = Vec::from_iter(lines.map(|(_, line)| line.trim())).join("\n");
+
+        let line = RemovedLine {
+            replacement: most_similar(&added, &code).map(str::to_owned),
+            n_kept: n_copies(&new_code, &code),
+            n_in_file: n_in_file(after, new, &code),
+            code,
+        };
+        // A line that has moved to a helper may be inlined again.
+        if key(&line.code).len() >= N_CHARS_MIN
+            && line.n_kept < n_copies(&old_code, &line.code)
+            && line.n_in_file < n_in_file(before, old, &line.code)
+        {
+            removed.push((line, span));
+        }
+    }
+    removed
+}
+
+impl Watch {
+    /// Returns a removed line that is back in place of its replacement, and the function that has it.
+    pub(crate) fn returned_line<'w>(
+        &self,
+        workspace: &'w Workspace,
+    ) -> Option<(&RemovedLine, &'w Function)> {
+        let named = self.functions(workspace);
+        self.removed_lines.iter().find_map(|line| {
+            let has_it = |function: &&Function| {
+                let code = key(workspace.text(function.span));
+                n_copies(&code, &line.code) > line.n_kept
+                    && line.replacement.iter().all(|new| n_copies(&code, new) == 0)
+            };
+            let has_grown = n_copies_in_file(workspace, &self.file, &line.code) > line.n_in_file;
+            let function = match named[..] {
+                [only] if self.lookalikes.is_empty() => Some(only).filter(has_it),
+                _ if !has_grown => None,
+                // The function has been renamed.
+                [] => self.neighbours(workspace).find(has_it),
+                _ => named.iter().copied().find(has_it),
+            };
+            Some((line, function?))
+        })
+    }
+}
+
+/// Returns the line that shares the most words with `old`, if any shares one.
+fn most_similar<'t>(lines: &[&'t str], old: &str) -> Option<&'t str> {
+    let old =
+        BTreeSet::from_iter(words(old).filter(|word| !matches!(*word, "self" | "let" | "mut")));
+    let n_shared = |line: &&str| BTreeSet::from_iter(words(line)).intersection(&old).count();
+    lines
+        .iter()
+        .copied()
+        .filter(|line| n_shared(line) > 0)
+        .max_by_key(n_shared)
+}
+
+fn n_copies(code: &str, line: &str) -> usize {
+    code.matches(&key(line)).count()
+}
+
+fn n_copies_in_file(workspace: &Workspace, file: &str, line: &str) -> usize {
+    let functions = workspace.functions().iter();
+    let own = functions.filter(|it| !it.is_test && workspace.file(it.span.file).path == file);
+    // Most functions lack the line's longest word, which is quicker to tell.
+    let word = words(line)
+        .max_by_key(|word| word.len())
+        .unwrap_or_default();
+    let texts = own
+        .map(|function| workspace.text(function.span))
+        .filter(|text| text.contains(word));
+    texts.map(|text| n_copies(&key(text), line)).sum()
+}

@@ -1,0 +1,272 @@
+//! The one list of the bugs that the lints find before or after a change, each with its paths on both sides.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_lints::Level;
+use interlock_lints::internal::Finding;
+use interlock_lockgraph::Witness;
+use interlock_source::{Span, Workspace};
+
+use super::findings::{culprit, overlap};
+use super::nestings::INVERSION;
+use super::progress::{BugId, BugPath, Edge, Progress, Side, progress};
+use crate::Place;
+use crate::base::analysis::{Analysis, LintGroup, REENTRIES};
+use crate::base::evidence::Evidence;
+use crate::base::nearest::field_name;
+use crate::base::points::points;
+use crate::events::difference::FunctionChange;
+
+/// A function that tells for each finding of the fixed code whether the user's baseline or levels accept it.
+pub(super) type Acceptance<'a> = &'a (dyn Fn(&[Finding]) -> Vec<bool> + Sync);
+
+/// A bug, with what the change has done to it.
+pub(super) struct ListedBug<'a> {
+    pub(super) id: BugId,
+    pub(super) before: Vec<FoundPath<'a>>,
+    pub(super) after: Vec<FoundPath<'a>>,
+    pub(super) progress: Progress,
+}
+
+/// A path, with the finding that has it.
+pub(super) struct FoundPath<'a> {
+    pub(super) record: BugPath,
+    pub(super) finding: &'a Finding,
+    /// The code that makes an edge, if the bug is a cycle.
+    nesting: Option<&'a Witness>,
+    steps: Vec<Span>,
+}
+
+/// Lists the bugs of the lints that warn by default.
+pub(super) fn list<'a>(
+    (before, after): (&'a Analysis<'_>, &'a Analysis<'_>),
+    differences: &[FunctionChange<'_>],
+    accepts: Acceptance<'_>,
+) -> Vec<ListedBug<'a>> {
+    let mut sides = BTreeMap::<BugId, [Vec<FoundPath<'a>>; 2]>::new();
+    for (id, mut path) in paths(before) {
+        let mut touched = differences.iter().flat_map(|function| &function.touched);
+        path.record.is_edited = touched.any(|span| {
+            (path.steps.iter())
+                .any(|step| overlap(*span, *step) && span.range.end == step.range.end)
+        });
+        sides.entry(id).or_default()[0].push(path);
+    }
+    let mut new = paths(after);
+    let by_finding = Vec::from_iter(
+        new.chunk_by_mut(|(_, one), (_, next)| std::ptr::eq(one.finding, next.finding)),
+    );
+    let findings = Vec::from_iter(by_finding.iter().map(|paths| paths[0].1.finding.clone()));
+    for (paths, is_accepted) in by_finding.into_iter().zip(accepts(&findings)) {
+        paths
+            .iter_mut()
+            .for_each(|(_, path)| path.record.is_accepted |= is_accepted);
+    }
+    for (id, path) in new {
+        sides.entry(id).or_default()[1].push(path);
+    }
+
+    let listed = |(id, [before, after]): (BugId, [Vec<FoundPath<'a>>; 2])| {
+        // Two warnings that name no lock may be about different tasks or files of one function.
+        let is_vague =
+            |path: &FoundPath<'_>| path.finding.locks.is_empty() && path.record.level < Level::Deny;
+        let progress = match progress(&side(&before), &side(&after)) {
+            Progress::Incomplete { .. } if after.iter().all(is_vague) => Progress::Remains,
+            progress => progress,
+        };
+        ListedBug {
+            id,
+            before,
+            after,
+            progress,
+        }
+    };
+    sides.into_iter().map(listed).collect()
+}
+
+impl<'a> ListedBug<'a> {
+    pub(super) fn is_cycle(&self) -> bool {
+        !self.id.edges.is_empty()
+    }
+
+    pub(super) fn is_incomplete(&self) -> bool {
+        matches!(self.progress, Progress::Incomplete { .. })
+    }
+
+    /// Returns the old findings of a bug that is fixed, or of the functions that no longer have it.
+    pub(super) fn removed(&self) -> Vec<&'a Finding> {
+        match self.is_incomplete() {
+            true => Vec::new(),
+            false => self
+                .only_in(&self.before, &self.after)
+                .map(|path| path.finding)
+                .collect(),
+        }
+    }
+
+    /// Returns the paths of a new bug, or of the functions that did not have it.
+    pub(super) fn added(&self) -> impl Iterator<Item = &FoundPath<'a>> {
+        self.only_in(&self.after, &self.before)
+    }
+
+    fn only_in<'s>(
+        &'s self,
+        side: &'s [FoundPath<'a>],
+        other: &'s [FoundPath<'a>],
+    ) -> impl Iterator<Item = &'s FoundPath<'a>> {
+        // All paths of a cycle have one finding.
+        let n_findings = if self.is_cycle() {
+            usize::from(other.is_empty())
+        } else {
+            side.len()
+        };
+        side[..n_findings].iter().filter(|path| {
+            other
+                .iter()
+                .all(|it| it.record.function != path.record.function)
+        })
+    }
+}
+
+impl FoundPath<'_> {
+    /// Returns the path as one statement about the line that a developer would edit.
+    pub(super) fn summary(&self, workspace: &Workspace) -> Evidence {
+        let (function, finding) = (&self.record.function, self.finding);
+        let (span, message) = match self.nesting.zip(self.record.edge.as_ref()) {
+            Some((nesting, (held, wanted))) => (
+                nesting.acquired.begins_at(),
+                format!(
+                    "`{function}` locks `{}` while it holds `{}`",
+                    field_name(wanted),
+                    field_name(held)
+                ),
+            ),
+            None => {
+                let steps = finding.story().0.into_iter().map(|step| &step.place);
+                let last = steps
+                    .chain([&finding.primary])
+                    .rfind(|place| place.item == *function);
+                (
+                    last.unwrap_or(&finding.primary).span,
+                    format!("in `{function}`, {}", finding.message),
+                )
+            }
+        };
+        Evidence::new(
+            finding.certainty.clone(),
+            Place::new(workspace, span, function),
+            message,
+        )
+    }
+}
+
+fn side(paths: &[FoundPath<'_>]) -> Side {
+    Side {
+        paths: paths.iter().map(|path| path.record.clone()).collect(),
+        failure: None,
+    }
+}
+
+/// Returns the paths of one version, each with its bug.
+fn paths<'a>(analysis: &'a Analysis<'_>) -> Vec<(BugId, FoundPath<'a>)> {
+    let (workspace, cycles) = (analysis.workspace, analysis.single_cycles());
+    let has_cycle = |group: &Finding, cycle: &Finding| {
+        group.lint.id == INVERSION && cycle.locks.iter().all(|lock| group.locks.contains(lock))
+    };
+    let mut all = Vec::new();
+    for (cycle, nestings) in cycles {
+        let id = BugId {
+            edges: nestings.iter().map(edge_of).collect(),
+            ..id_of(cycle)
+        };
+        let is_reported = (analysis.findings(INVERSION))
+            .any(|(group, suppression)| suppression.is_none() && has_cycle(group, cycle));
+        for nesting in nestings {
+            let mut path = path_of(workspace, cycle, Some(nesting));
+            path.record.is_accepted = !is_reported;
+            all.push((id.clone(), path));
+        }
+    }
+
+    let groups = [LintGroup::Guards, LintGroup::Default].into_iter();
+    for (finding, suppression) in groups.flat_map(|group| analysis.findings_of(group)) {
+        if !cycles.iter().any(|(cycle, _)| has_cycle(finding, cycle)) {
+            let mut path = path_of(workspace, finding, None);
+            path.record.is_accepted = suppression.is_some();
+            all.push((id_of(finding), path));
+        }
+    }
+    all
+}
+
+fn id_of(finding: &Finding) -> BugId {
+    let mut objects = finding.locks.clone();
+    if objects.is_empty() {
+        objects.push(culprit(finding).item.clone());
+        objects.extend(finding.subject.clone());
+    }
+    BugId {
+        kind: match finding.lint.id {
+            lint if REENTRIES.contains(&lint) => REENTRIES[0],
+            lint => lint,
+        },
+        objects,
+        edges: BTreeSet::new(),
+    }
+}
+
+fn path_of<'a>(
+    workspace: &Workspace,
+    finding: &'a Finding,
+    nesting: Option<&'a Witness>,
+) -> FoundPath<'a> {
+    let steps = match nesting {
+        Some(Witness { held, acquired, .. }) => vec![
+            held.acquisition.span,
+            acquired.begins_at(),
+            acquired.acquisition.span,
+        ],
+        None => {
+            // The other party is only one of those that could wait.
+            let own = finding.threads().into_iter().take(1).flatten();
+            own.map(|step| step.place.span)
+                .chain([finding.primary.span])
+                .collect()
+        }
+    };
+    let function = nesting.map_or_else(|| culprit(finding).item.clone(), |it| it.item.to_string());
+    let holders = workspace.find_functions(&function);
+    let guards = points(workspace, &holders).flat_map(|(_, point)| &point.held);
+    let named = BTreeSet::from_iter(
+        guards
+            .filter(|it| it.variable.is_some())
+            .map(|it| it.acquisition.span),
+    );
+    let operation = |step: &Span| {
+        // The arguments of a call may hold a whole closure, which has nothing to do with the step.
+        let tokens = workspace.digest_text(*step);
+        let binding = if named.contains(step) { "let " } else { "" };
+        format!("{binding}{}", tokens.split('(').next().unwrap_or_default())
+    };
+    let record = BugPath {
+        code: Vec::from_iter(steps.iter().map(operation)).join("\n"),
+        function,
+        edge: nesting.map(edge_of),
+        level: Level::min(finding.level, finding.lint.level),
+        is_edited: false,
+        is_accepted: false,
+    };
+    FoundPath {
+        record,
+        finding,
+        nesting,
+        steps,
+    }
+}
+
+fn edge_of(nesting: &Witness) -> Edge {
+    (
+        nesting.held.acquisition.lock.class.to_string(),
+        nesting.acquired.acquisition.lock.class.to_string(),
+    )
+}

@@ -1,0 +1,92 @@
+//! Finds the public functions from which a test of a fix could be written.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use interlock_source::internal::{CallGraph, Follow, public_signature};
+use interlock_source::{Function, Workspace};
+
+use crate::base::nearest::field_name;
+use crate::base::words::words;
+use crate::events::Trace;
+use crate::events::difference::FunctionChange;
+use crate::manifest::{Leads, PublicFunction};
+
+/// The number of functions that each search reads.
+const N_FUNCTIONS_MAX: usize = 400;
+
+/// Returns the public functions that reach the changed code, and those that share its objects.
+pub(super) fn leads(after: &Workspace, differences: &[FunctionChange<'_>]) -> Leads {
+    let mut changed = Vec::from_iter(differences);
+    if changed.iter().any(|it| !it.changes.is_empty()) {
+        changed.retain(|it| !it.changes.is_empty());
+    }
+    changed.sort_by_key(|it| std::cmp::Reverse(it.changes.first().map(|first| first.role)));
+    let changed = Vec::from_iter(changed.iter().filter_map(|it| it.after));
+
+    let trees = after.trees();
+    let objects_of = |function: &Function| {
+        let trace = Trace::of(&trees, function);
+        let events = trace.events().filter(|event| event.role().synchronises());
+        // Any other object is named after its type, which unrelated ones share.
+        let is_declared =
+            |object: &&str| object.contains("::") || !object.contains(char::is_lowercase);
+        BTreeSet::from_iter(
+            events.filter_map(|event| event.object().filter(is_declared).map(str::to_owned)),
+        )
+    };
+    let objects = BTreeSet::from_iter(changed.iter().flat_map(|function| objects_of(function)));
+    // The text only saves building the trees of the other functions.
+    let fields = BTreeSet::from_iter(objects.iter().flat_map(|object| words(field_name(object))));
+    let mut users = Vec::from_iter(after.functions().iter().filter(|function| {
+        !function.is_test && words(after.text(function.span)).any(|word| fields.contains(word))
+    }));
+    let mut is_cut = users.len() > N_FUNCTIONS_MAX;
+    users.truncate(N_FUNCTIONS_MAX);
+    users.retain(|function| !objects_of(function).is_disjoint(&objects));
+
+    let reaching = public_callers(after, changed, &mut is_cut);
+    let mut sharing = public_callers(after, users, &mut is_cut);
+    sharing.retain(|function| !reaching.contains(function));
+    Leads {
+        reaching,
+        sharing,
+        is_cut,
+    }
+}
+
+/// Returns the public functions among `starts` and their callers, the nearest first.
+fn public_callers<'w>(
+    workspace: &'w Workspace,
+    starts: Vec<&'w Function>,
+    is_cut: &mut bool,
+) -> Vec<PublicFunction> {
+    let id_of = |function: &Function| Some(function.bodies.first()?.function);
+    let shipped = workspace
+        .functions()
+        .iter()
+        .filter(|function| !function.is_test);
+    let mut unseen =
+        BTreeMap::from_iter(shipped.filter_map(|function| Some((id_of(function)?, function))));
+    let mut open = VecDeque::from_iter(
+        starts
+            .into_iter()
+            .filter_map(|it| unseen.remove_entry(&id_of(it)?)),
+    );
+
+    let mut found = Vec::new();
+    for _ in 0..N_FUNCTIONS_MAX {
+        let Some((id, function)) = open.pop_front() else {
+            break;
+        };
+        if let Some(signature) = public_signature(workspace, function) {
+            found.push(PublicFunction {
+                path: function.path.to_string(),
+                signature,
+            });
+        }
+        let sites = CallGraph::of(workspace).sites_of_function(id, Follow::Possible);
+        open.extend(sites.filter_map(|site| unseen.remove_entry(&site.caller.id.function)));
+    }
+    *is_cut |= !open.is_empty();
+    found
+}

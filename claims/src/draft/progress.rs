@@ -1,0 +1,273 @@
+//! Decides what a change has done to a bug, from the records of that bug on both sides. Nothing here
+//! needs a workspace or a build.
+
+use std::collections::BTreeSet;
+
+use interlock_lints::Level;
+
+/// The facts that make two findings the same bug, in one version or in two.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct BugId {
+    /// The lint. All those about a second acquisition share one.
+    pub(super) kind: &'static str,
+    /// The locks, or else the function and the subject.
+    pub(super) objects: Vec<String>,
+    /// For a cycle, each held lock with the one that is taken under it.
+    pub(super) edges: BTreeSet<Edge>,
+}
+
+pub(super) type Edge = (String, String);
+
+/// One way in which the code runs into a bug.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct BugPath {
+    /// The function in which it starts.
+    pub(super) function: String,
+    /// The operations of its steps, without their places.
+    pub(super) code: String,
+    /// The edge of a cycle that it makes.
+    pub(super) edge: Option<Edge>,
+    pub(super) level: Level,
+    /// `true` if the change removes a step of this old path, or runs one in other circumstances.
+    pub(super) is_edited: bool,
+    /// `true` if a comment, a baseline or a level accepts its finding.
+    pub(super) is_accepted: bool,
+}
+
+/// The way in which a test fails.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Symptom {
+    Hang,
+    /// A panic, with the words of its message.
+    Panic(String),
+}
+
+/// The evidence of a bug in one version.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Side {
+    pub(super) paths: Vec<BugPath>,
+    pub(super) failure: Option<Symptom>,
+}
+
+/// The effect of a change on a bug.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Progress {
+    Fixed,
+    /// The change is aimed at the bug, and leaves it.
+    Incomplete {
+        /// The indices of the old paths that it removes.
+        gone: Vec<usize>,
+        /// The indices of the new paths that refute it, the nearest to the change first.
+        left: Vec<usize>,
+    },
+    /// Something is still found, but that refutes nothing.
+    Remains,
+    New,
+}
+
+impl Symptom {
+    /// Returns the symptom of a panic. Numbers differ between schedules, and lines between versions.
+    pub(super) fn of_panic(message: &str) -> Symptom {
+        let headline = message.lines().next().unwrap_or_default();
+        Symptom::Panic(headline.replace(|sign: char| !sign.is_alphabetic(), ""))
+    }
+}
+
+impl Side {
+    fn is_empty(&self) -> bool {
+        self.paths.is_empty() && self.failure.is_none()
+    }
+}
+
+/// Compares the evidence of one bug before and after a change.
+pub(super) fn progress(before: &Side, after: &Side) -> Progress {
+    if after.is_empty() {
+        return Progress::Fixed;
+    } else if before.is_empty() {
+        return Progress::New;
+    }
+
+    let (old, new) = (&before.paths, &after.paths);
+    let (mut gone, added) = unpaired(old, new);
+    gone.retain(|idx| old[*idx].level >= Level::Warn);
+    let lost = Vec::from_iter(gone.iter().map(|idx| &old[*idx]));
+    let edited = old
+        .iter()
+        .filter(|path| path.is_edited && path.level >= Level::Warn);
+    let aims = Vec::from_iter(edited.chain(lost.iter().copied()));
+    // A path in whose place the change puts another is not shown as gone.
+    for successor in added.iter().map(|idx| &new[*idx]) {
+        let alike = (0..gone.len()).filter(|at| old[gone[*at]].edge == successor.edge);
+        if let Some(at) = alike.min_by_key(|at| old[gone[*at]].function != successor.function) {
+            gone.remove(at);
+        }
+    }
+
+    let refutes = |path: &BugPath| match path.level {
+        _ if path.is_accepted => false,
+        Level::Deny => aims.iter().any(|aim| aim.edge == path.edge),
+        // A warning may be about another instance, unless the author has just removed its like.
+        Level::Warn => lost.iter().any(|removed| {
+            removed.edge == path.edge
+                && (removed.level == Level::Warn || removed.function == path.function)
+        }),
+        Level::Note | Level::Allow => false,
+    };
+    let mut left = Vec::from_iter((0..new.len()).filter(|idx| refutes(&new[*idx])));
+    left.sort_by_key(|idx| {
+        let is_apart = |other: &BugPath| {
+            (&other.function, &other.edge) != (&new[*idx].function, &new[*idx].edge)
+        };
+        (
+            gone.iter().all(|removed| is_apart(&old[*removed])),
+            aims.iter().copied().all(is_apart),
+        )
+    });
+
+    let fails_as_before = after.failure.is_some() && after.failure == before.failure;
+    if fails_as_before || !left.is_empty() {
+        Progress::Incomplete { gone, left }
+    } else {
+        Progress::Remains
+    }
+}
+
+/// Returns the indices of the old paths and of the new ones that have no equal on the other side.
+fn unpaired(old: &[BugPath], new: &[BugPath]) -> (Vec<usize>, Vec<usize>) {
+    let (mut gone, mut added) = (Vec::from_iter(0..old.len()), Vec::from_iter(0..new.len()));
+    // Of two paths with the same code, the edited one is gone.
+    gone.sort_by_key(|idx| old[*idx].is_edited);
+    // The second round pairs the paths of a renamed function.
+    for needs_same_function in [true, false] {
+        gone.retain(|idx| {
+            let path = &old[*idx];
+            let equal = added.iter().map(|other| &new[*other]).position(|other| {
+                (&other.code, &other.edge) == (&path.code, &path.edge)
+                    && (other.function == path.function || !needs_same_function)
+            });
+            equal.map(|at| added.remove(at)).is_none()
+        });
+    }
+    gone.sort_unstable();
+    (gone, added)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Reads records such as `deny sell lock a>b edited; warn count get`: a level, a function, the code,
+    /// and further facts.
+    fn side(records: &str) -> Side {
+        let path = |record: &str| {
+            let words = Vec::from_iter(record.split_whitespace());
+            let edge = words.iter().find_map(|word| word.split_once('>'));
+            BugPath {
+                level: Level::from_name(words[0]).unwrap(),
+                function: words[1].to_owned(),
+                code: words[2].to_owned(),
+                edge: edge.map(|(held, wanted)| (held.to_owned(), wanted.to_owned())),
+                is_edited: words.contains(&"edited"),
+                is_accepted: words.contains(&"accepted"),
+            }
+        };
+        Side {
+            paths: records.split_terminator(';').map(path).collect(),
+            failure: None,
+        }
+    }
+
+    fn of_paths(before: &str, after: &str) -> Progress {
+        progress(&side(before), &side(after))
+    }
+
+    fn incomplete(gone: &[usize], left: &[usize]) -> Progress {
+        Progress::Incomplete {
+            gone: gone.to_vec(),
+            left: left.to_vec(),
+        }
+    }
+
+    #[test]
+    fn a_bug_on_one_side_is_fixed_or_new() {
+        assert_eq!(of_paths("deny sell x", ""), Progress::Fixed);
+        assert_eq!(of_paths("", "deny sell x"), Progress::New);
+    }
+
+    #[test]
+    fn removing_one_of_two_paths_is_incomplete() {
+        assert_eq!(
+            of_paths("deny sell x; deny count y", "deny count y"),
+            incomplete(&[0], &[0])
+        );
+        assert_eq!(
+            of_paths("deny sell x edited; deny sell x", "deny sell x"),
+            incomplete(&[0], &[0])
+        );
+        assert_eq!(
+            of_paths("warn sell x; warn sell y", "warn sell x"),
+            incomplete(&[1], &[0])
+        );
+    }
+
+    #[test]
+    fn only_the_edge_that_the_change_is_aimed_at_is_left() {
+        let rest = "warn count z a>b; warn refund y b>a; warn sell y b>a";
+        assert_eq!(
+            of_paths(&format!("warn sell x b>a; {rest}"), rest),
+            incomplete(&[0], &[2, 1])
+        );
+    }
+
+    #[test]
+    fn a_rewritten_path_refutes_and_so_does_a_denied_one_in_other_circumstances() {
+        assert_eq!(
+            of_paths("warn sell x", "warn sell y"),
+            incomplete(&[], &[0])
+        );
+        assert_eq!(
+            of_paths("deny sell x edited", "deny sell x"),
+            incomplete(&[], &[0])
+        );
+        assert_eq!(
+            of_paths("warn sell x edited", "warn sell x"),
+            Progress::Remains
+        );
+    }
+
+    #[test]
+    fn an_untouched_accepted_or_uncertain_path_refutes_nothing() {
+        for (before, after) in [
+            ("deny sell x", "deny sell x"),
+            ("deny sell x", "deny renamed x"),
+            ("deny sell x; deny sell y", "deny sell y accepted"),
+            ("deny sell x; warn count y", "warn count y"),
+            ("deny sell x; note sell y", "note sell y"),
+            ("note sell x; deny count y", "deny count y"),
+        ] {
+            assert_eq!(of_paths(before, after), Progress::Remains, "{before}");
+        }
+    }
+
+    #[test]
+    fn a_test_that_fails_as_before_refutes_although_the_finding_is_gone() {
+        let failing = |paths, symptom| Side {
+            failure: Some(symptom),
+            ..side(paths)
+        };
+        let before = failing(
+            "deny sell x",
+            Symptom::of_panic("3 sales are lost (lib.rs:9)"),
+        );
+        let after = |symptom| progress(&before, &failing("", symptom));
+        assert_eq!(
+            after(Symptom::of_panic("12 sales are lost (lib.rs:11)")),
+            incomplete(&[0], &[])
+        );
+        assert_eq!(
+            after(Symptom::of_panic("too slow (lib.rs:9)")),
+            Progress::Remains
+        );
+        assert_eq!(after(Symptom::Hang), Progress::Remains);
+    }
+}

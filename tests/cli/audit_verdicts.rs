@@ -1,0 +1,238 @@
+//! Tests of what an audit says about the completeness of a fix, and of the evidence that it has.
+
+use super::audit_from_fix::{DEPOT, fixed};
+use super::audit_subject::{PACKAGE, one_command};
+use super::harness::Scratch;
+
+/// A cycle, which `sell` closes twice.
+const SHOP: &str = "use std::sync::Mutex;
+pub struct Shop { stock: Mutex<u32>, till: Mutex<u32>, safe: Mutex<u32> }
+impl Shop {
+    pub fn count(&self) { let _stock = self.stock.lock(); drop(self.till.lock()); }
+    pub fn sell(&self) {
+        { let till = self.till.lock(); /* first */ drop(self.stock.lock()); }
+        { let till = self.till.lock(); /* second */ drop(self.stock.lock()); }
+    }
+}
+";
+
+const STOCK: &str = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+pub struct Stock { sold: AtomicU32, cash: AtomicU32 }
+impl Stock {
+    pub fn sell(&self, n: u32) { self.book(n) }
+    pub async fn n_sold(&self) -> u32 { self.sold.load(SeqCst) }
+    pub fn idle(&self) {}
+    fn book(&self, n: u32) {
+        let n = n.min(10);
+        self.cash.store(self.cash.load(SeqCst) + n, SeqCst);
+        self.sold.store(self.sold.load(SeqCst) + n, SeqCst);
+    }
+}
+";
+
+fn history(name: &str, before: &str, after: &str) -> Scratch {
+    let scratch = Scratch::new(&format!("verdicts-{name}"));
+    scratch.package(before).commit();
+    scratch.package(after).commit();
+    scratch
+}
+
+fn released(source: &str, place: &str) -> String {
+    source.replace(&format!("/* {place} */"), "drop(till);")
+}
+
+fn atomic(source: &str, field: &str) -> String {
+    source.replace(&format!("store(self.{field}.load(SeqCst) + "), "fetch_add(")
+}
+
+#[test]
+fn a_fix_that_leaves_a_path_is_refuted_until_that_is_gone() {
+    let half = released(SHOP, "first");
+    let scratch = history("half", SHOP, &half);
+    one_command(&scratch, "HEAD", &["--out", "out", "--format=markdown"])
+        .assert_exit(
+            3,
+            ": the fix is incomplete, and a deadlock in `Shop::sell` is left\n",
+        )
+        .assert_exit(3, "`src/lib.rs:7` | **REFUTED**")
+        .assert_exit(
+            3,
+            "1. `src/lib.rs:6`: `Shop::sell` locks `stock` while it holds `till`",
+        );
+    for (format, failure) in [
+        ("junit", "<failure"),
+        ("sarif", "\"fail\""),
+        ("json", "\"REFUTED\""),
+    ] {
+        scratch
+            .run(&["audit", "out", "--format", format])
+            .assert_exit(3, failure);
+    }
+
+    scratch.package(&released(&half, "second")).commit();
+    scratch
+        .run(&["audit", "out"])
+        .assert_exit(0, "audit result: ok\n");
+    one_command(&scratch, "HEAD~2..HEAD", &[]).assert_exit(0, "audit result: ok\n");
+}
+
+#[test]
+fn an_accepted_finding_is_named_and_refutes_nothing() {
+    let scratch = history("accepted", SHOP, &released(SHOP, "first"));
+    scratch.run(&["baseline"]).assert_exit(0, "wrote");
+    one_command(&scratch, "HEAD", &[])
+        .assert_exit(0, "while it holds `till`, which closes a cycle (accepted).")
+        .assert_exit(
+            0,
+            "audit result: not verified (no finding or test shows the bug; 1 remaining finding)",
+        );
+}
+
+#[test]
+fn two_bugs_of_one_function_are_two_claims_and_an_older_cycle_is_not_new() {
+    let older = "impl Shop {
+        pub fn bank(&self) { let _till = self.till.lock(); drop(self.safe.lock()); }
+        pub fn open(&self) { let _safe = self.safe.lock(); drop(self.till.lock()); }
+    }";
+    let before = SHOP.replace("/* second */", "drop(self.till.lock());") + older;
+    let after = released(&released(SHOP, "first"), "second") + older;
+    one_command(&history("two", &before, &after), "HEAD", &[])
+        .assert_exit(0, "| Deadlock: `till` is locked twice |")
+        .assert_exit(
+            0,
+            "| Deadlock: `stock` and `till` are locked in opposite orders |",
+        )
+        .assert_exit(0, "audit result: ok\n");
+}
+
+#[test]
+fn code_behind_a_feature_is_read() {
+    for (code, exit_code, verdict) in [
+        ("std::io::stderr().lock()", 0, "VERIFIED "),
+        ("self.count()", 3, "the fix is incomplete"),
+    ] {
+        let gated = DEPOT.replace(
+            "*shelf +=",
+            &format!("#[cfg(feature = \"log\")]\nlet _ = {code};\n*shelf +="),
+        );
+        let scratch = Scratch::new("verdicts-feature");
+        for source in [&gated, &fixed(&gated)] {
+            let manifest = format!("{PACKAGE}[workspace]\n[features]\nlog = []\n");
+            scratch
+                .package(source)
+                .write("Cargo.toml", manifest)
+                .commit();
+        }
+        one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(exit_code, verdict);
+        assert!(
+            scratch
+                .read("out/audit.toml")
+                .contains("[[target.build]]\nfeatures = [\"log\"]")
+        );
+    }
+}
+
+#[test]
+fn a_removed_line_fails_wherever_it_returns_without_its_replacement() {
+    let after = atomic(&atomic(STOCK, "sold"), "cash");
+    let scratch = history("lines", STOCK, &after);
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "audit result: not verified");
+    for (old, new) in [
+        ("10", "20"),
+        ("book", "note"),
+        ("n, SeqCst)", "n,\nSeqCst,\n)"),
+    ] {
+        let audit = |source: &str| {
+            scratch
+                .package(&source.replace(old, new))
+                .run(&["audit", "out"])
+        };
+        audit(&atomic(STOCK, "sold"))
+            .assert_exit(3, "has a line from before the fix again: `self.cash.store(");
+        audit(&after).assert_exit(0, "not verified");
+    }
+    let both = after.replace(
+        "let n =",
+        "self.cash.store(self.cash.load(SeqCst) + n, SeqCst);\nlet n =",
+    );
+    scratch
+        .package(&both)
+        .run(&["audit", "out"])
+        .assert_exit(0, "has been edited");
+}
+
+#[test]
+fn a_fix_without_a_test_gets_the_outline_of_one() {
+    one_command(&history("leads", STOCK, &atomic(STOCK, "sold")), "HEAD", &[])
+        .assert_exit(0, "reach the changed code: `Stock::sell`. Others that share its locks, atomics or channels: `Stock::n_sold`.")
+        .assert_exit(0, r#".op("sell", |it, _call| it.sell(todo!("n")))"#)
+        .assert_exit(0, r#".async_op("n_sold", async |it, _call| it.n_sold().await)"#);
+}
+
+#[test]
+fn a_finding_is_called_what_it_is_and_a_wrapper_fixes_none() {
+    let meter = |code: &str| {
+        format!(
+            "pub struct Meter {{ total: std::sync::Mutex<u32> }}\nimpl Meter {{ pub fn add(&self) {{\n{code}\n}} }}"
+        )
+    };
+    let split =
+        meter("let seen = *self.total.lock().unwrap();\n*self.total.lock().unwrap() = seen + 1;");
+    one_command(
+        &history(
+            "update",
+            &split,
+            &meter("*self.total.lock().unwrap() += 1;"),
+        ),
+        "HEAD",
+        &[],
+    )
+    .assert_exit(0, "## 1. Lost update: `total`")
+    .assert_exit(
+        0,
+        "1. `src/lib.rs:3`: in `Meter::add`, the state is read here",
+    )
+    .assert_exit(0, "audit result: not verified (1 claim GUARDED)");
+
+    let before = "async fn listen(port: tokio::net::TcpListener) -> std::io::Result<()> { port.accept().await?; Ok(()) }
+        pub async fn run(port: tokio::net::TcpListener) -> Result<(), tokio::task::JoinError> {
+            let server = tokio::spawn(listen(port));
+            let _ = server.await?;
+            Ok(())
+        }";
+    let limited = before.replace(
+        "let _ = server.await?;",
+        "if tokio::time::timeout(LIMIT, server).await.is_err() { eprintln!() }",
+    );
+    let scratch = history("wrapper", before, &limited);
+    one_command(&scratch, "HEAD", &[]).assert_exit(0, "the fix could not be verified");
+    scratch
+        .package(before)
+        .run(&["check"])
+        .assert_exit(0, "the error that it returns is never read");
+}
+
+#[test]
+fn a_rule_of_the_author_shows_no_cause_and_ignores_a_branch_that_unwinds() {
+    let source = |calls: &str| {
+        format!(
+            "fn release() {{}}\nfn save() {{}}\npub fn close(result: std::thread::Result<()>) {{
+            if let Err(panic) = result {{ release(); std::panic::resume_unwind(panic); }}
+            {calls}
+        }}"
+        )
+    };
+    let scratch = history(
+        "author",
+        &source("release(); save();"),
+        &source("save(); release();"),
+    );
+    let check =
+        "kind = 'events', within = 'close', forbid = [{ event = 'save', after = 'release' }]";
+    let claim = format!(
+        "id = 'a'\ntitle = 'a'\nroot_cause = 'Gremlins'\ncheck = [{{ {check} }}]\ncontrol = [{{ commit = 'HEAD^' }}]"
+    );
+    scratch.write("audit.toml", format!("[target]\npath = '.'\n[[claim]]\n{claim}")).run(&["audit"])
+        .assert_exit(0, "VERIFIED ")
+        .assert_exit(0, "**Cause, according to the author.** Gremlins. No finding or run of this audit shows a bug.");
+}
