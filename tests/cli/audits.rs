@@ -104,3 +104,17 @@ fn packages_limit_the_analysis_to_themselves_and_their_dependencies() {
     audit("tool").assert_exit(4, "no function is called `append`");
     audit("absent").assert_exit(2, "no package `absent`");
 }
+
+#[test]
+fn any_function_of_a_pattern_refutes_its_claim() {
+    let scratch = Scratch::new("pattern");
+    let methods = "impl Node { pub fn first(&self) { append(self) } pub fn last(&self) {} }";
+    let check = "kind = 'lock-not-reachable', lock = 'Node::log', from = 'Node::*', matches = 2";
+    let manifest =
+        format!("[target]\npath = '.'\n[[claim]]\nid = 'a'\ntitle = 'a'\ncheck = [{{ {check} }}]");
+    scratch
+        .package(&format!("{SOURCE}{methods}"))
+        .write("audit.toml", manifest)
+        .run(&["audit"])
+        .assert_exit(3, "Node::first");
+}

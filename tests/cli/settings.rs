@@ -144,6 +144,8 @@ fn every_kind_of_comment_suppresses_or_is_told() {
             .assert_exit(0, "nothing found");
         with("interlock: allow(reentrant-lock)").assert_exit(1, "suppression-without-reason");
         with("interlock: allow(recursive-read): stale").assert_exit(1, "unused-suppression");
+        with("interlock: allow(recursive-read, check-then-act): one is off")
+            .assert_exit(1, "1 finding:");
         with("Interlock: a safety device").assert_exit(1, "1 finding:");
     }
 }
@@ -244,5 +246,24 @@ fn every_library_model_is_listed_with_its_versions() {
     assert_eq!(run.out.lines().count(), n_files);
     for line in run.out.lines() {
         assert!(line.ends_with(|c: char| c.is_ascii_digit()), "{line}");
+    }
+}
+
+#[test]
+fn locks_of_one_rank_do_not_join_two_declared_orders() {
+    let scratch = Scratch::new("equal-ranks");
+    scratch.package("use std::sync::Mutex;
+        pub struct Pair { a: Mutex<u8>, b: Mutex<u8> }
+        pub struct Log { first: Mutex<u8>, c: Mutex<u8> }
+        pub fn f(pair: &Pair, log: &Log) { drop(log.first.lock()); drop(pair.b.lock()); let _c = log.c.lock(); drop(pair.a.lock()); }");
+    for (first, result) in [
+        ("'Pair::*'", "nothing found"),
+        ("'Pair::a', 'Pair::b'", "lock-order-violation"),
+    ] {
+        let orders = format!(
+            "[[lock-order]]\nlocks = ['Log::first', {first}]\n[[lock-order]]\nlocks = ['Pair::b', 'Log::c']"
+        );
+        let run = scratch.write("interlock.toml", orders).run(&[]);
+        assert!(run.out.contains(result), "{}{}", run.out, run.err);
     }
 }

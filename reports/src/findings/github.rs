@@ -76,3 +76,19 @@ fn annotation(finding: &Finding, files: &dyn Files) -> Annotation {
         brief: format!("{}: {}", format_location(span, files), finding.lint.id),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::sample;
+
+    #[test]
+    fn a_failed_model_is_annotated_at_its_last_step() {
+        let mut report = sample::model::report();
+        for failure in report.runs.iter_mut().flat_map(|run| &mut run.failure) {
+            let last = failure.steps.last_mut().unwrap();
+            (last.file, last.line) = (Some("last.rs".to_owned()), Some(7));
+        }
+        let text = super::model_github(&report, &|file| Some(file.to_owned()));
+        assert!(text.contains("file=last.rs,line=7"), "{text}");
+    }
+}
