@@ -85,10 +85,7 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
                 false => StepKind::Plain,
             };
             let finding = Finding::new(&LINT, Certainty::Derived, place_of(act.site), message)
-                .because(
-read,
-"the state is read here, and the lock is released",
-                )
+                .because(read, "the state is read here, and the lock is released")
                 .racing(act, &other, "another thread may change the state here")
                 .with_step(last, place_of(act.site), outcome)
                 .with_help("check and act under one guard, or check again under the second");
