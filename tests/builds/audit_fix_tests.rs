@@ -354,8 +354,8 @@ fn a_test_of_a_new_field_is_no_witness() {
     one_command(&scratch, "HEAD", &["-v"]).assert_exit(0, "no field `is_shut`");
 }
 
-#[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[test]
 fn a_later_test_refutes_a_narrowed_race_and_verifies_its_whole_fix() {
     let meter = |code: &str| {
         format!(

@@ -285,6 +285,19 @@ fn a_wait_for_the_engines_monitor_is_named_with_its_siblings() {
 }
 
 #[test]
+fn code_that_could_not_be_read_before_is_not_new() {
+    let source = format!(
+        "{LOCKS}pub fn idle() {{}}\npub fn f(s: &S) {{ let _a = s.a.lock(); let _b = s.b.lock(); }}"
+    );
+    let run = review("repaired", &source.replace("_b =", "= ="), &source);
+    assert!(
+        !run.assert_exit(0, "**INCOMPLETE**")
+            .out
+            .contains("now locks")
+    );
+}
+
+#[test]
 fn a_gap_in_an_unchanged_file_is_not_part_of_the_change() {
     let source = "pub fn f() {}\nfn g() { let = ; }";
     review("old-gap", source, source).assert_exit(0, "**UNCHANGED**");

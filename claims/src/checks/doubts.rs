@@ -351,6 +351,10 @@ fn evidence(workspace: &Workspace, cause: &Cause) -> Evidence {
         }
         None if steps.len() == 1 => doubt.message.clone(),
         None if !last.item.contains("::") => format!("behind `{call}`, {}", doubt.message),
+        None if cause.is_guess => format!(
+            "if `{call}` leads to `{inner}`, which is only a guess, {}",
+            doubt.message
+        ),
         None if last.item == first.item => format!(
             "`{call}` can lead back to this function, where {}",
             doubt.message

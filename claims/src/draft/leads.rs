@@ -27,12 +27,7 @@ pub(super) fn leads(after: &Workspace, differences: &[FunctionChange<'_>]) -> Le
     let objects_of = |function: &Function| {
         let trace = Trace::of(&trees, function);
         let events = trace.events().filter(|event| event.role().synchronises());
-        // Any other object is named after its type, which unrelated ones share.
-        let is_declared =
-            |object: &&str| object.contains("::") || !object.contains(char::is_lowercase);
-        BTreeSet::from_iter(
-            events.filter_map(|event| event.object().filter(is_declared).map(str::to_owned)),
-        )
+        BTreeSet::from_iter(events.filter_map(|event| event.declared_object().map(str::to_owned)))
     };
     let objects = BTreeSet::from_iter(changed.iter().flat_map(|function| objects_of(function)));
     // The text only saves building the trees of the other functions.
@@ -51,6 +46,7 @@ pub(super) fn leads(after: &Workspace, differences: &[FunctionChange<'_>]) -> Le
         reaching,
         sharing,
         is_cut,
+        n_untried_tests: 0,
     }
 }
 

@@ -44,6 +44,9 @@ impl DraftedFix {
             self.draft.claims = claims;
         } else {
             self.draft.tests.extend(claims);
+            if let Some(outline) = &mut self.draft.fix {
+                outline.leads.n_untried_tests = offered.len();
+            }
         }
         make_ids_unique(&mut self.draft);
         offered.len()

@@ -8,6 +8,7 @@ use interlock_source::{Name, Node, NodeKind};
 
 use super::qualifiers::{Circumstance, LOOP};
 use super::roles::{DROP, Role, is_error_exit, is_guarded, passes_error_on, result_of};
+use super::wording::extent;
 use super::{Event, Trace};
 use crate::manifest::EventName;
 use crate::{Qualifier, QualifierKey};
@@ -83,7 +84,10 @@ impl<'a, 't> Alignment<'a, 't> {
                 .take(N_COMPARED_MAX)
             {
                 let is_same = removed[*old_idx].name() == new.name();
-                if !is_same && !removed[*old_idx].is_named(new.name()) {
+                if !is_same
+                    && !removed[*old_idx].is_named(new.name())
+                    && !is_retyped(removed[*old_idx], *new)
+                {
                     continue;
                 }
                 let distance = old_features[*old_idx]
@@ -348,6 +352,26 @@ impl<'a, 't> Alignment<'a, 't> {
     }
 }
 
+/// Returns `true` if two events are the same code on a variable, and differ only in the type that names it.
+fn is_retyped<'t>(old: Event<'_, 't>, new: Event<'_, 't>) -> bool {
+    let code = |event: Event<'_, 't>| event.trace.workspace.text(extent(event.node()));
+    [old, new]
+        .iter()
+        .all(|it| it.object().is_some() && it.declared_object().is_none())
+        && old.role() == new.role()
+        && code(old) == code(new)
+}
+
+/// Returns `true` if an event's result reaches a `?` through a method that no library model describes.
+fn may_pass_error_on(event: Node<'_>) -> bool {
+    let result = result_of(event);
+    let adapter = result
+        .parent()
+        .filter(|user| user.receiver() == Some(result));
+    adapter
+        .is_some_and(|it| (it.path().is_none() || !it.targets().is_empty()) && passes_error_on(it))
+}
+
 fn is_awaited(event: Event<'_, '_>) -> bool {
     event
         .node()
@@ -412,7 +436,10 @@ fn lacking_in<'a, 't>(
     lacking.filter(move |own| match own.qualifier.key {
         QualifierKey::OnlyWhen => other.has(&QualifierKey::When.of(&own.qualifier.value)),
         // The value of a block may be `()`, so returning it does not show that there is an error.
-        QualifierKey::Result => event.role() == Role::Spawn || passes_error_on(event.node()),
+        QualifierKey::Result => {
+            event.role() == Role::Spawn
+                || passes_error_on(event.node()) && !may_pass_error_on(other.node())
+        }
         // Only calls have guards of their own.
         QualifierKey::Under => event.role() != Role::Value,
         _ => true,

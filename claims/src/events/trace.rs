@@ -265,6 +265,12 @@ impl<'a, 't> Event<'a, 't> {
             .filter(|object| *object != UNKNOWN)
     }
 
+    /// Returns the object if it is a field or static. Any other is named after its type, which unrelated ones share.
+    pub(crate) fn declared_object(self) -> Option<&'a str> {
+        self.object()
+            .filter(|object| object.contains("::") || !object.contains(char::is_lowercase))
+    }
+
     /// Returns the expressions whose whole content the event's object is taken from.
     pub(super) fn containers(self) -> Vec<Node<'t>> {
         self.data()

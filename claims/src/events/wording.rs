@@ -20,8 +20,18 @@ impl<'a, 't> Alignment<'a, 't> {
         let action = action(event);
         let is_kept = self.only_counts(edit);
         match edit {
+            Edit::Added(_) | Edit::Removed(_) if self.is_as_frequent(event) => {
+                format!("now {action} in another place")
+            }
             Edit::Added(_) if is_kept => format!("now {action} in one more place"),
-            Edit::Added(_) => format!("now {}", action_with_effect(event)),
+            Edit::Added(_) => match event.callers().last() {
+                Some(helper) if !self.before.frames.is_empty() => format!(
+                    "now {}, which {action}{}",
+                    self::action(helper),
+                    if event.depth() > 1 { " indirectly" } else { "" }
+                ),
+                _ => format!("now {}", action_with_effect(event)),
+            },
             Edit::Removed(_) if is_kept => format!("now {action} in one place fewer"),
             Edit::Removed(_) => format!("no longer {}", action_with_effect(event)),
             Edit::Gained(_, changed) | Edit::Lost(_, changed) if self.keeps_test(edit, changed) => {
@@ -46,6 +56,11 @@ impl<'a, 't> Alignment<'a, 't> {
             Edit::Lost(_, lost) => format!("no longer {action} {}", self.circumstance(edit, lost)),
             Edit::Swapped(_, later) => format!("now {action} before it {}", self::action(later)),
         }
+    }
+
+    /// Returns `true` if both versions have an event equally often, with those of their callees.
+    fn is_as_frequent(&self, event: Event<'a, 't>) -> bool {
+        self.before.named(event.name()).len() == self.after.named(event.name()).len()
     }
 
     /// Returns `true` if an edit adds or removes an event that the function has elsewhere too.
@@ -116,7 +131,7 @@ fn action(event: Event<'_, '_>) -> String {
     let operation = event.name().operation.as_str();
     let Some(object) = object(event) else {
         return match (event.role(), event.node().kind()) {
-            (Role::Exit, NodeKind::Return) => "returns".to_owned(),
+            (Role::Exit, NodeKind::Return) => "returns early".to_owned(),
             (Role::Exit, NodeKind::Break) => "leaves a loop".to_owned(),
             (Role::Exit, _) => "starts a loop's next round".to_owned(),
             (Role::Join, _) => "waits for a task or thread to end".to_owned(),
@@ -157,7 +172,7 @@ fn tested_text<'t>(trace: &Trace<'t>, circumstance: &Circumstance<'t>) -> Option
 }
 
 /// Returns the span of an expression with its operands. That of a method call starts at its name.
-fn extent(node: Node<'_>) -> Span {
+pub(super) fn extent(node: Node<'_>) -> Span {
     let mut whole = node.span();
     for part in node
         .descendants()

@@ -95,6 +95,8 @@ pub struct Leads {
     pub reaching: Vec<PublicFunction>,
     /// The others that use its locks, atomics or channels.
     pub sharing: Vec<PublicFunction>,
+    /// The number of tests that the fix adds, if they were not run.
+    pub n_untried_tests: usize,
     /// `true` if a search has spent its budget.
     pub is_cut: bool,
 }

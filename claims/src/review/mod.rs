@@ -151,6 +151,13 @@ impl Review {
                         .iter()
                         .any(|gap| gap.place.file == old.file(own.function().span.file).path)
             });
+            // All code that could not be read before would seem new, and so would the locks that it takes.
+            let mut repaired = unread(new, old);
+            repaired.retain(|gap| items.iter().all(|it| it.place.file != gap.place.file));
+            functions.retain(|own| {
+                let file = own.after.map(|it| &new.file(it.span.file).path);
+                own.before.is_some() || repaired.iter().all(|gap| Some(&gap.place.file) != file)
+            });
             for function in &functions {
                 let paths = function
                     .before
@@ -175,7 +182,13 @@ impl Review {
             );
             let fixed = audited::fixed_functions(new, before.findings, audits);
             items.extend(changes::items(&versions.0, &versions.1, &functions, &fixed));
-            items.extend(lock_orders(old, new));
+            if repaired.is_empty() {
+                items.extend(lock_orders(old, new));
+            }
+            items.extend(repaired.into_iter().map(|gap| ReviewItem {
+                is_old: true,
+                ..gap
+            }));
             items.extend(audited::items((old, new), &functions, audits));
 
             let known = BTreeSet::from_iter(review.items.iter().map(|own| &own.place));

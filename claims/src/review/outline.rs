@@ -209,12 +209,7 @@ pub(super) fn is_action(event: Event<'_, '_>) -> bool {
                 && (is_statement(event.node())
                     || event.effects().iter().any(|effect| acts(effect.role())))
         }
-        role => {
-            // Any other object is named after its type, which unrelated ones share.
-            let is_declared =
-                |object: &str| object.contains("::") || !object.contains(char::is_lowercase);
-            acts(role) && event.object().is_some_and(is_declared)
-        }
+        role => acts(role) && event.declared_object().is_some(),
     }
 }
 

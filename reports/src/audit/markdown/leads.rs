@@ -6,6 +6,7 @@ use interlock_claims::internal::{Leads, PublicFunction};
 
 use super::words::{listed_in_words, short_path};
 use crate::text::markdown::{code, fenced};
+use crate::text::plural::counted;
 
 /// The number of functions of each kind that are named.
 const N_NAMED_MAX: usize = 6;
@@ -13,6 +14,16 @@ const TEST_NAME: &str = "fix_holds";
 
 /// Renders the section. `function` is the most telling one of the fix, and `revision` names that fix.
 pub(super) fn section(leads: &Leads, function: &str, revision: &str) -> String {
+    if leads.n_untried_tests > 0 {
+        let (tests, command) = (
+            counted(leads.n_untried_tests, "test"),
+            format!("cargo interlock audit --from-fix {revision}"),
+        );
+        return format!(
+            "The fix has {tests}, and none was run. To verify it, run {}.",
+            code(&command)
+        );
+    }
     let mut sentences = vec![format!(
         "Write a test `{TEST_NAME}` that reaches {} and fails without the fix.",
         code(short_path(function))
@@ -96,18 +107,14 @@ fn scenario_list(leads: &Leads) -> Option<String> {
         };
     }
 
-    let values = Vec::from_iter(
-        types
-            .iter()
-            .map(|owner| format!("Arc::<{owner}>::new(todo!())")),
-    );
-    let handle = match &values[..] {
+    let handle = match types[..] {
         [] => return None,
-        [only] => only.clone(),
-        _ => format!("({})", values.join(", ")),
+        [only] => only.to_owned(),
+        _ => format!("({})", types.join(", ")),
     };
     Some(format!(
-        "#[test]\nfn {TEST_NAME}() {{\n    interlock_scenarios::Scenarios::new(|_size| {handle})\n{operations}        \
+        "#[test]\nfn {TEST_NAME}() {{\n    // Each thread gets a clone. If there is none, use an `Arc` or `Scenarios::per_thread`.\n    \
+         interlock_scenarios::Scenarios::new(|_size| -> {handle} {{ todo!() }})\n{operations}        \
          // To find wrong results too, and not only hangs and panics, add `.atomic()` or `.invariant(..)`.\n        .run();\n}}\n"
     ))
 }
