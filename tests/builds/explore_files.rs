@@ -123,6 +123,28 @@ fn a_build_script_changes_only_what_it_would_under_cargo() {
 }
 
 #[test]
+fn a_runner_chooses_the_database_and_changes_no_file() {
+    let package = Scratch::new("explore-runner");
+    package
+        .write("log", "old")
+        .write(
+            "runner.sh",
+            r#"printf starting; echo new > log; DATABASE=test exec "$@""#,
+        )
+        .package(
+            r#"#[test] fn wipes() { assert_eq!(std::env::var("DATABASE").unwrap(), "test"); }"#,
+        );
+    let explore = |runner: &str| {
+        let setting = format!("target.'cfg(unix)'.runner = '{runner}'");
+        package.write(".cargo/config.toml", &setting);
+        package.run(&["test", "--explore"])
+    };
+    explore("sh runner.sh").assert_exit(0, "wipes ... ok");
+    assert_eq!(package.read("log"), "old");
+    explore("false").assert_exit(1, "your runner `false` has not started");
+}
+
+#[test]
 fn the_last_run_has_the_users_filter_and_input() {
     let package = Scratch::new("explore-last-run");
     package.write("notes", "old").package(

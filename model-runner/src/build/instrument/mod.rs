@@ -8,6 +8,7 @@ mod graph;
 pub(crate) mod image;
 mod scheduler;
 pub(crate) mod symbols;
+mod users_runner;
 
 use std::io;
 use std::path::Path;
@@ -344,6 +345,23 @@ impl Instrumented {
             if is_optimised {
                 (test.environment).insert(LARGE_STACKS_VARIABLE.to_owned(), "1".to_owned());
             }
+            self.add_runners_variables(test)?;
+        }
+        Ok(())
+    }
+
+    fn add_runners_variables(&self, test: &mut TestBinary) -> io::Result<()> {
+        let runner = &self.platform.skipped_runner;
+        if runner.is_empty() {
+            return Ok(());
+        }
+        match users_runner::variables(runner, &self.tools.wrapper, test)? {
+            Some(variables) => test.environment.extend(variables),
+            None => FileNotice::RunnerFailed {
+                runner: runner.join(" "),
+                binary: test.name.clone(),
+            }
+            .tell(),
         }
         Ok(())
     }

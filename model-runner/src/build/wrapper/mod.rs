@@ -120,11 +120,11 @@ pub fn run_as_compiler(arguments: &[OsString]) -> Option<io::Result<ExitStatus>>
         .filter(|(first, _)| *first != "interlock")?;
     if first == SYMBOLIZER_ARGUMENT {
         return Some(symbolize(rest.first()?.as_ref()).map(|()| ExitStatus::default()));
+    } else if first == RUNNER_ARGUMENT {
+        return Some(environment::print(rest.first()?).map(|()| ExitStatus::default()));
     }
     let folder = PathBuf::from(std::env::var_os(FOLDER_VARIABLE)?);
-    if first == RUNNER_ARGUMENT {
-        return Some(environment::print(rest.first()?).map(|()| ExitStatus::default()));
-    } else if first == STUB_ARGUMENT {
+    if first == STUB_ARGUMENT {
         return Some(scripts::run(&folder, rest.first()?.as_ref()));
     }
     Some(compile(Profile::Schedule, &folder, arguments))
