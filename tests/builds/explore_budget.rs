@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::harness::{Run, Scratch, interlock_with};
 use super::model_command::{lines, scratch};
 
-/// The tests in `set_up` and `cheap` would not fit their budgets if all their work were charged.
+/// The tests in `set_up` and `cheap` would not fit their budgets if all their work were counted.
 const SETTINGS: &str = r#"
 [test]
 "cheap::correct_computation".steps = 10_000

@@ -145,7 +145,7 @@ pub(crate) fn build(
     match workspace
         .instrumented
         .as_ref()
-        .and_then(|own| own.ordinary_build.as_ref())
+        .and_then(|build| build.ordinary_build.as_ref())
     {
         Some(ordinary) => {
             scripts::with_ordinary_build(&workspace.target, &workspace.root, ordinary, build)?

@@ -68,7 +68,7 @@ pub(crate) struct CountedSearch {
     pub(crate) cut: u64,
     pub(crate) scenarios: u64,
     pub(crate) steps: u64,
-    /// The cost of all executions, with the parts that are not charged.
+    /// The cost of all executions, with the parts that are not counted.
     pub(crate) work: u64,
     pub(crate) concurrent: Option<bool>,
     /// The number of whole executions from which a test counts as explored.

@@ -17,7 +17,7 @@ pub struct TestResult {
     /// The test's name, failure and notes.
     pub run: ModelRun,
     /// The number of executions that reached the test's end.
-    pub n_whole: u64,
+    pub n_complete: u64,
     /// The number of executions that were cut short.
     pub n_cut: u64,
     /// The part of the budget that was used.
@@ -62,7 +62,7 @@ pub enum Unexplored {
     /// The user interrupted the run.
     Interrupted,
     /// No execution reached the test's end within the budget.
-    NoWholeExecution,
+    NoCompleteExecution,
     /// Too few executions did.
     TooFewExecutions,
     /// One schedule both passed and failed.
@@ -98,7 +98,7 @@ impl TestResult {
         TestResult {
             outcome,
             is_concurrent: counted.concurrent,
-            n_whole: counted.whole,
+            n_complete: counted.whole,
             n_cut: counted.cut,
             n_steps: counted.steps,
             cpu_ms: run.exploration.cpu_ms,
@@ -162,7 +162,7 @@ impl Unexplored {
         match self {
             Unexplored::TimeLimit(_) => "time-limit",
             Unexplored::Interrupted => "interrupted",
-            Unexplored::NoWholeExecution => "no-whole-execution",
+            Unexplored::NoCompleteExecution => "no-whole-execution",
             Unexplored::TooFewExecutions => "too-few-executions",
             Unexplored::NotRepeatable => "not-repeatable",
             Unexplored::DependsOnOtherTests => "depends-on-other-tests",
@@ -182,7 +182,7 @@ impl std::fmt::Display for Unexplored {
                 return write!(f, "ran out of time, at --time-limit {limit:?}");
             }
             Unexplored::Interrupted => "interrupted",
-            Unexplored::NoWholeExecution => "no execution ended within --steps",
+            Unexplored::NoCompleteExecution => "no execution ended within --steps",
             Unexplored::TooFewExecutions => "too few executions finished within the limits",
             Unexplored::NotRepeatable => "the same schedule passed once and failed once",
             Unexplored::DependsOnOtherTests => "it passes only after other tests",
@@ -224,9 +224,11 @@ fn outcome(run: &ModelRun, time_limit: Duration) -> TestOutcome {
             _ if *reason == CutReason::Interrupted => Unexplored::Interrupted,
             _ if run.exploration.is_overdue => Unexplored::TimeLimit(time_limit),
             SearchEnd::TimeLimit => Unexplored::TimeLimit(time_limit),
-            SearchEnd::Steps if counted.whole == 0 => Unexplored::NoWholeExecution,
+            SearchEnd::Steps if counted.whole == 0 => Unexplored::NoCompleteExecution,
             SearchEnd::Steps | SearchEnd::Executions => Unexplored::TooFewExecutions,
-            SearchEnd::Threads if run.subject == Subject::Program => Unexplored::NoWholeExecution,
+            SearchEnd::Threads if run.subject == Subject::Program => {
+                Unexplored::NoCompleteExecution
+            }
             SearchEnd::Threads => Unexplored::Other("it starts too many threads".to_owned()),
             _ => Unexplored::Other(reason.to_string()),
         },

@@ -268,12 +268,12 @@ fn advice(result: &TestResult) -> Option<Note> {
         (Unexplored::TimeLimit(_), _) => {
             "this result depends on the machine's speed; raise --time-limit".to_owned()
         }
-        (Unexplored::NoWholeExecution, _) if result.run.subject == Subject::Program => {
+        (Unexplored::NoCompleteExecution, _) if result.run.subject == Subject::Program => {
             "only a program that ends can pass; --executions N tries more partial runs, and \
              --steps N longer ones"
                 .to_owned()
         }
-        (Unexplored::NoWholeExecution, Some(n_steps)) => {
+        (Unexplored::NoCompleteExecution, Some(n_steps)) => {
             format!(
                 "to count as passed, the {noun} must run to its end {least} times, which needs at \
              least --steps {n_steps}"

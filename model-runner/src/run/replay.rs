@@ -86,7 +86,7 @@ impl TestResult {
     #[must_use]
     pub fn of_replay(run: ModelRun, time_limit: Duration) -> TestResult {
         let mut result = TestResult::of(run, time_limit);
-        result.n_whole = result.run.executions;
+        result.n_complete = result.run.executions;
         if result.run.is_failure_gone() {
             result.outcome = TestOutcome::Passed;
         } else if let Verdict::CutOff {

@@ -201,7 +201,7 @@ fn test_line(test: &ExploredTest) -> TestLine<'_> {
         },
         cause: run.verdict.cause(),
         concurrent: result.is_concurrent,
-        whole_executions: result.n_whole,
+        whole_executions: result.n_complete,
         cut_executions: result.n_cut,
         steps: result.n_steps,
         cpu_ms: result.cpu_ms,

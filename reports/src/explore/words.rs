@@ -82,8 +82,8 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
         result.run.notes.iter().any(|it| it.kind == kind)
     };
     let mut text = match &result.outcome {
-        TestOutcome::Passed if result.n_whole == 1 => "1 execution".to_owned(),
-        TestOutcome::Passed => format!("{} executions", result.n_whole),
+        TestOutcome::Passed if result.n_complete == 1 => "1 execution".to_owned(),
+        TestOutcome::Passed => format!("{} executions", result.n_complete),
         TestOutcome::NotConcurrent => "not concurrent".to_owned(),
         TestOutcome::Failed if test.is_accepted && !faults.is_empty() => {
             format!("fails after a fault: {faults}")
@@ -101,9 +101,9 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
         }
         TestOutcome::Failed | TestOutcome::Ignored => return String::new(),
         TestOutcome::NotExplored(reason) if test.is_accepted => format!("not explored: {reason}"),
-        TestOutcome::NotExplored(Unexplored::NoWholeExecution | Unexplored::TooFewExecutions)
-            if result.n_cut > result.n_whole.max(N_ATTEMPTS) =>
-        {
+        TestOutcome::NotExplored(
+            Unexplored::NoCompleteExecution | Unexplored::TooFewExecutions,
+        ) if result.n_cut > result.n_complete.max(N_ATTEMPTS) => {
             let reason = match result.run.subject {
                 Subject::Program => "the program does not end within --steps",
                 _ => "the test is too long for --steps",

@@ -11,12 +11,12 @@ use crate::script::{CALLS_MAX, Event, OperationId, Scenario, Start, THREAD_NAMES
 use crate::shared::{Seen, Stop};
 use crate::sys;
 
-/// The number of timers that may fire while no call begins or ends, and the same in a patient execution.
+/// The number of timers that may fire while no call begins or ends, and the same in an execution with the long timeout.
 const TIMERS_MAX: u32 = 24;
-const PATIENT_TIMERS_MAX: u32 = 2_000;
+const LONG_TIMEOUT_TIMERS: u32 = 2_000;
 /// The same for steps. A yield and a step that changes nothing count as several.
 const STEPS_MAX: u32 = 20_000;
-const PATIENT_STEPS_MAX: u32 = 400_000;
+const LONG_TIMEOUT_STEPS: u32 = 400_000;
 const YIELD_STEPS: u32 = 64;
 const QUIET_STEPS: u32 = 8;
 
@@ -139,7 +139,7 @@ impl Execution {
         };
         let n_steps = self.coordinator.lull.n_steps;
         if n_steps >= STEPS_MAX
-            && (n_steps >= PATIENT_STEPS_MAX || self.have_calls_ended() || self.times_out())
+            && (n_steps >= LONG_TIMEOUT_STEPS || self.have_calls_ended() || self.times_out())
         {
             self.advance();
         }
@@ -158,7 +158,7 @@ impl Execution {
                 since_ns, n_timers, ..
             } = self.coordinator.lull;
             let is_certain =
-                n_timers > PATIENT_TIMERS_MAX || self.clock.now_ns - since_ns >= WAIT_MAX_NS;
+                n_timers > LONG_TIMEOUT_TIMERS || self.clock.now_ns - since_ns >= WAIT_MAX_NS;
             if n_timers <= TIMERS_MAX || !(is_certain || self.times_out()) {
                 return false;
             }
@@ -242,8 +242,8 @@ impl Execution {
     }
 
     fn times_out(&mut self) -> bool {
-        self.shared.scenario.was_impatient = !self.shared.plan.scenario.is_patient;
-        self.shared.scenario.was_impatient
+        self.shared.scenario.timed_out_early = !self.shared.plan.scenario.has_long_timeout;
+        self.shared.scenario.timed_out_early
     }
 
     fn have_calls_ended(&self) -> bool {

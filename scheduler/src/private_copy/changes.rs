@@ -65,7 +65,11 @@ pub(crate) enum Scope {
 impl Changes {
     /// Returns `true` if nothing has changed but what git notes for its own speed.
     pub(crate) fn is_empty(&self) -> bool {
-        !self.is_cut && self.by_path.values().all(|own| own.scope == Scope::Index)
+        !self.is_cut
+            && self
+                .by_path
+                .values()
+                .all(|change| change.scope == Scope::Index)
     }
 
     /// Returns the changed paths in a scope.
@@ -155,12 +159,13 @@ impl PrivateCopy {
 
         let before = self.original_at(path)?;
         let is_same_node =
-            before.as_ref().map(|own| &own.node) == after.as_ref().map(|own| &own.node);
+            before.as_ref().map(|entry| &entry.node) == after.as_ref().map(|entry| &entry.node);
         let is_directory = |entry: &&Entry| entry.metadata.is_dir();
-        let directories = [&before, &after].map(|own| {
-            own.as_ref()
+        let directories = [&before, &after].map(|entry| {
+            entry
+                .as_ref()
                 .filter(is_directory)
-                .map(|own| own.node.clone())
+                .map(|entry| entry.node.clone())
         });
         let is_moved = !is_same_node && matches!(self.shadows.place_of(path), Place::At(_));
         if directories[0].is_some() && (directories[1].is_none() || is_moved) {
@@ -171,7 +176,7 @@ impl PrivateCopy {
         // A name that has got a file of its own must not follow later changes of the other names.
         let is_unlinked = !is_same_node
             && (before.as_ref())
-                .is_some_and(|own| own.metadata.is_file() && own.metadata.nlink() > 1);
+                .is_some_and(|entry| entry.metadata.is_file() && entry.metadata.nlink() > 1);
         let old = before.map(|entry| self.first_version(entry));
         let new = after.map(|entry| self.last_version(entry)).transpose()?;
 
@@ -222,7 +227,7 @@ impl PrivateCopy {
             .parent()
             .map(|parent| self.original_at(parent))
             .transpose()?;
-        match parent.is_none_or(|parent| parent.is_some_and(|own| own.metadata.is_dir())) {
+        match parent.is_none_or(|parent| parent.is_some_and(|folder| folder.metadata.is_dir())) {
             true => self.original(path.to_owned()),
             false => Ok(None),
         }

@@ -128,7 +128,7 @@ impl Originals {
         if let Some(read_set) = &mut self.read_set {
             read_set.add(path, original.as_ref().map(|file| &file.metadata));
         }
-        let is_directory = original.as_ref().is_some_and(|own| own.metadata.is_dir());
+        let is_directory = original.as_ref().is_some_and(|file| file.metadata.is_dir());
         if is_directory || self.remembers(path) {
             self.remember(path, original.clone());
         }
@@ -161,7 +161,9 @@ impl Originals {
         if !self.listings.contains_key(directory.as_os_str()) {
             self.names(directory)?;
         }
-        Ok(self.get(directory)?.is_none_or(|own| own.is_at(directory)))
+        Ok(self
+            .get(directory)?
+            .is_none_or(|folder| folder.is_at(directory)))
     }
 
     fn note_listing(&mut self, directory: &Path) {

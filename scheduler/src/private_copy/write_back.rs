@@ -224,11 +224,13 @@ fn check_read_set(copy: &mut PrivateCopy) -> Result<(), Obstacle> {
 
 /// Reads all that the changes need. Parents come before their files.
 fn plan<'a>(changes: &'a Changes, request: &CopyRequest) -> Result<Vec<Step<'a>>, Obstacle> {
-    let in_project = || (changes.by_path.iter()).filter(|(_, own)| own.scope == Scope::Project);
+    let in_project =
+        || (changes.by_path.iter()).filter(|(_, change)| change.scope == Scope::Project);
     let versions = in_project()
         .flat_map(|(_, own)| [&own.before, &own.after])
         .flatten();
-    if changes.is_cut || versions.map(|own| own.metadata.len()).sum::<u64>() > 2 * CHANGED_BYTES_MAX
+    if changes.is_cut
+        || versions.map(|version| version.metadata.len()).sum::<u64>() > 2 * CHANGED_BYTES_MAX
     {
         return Err(Obstacle::TooMuch);
     }
@@ -300,11 +302,11 @@ impl Leases {
 
 impl Step<'_> {
     fn before(&self) -> Option<&Metadata> {
-        self.change.before.as_ref().map(|own| &own.metadata)
+        self.change.before.as_ref().map(|version| &version.metadata)
     }
 
     fn after(&self) -> Option<&Metadata> {
-        self.change.after.as_ref().map(|own| &own.metadata)
+        self.change.after.as_ref().map(|version| &version.metadata)
     }
 
     /// Returns `true` if only the permissions of a directory change.
@@ -438,7 +440,7 @@ fn save_old_versions(request: &CopyRequest, steps: &[Step<'_>]) -> io::Result<Pa
             .change
             .before
             .as_ref()
-            .filter(|own| !own.metadata.is_dir())
+            .filter(|version| !version.metadata.is_dir())
         {
             let path = folder.join(
                 step.path

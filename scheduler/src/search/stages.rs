@@ -22,7 +22,7 @@ const N_AIMED: u64 = 6;
 /// The number of executions of the sweep for each random sample that follows in any case.
 const SWEPT_PER_SAMPLE: u64 = 4;
 /// The multiple of `--steps` at which an execution's work ends it, however little of that is counted.
-const UNCHARGED_FACTOR: u64 = 3;
+const UNCOUNTED_FACTOR: u64 = 3;
 
 impl Search<'_> {
     pub(super) fn explore(&mut self) -> Result<(), Halt> {
@@ -166,7 +166,7 @@ impl Search<'_> {
             .budget
             .steps
             .max(WORK_MAX)
-            .saturating_mul(UNCHARGED_FACTOR);
+            .saturating_mul(UNCOUNTED_FACTOR);
         let mut run = self.run_default(plan)?;
         let is_concurrent = run.outcome.seen.has(Seen::CONCURRENCY);
         if !matches!(run.ending, Ending::Passed | Ending::Threads)

@@ -9,7 +9,7 @@
 //! their salt if the failure needs it; and by a dot and the day of the date, or `r` for the real one.
 //! Before it, `o` marks a build with optimised libraries, and the seed of a shared set-up ends in `+`.
 //! After the `o`, `t` varies the time of day, and `w` lets a program wait for ever.
-//! Then comes a scenario, between `s` and `_`; a patient one begins with `S`.
+//! Then comes a scenario, between `s` and `_`; one with the long timeout begins with `S`.
 //!
 //! A schedule with faults has a fifth field, `<kinds>[m][t],<fault>,..`. It has a letter for each kind whose
 //! points count, and `t` if the test tolerates faults. A fault is `<kind><index>.<variant>`.
@@ -192,19 +192,19 @@ fn split_policy_and_shift(mode: &str) -> Option<(&str, Policy, u8)> {
 }
 
 fn format_scenario(plan: &ScenarioPlan) -> String {
-    let letter = if plan.is_patient { 'S' } else { 's' };
+    let letter = if plan.has_long_timeout { 'S' } else { 's' };
     String::from_iter((!plan.calls.is_empty()).then(|| format!("{letter}{}_", plan.calls.token())))
 }
 
 fn split_scenario(seed: &str) -> Option<(ScenarioPlan, &str)> {
-    let Some((is_patient, rest)) = letter(&[(true, 'S'), (false, 's')], seed) else {
+    let Some((has_long_timeout, rest)) = letter(&[(true, 'S'), (false, 's')], seed) else {
         return Some((ScenarioPlan::default(), seed));
     };
     let (calls, seed) = rest.split_once('_')?;
     Some((
         ScenarioPlan {
             calls: Scenario::from_token(calls)?,
-            is_patient,
+            has_long_timeout,
             retried: None,
         },
         seed,

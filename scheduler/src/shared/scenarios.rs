@@ -10,7 +10,7 @@ const LIST_BYTES_MAX: usize = 1 << 15;
 pub(crate) struct ScenarioPlan {
     pub(crate) calls: Scenario,
     /// `true` if calls are awaited beside timers and loops until it is certain that they never return.
-    pub(crate) is_patient: bool,
+    pub(crate) has_long_timeout: bool,
     /// The call that is made again once nothing can run.
     pub(crate) retried: Option<usize>,
 }
@@ -21,8 +21,8 @@ pub(crate) struct ScenarioLog {
     pub(crate) history: History,
     /// The execution's thread for each of the scenario's, or 0.
     pub(crate) threads: [usize; THREAD_NAMES.len()],
-    /// `true` if a patient execution would have waited longer for a call.
-    pub(crate) was_impatient: bool,
+    /// `true` if an execution with the long timeout would have waited longer for a call.
+    pub(crate) timed_out_early: bool,
 }
 
 /// The test's list of operations, as text.

@@ -18,7 +18,7 @@ use super::{Halt, Search};
 use crate::script::{Drawer, List, OperationId, State};
 use crate::shared::{Plan, ScenarioPlan};
 
-/// A `limit_shift` that leaves room for a patient execution.
+/// A `limit_shift` that leaves room for an execution with the long timeout.
 const LIMIT_SHIFT: u8 = 4;
 /// The number of schedules of one scenario: at most, and in a row without anything new.
 const SCHEDULES_MAX: u64 = 60;
@@ -39,7 +39,7 @@ struct Campaign {
     drawer: Drawer,
     /// The work after which a scenario gets no further schedule.
     share: u64,
-    is_patient: bool,
+    has_long_timeout: bool,
     /// The operations that are known to wait in vain beside timers or loops.
     long_waiters: BTreeSet<OperationId>,
     /// A passing schedule of each scenario, for the faults.
@@ -59,7 +59,7 @@ impl Search<'_> {
             list,
             drawer: Drawer::default(),
             share: self.budget.steps / (ROUNDS_MIN * n_pairs),
-            is_patient: false,
+            has_long_timeout: false,
             long_waiters: BTreeSet::new(),
             passed: Vec::new(),
             failures: Vec::new(),
@@ -183,7 +183,7 @@ impl Search<'_> {
         for n_earlier in 0..SCHEDULES_MAX {
             let scenario = ScenarioPlan {
                 calls,
-                is_patient: campaign.is_patient,
+                has_long_timeout: campaign.has_long_timeout,
                 retried: None,
             };
             let plan = self.draw_schedule(first, scenario, n_earlier);
@@ -225,9 +225,10 @@ impl Search<'_> {
         // An operation that is merely slow would seem to wait in each reference too.
         let waiting = scenario_run.log.history.calls_in(State::Running);
         let waiting = BTreeSet::from_iter(waiting.map(|at| run.scenario().calls()[at].operation));
-        if scenario_run.log.was_impatient && !waiting.is_subset(&campaign.long_waiters) {
+        if scenario_run.log.timed_out_early && !waiting.is_subset(&campaign.long_waiters) {
             campaign.long_waiters.extend(waiting);
-            campaign.is_patient = self.runs.needs_longer_timeout(run).ok_or(Halt::OutOfTime)?;
+            campaign.has_long_timeout =
+                self.runs.needs_longer_timeout(run).ok_or(Halt::OutOfTime)?;
         }
         Ok(())
     }

@@ -170,7 +170,7 @@ impl Runs<'_> {
         self.scenarios.rulings.insert(key, ruling);
         let scenario_run = run.scenario_run.as_mut()?;
         run.ending = match ruling {
-            Ruling::NeedsLongerTimeout => return self.execute(&patient(&run), recording),
+            Ruling::NeedsLongerTimeout => return self.execute(&with_long_timeout(&run), recording),
             Ruling::Passes | Ruling::Unknown => Ending::Passed,
             Ruling::Fails(violation) => {
                 scenario_run.violation =
@@ -198,11 +198,11 @@ impl Runs<'_> {
         if run
             .scenario_run
             .as_ref()
-            .is_none_or(|scenario_run| !scenario_run.log.was_impatient)
+            .is_none_or(|scenario_run| !scenario_run.log.timed_out_early)
         {
             return Some(false);
         }
-        let longer = self.execute_unjudged(&patient(run), Recording::Off)?;
+        let longer = self.execute_unjudged(&with_long_timeout(run), Recording::Off)?;
         Some(longer.ending != Ending::Deadlock || longer.history().records != run.history().records)
     }
 
@@ -220,7 +220,7 @@ impl Runs<'_> {
                 return Some(Ruling::NeedsLongerTimeout);
             }
             // The type may draw on chance, as for the keys of its hashes.
-            (plan.seed, plan.scenario.is_patient) = (run.schedule.plan.seed, true);
+            (plan.seed, plan.scenario.has_long_timeout) = (run.schedule.plan.seed, true);
             verdict = self.ask_oracle(list, run, plan)?;
         }
         Some(match verdict {
@@ -269,8 +269,8 @@ pub(super) fn digest(history: &History) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one(history)
 }
 
-fn patient(run: &Run) -> Schedule {
+fn with_long_timeout(run: &Run) -> Schedule {
     let mut schedule = run.schedule.clone();
-    schedule.plan.scenario.is_patient = true;
+    schedule.plan.scenario.has_long_timeout = true;
     schedule
 }

@@ -233,9 +233,9 @@ unsafe fn ask_about(
         mailbox
             .test_process
             .store(std::process::id() as i32, Release);
-        slot.ask(Question::Redirect(
-            operands.map(|own| own.map(|own| (own.intent, own.follows))),
-        ))?;
+        slot.ask(Question::Redirect(operands.map(|given| {
+            given.map(|operand| (operand.intent, operand.follows))
+        })))?;
     }
     let has_replacement =
         (0..operands.len()).any(|operand_idx| !slot.texts.get(operand_idx).is_empty());

@@ -28,7 +28,8 @@ pub(in crate::sys) fn trace_for_libraries() {
         (!path.is_empty() && is_users(path)).into()
     }
 
-    let is_wanted = mailbox_for_hooks().is_some_and(|own| own.traces_executions.load(Acquire));
+    let is_wanted =
+        mailbox_for_hooks().is_some_and(|mailbox| mailbox.traces_executions.load(Acquire));
     // SAFETY: the function ignores its last argument.
     if is_wanted || unsafe { c::dl_iterate_phdr(Some(visit), std::ptr::null_mut()) } != 0 {
         spawn::trace_if_possible();

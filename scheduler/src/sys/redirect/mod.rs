@@ -59,8 +59,11 @@ pub(super) fn activate() {
 
 /// Returns `true` if a traced process has been stopped by a signal, and not only for one of its calls.
 pub(super) fn is_suspended(process: i32) -> bool {
-    let mut suspended = MAILBOX.get().into_iter().flat_map(|own| &own.suspended);
-    suspended.any(|own| own.load(Ordering::Acquire) == process)
+    let mut suspended = MAILBOX
+        .get()
+        .into_iter()
+        .flat_map(|mailbox| &mailbox.suspended);
+    suspended.any(|slot| slot.load(Ordering::Acquire) == process)
 }
 
 /// Returns the mailbox, if the hooks of this process must redirect its calls.

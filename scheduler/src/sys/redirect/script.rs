@@ -39,8 +39,8 @@ impl FirstLine {
             .next()?;
         let trimmed = |text: &[u8]| {
             let (first, last) = (
-                text.iter().position(|own| !is_blank(own))?,
-                text.iter().rposition(|own| !is_blank(own))?,
+                text.iter().position(|byte| !is_blank(byte))?,
+                text.iter().rposition(|byte| !is_blank(byte))?,
             );
             Some(OsStr::from_bytes(&text[first..=last]).to_owned())
         };

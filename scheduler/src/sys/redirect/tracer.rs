@@ -145,9 +145,9 @@ impl Tracer {
 
     fn replace_suspended(&self, old: c::pid_t, new: c::pid_t) {
         let all = &self.supervisor.mailbox.suspended;
-        if new == 0 || all.iter().all(|own| own.load(Acquire) != new) {
+        if new == 0 || all.iter().all(|slot| slot.load(Acquire) != new) {
             all.iter()
-                .any(|own| own.compare_exchange(old, new, AcqRel, Acquire).is_ok());
+                .any(|slot| slot.compare_exchange(old, new, AcqRel, Acquire).is_ok());
         }
     }
 
