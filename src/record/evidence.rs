@@ -98,6 +98,6 @@ impl RecordedTests {
     fn line(&self, finding: &Finding) -> String {
         let span = finding.primary.span;
         let (file, line) = (&self.workspace.file(span.file).path, span.range.start.line);
-        format!("{}: {} ({file}:{line})", finding.lint.id, finding.message)
+        format!("{}: {} ({file}:{line})", finding.lint.id, finding.title())
     }
 }

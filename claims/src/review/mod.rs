@@ -288,7 +288,9 @@ fn new_finding(workspace: &Workspace, finding: &Finding) -> ReviewItem {
     let place = Place::new(workspace, finding.primary.span, &finding.primary.item);
     let text = format!(
         "{} `{}`: {}",
-        finding.level, finding.lint.id, finding.message
+        finding.level,
+        finding.lint.id,
+        finding.title()
     );
     ReviewItem::new(ReviewTopic::NewWarning, &ChangedPlace::New(place), text)
 }

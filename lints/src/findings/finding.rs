@@ -253,6 +253,18 @@ impl Finding {
 }
 
 impl Finding {
+    /// Returns the message for readers, which calls a deadlock by that name.
+    #[must_use]
+    pub fn title(&self) -> String {
+        let effect = match self.certainty {
+            _ if !self.implies_deadlock => "",
+            Certainty::Proven => "deadlock: ",
+            Certainty::Derived if self.level >= Level::Warn => "deadlock: ",
+            Certainty::Derived | Certainty::Assumed(_) => "possible deadlock: ",
+        };
+        format!("{effect}{}", self.message)
+    }
+
     /// Splits the steps into the explanation and the additional locations with the same cause.
     #[must_use]
     pub fn story(&self) -> (Vec<&Step>, Vec<&Step>) {

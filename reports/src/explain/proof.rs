@@ -7,7 +7,7 @@ use interlock_model_runner::{Failure, FailureStep};
 use serde_json::{Value, json};
 
 use crate::Heading;
-use crate::findings::explanation::{self, short};
+use crate::findings::explanation::short;
 use crate::findings::json::span_object;
 use crate::model::text::table;
 use crate::model::words::declared;
@@ -52,7 +52,7 @@ pub struct ProofReport {
 pub fn proof_text(report: &ProofReport, finding: &Finding, files: &dyn Files) -> String {
     let mut lines = vec![
         title(finding, files),
-        format!("  {}\n", short(&explanation::title(finding))),
+        format!("  {}\n", short(&finding.title())),
     ];
 
     let Some((name, failure)) = &report.proof else {
@@ -101,7 +101,7 @@ pub fn proof_markdown(report: &ProofReport, finding: &Finding, files: &dyn Files
     let (Some((name, _)), Some(story)) = (&report.proof, &report.story) else {
         return text + &fenced("text", &proof_text(report, finding, files));
     };
-    text += &format!("{}\n", prose(&short(&explanation::title(finding))));
+    text += &format!("{}\n", prose(&short(&finding.title())));
     if !report.statements.is_empty() {
         text += &format!("\n{}", fenced("rust", &report.statements.join("\n")));
     }

@@ -30,7 +30,6 @@ use interlock_source::{
     ReceiverKind, Workspace,
 };
 
-use crate::findings::explanation::title;
 use crate::text::place::format_location;
 use crate::text::visible::visible_line;
 
@@ -219,7 +218,7 @@ fn fate_lines(finding: &Finding, fate: &Fate, workspace: &Workspace) -> Vec<Stri
         "{label}: {level}[{}] at {}: {}",
         finding.lint.id,
         format_location(finding.primary.span, workspace),
-        title(finding)
+        finding.title()
     );
     let detail = detail.map(|detail| format!("  {detail}"));
     let mut lines = Vec::from_iter(std::iter::once(headline).chain(detail));

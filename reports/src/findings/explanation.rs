@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use interlock_lints::Certainty;
 use interlock_lints::internal::{Finding, Step, StepKind};
-use interlock_lints::{Certainty, Level};
 
 use crate::text::place::{Files, format_location};
 use crate::text::visible::visible_line;
@@ -173,18 +173,7 @@ pub(crate) fn plain_explanation(finding: &Finding, files: &dyn Files) -> String 
 
 /// Returns the message for formats without a field for the certainty, marked if it is proven.
 pub(crate) fn headline(finding: &Finding) -> String {
-    format!("{}{}", proven_mark(finding), short(&title(finding)))
-}
-
-/// Returns the message for readers, which calls a deadlock by that name.
-pub(crate) fn title(finding: &Finding) -> String {
-    let effect = match finding.certainty {
-        _ if !finding.implies_deadlock => "",
-        Certainty::Proven => "deadlock: ",
-        Certainty::Derived if finding.level >= Level::Warn => "deadlock: ",
-        Certainty::Derived | Certainty::Assumed(_) => "possible deadlock: ",
-    };
-    format!("{effect}{}", finding.message)
+    format!("{}{}", proven_mark(finding), short(&finding.title()))
 }
 
 /// Returns the words that precede the message of a proven finding, and otherwise nothing.

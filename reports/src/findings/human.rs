@@ -12,7 +12,7 @@ use miette::{GraphicalReportHandler, GraphicalTheme, Severity};
 
 use crate::findings::coverage_text::{coverage_lines, verdict};
 use crate::findings::explanation::{
-    N_STEPS_MAX, Numbered, Part, folded_parts, further, short, short_id, short_path, title,
+    N_STEPS_MAX, Numbered, Part, folded_parts, further, short, short_id, short_path,
 };
 use crate::text::excerpt::{Excerpt, Listing};
 use crate::text::place::{Files, format_location};
@@ -173,7 +173,7 @@ fn first_section(finding: &Finding, steps: &[Numbered<'_>], files: &dyn Files) -
     let location = format_location(primary, files);
     Section {
         code: Some(format!("{}[{}] {location}", finding.level, finding.lint.id)),
-        message: short(&title(finding)),
+        message: short(&finding.title()),
         severity: severity(finding.level),
         labels,
     }

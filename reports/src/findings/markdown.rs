@@ -8,7 +8,7 @@ use interlock_source::{Cause, Coverage};
 
 use crate::Heading;
 use crate::findings::coverage_text::{coverage_lines, verdict};
-use crate::findings::explanation::{Numbered, Part, further, parts, title};
+use crate::findings::explanation::{Numbered, Part, further, parts};
 use crate::findings::witness_table::witness_markdown;
 use crate::text::markdown::{cell, code, code_cell, listing, prose};
 use crate::text::place::{Files, clipped, excerpt_lines, format_location, is_too_long};
@@ -116,7 +116,7 @@ fn push_findings(
 }
 
 fn push_finding(text: &mut String, position: usize, finding: &Finding, files: &dyn Files) {
-    let (level, message) = (finding.level, prose(&title(finding)));
+    let (level, message) = (finding.level, prose(&finding.title()));
     text.push_str(&format!("\n### {position}. {level}: {message}\n\n"));
     text.push_str(&format!("- lint: {}\n", code(finding.lint.id)));
     text.push_str(&format!("- place: {}\n", place(&finding.primary, files)));

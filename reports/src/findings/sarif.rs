@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::Heading;
 use crate::findings::coverage_text::coverage_lines;
-use crate::findings::explanation::{assumption, short, title};
+use crate::findings::explanation::{assumption, short};
 use crate::text::place::Files;
 use crate::text::visible::{json_text, visible_line};
 
@@ -87,7 +87,7 @@ fn result(finding: &Finding, files: &dyn Files) -> Value {
         .help
         .text()
         .map(|help| format!("help: {}", short(&help)));
-    let sentences: Vec<String> = [short(&title(finding))]
+    let sentences: Vec<String> = [short(&finding.title())]
         .into_iter()
         .chain(assumption(finding))
         .chain(help)

@@ -8,7 +8,7 @@ use interlock_lints::{Certainty, FindingWitness, FindingWitnesses};
 
 use super::code::{Excerpts, name, prose};
 use super::{N_ENTRIES_MAX, left_out, witness};
-use crate::findings::explanation::{Part, further, parts, title};
+use crate::findings::explanation::{Part, further, parts};
 use crate::graph::drawing::diagram::Diagram;
 use crate::graph::drawing::markup::escaped;
 use crate::text::plural::counted;
@@ -106,7 +106,7 @@ fn summary(finding: &Finding, witness: Option<&FindingWitness>, excerpts: &Excer
     format!(
         "<summary><span class=\"level {level}\">{level}</span> <span class=\"message\">{}</span> \
          <span class=\"meta\"><span>{}</span> <span>{}</span> <span>{}</span>{}</span></summary>\n",
-        prose(&title(finding)),
+        prose(&finding.title()),
         finding.lint.id,
         excerpts.location(finding.primary.span),
         finding.certainty.word(),

@@ -11,7 +11,7 @@ use crate::Heading;
 use crate::explain::proof::{ProofReport, proof_text, proven, title};
 use crate::explore::report::ExploreReport;
 use crate::explore::words as explored;
-use crate::findings::explanation::{self, short};
+use crate::findings::explanation::short;
 use crate::graph::drawing::markup::escaped;
 use crate::model::failure::{headline, helpful_remarks, output_lines, table_lines};
 use crate::model::result::model_result;
@@ -85,7 +85,7 @@ pub fn proof_html(
     let hang = report.story.as_ref().filter(|_| report.proof.is_some());
     let lines = match hang {
         Some(_) => [
-            vec![short(&explanation::title(finding)), String::new()],
+            vec![short(&finding.title()), String::new()],
             report.statements.clone(),
         ]
         .concat(),

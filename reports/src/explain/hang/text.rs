@@ -9,7 +9,7 @@ use interlock_lints::{
 };
 use interlock_source::{BodyKind, LockClass, Mode, Span};
 
-use crate::findings::explanation::{short, short_path, title};
+use crate::findings::explanation::{short, short_path};
 use crate::graph::class_name::short_name;
 use crate::text::place::{Files, clipped, is_too_long};
 use crate::text::visible::visible_line;
@@ -190,7 +190,7 @@ impl Text<'_> {
             format!(
                 "  {label}: {} at {place}: {}",
                 finding.lint.id,
-                short(&title(finding))
+                short(&finding.title())
             )
         };
         self.list(&hang.findings, "  ", |text, own| {
