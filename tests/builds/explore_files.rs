@@ -124,7 +124,7 @@ fn a_build_script_changes_only_what_it_would_under_cargo() {
 
 #[test]
 fn a_runner_chooses_the_database_and_changes_no_file() {
-    let package = Scratch::new("explore-runner");
+    let package = Scratch::with_warm_target("explore-runner");
     package
         .write("log", "old")
         .write(

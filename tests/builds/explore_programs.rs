@@ -151,7 +151,7 @@ fn tests_that_take_turns_pass_and_a_common_set_up_makes_no_pair() {
 
 #[test]
 fn two_tests_that_create_one_folder_are_a_pair() {
-    let package = Scratch::new("explore-one-folder");
+    let package = Scratch::with_warm_target("explore-one-folder");
     package.package(
         r#"#[test] fn first() { std::fs::create_dir("out").unwrap(); }
         #[test] fn second() { std::fs::create_dir("out").unwrap(); }"#,

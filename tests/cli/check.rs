@@ -86,18 +86,9 @@ fn every_claim_about_the_fixture_is_verified_and_every_control_bites() {
 fn the_committed_report_is_what_the_audit_prints() {
     // In a copy without git, the report has no commit, and its links are relative.
     let scratch = Scratch::new("committed-report");
-    let sources = std::fs::read_dir(root().join("fixtures/p0-3-fixed/src")).unwrap();
-    let sources = sources.map(|own| {
-        let name = own.unwrap().file_name();
-        format!("fixtures/p0-3-fixed/src/{}", name.display())
-    });
-    let manifests = [
-        "fixtures/p0-3-fixed/Cargo.toml",
-        "audits/p0-3-fixture/audit.toml",
-    ];
-    for path in sources.chain(manifests.map(str::to_owned)) {
-        scratch.write(&path, std::fs::read(root().join(&path)).unwrap());
-    }
+    let _package = Scratch(scratch.0.join("fixtures/p0-3-fixed")).with_fixture("p0-3-fixed");
+    let manifest = "audits/p0-3-fixture/audit.toml";
+    scratch.write(manifest, std::fs::read(root().join(manifest)).unwrap());
     let run = scratch.run(&[
         "audit",
         "audits/p0-3-fixture",

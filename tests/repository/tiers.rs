@@ -25,7 +25,8 @@ fn steps<'s>(script: &'s str, tiers: &[&str]) -> (String, Vec<&'s str>) {
             true => bodies.extend(
                 rest.lines()
                     .skip(1)
-                    .take_while(|line| !["}", ")"].contains(line)),
+                    .take_while(|line| !["}", ")"].contains(line))
+                    .filter(|line| !line.trim_start().starts_with('#')),
             ),
             false => unlisted.push(name),
         }
@@ -46,7 +47,11 @@ fn is_named(bodies: &str, target: &str) -> bool {
 
 fn has_tests(file: &File) -> bool {
     let mut lines = file.text.lines().map(str::trim_start);
-    lines.any(|line| line.starts_with("#[test]") || line.starts_with("#[tokio::test"))
+    lines.any(|line| {
+        ["#[test]", "#[tokio::test", "interlock_models::model!"]
+            .iter()
+            .any(|start| line.starts_with(start))
+    })
 }
 
 /// Returns the files with tests to which no chain of `mod` declarations leads from a root.
@@ -182,19 +187,21 @@ fn every_smoke_test_exists() {
 
 #[test]
 fn a_forgotten_step_target_and_module_are_caught() {
-    let script = "gate_lanes=('a')\nstep_a() {\n    cargo clippy --test x\n    cargo test --test y\n}\n\
+    let script = "gate_lanes=('a')\nstep_a() {\n    cargo clippy --test x\n    cargo test --test y\n    \
+                  # cargo test --test w\n}\n\
                   step_b() {\n    cargo test --test z\n}";
     let (bodies, unlisted) = steps(script, &["gate_lanes="]);
     assert_eq!(unlisted, ["b"]);
     assert_eq!(
-        ["x", "y", "z"].map(|name| is_named(&bodies, name)),
-        [false, true, false]
+        ["w", "x", "y", "z"].map(|name| is_named(&bodies, name)),
+        [false, false, true, false]
     );
 
     let files = [
         ("t/main.rs", "mod a;\n// mod b;"),
         ("t/a.rs", "#[test]"),
         ("t/b.rs", "#[test]"),
+        ("t/c.rs", "interlock_models::model! {"),
     ];
     let files = files.map(|(path, text)| File {
         path: path.to_owned(),
@@ -202,6 +209,6 @@ fn a_forgotten_step_target_and_module_are_caught() {
     });
     assert_eq!(
         unreachable(&files, &["t/main.rs".to_owned()].into()),
-        ["t/b.rs"]
+        ["t/b.rs", "t/c.rs"]
     );
 }
