@@ -169,7 +169,8 @@ impl Finding {
         );
         internal::Finding {
             level: self.level,
-            implies_deadlock: bare.implies_deadlock && old_wording::implies_deadlock(&self.message),
+            implies_deadlock: old_wording::implies_deadlock(&self.message)
+                .unwrap_or(bare.implies_deadlock),
             steps: self.steps.iter().map(old_wording::step).collect(),
             raised_by: self.raised_by.as_ref().map(old_wording::step),
             help: self

@@ -34,9 +34,15 @@ pub(super) fn help(text: &str) -> Help {
     help
 }
 
-/// Returns `false` if a message of a lint about deadlocks describes a panic, or has that word already.
-pub(super) fn implies_deadlock(message: &str) -> bool {
-    !message.contains("is already borrowed") && !message.starts_with("the run deadlocked")
+/// Returns whether a message needs the word "deadlock" before it, if its lint does not tell. It may describe a
+/// panic, or have that word already.
+pub(super) fn implies_deadlock(message: &str) -> Option<bool> {
+    if message.contains("is already borrowed") || message.starts_with("the run deadlocked") {
+        return Some(false);
+    }
+    message
+        .starts_with("this waits until a channel closes")
+        .then_some(true)
 }
 
 /// Returns the first name in backticks.
