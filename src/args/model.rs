@@ -65,6 +65,9 @@ pub(crate) struct ModelBuildArgs {
     /// Further arguments of cargo, which change no code.
     #[arg(skip)]
     pub(crate) passed_on: Vec<String>,
+    /// The options of the cargo command for which `--explore` stands, without those that select targets.
+    #[arg(skip)]
+    pub(crate) typed: Option<Vec<std::ffi::OsString>>,
     /// Treat every test as a model of loom, shuttle or another library, which sets its own bound
     #[arg(long)]
     pub(crate) own_tests: bool,
@@ -161,6 +164,7 @@ impl ModelBuildArgs {
             target: self.target.as_ref().map(|own| own.triple.clone()),
             targets: self.targets.clone(),
             passed_on: self.passed_on.clone(),
+            typed: self.typed.clone(),
             is_copy: false,
             is_silent: false,
         }

@@ -138,6 +138,7 @@ impl Request {
         if !is_instrumented(&build) {
             return Err(unsupported_platform().into());
         }
+        build.typed = Some(cargo_options(&build));
         let workspace = select_packages(&mut build)?;
 
         Ok(Request {
@@ -236,33 +237,8 @@ impl Request {
         }
         let build = &self.build;
         let mut cargo = Vec::from_iter(self.test_name.iter().map(OsString::from));
-        for (option, value) in [
-            (
-                "--manifest-path",
-                build.manifest_path.as_ref().map(OsString::from),
-            ),
-            (
-                "--target-dir",
-                build.cargo.target_dir.as_ref().map(OsString::from),
-            ),
-            (
-                "--target",
-                build
-                    .target
-                    .as_ref()
-                    .map(|target| OsString::from(&target.triple)),
-            ),
-        ] {
-            cargo.extend(value.into_iter().flat_map(|value| [option.into(), value]));
-        }
-        let targets = build.targets.iter().map(ToString::to_string).collect();
-        let flags = [
-            self.packages.flags(),
-            targets,
-            build.cargo.flags(),
-            build.passed_on.clone(),
-        ];
-        cargo.extend(flags.into_iter().flatten().map(OsString::from));
+        cargo.extend(build.typed.iter().flatten().cloned());
+        cargo.extend(build.targets.iter().map(|filter| filter.to_string().into()));
         Some(CargoTest {
             cargo,
             harness: self.selecting_arguments(),
@@ -364,8 +340,9 @@ impl Request {
     fn target_words(&self, test: &FoundModel, needs_faults: bool) -> Vec<String> {
         let mut build = self.typed_build();
         build.targets = vec![test.target_filter()];
-        // The meaning of a feature depends on the selected packages.
+        // The meaning of a feature depends on the selected packages, and so may the files that a script writes.
         if self.workspace.n_members() > 1
+            && !self.workspace.has_build_script()
             && build.cargo.features.is_empty()
             && !build.cargo.all_features
         {
@@ -463,6 +440,37 @@ impl Request {
         words.extend(libtest.filters.iter().cloned());
         words
     }
+}
+
+/// Returns the options of cargo in a build as it was typed, without those that select targets.
+fn cargo_options(build: &ModelBuildArgs) -> Vec<OsString> {
+    let mut options = Vec::new();
+    for (option, value) in [
+        (
+            "--manifest-path",
+            build.manifest_path.as_ref().map(OsString::from),
+        ),
+        (
+            "--target-dir",
+            build.cargo.target_dir.as_ref().map(OsString::from),
+        ),
+        (
+            "--target",
+            build
+                .target
+                .as_ref()
+                .map(|target| OsString::from(&target.triple)),
+        ),
+    ] {
+        options.extend(value.into_iter().flat_map(|value| [option.into(), value]));
+    }
+    let flags = [
+        build.selection.flags(),
+        build.cargo.flags(),
+        build.passed_on.clone(),
+    ];
+    options.extend(flags.into_iter().flatten().map(OsString::from));
+    options
 }
 
 /// Returns the package and the target that `cargo run` would run.

@@ -123,6 +123,51 @@ fn a_build_script_changes_only_what_it_would_under_cargo() {
 }
 
 #[test]
+fn the_users_build_is_made_once_as_typed_and_before_every_test() {
+    let members = Scratch::new("explore-users-build");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-env-changed=LIMIT.MAX");
+        let runs = std::fs::read_to_string("runs").unwrap_or_default();
+        std::fs::write("runs", runs + if cfg!(typed) { "t" } else { "?" }).unwrap();
+        std::fs::write("limit", std::env::var("LIMIT.MAX").unwrap()).unwrap();
+        assert!(std::env::var("CARGO_BUILD_BUILD_DIR").is_err());
+    }"#;
+    members
+        .write("Cargo.toml", "workspace.members = ['a', 'b']")
+        .write("a/Cargo.toml", "package = { name = 'a', edition = '2021' }")
+        .write("a/.cargo/config.toml", "build.rustflags = ['--cfg=typed']")
+        .write("a/build.rs", script)
+        .write(
+            "a/src/lib.rs",
+            r#"#[test] fn low() { assert_eq!(include!("../limit"), 1); }"#,
+        )
+        .write("b/Cargo.toml", "package = { name = 'b', edition = '2021' }")
+        .write("b/src/lib.rs", "#[test] fn other() {}");
+    let run = |limit: u8, command: &str| {
+        let script =
+            format!("cd a; env -u CARGO_TARGET_DIR LIMIT.MAX={limit} {command} --workspace");
+        bash(&members, &script)
+    };
+    let explore = |limit| run(limit, r#""$TOOL" test --explore --executions=4"#);
+    explore(2).assert_exit(1, "left: 2");
+    assert_eq!(members.read("a/runs"), "t");
+
+    // The script is now due only in the user's build.
+    run(1, "cargo test").assert_exit(0, "1 passed");
+    explore(2).assert_exit(1, "left: 2");
+    assert_eq!(members.read("a/runs"), "ttt");
+
+    members.write("b/examples/broken.rs", "fn main( {}");
+    let broken = explore(1);
+    assert_ne!(broken.code, 0);
+    assert!(
+        broken.err.contains("in the ordinary build"),
+        "{}",
+        broken.err
+    );
+}
+
+#[test]
 fn a_runner_chooses_the_database_and_changes_no_file() {
     let package = Scratch::with_warm_target("explore-runner");
     package

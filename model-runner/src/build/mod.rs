@@ -21,6 +21,7 @@ pub(crate) mod wrapper;
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 
 use cargo_metadata::{Artifact, Message, Package};
 use interlock_source::internal::configured_environment;
@@ -28,6 +29,7 @@ use interlock_source::internal::configured_environment;
 use crate::build::instrument::environment::{self, Environment};
 use crate::process::private_copy::{PrivateCopies, PrivateCopy};
 use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::instrumented::UsersBuild;
 use crate::suite::target_filter::TargetKind;
 use crate::suite::{ModelWorkspace, Suite, SuiteError, configuration_at};
 
@@ -86,6 +88,7 @@ pub(crate) struct TestBinary {
     /// The private copies of its tests, and the scheduler's library, if it is instrumented.
     pub(crate) copies: Option<PrivateCopies>,
     pub(crate) scheduler: PathBuf,
+    pub(crate) users_build: Option<Arc<UsersBuild>>,
     /// `true` if the user's profile optimises the binary or one of its libraries.
     pub(crate) is_optimised: bool,
     /// The options `--schedules` and `--preemptions` of an instrumented overlay.
@@ -107,6 +110,12 @@ impl TestBinary {
         };
         functions.contains("std::process::Command::new")
             || functions.contains("<std::process::Command>::new")
+    }
+
+    /// Returns the products of the user's own build, if this command has made it for its build scripts. Another
+    /// build might run those again.
+    pub(crate) fn users_artifacts(&self) -> Option<&Vec<Artifact>> {
+        self.users_build.as_ref()?.artifacts.get()
     }
 
     /// Gives one of its commands a private copy of the user's files, if it is instrumented.
@@ -142,14 +151,9 @@ pub(crate) fn build(
     options: BuildOptions,
 ) -> Result<BuiltSuite, BuildError> {
     let build = || run_cargo(workspace, suite, options);
-    match workspace
-        .instrumented
-        .as_ref()
-        .and_then(|build| build.ordinary_build.as_ref())
-    {
-        Some(ordinary) => {
-            scripts::with_ordinary_build(&workspace.target, &workspace.root, ordinary, build)?
-        }
+    let instrumented = workspace.instrumented.as_ref();
+    match instrumented.and_then(|build| build.users_build.as_ref()) {
+        Some(users) => scripts::with_users_build(workspace, users, build)?,
         None => build(),
     }
 }
@@ -267,6 +271,25 @@ pub(crate) fn cargo(folder: &Path) -> Command {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.current_dir(folder);
     cargo
+}
+
+/// Runs a build of cargo's, and returns its products.
+pub(crate) fn build_artifacts(cargo: &mut Command) -> std::io::Result<Vec<Artifact>> {
+    let output = cargo
+        .arg("--message-format=json-render-diagnostics")
+        .stdin(Stdio::null())
+        .output()?;
+    if !output.status.success() {
+        let text = format!("cargo ended with {}", output.status);
+        return Err(std::io::Error::other(text));
+    }
+    let mut artifacts = Vec::new();
+    for message in Message::parse_stream(output.stdout.as_slice()) {
+        if let Message::CompilerArtifact(artifact) = message? {
+            artifacts.push(artifact);
+        }
+    }
+    Ok(artifacts)
 }
 
 /// Makes cargo build a package that this command has written. The user's configuration must neither

@@ -9,9 +9,9 @@ use std::io;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use cargo_metadata::{Message, Target};
+use cargo_metadata::Target;
 
-use crate::build::{TestBinary, cargo};
+use crate::build::{TestBinary, build_artifacts, cargo};
 use crate::discover::FoundModel;
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
@@ -60,9 +60,17 @@ impl OrdinaryBuild<'_> {
         let package = self.workspace.package(&test.id.package);
         if package.is_ok_and(|package| package.targets.iter().any(Target::is_example))
             && test.binary.starts_processes()
+            && test.binary.users_artifacts().is_none()
         {
             // Plain `cargo test` builds these too. One that does not compile may be of no concern to the test.
             self.command(&["build"], "--examples")
+                .args(
+                    self.workspace
+                        .flags
+                        .profile
+                        .is_none()
+                        .then_some("--profile=test"),
+                )
                 .stdout(Stdio::null())
                 .status()?;
         }
@@ -74,29 +82,25 @@ impl OrdinaryBuild<'_> {
             .workspace
             .package(&test.id.package)
             .map_err(io::Error::other)?;
-        let output = self
-            .command(&["test", "--no-run"], &test.target_filter().to_string())
-            .stderr(self.workspace.flags.stderr())
-            .output()?;
-        if !output.status.success() {
-            return Err(io::Error::other(format!(
-                "cargo ended with {}",
-                output.status
-            )));
-        }
         let binary = &test.binary;
-        for message in Message::parse_stream(output.stdout.as_slice()) {
-            if let Message::CompilerArtifact(artifact) = message?
-                && artifact.profile.test
+        let artifacts = match binary.users_artifacts() {
+            Some(artifacts) => artifacts.clone(),
+            None => {
+                let mut cargo =
+                    self.command(&["test", "--no-run"], &test.target_filter().to_string());
+                build_artifacts(cargo.stderr(self.workspace.flags.stderr()))?
+            }
+        };
+        let built = artifacts.into_iter().find(|artifact| {
+            artifact.profile.test
                 && artifact.package_id == package.id
                 && artifact.target.name == binary.name
                 && TargetKind::of(&artifact.target) == binary.kind
-                && let Some(executable) = artifact.executable
-            {
-                return Ok(executable.into());
-            }
-        }
-        Err(io::Error::other("cargo has built no such test"))
+        });
+        let executable = built.and_then(|artifact| artifact.executable);
+        executable
+            .map(PathBuf::from)
+            .ok_or_else(|| io::Error::other("cargo has built no such test"))
     }
 
     /// Returns `true` if `cargo test` builds programs before it runs this binary, which may start them.
@@ -114,11 +118,12 @@ impl OrdinaryBuild<'_> {
             no_default_features: self.no_default_features,
             ..TestTarget::default()
         };
-        let mut command = cargo(&self.workspace.root);
+        let (folder, arguments) = self.workspace.ordinary_arguments(target, self.options);
+        let mut command = cargo(&folder);
         command
             .args(subcommand)
-            .args(["--message-format=json-render-diagnostics", filter])
-            .args(self.workspace.ordinary_arguments(target, self.options))
+            .arg(filter)
+            .args(arguments)
             .stdin(Stdio::null());
         command
     }

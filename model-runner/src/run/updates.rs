@@ -147,14 +147,14 @@ impl LastRun<'_> {
             .env("GIT_OPTIONAL_LOCKS", "0");
 
         // A build on the copy would be a change that cannot be kept.
-        let built = cargo
+        cargo
             .arg("--no-run")
             .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .status()?;
+            .stdout(Stdio::null());
+        let is_built = binary.users_artifacts().is_some() || cargo.status()?.success();
         if is_interrupted() {
             return Ok(refused(INTERRUPTED));
-        } else if !built.success() {
+        } else if !is_built {
             return Ok(PlainEnd::Failed {
                 how: "does not build".to_owned(),
                 output: String::new(),

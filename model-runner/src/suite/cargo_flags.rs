@@ -3,6 +3,8 @@
 //! Cargo applies features to all selected members at once, whereas each member's tests are built
 //! alone here. So a member gets its own features, and `MEMBER?/FEATURE` for those that it depends on.
 
+use std::ffi::OsString;
+use std::path::PathBuf;
 use std::process::Stdio;
 
 use cargo_metadata::Package;
@@ -41,7 +43,10 @@ pub struct CargoFlags {
     /// `true` if an instrumented build optimises no library, as the replay of an older token needs.
     pub optimises_nothing: bool,
     /// The arguments of a program, if the only target is built as one and not as a test.
-    pub program: Option<Vec<std::ffi::OsString>>,
+    pub program: Option<Vec<OsString>>,
+    /// Cargo's options as the user has typed them in this process's working directory, without those that
+    /// select targets. `None` if the command stands for none of cargo's.
+    pub typed: Option<Vec<OsString>>,
     /// `true` if the workspace is a temporary copy, whose files a build may change.
     pub is_copy: bool,
     /// `true` if not even cargo's errors are shown.
@@ -90,14 +95,19 @@ impl ModelWorkspace {
         [target.arguments(), more].concat()
     }
 
-    /// Returns the arguments of the user's own build with the features of `target`, without those that select
-    /// targets. It has all selected members: one alone may get other features, and run a build script again.
+    /// Returns the working directory and the arguments of the user's own build with the features of `target`,
+    /// without those that select targets. It has all selected members: one alone may get other features, and
+    /// run a build script again.
     pub(crate) fn ordinary_arguments(
         &self,
         mut target: TestTarget,
         options: BuildOptions,
-    ) -> Vec<String> {
+    ) -> (PathBuf, Vec<OsString>) {
         let flags = &self.flags;
+        if let Some(typed) = &flags.typed {
+            let quiet = options.quiet.then(|| "--quiet".into());
+            return (".".into(), typed.iter().cloned().chain(quiet).collect());
+        }
         target.name = None;
         target.package = flags
             .packages
@@ -121,7 +131,10 @@ impl ModelWorkspace {
         ] {
             arguments.extend(is_on.then(|| flag.to_owned()));
         }
-        arguments
+        (
+            self.root.clone(),
+            arguments.into_iter().map(OsString::from).collect(),
+        )
     }
 
     /// Returns `target` with the features that its package is built with. One that the package has

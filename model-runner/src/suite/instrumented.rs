@@ -1,7 +1,11 @@
 //! The settings of an instrumented overlay, which `build/instrument` chooses and applies.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+
+use cargo_metadata::Artifact;
 
 use crate::process::private_copy::PrivateCopies;
 use crate::suite::platform::Platform;
@@ -38,7 +42,17 @@ pub(crate) struct Instrumented {
     pub(crate) optimises_nothing: bool,
     /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
     pub(crate) is_mirrored: bool,
-    /// The arguments of cargo for the build in which a build script may change the user's files.
-    pub(crate) ordinary_build: Option<Vec<String>>,
+    /// `None` if the files are not the user's.
+    pub(crate) users_build: Option<Arc<UsersBuild>>,
     pub(crate) copies: PrivateCopies,
+}
+
+/// The build that cargo makes without this command. In no other may a build script change the user's files.
+#[derive(Debug)]
+pub(crate) struct UsersBuild {
+    /// Cargo's working directory.
+    pub(crate) folder: PathBuf,
+    pub(crate) arguments: Vec<OsString>,
+    /// Its products, once this command has made it.
+    pub(crate) artifacts: OnceLock<Vec<Artifact>>,
 }

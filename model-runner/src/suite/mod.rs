@@ -239,6 +239,14 @@ impl ModelWorkspace {
         self.packages.len()
     }
 
+    /// Returns `true` if a member has a build script.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_build_script(&self) -> bool {
+        let mut targets = self.packages.iter().flat_map(|member| &member.targets);
+        targets.any(|target| target.is_custom_build())
+    }
+
     /// Returns the directories of a package and of the path dependencies that its tests are built
     /// from.
     #[must_use]

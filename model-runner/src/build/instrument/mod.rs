@@ -10,9 +10,11 @@ mod scheduler;
 pub(crate) mod symbols;
 mod users_runner;
 
+use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 use std::process::Command;
+use std::sync::{Arc, OnceLock};
 
 use cargo_metadata::{Metadata, MetadataCommand, Package};
 use interlock_source::internal::{RealPath, configured_program};
@@ -27,7 +29,7 @@ use crate::process::notice::FileNotice;
 use crate::process::private_copy::{Places, PrivateCopies};
 use crate::stand_ins::{self, Overlay, OverlayError, OverlayRequest};
 use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
-use crate::suite::instrumented::{Instrumentation, Instrumented};
+use crate::suite::instrumented::{Instrumentation, Instrumented, UsersBuild};
 use crate::suite::platform::Platform;
 use crate::suite::target_filter::TargetFilter;
 use crate::suite::test_target::TestTarget;
@@ -130,7 +132,7 @@ pub fn instrument_in(
     if target.is_some() {
         copies.keep_nothing();
     }
-    let mirrors = workspace.target.join("mirrors");
+    let mirrors = workspace.target.join(mirror::FOLDER);
     let folder = mirrors.join(digest(&workspace.root));
     let mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
     // A mirror that only saves time is given up if cargo rejects it, as it does for absolute paths.
@@ -149,7 +151,7 @@ pub fn instrument_in(
 
     mark_as_overlaid(&mut workspace, &asked);
     workspace.instrumented = Some(Instrumented {
-        ordinary_build: ordinary_build(&workspace, request, &tools, options),
+        users_build: users_build(&workspace, request, &tools, options),
         tools,
         platform,
         users_wrapper,
@@ -167,28 +169,33 @@ pub fn instrument_in(
     })
 }
 
-/// Returns the arguments of the build that cargo makes without this command, unless the files are not the user's.
-fn ordinary_build(
+/// Describes the build that cargo makes without this command, unless the files are not the user's.
+fn users_build(
     workspace: &ModelWorkspace,
     request: &OverlayRequest,
     tools: &Instrumentation,
     options: BuildOptions,
-) -> Option<Vec<String>> {
+) -> Option<Arc<UsersBuild>> {
     let flags = &workspace.flags;
     let subcommand: &[&str] = match flags.program {
         _ if flags.is_copy => return None,
         Some(_) => &["build"],
         None => &["test", "--no-run"],
     };
-    let mut arguments = Vec::from_iter(subcommand.iter().map(ToString::to_string));
     let target = TestTarget {
         features: request.features.clone(),
         no_default_features: tools.no_default_features,
         ..TestTarget::default()
     };
-    arguments.extend(workspace.ordinary_arguments(target, options));
-    arguments.extend(flags.targets.iter().map(ToString::to_string));
-    Some(arguments)
+    let (folder, selection) = workspace.ordinary_arguments(target, options);
+    let mut arguments = Vec::from_iter(subcommand.iter().map(OsString::from));
+    arguments.extend(selection);
+    arguments.extend(flags.targets.iter().map(|filter| filter.to_string().into()));
+    Some(Arc::new(UsersBuild {
+        folder,
+        arguments,
+        artifacts: OnceLock::new(),
+    }))
 }
 
 /// Returns the platform of a build. The warning about its runner must come before any test runs.
@@ -288,7 +295,7 @@ impl Instrumented {
         scheduler::install(&self.tools.scheduler, &self.platform, workspace, options)?;
         self.wrap_compiler(cargo, &workspace.target);
         // A build script cannot load the scheduler of another platform.
-        if self.ordinary_build.is_some() && self.platform.is_host {
+        if self.users_build.is_some() && self.platform.is_host {
             cargo.env(
                 scripts::SCHEDULER_VARIABLE,
                 scheduler::library(&workspace.target, &self.platform),
@@ -336,6 +343,7 @@ impl Instrumented {
             test.runner.clone_from(&self.platform.runner);
             test.environment.remove(&self.platform.runner_variable());
             test.copies = Some(self.copies.clone());
+            test.users_build.clone_from(&self.users_build);
             test.scheduler = scheduler::library(target, &self.platform);
             test.max_delay = self.tools.max_delay;
             test.schedules = self.tools.schedules;
