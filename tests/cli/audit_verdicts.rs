@@ -46,6 +46,21 @@ fn atomic(source: &str, field: &str) -> String {
 }
 
 #[test]
+fn a_denied_step_with_other_arguments_is_an_incomplete_fix() {
+    let source = |key: &str| {
+        format!(
+            "pub struct Shop {{ stock: std::sync::Mutex<u32> }}
+            impl Shop {{
+                fn book(&self, n: u32) {{ *self.stock.lock().unwrap() += n; }}
+                pub fn sell(&self) {{ let stock = self.stock.lock().unwrap(); let n = *stock; self.book({key}); }}
+            }}"
+        )
+    };
+    let scratch = history("arguments", &source("*stock"), &source("n"));
+    one_command(&scratch, "HEAD", &["--format=markdown"]).assert_exit(3, "the fix is incomplete");
+}
+
+#[test]
 fn a_fix_that_leaves_a_path_is_refuted_until_that_is_gone() {
     let half = released(SHOP, "first");
     let scratch = history("half", SHOP, &half);

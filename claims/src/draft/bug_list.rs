@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use interlock_lints::Level;
 use interlock_lints::internal::Finding;
+use interlock_lints::{Certainty, Level};
 use interlock_lockgraph::Witness;
 use interlock_source::{Span, Workspace};
 
@@ -35,6 +35,8 @@ pub(super) struct FoundPath<'a> {
     /// The code that makes an edge, if the bug is a cycle.
     nesting: Option<&'a Witness>,
     steps: Vec<Span>,
+    /// The code of the steps with their arguments, up to any closure or block.
+    calls: Vec<String>,
 }
 
 /// Lists the bugs of the lints that warn by default.
@@ -66,7 +68,10 @@ pub(super) fn list<'a>(
         sides.entry(id).or_default()[1].push(path);
     }
 
-    let listed = |(id, [before, after]): (BugId, [Vec<FoundPath<'a>>; 2])| {
+    let listed = |(id, [mut before, after]): (BugId, [Vec<FoundPath<'a>>; 2])| {
+        for old in &mut before {
+            old.record.is_edited |= after.iter().all(|new| new.calls != old.calls);
+        }
         // Two warnings that name no lock may be about different tasks or files of one function.
         let is_vague =
             |path: &FoundPath<'_>| path.finding.locks.is_empty() && path.record.level < Level::Deny;
@@ -253,13 +258,23 @@ fn path_of<'a>(
         function,
         edge: nesting.map(edge_of),
         level: Level::min(finding.level, finding.lint.level),
+        is_assumed: matches!(finding.certainty, Certainty::Assumed(_)),
         is_edited: false,
         is_accepted: false,
+    };
+    let call = |step: &Span| {
+        let tokens = workspace.digest_text(*step);
+        tokens
+            .split(['|', '{'])
+            .next()
+            .unwrap_or_default()
+            .to_owned()
     };
     FoundPath {
         record,
         finding,
         nesting,
+        calls: steps.iter().map(call).collect(),
         steps,
     }
 }

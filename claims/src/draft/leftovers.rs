@@ -80,7 +80,8 @@ impl Change<'_, '_> {
             .iter()
             .map(|idx| bug.before[*idx].summary(before).located())
             .collect();
-        account.gone.dedup();
+        let mut seen = BTreeSet::new();
+        account.gone.retain(|path| seen.insert(path.clone()));
         Some(claim)
     }
 

@@ -28,7 +28,9 @@ pub(super) struct BugPath {
     /// The edge of a cycle that it makes.
     pub(super) edge: Option<Edge>,
     pub(super) level: Level,
-    /// `true` if the change removes a step of this old path, or runs one in other circumstances.
+    /// `true` if its finding rests on an assumption, such as that two locks are one.
+    pub(super) is_assumed: bool,
+    /// `true` if the change removes or rewrites a step of this old path, or runs one in other circumstances.
     pub(super) is_edited: bool,
     /// `true` if a comment, a baseline or a level accepts its finding.
     pub(super) is_accepted: bool,
@@ -108,8 +110,10 @@ pub(super) fn progress(before: &Side, after: &Side) -> Progress {
         Level::Deny => aims.iter().any(|aim| aim.edge == path.edge),
         // A warning may be about another instance, unless the author has just removed its like.
         Level::Warn => lost.iter().any(|removed| {
-            removed.edge == path.edge
-                && (removed.level == Level::Warn || removed.function == path.function)
+            // Elsewhere, an assumed second acquisition has only the class of its lock in common with that.
+            let is_alike =
+                removed.level == Level::Warn && (path.edge.is_some() || !path.is_assumed);
+            removed.edge == path.edge && (is_alike || removed.function == path.function)
         }),
         Level::Note | Level::Allow => false,
     };
@@ -167,6 +171,7 @@ mod tests {
                 function: words[1].to_owned(),
                 code: words[2].to_owned(),
                 edge: edge.map(|(held, wanted)| (held.to_owned(), wanted.to_owned())),
+                is_assumed: words.contains(&"assumed"),
                 is_edited: words.contains(&"edited"),
                 is_accepted: words.contains(&"accepted"),
             }
@@ -242,6 +247,7 @@ mod tests {
             ("deny sell x", "deny renamed x"),
             ("deny sell x; deny sell y", "deny sell y accepted"),
             ("deny sell x; warn count y", "warn count y"),
+            ("warn sell x; warn count y assumed", "warn count y assumed"),
             ("deny sell x; note sell y", "note sell y"),
             ("note sell x; deny count y", "deny count y"),
         ] {
