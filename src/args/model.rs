@@ -68,6 +68,12 @@ pub(crate) struct ModelBuildArgs {
     /// The options of the cargo command for which `--explore` stands, without those that select targets.
     #[arg(skip)]
     pub(crate) typed: Option<Vec<std::ffi::OsString>>,
+    /// The first filter before `--`, with which cargo leaves out the examples and doctests.
+    #[arg(skip)]
+    pub(crate) test_name: Option<String>,
+    /// The workspace is a temporary copy, whose files a build script may change.
+    #[arg(long, hide = true)]
+    pub(crate) in_copy: bool,
     /// Treat every test as a model of loom, shuttle or another library, which sets its own bound
     #[arg(long)]
     pub(crate) own_tests: bool,
@@ -165,7 +171,8 @@ impl ModelBuildArgs {
             targets: self.targets.clone(),
             passed_on: self.passed_on.clone(),
             typed: self.typed.clone(),
-            is_copy: false,
+            test_name: self.test_name.clone(),
+            is_copy: self.in_copy,
             is_silent: false,
         }
     }

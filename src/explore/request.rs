@@ -36,8 +36,6 @@ pub(super) struct Request {
     pub(super) libtest: LibtestArgs,
     pub(super) no_run: bool,
     no_fail_fast: bool,
-    /// The first filter before `--`, with which cargo leaves out the doctests.
-    test_name: Option<String>,
     is_for_nextest: bool,
     /// The values of `--format`.
     pub(super) formats: Vec<String>,
@@ -122,6 +120,7 @@ impl Request {
             overlay: true,
             targets: cargo.target_filters(),
             passed_on: cargo.passed_on(),
+            test_name: cargo.filters.first().cloned(),
             manifest_path: cargo.manifest_path,
             cargo: cargo.cargo,
             selection: cargo.selection.clone(),
@@ -154,7 +153,6 @@ impl Request {
             libtest,
             no_run: cargo.no_run,
             no_fail_fast: cargo.no_fail_fast,
-            test_name: cargo.filters.into_iter().next(),
             is_for_nextest: false,
             formats: run.format.clone(),
             packages: cargo.selection,
@@ -236,7 +234,7 @@ impl Request {
             return None;
         }
         let build = &self.build;
-        let mut cargo = Vec::from_iter(self.test_name.iter().map(OsString::from));
+        let mut cargo = Vec::from_iter(build.test_name.iter().map(OsString::from));
         cargo.extend(build.typed.iter().flatten().cloned());
         cargo.extend(build.targets.iter().map(|filter| filter.to_string().into()));
         Some(CargoTest {

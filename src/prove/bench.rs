@@ -177,6 +177,7 @@ impl<'a> Bench<'a> {
             "model",
             "run",
             "--overlay",
+            "--in-copy",
             "--may-be-missing",
             "--ends-with-input",
             "--quiet",

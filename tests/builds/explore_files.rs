@@ -139,7 +139,7 @@ fn the_users_build_is_made_once_as_typed_and_before_every_test() {
         .write("a/build.rs", script)
         .write(
             "a/src/lib.rs",
-            r#"#[test] fn low() { assert_eq!(include!("../limit"), 1); }"#,
+            r#"#[cfg(typed)] #[test] fn low() { assert_eq!(include!("../limit"), 1); }"#,
         )
         .write("b/Cargo.toml", "package = { name = 'b', edition = '2021' }")
         .write("b/src/lib.rs", "#[test] fn other() {}");
@@ -157,14 +157,9 @@ fn the_users_build_is_made_once_as_typed_and_before_every_test() {
     explore(2).assert_exit(1, "left: 2");
     assert_eq!(members.read("a/runs"), "ttt");
 
+    // The script writes another `runs` on its copy, which the failed build would have had to write.
     members.write("b/examples/broken.rs", "fn main( {}");
-    let broken = explore(1);
-    assert_ne!(broken.code, 0);
-    assert!(
-        broken.err.contains("in the ordinary build"),
-        "{}",
-        broken.err
-    );
+    explore(1).assert_exit(101, "which only the ordinary build may do");
 }
 
 #[test]
@@ -174,10 +169,13 @@ fn a_runner_chooses_the_database_and_changes_no_file() {
         .write("log", "old")
         .write(
             "runner.sh",
-            r#"printf starting; echo new > log; DATABASE=test exec "$@""#,
+            r#"unset CARGO_PKG_NAME; DATABASE=test exec "$@" > log"#,
         )
         .package(
-            r#"#[test] fn wipes() { assert_eq!(std::env::var("DATABASE").unwrap(), "test"); }"#,
+            r#"#[test] fn wipes() { 
+                assert_eq!(std::env::var("DATABASE").unwrap(), "test");
+                assert!(std::env::var("CARGO_PKG_NAME").is_err());
+            }"#,
         );
     let explore = |runner: &str| {
         let setting = format!("target.'cfg(unix)'.runner = '{runner}'");
@@ -186,7 +184,7 @@ fn a_runner_chooses_the_database_and_changes_no_file() {
     };
     explore("sh runner.sh").assert_exit(0, "wipes ... ok");
     assert_eq!(package.read("log"), "old");
-    explore("false").assert_exit(1, "your runner `false` has not started");
+    explore("false").assert_exit(101, "your runner `false` has not started");
 }
 
 #[test]

@@ -236,7 +236,7 @@ fn the_scheduler_builds_without_a_registry_and_in_spite_of_a_new_lint() {
 fn remapped_paths_and_a_configured_runner_change_no_step() {
     let config = format!(
         "build.rustflags = ['--remap-path-prefix', '/=/build', '--remap-path-prefix=src=x']\n\
-         target.{}-unknown-linux-gnu.runner = 'false'",
+         target.{}-unknown-linux-gnu.runner = 'nice'",
         std::env::consts::ARCH
     );
     overlay(&package("machine-remapped", RACE, &config), &[]).assert_exit(1, "╭─[src/lib.rs:5:");

@@ -13,8 +13,6 @@ use crate::build::files::replace;
 use crate::stand_ins::{OverlayError, test_name};
 use crate::suite::{dependency_key, folder};
 
-/// The directory of the mirrors, in that of the build.
-pub(super) const FOLDER: &str = "mirrors";
 /// The file that names the original, in each directory of a mirror that is not a link.
 const ORIGINAL: &str = ".interlock-original";
 
@@ -86,23 +84,6 @@ pub(super) fn original(folder: &Path) -> Option<PathBuf> {
     std::fs::read_to_string(folder.join(ORIGINAL))
         .ok()
         .map(PathBuf::from)
-}
-
-/// Gives the mirrors below `folder` the entries that their originals have gained, except the way to `target`.
-pub(super) fn link_new_entries(folder: &Path, target: &Path) -> io::Result<()> {
-    let entries = |folder: &Path| std::fs::read_dir(folder).into_iter().flatten().flatten();
-    for entry in original(folder).iter().flat_map(|from| entries(from)) {
-        let link = folder.join(entry.file_name());
-        if link.symlink_metadata().is_err() && !target.starts_with(entry.path()) {
-            symlink(&entry.path(), &link)?;
-        }
-    }
-    for entry in entries(folder) {
-        if entry.file_type()?.is_dir() {
-            link_new_entries(&entry.path(), target)?;
-        }
-    }
-    Ok(())
 }
 
 /// Mirrors the directory `from`, with the content of `files` replaced and without `target`. All that is

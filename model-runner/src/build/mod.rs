@@ -21,7 +21,6 @@ pub(crate) mod wrapper;
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::Arc;
 
 use cargo_metadata::{Artifact, Message, Package};
 use interlock_source::internal::configured_environment;
@@ -81,6 +80,8 @@ pub(crate) struct TestBinary {
     /// The variables that cargo sets for the test: all if it is instrumented, and otherwise those
     /// of the table `env`.
     pub(crate) environment: Environment,
+    /// The variables that the user's runner removes.
+    pub(crate) unset_variables: Vec<String>,
     /// The command that starts the binary, if it is built for another platform.
     pub(crate) runner: Vec<String>,
     /// The reason why a pass means nothing, if the overlay's canary has failed.
@@ -88,7 +89,7 @@ pub(crate) struct TestBinary {
     /// The private copies of its tests, and the scheduler's library, if it is instrumented.
     pub(crate) copies: Option<PrivateCopies>,
     pub(crate) scheduler: PathBuf,
-    pub(crate) users_build: Option<Arc<UsersBuild>>,
+    pub(crate) users_build: UsersBuild,
     /// `true` if the user's profile optimises the binary or one of its libraries.
     pub(crate) is_optimised: bool,
     /// The options `--schedules` and `--preemptions` of an instrumented overlay.
@@ -114,8 +115,11 @@ impl TestBinary {
 
     /// Returns the products of the user's own build, if this command has made it for its build scripts. Another
     /// build might run those again.
-    pub(crate) fn users_artifacts(&self) -> Option<&Vec<Artifact>> {
-        self.users_build.as_ref()?.artifacts.get()
+    pub(crate) fn users_artifacts(&self) -> Option<&[Artifact]> {
+        match &self.users_build {
+            UsersBuild::Made(artifacts) => Some(artifacts),
+            UsersBuild::NotNeeded | UsersBuild::Failed => None,
+        }
     }
 
     /// Gives one of its commands a private copy of the user's files, if it is instrumented.
@@ -133,6 +137,9 @@ impl TestBinary {
         words.push(&self.executable);
         let mut command = Command::new(words[0]);
         command.args(&words[1..]).envs(&self.environment);
+        for name in &self.unset_variables {
+            command.env_remove(name);
+        }
         command
     }
 }
@@ -146,19 +153,6 @@ pub(crate) struct BuiltSuite {
 
 /// Builds a suite. Cargo's diagnostics go straight to stderr.
 pub(crate) fn build(
-    workspace: &ModelWorkspace,
-    suite: &Suite,
-    options: BuildOptions,
-) -> Result<BuiltSuite, BuildError> {
-    let build = || run_cargo(workspace, suite, options);
-    let instrumented = workspace.instrumented.as_ref();
-    match instrumented.and_then(|build| build.users_build.as_ref()) {
-        Some(users) => scripts::with_users_build(workspace, users, build)?,
-        None => build(),
-    }
-}
-
-fn run_cargo(
     workspace: &ModelWorkspace,
     suite: &Suite,
     options: BuildOptions,
@@ -223,7 +217,7 @@ fn run_cargo(
                         name: artifact.target.name,
                         executable: path.into(),
                         program: program.clone(),
-                        environment: env_table(&workspace.root),
+                        environment: env_table(&workspace.configured_folder()),
                         ..TestBinary::default()
                     }));
                 }
@@ -338,7 +332,7 @@ fn command(
     suite: &Suite,
     options: BuildOptions,
 ) -> Command {
-    let mut command = cargo(&workspace.root);
+    let mut command = cargo(&workspace.configured_folder());
     command.args(words).stderr(workspace.flags.stderr());
     if workspace.flags.program.is_some() {
         // The canary is a test, which cannot link libraries that abort. A panic fails the program anyway.

@@ -2,44 +2,52 @@
 //!
 //! Cargo runs a script again for each target directory. One that writes outside that directory would replace
 //! files which a warm `cargo test` leaves alone. So the wrapper puts a stub in its place, which runs it on a
-//! private copy. The real files come from the user's own build, which is made once for each command: while a stub
-//! waits for it, or at the start if a script is known to write. The compiler reads no file before that.
+//! private copy. The real files come from the user's own build, which a command makes first, and only once.
 
-use std::fs::{self, File};
-use std::io::{self, Read, Write};
+use std::fs;
+use std::io::{self, Write};
 use std::path::Path;
-use std::process::{Command, ExitStatus, Output};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::time::Duration;
+use std::process::{Command, ExitStatus};
+
+use cargo_metadata::Artifact;
 
 use super::invocation::Invocation;
 use super::launcher::{LAUNCHER, launcher_variables, without_scheduler};
 use super::{BUILD_DIR_VARIABLE, TestBinary, build_artifacts, cargo, mirror};
 use crate::process::private_copy::PrivateCopies;
 use crate::suite::ModelWorkspace;
-use crate::suite::instrumented::UsersBuild;
+use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::test_target::TestTarget;
 
 /// The first argument with which a stub starts this command.
 pub(super) const STUB_ARGUMENT: &str = "--interlock-build-script";
 /// The variable with the path of the scheduler's library. Without it, a script runs on the real files.
 pub(super) const SCHEDULER_VARIABLE: &str = "INTERLOCK_SCRIPTS_SCHEDULER";
+/// The variable that is set if the user's build has failed, so that the real files may be stale.
+pub(super) const UNBUILT_VARIABLE: &str = "INTERLOCK_SCRIPTS_UNBUILT";
 
 /// The name of the real script, beside its stub.
 const SCRIPT: &str = "interlock-build-script";
-/// The file in the target directory that says that a script writes elsewhere. It outlasts the command, because
-/// cargo may take the script for fresh here while it is due in the user's build.
-const WRITES_FILES: &str = "scripts-write-files";
-/// The file there that the command keeps locked until it has tried the user's build. It is empty unless that
-/// has succeeded.
-const USERS_BUILD: &str = "users-build";
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// One run of a script on a private copy.
-struct PrivateRun {
-    output: Output,
-    has_changes: bool,
-    /// The reason why the copy could not hold it.
-    stop: Option<String>,
+/// Makes the build that cargo would without this command, with the features of `target`. Returns its products,
+/// or `None` if it fails. Cargo prints the errors, which may be in a target that is not explored.
+pub(super) fn make_users_build(
+    workspace: &ModelWorkspace,
+    target: TestTarget,
+    options: BuildOptions,
+) -> Option<Vec<Artifact>> {
+    let flags = &workspace.flags;
+    let (folder, arguments) = workspace.ordinary_arguments(target, options);
+    let mut cargo = cargo(&folder);
+    match flags.program {
+        Some(_) => cargo.arg("build"),
+        None => cargo.args(["test", "--no-run"]).args(&flags.test_name),
+    };
+    cargo
+        .args(arguments)
+        .args(flags.targets.iter().map(ToString::to_string))
+        .stderr(flags.stderr());
+    build_artifacts(&mut cargo).ok()
 }
 
 /// Replaces the output of a compilation by a stub, if it is the build script of a local package.
@@ -60,41 +68,6 @@ pub(super) fn install_stub(folder: &Path, rustc: &Invocation) -> io::Result<()> 
     fs::set_permissions(stub, script.metadata()?.permissions())
 }
 
-/// Calls `build`, which runs cargo in the workspace's target directory. Makes the user's build as soon as a
-/// script is known to write files.
-pub(super) fn with_users_build<T>(
-    workspace: &ModelWorkspace,
-    users: &UsersBuild,
-    build: impl FnOnce() -> T,
-) -> io::Result<T> {
-    let mut state = File::create(workspace.target.join(USERS_BUILD))?;
-    state.lock()?;
-    let is_needed = || workspace.target.join(WRITES_FILES).exists();
-    // The file is closed at the end, which lets the stubs go on.
-    let mut make = move || make_once(workspace, users).and_then(|()| state.write_all(b"made"));
-    if is_needed() {
-        make()?;
-        drop(make);
-        return Ok(build());
-    }
-
-    let (is_building, end) = mpsc::channel::<()>();
-    std::thread::scope(|scope| {
-        let server = scope.spawn(move || {
-            while end.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                if is_needed() {
-                    return make();
-                }
-            }
-            Ok(())
-        });
-        let result = build();
-        drop(is_building);
-        let made = server.join().expect("it only waits for cargo");
-        made.map(|()| result)
-    })
-}
-
 /// Runs the build script beside `stub`. `folder` is the target directory.
 pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
     let script = stub.with_file_name(SCRIPT);
@@ -106,23 +79,21 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
         copies: Some(PrivateCopies::for_build_scripts(folder)?),
         ..TestBinary::default()
     };
-
-    let mut state = File::open(folder.join(USERS_BUILD))?;
-    let was_made = state.metadata()?.len() > 0;
-    let mut run = run_privately(&binary, &script)?;
-    if run.has_changes && !was_made {
-        fs::write(folder.join(WRITES_FILES), "")?;
-        state.lock_shared()?;
-        if state.read(&mut [0])? == 0 {
-            return Err(io::Error::other(
-                "the script writes files outside `OUT_DIR`, and the ordinary build has not made them",
-            ));
-        }
-        // Its output may have to fit the files that are real now, such as a key.
-        run = run_privately(&binary, &script)?;
+    let mut launcher = command(Path::new(LAUNCHER));
+    launcher
+        .arg(&script)
+        .envs(launcher_variables(&binary).ok_or(io::ErrorKind::InvalidFilename)?);
+    if let Some(original) = mirror::original(&std::env::current_dir()?) {
+        launcher
+            .current_dir(&original)
+            .env("CARGO_MANIFEST_DIR", original);
     }
+    let copy = without_scheduler(&binary, &mut launcher)?;
+    let output = launcher.output()?;
+    let has_changes = copy.has_changes();
 
-    if let Some(reason) = run.stop {
+    // A script that has merely failed, whatever the doubts, would leave half of its work in the real files.
+    if let Err(reason) = copy.finish(true) {
         // Otherwise no test of the package could be explored.
         writeln!(
             io::stdout(),
@@ -130,46 +101,14 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
         )?;
         return command(&script).status();
     }
-    io::stdout().write_all(&run.output.stdout)?;
-    io::stderr().write_all(&run.output.stderr)?;
-    Ok(run.output.status)
-}
-
-/// Makes the user's build, unless this command has. A script may be due in every build.
-fn make_once(workspace: &ModelWorkspace, users: &UsersBuild) -> io::Result<()> {
-    if users.artifacts.get().is_some() {
-        return Ok(());
+    io::stdout().write_all(&output.stdout)?;
+    io::stderr().write_all(&output.stderr)?;
+    if has_changes && std::env::var_os(UNBUILT_VARIABLE).is_some() {
+        return Err(io::Error::other(
+            "the script writes files outside `OUT_DIR`, which only the ordinary build may do, and that has failed",
+        ));
     }
-    let mut cargo = cargo(&users.folder);
-    cargo
-        .args(&users.arguments)
-        .stderr(workspace.flags.stderr());
-    let artifacts = build_artifacts(&mut cargo).map_err(|error| {
-        io::Error::other(format!(
-            "your build scripts write their files in the ordinary build, where {error}"
-        ))
-    })?;
-    users.artifacts.get_or_init(|| artifacts);
-    mirror::link_new_entries(&workspace.target.join(mirror::FOLDER), &workspace.target)
-}
-
-fn run_privately(binary: &TestBinary, script: &Path) -> io::Result<PrivateRun> {
-    let mut command = command(Path::new(LAUNCHER));
-    command
-        .arg(script)
-        .envs(launcher_variables(binary).ok_or(io::ErrorKind::InvalidFilename)?);
-    if let Some(original) = mirror::original(&std::env::current_dir()?) {
-        command
-            .current_dir(&original)
-            .env("CARGO_MANIFEST_DIR", original);
-    }
-    let copy = without_scheduler(binary, &mut command)?;
-    Ok(PrivateRun {
-        output: command.output()?,
-        has_changes: copy.has_changes(),
-        // A script that has failed, whatever the doubts, would leave half of its work in the real files.
-        stop: copy.finish(true).err(),
-    })
+    Ok(output.status)
 }
 
 /// Returns a command without the variables that would mislead a build which the script starts. That one

@@ -84,7 +84,7 @@ impl OrdinaryBuild<'_> {
             .map_err(io::Error::other)?;
         let binary = &test.binary;
         let artifacts = match binary.users_artifacts() {
-            Some(artifacts) => artifacts.clone(),
+            Some(artifacts) => artifacts.to_vec(),
             None => {
                 let mut cargo =
                     self.command(&["test", "--no-run"], &test.target_filter().to_string());

@@ -37,13 +37,6 @@ pub enum FileNotice {
     },
     /// The tests get only the variables of cargo's runner, which is this command.
     RunnerSkipped(String),
-    /// That runner has not started the stub of a binary, so its variables are unknown.
-    RunnerFailed {
-        /// The runner's command.
-        runner: String,
-        /// The name of the binary's target.
-        binary: String,
-    },
     /// The run whose changes are kept has printed this.
     Printed(String),
     /// Passing tests would have left these new files.
@@ -116,11 +109,6 @@ impl fmt::Display for FileNotice {
             FileNotice::RunnerSkipped(runner) => write!(
                 f,
                 "the tests run without your runner `{}`, and get only the variables that it sets; if they need more of it, put it before this command",
-                runner.escape_debug()
-            ),
-            FileNotice::RunnerFailed { runner, binary } => write!(
-                f,
-                "your runner `{}` has not started `{binary}`, so its variables are missing",
                 runner.escape_debug()
             ),
             FileNotice::Printed(output) => write!(

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::process::Stdio;
 
 use cargo_metadata::Package;
+use interlock_source::internal::RealPath;
 
 use crate::suite::features::enabled;
 use crate::suite::target_filter::TargetFilter;
@@ -47,6 +48,8 @@ pub struct CargoFlags {
     /// Cargo's options as the user has typed them in this process's working directory, without those that
     /// select targets. `None` if the command stands for none of cargo's.
     pub typed: Option<Vec<OsString>>,
+    /// The first filter before `--`, with which cargo leaves out the examples and doctests.
+    pub test_name: Option<String>,
     /// `true` if the workspace is a temporary copy, whose files a build may change.
     pub is_copy: bool,
     /// `true` if not even cargo's errors are shown.
@@ -73,6 +76,20 @@ impl CargoFlags {
 }
 
 impl ModelWorkspace {
+    /// Returns the directory whose configuration of cargo holds: the one in which the user has typed the
+    /// command, if that is in the workspace, and otherwise the root.
+    pub(crate) fn configured_folder(&self) -> PathBuf {
+        let root = self.root.real_path().unwrap_or_else(|_| self.root.clone());
+        let typed_in = self
+            .flags
+            .typed
+            .as_ref()
+            .and_then(|_| std::env::current_dir().ok());
+        typed_in
+            .filter(|folder| *folder != root && folder.starts_with(&root))
+            .unwrap_or_else(|| self.root.clone())
+    }
+
     /// Returns the arguments of `cargo test` that build `target` with this workspace's flags.
     #[doc(hidden)]
     #[must_use]

@@ -1,8 +1,7 @@
 //! The settings of an instrumented overlay, which `build/instrument` chooses and applies.
 
-use std::ffi::OsString;
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use cargo_metadata::Artifact;
@@ -42,17 +41,17 @@ pub(crate) struct Instrumented {
     pub(crate) optimises_nothing: bool,
     /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
     pub(crate) is_mirrored: bool,
-    /// `None` if the files are not the user's.
-    pub(crate) users_build: Option<Arc<UsersBuild>>,
+    pub(crate) users_build: UsersBuild,
     pub(crate) copies: PrivateCopies,
 }
 
 /// The build that cargo makes without this command. In no other may a build script change the user's files.
-#[derive(Debug)]
-pub(crate) struct UsersBuild {
-    /// Cargo's working directory.
-    pub(crate) folder: PathBuf,
-    pub(crate) arguments: Vec<OsString>,
-    /// Its products, once this command has made it.
-    pub(crate) artifacts: OnceLock<Vec<Artifact>>,
+#[derive(Clone, Debug, Default)]
+pub(crate) enum UsersBuild {
+    /// No local package has a build script, or the files are not the user's.
+    #[default]
+    NotNeeded,
+    /// It has these products.
+    Made(Arc<Vec<Artifact>>),
+    Failed,
 }

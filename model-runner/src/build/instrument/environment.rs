@@ -8,7 +8,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use crate::build::BUILD_DIR_VARIABLE;
-use crate::build::scripts::SCHEDULER_VARIABLE;
+use crate::build::scripts::{SCHEDULER_VARIABLE, UNBUILT_VARIABLE};
 use crate::build::wrapper::{FOLDER_VARIABLE, RUSTC};
 
 /// The first argument of the runner.
@@ -29,14 +29,20 @@ pub(crate) fn print(test: &OsStr) -> io::Result<()> {
     writeln!(io::stdout(), "{line}")
 }
 
-/// Returns the file name of a test binary and its environment, if the line is a runner's.
+/// Returns the file name of a test binary and all its variables, if the line is a runner's.
+pub(super) fn parse_whole(line: &str) -> Option<(PathBuf, Environment)> {
+    serde_json::from_str(line).ok()
+}
+
+/// Like [`parse_whole`], without the variables of this process and of the build.
 pub(crate) fn parse(line: &str) -> Option<(PathBuf, Environment)> {
-    let (test, mut variables): (PathBuf, Environment) = serde_json::from_str(line).ok()?;
+    let (test, mut variables) = parse_whole(line)?;
     variables.retain(|name, value| {
         ![
             FOLDER_VARIABLE,
             BUILD_DIR_VARIABLE,
             SCHEDULER_VARIABLE,
+            UNBUILT_VARIABLE,
             RUSTC.variable,
             RUSTC.inner_variable,
         ]

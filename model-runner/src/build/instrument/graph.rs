@@ -45,6 +45,23 @@ pub(super) fn built<'a>(metadata: &'a Metadata, asked: &BTreeSet<PackageId>) -> 
         .collect()
 }
 
+/// Returns `true` if building these packages' tests runs the build script of a local package.
+pub(super) fn has_local_script(metadata: &Metadata, asked: &BTreeSet<PackageId>) -> bool {
+    let mut found = BTreeSet::from_iter(asked);
+    let mut open = Vec::from_iter(asked);
+    while let Some(id) = open.pop() {
+        let all = dependencies(metadata, id)
+            .iter()
+            .map(|dependency| &dependency.pkg);
+        open.extend(all.filter(|id| found.insert(*id)));
+    }
+    let packages = metadata.packages.iter();
+    let local = packages.filter(|package| package.source.is_none() && found.contains(&package.id));
+    local
+        .flat_map(|package| &package.targets)
+        .any(|target| target.is_custom_build())
+}
+
 fn dependencies<'a>(metadata: &'a Metadata, id: &PackageId) -> &'a [NodeDep] {
     let mut nodes = metadata.resolve.iter().flat_map(|resolve| &resolve.nodes);
     nodes

@@ -10,11 +10,10 @@ mod scheduler;
 pub(crate) mod symbols;
 mod users_runner;
 
-use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 use std::process::Command;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use cargo_metadata::{Metadata, MetadataCommand, Package};
 use interlock_source::internal::{RealPath, configured_program};
@@ -53,7 +52,7 @@ pub enum InstrumentError {
 }
 
 /// Prepares an instrumented overlay under the target directory. Calls `waits` if another run holds
-/// that directory. Nothing is built yet.
+/// that directory. Nothing is built yet, except the ordinary build of packages with build scripts.
 ///
 /// # Errors
 /// Cargo cannot read the workspace, the request names something that does not exist, or a file
@@ -120,7 +119,7 @@ pub fn instrument_in(
     notes.extend(native);
     notes.extend(graph::unpatched_notes(&built));
 
-    let configuration = configuration_at(&workspace.root);
+    let configuration = configuration_at(&workspace.configured_folder());
     let users_wrapper = RUSTC.users_program(|key| configured_program(&configuration, key));
     let name = build_folder_name(&workspace.root, &users_wrapper);
     workspace
@@ -132,7 +131,12 @@ pub fn instrument_in(
     if target.is_some() {
         copies.keep_nothing();
     }
-    let mirrors = workspace.target.join(mirror::FOLDER);
+    // The mirror needs the files that the scripts write.
+    let users_build = match !flags.is_copy && graph::has_local_script(&metadata, &ids) {
+        true => users_build(&workspace, request, &tools, options),
+        false => UsersBuild::NotNeeded,
+    };
+    let mirrors = workspace.target.join("mirrors");
     let folder = mirrors.join(digest(&workspace.root));
     let mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
     // A mirror that only saves time is given up if cargo rejects it, as it does for absolute paths.
@@ -151,7 +155,7 @@ pub fn instrument_in(
 
     mark_as_overlaid(&mut workspace, &asked);
     workspace.instrumented = Some(Instrumented {
-        users_build: users_build(&workspace, request, &tools, options),
+        users_build,
         tools,
         platform,
         users_wrapper,
@@ -169,39 +173,29 @@ pub fn instrument_in(
     })
 }
 
-/// Describes the build that cargo makes without this command, unless the files are not the user's.
 fn users_build(
     workspace: &ModelWorkspace,
     request: &OverlayRequest,
     tools: &Instrumentation,
     options: BuildOptions,
-) -> Option<Arc<UsersBuild>> {
-    let flags = &workspace.flags;
-    let subcommand: &[&str] = match flags.program {
-        _ if flags.is_copy => return None,
-        Some(_) => &["build"],
-        None => &["test", "--no-run"],
-    };
+) -> UsersBuild {
     let target = TestTarget {
         features: request.features.clone(),
         no_default_features: tools.no_default_features,
         ..TestTarget::default()
     };
-    let (folder, selection) = workspace.ordinary_arguments(target, options);
-    let mut arguments = Vec::from_iter(subcommand.iter().map(OsString::from));
-    arguments.extend(selection);
-    arguments.extend(flags.targets.iter().map(|filter| filter.to_string().into()));
-    Some(Arc::new(UsersBuild {
-        folder,
-        arguments,
-        artifacts: OnceLock::new(),
-    }))
+    scripts::make_users_build(workspace, target, options).map_or(UsersBuild::Failed, |artifacts| {
+        UsersBuild::Made(Arc::new(artifacts))
+    })
 }
 
 /// Returns the platform of a build. The warning about its runner must come before any test runs.
 fn platform_for(workspace: &ModelWorkspace) -> Result<Platform, OverlayError> {
-    let platform = Platform::of(&workspace.root, workspace.flags.target.as_deref())
-        .map_err(|error| OverlayError::Suite(cargo_metadata::Error::Io(error).into()))?;
+    let platform = Platform::of(
+        &workspace.configured_folder(),
+        workspace.flags.target.as_deref(),
+    )
+    .map_err(|error| OverlayError::Suite(cargo_metadata::Error::Io(error).into()))?;
     if !platform.skipped_runner.is_empty() {
         FileNotice::RunnerSkipped(platform.skipped_runner.join(" ")).tell();
     }
@@ -295,11 +289,14 @@ impl Instrumented {
         scheduler::install(&self.tools.scheduler, &self.platform, workspace, options)?;
         self.wrap_compiler(cargo, &workspace.target);
         // A build script cannot load the scheduler of another platform.
-        if self.users_build.is_some() && self.platform.is_host {
+        if !matches!(self.users_build, UsersBuild::NotNeeded) && self.platform.is_host {
             cargo.env(
                 scripts::SCHEDULER_VARIABLE,
                 scheduler::library(&workspace.target, &self.platform),
             );
+        }
+        if matches!(self.users_build, UsersBuild::Failed) {
+            cargo.env(scripts::UNBUILT_VARIABLE, "1");
         }
 
         let runner = [
@@ -353,23 +350,9 @@ impl Instrumented {
             if is_optimised {
                 (test.environment).insert(LARGE_STACKS_VARIABLE.to_owned(), "1".to_owned());
             }
-            self.add_runners_variables(test)?;
-        }
-        Ok(())
-    }
-
-    fn add_runners_variables(&self, test: &mut TestBinary) -> io::Result<()> {
-        let runner = &self.platform.skipped_runner;
-        if runner.is_empty() {
-            return Ok(());
-        }
-        match users_runner::variables(runner, &self.tools.wrapper, test)? {
-            Some(variables) => test.environment.extend(variables),
-            None => FileNotice::RunnerFailed {
-                runner: runner.join(" "),
-                binary: test.name.clone(),
+            if !self.platform.skipped_runner.is_empty() {
+                users_runner::apply(self, target, test)?;
             }
-            .tell(),
         }
         Ok(())
     }

@@ -13,59 +13,101 @@ use super::environment::{self, Environment, RUNNER_ARGUMENT};
 use crate::build::TestBinary;
 use crate::build::launcher::{LAUNCHER, launcher_variables, without_scheduler};
 use crate::process::child::{self, Limits};
+use crate::process::private_copy::PrivateCopies;
+use crate::suite::instrumented::Instrumented;
 
 const LIMITS: Limits = Limits {
-    time: Duration::from_secs(60),
-    silence: Duration::from_secs(60),
+    time: Duration::from_secs(600),
+    silence: Duration::from_secs(600),
     memory_bytes: 1 << 32,
-    kept_bytes: 16 << 20,
+    kept_bytes: 1 << 20,
 };
 
-/// The variables that belong to the runner's own process and private copy.
-const NOT_PASSED_ON: [&str; 3] = ["LD_PRELOAD", "PWD", "TMPDIR"];
+/// The variables that belong to the runner's own process and private copy, besides those of this command.
+const NOT_PASSED_ON: [&str; 5] = ["LD_LIBRARY_PATH", "LD_PRELOAD", "OLDPWD", "PWD", "TMPDIR"];
 
-/// Returns the variables that `runner` sets for a test, or `None` if it starts none. `tool` is this command.
-pub(super) fn variables(
-    runner: &[String],
-    tool: &Path,
+/// Gives a test the environment in which the runner would start it. `folder` is the build's directory.
+///
+/// # Errors
+/// The runner starts no test. Without its variables, the tests might reach another database.
+pub(super) fn apply(build: &Instrumented, folder: &Path, test: &mut TestBinary) -> io::Result<()> {
+    let platform = &build.platform;
+    let Some(reported) = report(build, folder, test)? else {
+        return Err(io::Error::other(format!(
+            "your runner `{}` has not started `{}`, so its variables are unknown; if the tests need none of them, set {}=env",
+            platform.skipped_runner.join(" ").escape_debug(),
+            test.name,
+            platform.runner_variable()
+        )));
+    };
+    // The stub's shell drops the variables with other names.
+    let is_passed_on = |name: &str| {
+        name.chars()
+            .all(|sign| sign.is_ascii_alphanumeric() || sign == '_')
+            && !name.starts_with("INTERLOCK_")
+            && !NOT_PASSED_ON.contains(&name)
+    };
+
+    let inherited = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+    let given = inherited.chain(test.environment.keys().cloned());
+    // A value that is not Unicode is missing from the report.
+    let is_reportable =
+        |name: &str| std::env::var_os(name).is_none_or(|value| value.to_str().is_some());
+    test.unset_variables = given
+        .filter(|name| is_passed_on(name) && is_reportable(name) && !reported.contains_key(name))
+        .collect();
+    for (name, value) in reported {
+        let is_inherited = std::env::var_os(&name).as_deref() == Some(OsStr::new(&value));
+        if is_passed_on(&name) && (!is_inherited || test.environment.contains_key(&name)) {
+            test.environment.insert(name, value);
+        }
+    }
+    Ok(())
+}
+
+/// Runs the runner on a private copy, and returns the whole environment of the stub that it starts.
+fn report(
+    build: &Instrumented,
+    folder: &Path,
     test: &TestBinary,
 ) -> io::Result<Option<Environment>> {
-    let Some(launcher) = launcher_variables(test) else {
-        return Ok(None);
+    // The runner may redirect the stub's output, so the report is a file in the build's directory.
+    let test = TestBinary {
+        copies: Some(PrivateCopies::for_build_scripts(folder)?),
+        ..test.clone()
     };
+    let stub = write_stub(&build.tools.wrapper, &test)?;
+    let report = stub.with_extension("json");
+    fs::write(&report, "")?;
+
     let mut command = Command::new(LAUNCHER);
     command
-        .args(runner)
-        .arg(write_stub(tool, test)?)
+        .args(&build.platform.skipped_runner)
+        .arg(stub)
         .envs(&test.environment)
-        .envs(launcher)
+        .envs(launcher_variables(&test).ok_or(io::ErrorKind::InvalidFilename)?)
         .env_remove(OPTIONS_VARIABLE);
     if let (None, Some(package)) = (&test.program, test.environment.get("CARGO_MANIFEST_DIR")) {
         command.current_dir(package);
     }
-    let copy = without_scheduler(test, &mut command)?;
-    let output = child::run_as_group(&mut command, LIMITS).stdout_text();
+    let copy = without_scheduler(&test, &mut command)?;
+    child::run_as_group(&mut command, LIMITS);
     // Only the variables matter, even if the runner was stopped after it had set them.
     let _ = copy.finish(true);
 
-    let Some((_, mut variables)) = output.lines().find_map(environment::parse) else {
-        return Ok(None);
-    };
-    variables.retain(|name, value| {
-        let given = (OsStr::new(name), Some(OsStr::new(value)));
-        !NOT_PASSED_ON.contains(&name.as_str()) && command.get_envs().all(|own| own != given)
-    });
-    Ok(Some(variables))
+    // The variables may hold secrets.
+    let line = fs::read_to_string(&report)?;
+    fs::remove_file(report)?;
+    Ok(environment::parse_whole(&line).map(|(_, variables)| variables))
 }
 
-/// Writes a script that prints its environment. It has the test's name, by which a runner may choose.
+/// Writes a script that saves its environment. It has the test's name, by which a runner may choose.
 fn write_stub(tool: &Path, test: &TestBinary) -> io::Result<PathBuf> {
     let folder = test.executable.with_file_name("runner-stubs");
     let stub = folder.join(test.executable.file_name().unwrap_or_default());
     let tool = tool.display().to_string().replace('\'', r"'\''");
     fs::create_dir_all(folder)?;
-    // The runner may have printed half a line.
-    let text = format!("#!/bin/sh\necho\nexec '{tool}' {RUNNER_ARGUMENT} \"$0\"\n");
+    let text = format!("#!/bin/sh\nexec '{tool}' {RUNNER_ARGUMENT} \"$0\" >\"$0.json\"\n");
     fs::write(&stub, text)?;
     fs::set_permissions(&stub, test.executable.metadata()?.permissions())?;
     Ok(stub)
