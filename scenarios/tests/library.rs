@@ -3,6 +3,7 @@
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, mpsc};
+use std::time::{Duration, Instant};
 
 use interlock_scenarios::internal::{
     Cancel, Drawer, Event, History, List, Operation, OperationId, Scenario, Verdict, judge,
@@ -158,6 +159,15 @@ fn calls_that_rightly_wait_pass_the_stress_test() {
     .invariant(|(.., mutex)| assert!(mutex.try_lock().is_ok()))
     .run();
     assert!(N_VALUES.load(SeqCst) > 0);
+}
+
+/// A slow machine can only make the run longer.
+#[test]
+fn a_passing_stress_test_lasts_at_least_a_second() {
+    let started = Instant::now();
+    Scenarios::new(|_| ()).op("get", |_, _| ()).run();
+    let elapsed = started.elapsed();
+    assert!(elapsed >= Duration::from_secs(1), "{elapsed:?}");
 }
 
 #[test]

@@ -249,6 +249,29 @@ fn an_option_overrides_the_settings_of_a_test_and_a_wrong_one_is_named() {
 }
 
 #[test]
+fn a_longer_delay_holds_only_for_the_test_that_sets_it() {
+    let package = Scratch::with_warm_target("explore-own-delay");
+    package.package(
+        r#"use std::sync::{Arc, atomic::{AtomicBool, Ordering::SeqCst}};
+        fn sleep_instead_of_joining() {
+            let flag = Arc::new(AtomicBool::new(false));
+            let theirs = flag.clone();
+            std::thread::spawn(move || theirs.store(true, SeqCst));
+            std::thread::sleep(std::time::Duration::from_millis(50));
+            assert!(flag.load(SeqCst), "the thread is late");
+        }
+        #[test] fn delayed() { sleep_instead_of_joining() }
+        #[test] fn usual() { sleep_instead_of_joining() }"#,
+    );
+    package.write("interlock.toml", "test.delayed.max-delay = '100ms'");
+    package
+        .run(&["test", "--explore", "--executions=30"])
+        .assert_exit(1, "test delayed ... FAILED")
+        .assert_exit(1, "the thread is late")
+        .assert_exit(1, "test usual ... ok");
+}
+
+#[test]
 fn a_timed_loop_is_named_even_if_its_test_takes_much_of_the_budget() {
     explore(&copy(), &["correct_timed_loop", "--steps=300000", "-v"])
         .assert_exit(0, &place_of("// the timed loop"));

@@ -84,6 +84,19 @@ fn a_baseline_survives_a_move_and_shrinks_with_a_fix() {
 }
 
 #[test]
+fn a_baseline_survives_the_renaming_of_a_lock() {
+    let scratch = service("renamed-lock");
+    scratch.run(&["baseline"]).assert_exit(0, "3 places");
+    scratch
+        .package(&ROOT.replace("log", "journal"))
+        .write("src/store.rs", STORE.replace("log", "journal"))
+        .write("src/caller.rs", CALLER.replace("log", "journal"));
+    scratch
+        .run(&[])
+        .assert_exit(0, "the baseline hides findings at 3 places");
+}
+
+#[test]
 fn a_baseline_that_cannot_be_trusted_is_refused() {
     let scratch = service("bad-baseline");
     scratch.run(&["baseline"]);

@@ -95,3 +95,38 @@ fn count(tests: &[ExploredTest], wanted: &str) -> usize {
 fn seconds(ms: u64) -> String {
     format!("{}.{:03}", ms / 1000, ms % 1000)
 }
+
+#[cfg(test)]
+mod tests {
+    use interlock_model_runner::internal::{ModelRun, TestOutcome, TestResult, Unexplored};
+
+    use super::*;
+
+    #[test]
+    fn a_test_without_an_answer_is_an_error_unless_it_is_accepted() {
+        let unsupported = TestOutcome::Unsupported {
+            call: "io_uring_setup".to_owned(),
+        };
+        for outcome in [unsupported, TestOutcome::NotExplored(Unexplored::Stalled)] {
+            for (is_accepted, parts) in [
+                (false, ["<error ", r#"errors="1""#, r#"skipped="0""#]),
+                (true, ["<skipped ", r#"errors="0""#, r#"skipped="1""#]),
+            ] {
+                let test = ExploredTest {
+                    result: TestResult::new(ModelRun::default(), outcome.clone()),
+                    label: String::new(),
+                    is_accepted,
+                    replay: None,
+                    replay_by_name: None,
+                };
+                let junit = explore_junit(&ExploreReport {
+                    tests: vec![test],
+                    ..ExploreReport::default()
+                });
+                for part in parts {
+                    assert!(junit.contains(part), "{part} is not in {junit}");
+                }
+            }
+        }
+    }
+}

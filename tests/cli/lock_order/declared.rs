@@ -71,6 +71,15 @@ fn a_wildcard_takes_the_other_locks_as_one_rank() {
 }
 
 #[test]
+fn a_lock_named_after_its_wildcard_keeps_its_own_rank() {
+    let scratch = Scratch::new("locks-wildcard-first");
+    scratch.package(&source(&nested("ab bc da")));
+    scratch.write("interlock.toml", table("S::* S::a"));
+    assert_eq!(found(&scratch, VIOLATION), ["3 deny"]);
+    assert_eq!(found(&scratch, UNDECLARED), ["4 warn"]);
+}
+
+#[test]
 fn a_faulty_declaration_is_refused_with_its_line() {
     let scratch = Scratch::new("locks-faults");
     let other = "pub struct T { a: Mutex<u8> } pub fn t(t: &T) { let _a = t.a.lock(); }";
