@@ -169,12 +169,12 @@ fn a_runner_chooses_the_database_and_changes_no_file() {
         .write("log", "old")
         .write(
             "runner.sh",
-            r#"unset CARGO_PKG_NAME; DATABASE=test exec "$@" > log"#,
+            r#"unset CARGO_PKG_AUTHORS; DATABASE=test exec "$@" > log"#,
         )
         .package(
             r#"#[test] fn wipes() { 
                 assert_eq!(std::env::var("DATABASE").unwrap(), "test");
-                assert!(std::env::var("CARGO_PKG_NAME").is_err());
+                assert!(std::env::var("CARGO_PKG_AUTHORS").is_err());
             }"#,
         );
     let explore = |runner: &str| {
