@@ -157,9 +157,14 @@ fn the_users_build_is_made_once_as_typed_and_before_every_test() {
     explore(2).assert_exit(1, "left: 2");
     assert_eq!(members.read("a/runs"), "ttt");
 
-    // The script writes another `runs` on its copy, which the failed build would have had to write.
-    members.write("b/examples/broken.rs", "fn main( {}");
-    explore(1).assert_exit(101, "which only the ordinary build may do");
+    // A script that repairs a file and then fails would pass in the next build.
+    let repairs = r#"fn main() {
+        let was_right = std::fs::read_to_string("limit").unwrap() == "1";
+        std::fs::write("limit", "1").unwrap();
+        assert!(was_right);
+    }"#;
+    members.write("a/build.rs", repairs);
+    explore(1).assert_exit(101, "before the end of your build scripts");
 }
 
 #[test]
@@ -184,6 +189,7 @@ fn a_runner_chooses_the_database_and_changes_no_file() {
     };
     explore("sh runner.sh").assert_exit(0, "wipes ... ok");
     assert_eq!(package.read("log"), "old");
+    explore("nice").assert_exit(4, "it fails without your runner");
     explore("false").assert_exit(101, "your runner `false` has not started");
 }
 

@@ -20,9 +20,9 @@ pub(crate) mod wrapper;
 
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 
-use cargo_metadata::{Artifact, Message, Package};
+use cargo_metadata::{Artifact, Message, Package, PackageId};
 use interlock_source::internal::configured_environment;
 
 use crate::build::instrument::environment::{self, Environment};
@@ -80,7 +80,9 @@ pub(crate) struct TestBinary {
     /// The variables that cargo sets for the test: all if it is instrumented, and otherwise those
     /// of the table `env`.
     pub(crate) environment: Environment,
-    /// The variables that the user's runner removes.
+    /// `true` if cargo would start it through a runner of the user's.
+    pub(crate) lacks_runner: bool,
+    /// The variables that this runner removes.
     pub(crate) unset_variables: Vec<String>,
     /// The command that starts the binary, if it is built for another platform.
     pub(crate) runner: Vec<String>,
@@ -149,6 +151,37 @@ pub(crate) struct BuiltSuite {
     /// The test binaries, sorted by name.
     pub(crate) binaries: Vec<TestBinary>,
     pub(crate) libraries: Vec<Artifact>,
+}
+
+/// The result of a build that is not instrumented.
+pub(crate) struct Products {
+    pub(crate) status: ExitStatus,
+    pub(crate) artifacts: Vec<Artifact>,
+    /// The packages whose build scripts have succeeded, or were not due.
+    pub(crate) scripted: Vec<PackageId>,
+}
+
+impl Products {
+    /// Runs a command of cargo that builds.
+    pub(crate) fn of(cargo: &mut Command) -> std::io::Result<Products> {
+        let output = cargo
+            .arg("--message-format=json-render-diagnostics")
+            .stdin(Stdio::null())
+            .output()?;
+        let mut products = Products {
+            status: output.status,
+            artifacts: Vec::new(),
+            scripted: Vec::new(),
+        };
+        for message in Message::parse_stream(output.stdout.as_slice()) {
+            match message? {
+                Message::CompilerArtifact(artifact) => products.artifacts.push(artifact),
+                Message::BuildScriptExecuted(script) => products.scripted.push(script.package_id),
+                _ => {}
+            }
+        }
+        Ok(products)
+    }
 }
 
 /// Builds a suite. Cargo's diagnostics go straight to stderr.
@@ -263,27 +296,9 @@ fn is_under_test(artifact: &Artifact, workspace: &ModelWorkspace) -> bool {
 /// Returns cargo, with the configuration and the toolchain that hold in `folder`.
 pub(crate) fn cargo(folder: &Path) -> Command {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    cargo.current_dir(folder);
+    // Cargo sets the variable for this command. A build script that watches it would be due again.
+    cargo.current_dir(folder).env_remove("CARGO");
     cargo
-}
-
-/// Runs a build of cargo's, and returns its products.
-pub(crate) fn build_artifacts(cargo: &mut Command) -> std::io::Result<Vec<Artifact>> {
-    let output = cargo
-        .arg("--message-format=json-render-diagnostics")
-        .stdin(Stdio::null())
-        .output()?;
-    if !output.status.success() {
-        let text = format!("cargo ended with {}", output.status);
-        return Err(std::io::Error::other(text));
-    }
-    let mut artifacts = Vec::new();
-    for message in Message::parse_stream(output.stdout.as_slice()) {
-        if let Message::CompilerArtifact(artifact) = message? {
-            artifacts.push(artifact);
-        }
-    }
-    Ok(artifacts)
 }
 
 /// Makes cargo build a package that this command has written. The user's configuration must neither

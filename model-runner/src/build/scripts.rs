@@ -8,34 +8,35 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 use std::process::{Command, ExitStatus};
+use std::sync::Arc;
 
-use cargo_metadata::Artifact;
+use cargo_metadata::PackageId;
 
 use super::invocation::Invocation;
 use super::launcher::{LAUNCHER, launcher_variables, without_scheduler};
-use super::{BUILD_DIR_VARIABLE, TestBinary, build_artifacts, cargo, mirror};
+use super::{BUILD_DIR_VARIABLE, Products, TestBinary, cargo, mirror};
 use crate::process::private_copy::PrivateCopies;
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::instrumented::UsersBuild;
 use crate::suite::test_target::TestTarget;
 
 /// The first argument with which a stub starts this command.
 pub(super) const STUB_ARGUMENT: &str = "--interlock-build-script";
 /// The variable with the path of the scheduler's library. Without it, a script runs on the real files.
 pub(super) const SCHEDULER_VARIABLE: &str = "INTERLOCK_SCRIPTS_SCHEDULER";
-/// The variable that is set if the user's build has failed, so that the real files may be stale.
-pub(super) const UNBUILT_VARIABLE: &str = "INTERLOCK_SCRIPTS_UNBUILT";
 
 /// The name of the real script, beside its stub.
 const SCRIPT: &str = "interlock-build-script";
 
-/// Makes the build that cargo would without this command, with the features of `target`. Returns its products,
-/// or `None` if it fails. Cargo prints the errors, which may be in a target that is not explored.
+/// Makes the build that cargo would without this command, with the features of `target`. `scripted` are the
+/// local packages with a build script. Cargo prints the errors, which may be in a target that is not explored.
 pub(super) fn make_users_build(
     workspace: &ModelWorkspace,
+    scripted: &[&PackageId],
     target: TestTarget,
     options: BuildOptions,
-) -> Option<Vec<Artifact>> {
+) -> UsersBuild {
     let flags = &workspace.flags;
     let (folder, arguments) = workspace.ordinary_arguments(target, options);
     let mut cargo = cargo(&folder);
@@ -47,7 +48,14 @@ pub(super) fn make_users_build(
         .args(arguments)
         .args(flags.targets.iter().map(ToString::to_string))
         .stderr(flags.stderr());
-    build_artifacts(&mut cargo).ok()
+    match Products::of(&mut cargo) {
+        Ok(built)
+            if built.status.success() || scripted.iter().all(|id| built.scripted.contains(id)) =>
+        {
+            UsersBuild::Made(Arc::new(built.artifacts))
+        }
+        _ => UsersBuild::Failed,
+    }
 }
 
 /// Replaces the output of a compilation by a stub, if it is the build script of a local package.
@@ -103,10 +111,11 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
     }
     io::stdout().write_all(&output.stdout)?;
     io::stderr().write_all(&output.stderr)?;
-    if has_changes && std::env::var_os(UNBUILT_VARIABLE).is_some() {
-        return Err(io::Error::other(
-            "the script writes files outside `OUT_DIR`, which only the ordinary build may do, and that has failed",
-        ));
+    if has_changes {
+        writeln!(
+            io::stdout(),
+            "\ncargo:warning=outside `OUT_DIR`, this script's files stay as the ordinary build has them; if they depend on features, explore one package at a time"
+        )?;
     }
     Ok(output.status)
 }

@@ -11,7 +11,7 @@ use std::process::{Command, Stdio};
 
 use cargo_metadata::Target;
 
-use crate::build::{TestBinary, build_artifacts, cargo};
+use crate::build::{Products, TestBinary, cargo};
 use crate::discover::FoundModel;
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
@@ -88,7 +88,14 @@ impl OrdinaryBuild<'_> {
             None => {
                 let mut cargo =
                     self.command(&["test", "--no-run"], &test.target_filter().to_string());
-                build_artifacts(cargo.stderr(self.workspace.flags.stderr()))?
+                let built = Products::of(cargo.stderr(self.workspace.flags.stderr()))?;
+                if !built.status.success() {
+                    return Err(io::Error::other(format!(
+                        "cargo ended with {}",
+                        built.status
+                    )));
+                }
+                built.artifacts
             }
         };
         let built = artifacts.into_iter().find(|artifact| {

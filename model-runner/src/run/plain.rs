@@ -84,6 +84,10 @@ impl<'a> PlainRuns<'a> {
                  Exploring gives each test its own process, so it must do its own set-up"
                     .to_owned(),
             ),
+            Plain::Fails if test.binary.lacks_runner => (
+                Some(Unexplored::Other("it fails without your runner".to_owned())),
+                format!("the {noun} fails without the scheduler too, and may need a file or server of cargo's runner. To find out, put the runner before this command"),
+            ),
             Plain::Unknown => match self.doubt.take() {
                 Some(doubt) => (
                     Some(Unexplored::Other(doubt)),

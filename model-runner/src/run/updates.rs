@@ -138,7 +138,8 @@ impl LastRun<'_> {
         command
             .arg(cargo.get_program())
             .args(cargo.get_args())
-            .envs(variables);
+            .envs(variables)
+            .env_remove("CARGO");
         command
             .arg("--")
             .args(&self.arguments.harness)

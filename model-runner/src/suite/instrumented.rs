@@ -51,7 +51,7 @@ pub(crate) enum UsersBuild {
     /// No local package has a build script, or the files are not the user's.
     #[default]
     NotNeeded,
-    /// It has these products.
+    /// It has got past the scripts, and has these products.
     Made(Arc<Vec<Artifact>>),
     Failed,
 }

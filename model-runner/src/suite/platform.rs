@@ -66,7 +66,12 @@ impl Platform {
             Err(_) => configured_runner(&configuration, &platform.triple).unwrap_or_default(),
         };
         if platform.is_host {
-            platform.skipped_runner = runner;
+            // Cargo has no other way to turn a configured runner off.
+            platform.skipped_runner = if runner == ["env"] {
+                Vec::new()
+            } else {
+                runner
+            };
         } else {
             platform.runner = runner;
             // Tests start in their packages' directories.

@@ -8,7 +8,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use crate::build::BUILD_DIR_VARIABLE;
-use crate::build::scripts::{SCHEDULER_VARIABLE, UNBUILT_VARIABLE};
+use crate::build::scripts::SCHEDULER_VARIABLE;
 use crate::build::wrapper::{FOLDER_VARIABLE, RUSTC};
 
 /// The first argument of the runner.
@@ -42,7 +42,6 @@ pub(crate) fn parse(line: &str) -> Option<(PathBuf, Environment)> {
             FOLDER_VARIABLE,
             BUILD_DIR_VARIABLE,
             SCHEDULER_VARIABLE,
-            UNBUILT_VARIABLE,
             RUSTC.variable,
             RUSTC.inner_variable,
         ]

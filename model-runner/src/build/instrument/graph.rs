@@ -45,8 +45,11 @@ pub(super) fn built<'a>(metadata: &'a Metadata, asked: &BTreeSet<PackageId>) -> 
         .collect()
 }
 
-/// Returns `true` if building these packages' tests runs the build script of a local package.
-pub(super) fn has_local_script(metadata: &Metadata, asked: &BTreeSet<PackageId>) -> bool {
+/// Returns the local packages whose build scripts may run for these packages' tests.
+pub(super) fn locally_scripted<'a>(
+    metadata: &'a Metadata,
+    asked: &BTreeSet<PackageId>,
+) -> Vec<&'a PackageId> {
     let mut found = BTreeSet::from_iter(asked);
     let mut open = Vec::from_iter(asked);
     while let Some(id) = open.pop() {
@@ -57,9 +60,13 @@ pub(super) fn has_local_script(metadata: &Metadata, asked: &BTreeSet<PackageId>)
     }
     let packages = metadata.packages.iter();
     let local = packages.filter(|package| package.source.is_none() && found.contains(&package.id));
-    local
-        .flat_map(|package| &package.targets)
-        .any(|target| target.is_custom_build())
+    let scripted = local.filter(|package| {
+        package
+            .targets
+            .iter()
+            .any(|target| target.is_custom_build())
+    });
+    scripted.map(|package| &package.id).collect()
 }
 
 fn dependencies<'a>(metadata: &'a Metadata, id: &PackageId) -> &'a [NodeDep] {

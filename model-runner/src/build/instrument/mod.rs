@@ -13,9 +13,8 @@ mod users_runner;
 use std::io;
 use std::path::Path;
 use std::process::Command;
-use std::sync::Arc;
 
-use cargo_metadata::{Metadata, MetadataCommand, Package};
+use cargo_metadata::{Metadata, MetadataCommand, Package, PackageId};
 use interlock_source::internal::{RealPath, configured_program};
 use serde_json::json;
 
@@ -132,10 +131,8 @@ pub fn instrument_in(
         copies.keep_nothing();
     }
     // The mirror needs the files that the scripts write.
-    let users_build = match !flags.is_copy && graph::has_local_script(&metadata, &ids) {
-        true => users_build(&workspace, request, &tools, options),
-        false => UsersBuild::NotNeeded,
-    };
+    let scripted = graph::locally_scripted(&metadata, &ids);
+    let users_build = users_build(&workspace, &scripted, request, &tools, options);
     let mirrors = workspace.target.join("mirrors");
     let folder = mirrors.join(digest(&workspace.root));
     let mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
@@ -175,18 +172,20 @@ pub fn instrument_in(
 
 fn users_build(
     workspace: &ModelWorkspace,
+    scripted: &[&PackageId],
     request: &OverlayRequest,
     tools: &Instrumentation,
     options: BuildOptions,
 ) -> UsersBuild {
+    if workspace.flags.is_copy || scripted.is_empty() {
+        return UsersBuild::NotNeeded;
+    }
     let target = TestTarget {
         features: request.features.clone(),
         no_default_features: tools.no_default_features,
         ..TestTarget::default()
     };
-    scripts::make_users_build(workspace, target, options).map_or(UsersBuild::Failed, |artifacts| {
-        UsersBuild::Made(Arc::new(artifacts))
-    })
+    scripts::make_users_build(workspace, scripted, target, options)
 }
 
 /// Returns the platform of a build. The warning about its runner must come before any test runs.
@@ -286,6 +285,11 @@ impl Instrumented {
         workspace: &ModelWorkspace,
         options: BuildOptions,
     ) -> io::Result<()> {
+        if matches!(self.users_build, UsersBuild::Failed) {
+            return Err(io::Error::other(
+                "the ordinary build has failed before the end of your build scripts, whose files may be stale",
+            ));
+        }
         scheduler::install(&self.tools.scheduler, &self.platform, workspace, options)?;
         self.wrap_compiler(cargo, &workspace.target);
         // A build script cannot load the scheduler of another platform.
@@ -294,9 +298,6 @@ impl Instrumented {
                 scripts::SCHEDULER_VARIABLE,
                 scheduler::library(&workspace.target, &self.platform),
             );
-        }
-        if matches!(self.users_build, UsersBuild::Failed) {
-            cargo.env(scripts::UNBUILT_VARIABLE, "1");
         }
 
         let runner = [

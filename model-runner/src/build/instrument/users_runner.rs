@@ -40,6 +40,8 @@ pub(super) fn apply(build: &Instrumented, folder: &Path, test: &mut TestBinary) 
             platform.runner_variable()
         )));
     };
+    test.lacks_runner = true;
+
     // The stub's shell drops the variables with other names.
     let is_passed_on = |name: &str| {
         name.chars()
