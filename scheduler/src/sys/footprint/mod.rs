@@ -25,7 +25,7 @@ pub(crate) use claims::release as release_claims;
 
 use super::linux::kernel::{self, Arguments, Result};
 use super::redirect::{self, Fallback, Supervisor};
-use crate::private_folder::{FOLDER_VARIABLE, Keeping, Part, PrivateFolder, TEMPORARY_PREFIX};
+use crate::private_folder::{FOLDER_VARIABLE, Part, PrivateFolder, TEMPORARY_PREFIX};
 
 /// The variables of `model-runner/src`: `run/isolation.rs`, `run/plain.rs` and `discover/mod.rs`.
 const CLAIMS_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_CLAIMS";
