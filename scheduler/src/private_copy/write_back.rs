@@ -145,15 +145,6 @@ fn check_wholeness(copy: &mut PrivateCopy, changes: &Changes) -> Result<(), Obst
     if let Some(path) = copy.stale_file() {
         return Err(Obstacle::Stale(path));
     }
-    for (path, change) in &changes.by_path {
-        let has_links = change
-            .before
-            .as_ref()
-            .is_some_and(|file| file.metadata.is_file() && file.metadata.nlink() > 1);
-        if has_links {
-            return Err(Obstacle::Linked(path.clone()));
-        }
-    }
     let is_directory =
         |version: &Option<Version>| version.as_ref().is_some_and(|file| file.metadata.is_dir());
     for scope in [Scope::Repository, Scope::Index, Scope::Outside] {
@@ -164,6 +155,15 @@ fn check_wholeness(copy: &mut PrivateCopy, changes: &Changes) -> Result<(), Obst
             .find(|path| matters(&changes.by_path[*path]))
         {
             return Err(Obstacle::Beyond(path.to_owned(), scope));
+        }
+    }
+    for (path, change) in &changes.by_path {
+        let has_links = change
+            .before
+            .as_ref()
+            .is_some_and(|file| file.metadata.is_file() && file.metadata.nlink() > 1);
+        if has_links {
+            return Err(Obstacle::Linked(path.clone()));
         }
     }
     changes
@@ -575,6 +575,10 @@ impl Display for Obstacle {
             Obstacle::Beyond(path, Scope::Repository | Scope::Index) => {
                 write!(f, "a test also changes git's {}", path.display())
             }
+            Obstacle::Beyond(path, _) if path.iter().any(|name| name == ".fingerprint") => write!(
+                f,
+                "cargo builds again, as it does after a build script without `rerun-if` has written into its package"
+            ),
             Obstacle::Beyond(path, _) => {
                 write!(
                     f,
