@@ -33,6 +33,7 @@ use self::request::Request;
 pub(crate) use self::request::TIME_LIMIT;
 use self::selection::Selection;
 use self::since::Scope;
+use self::test_table::Dating;
 use crate::args::{ProgramArgs, TestArgs};
 use crate::config::{self, suggestion};
 use crate::ending::{print_next, retry};
@@ -55,7 +56,8 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
         return replay::run(request, token);
     }
     let mut printer = Printer::new(request)?;
-    let mut accepted = Accepted::read(&request.workspace.root, request.faults())?;
+    let dating = Dating::of(&request.workspace);
+    let mut accepted = Accepted::read(&request.workspace.root, dating, request.faults())?;
     if request.explore.accept {
         accepted.accept_new();
     }
@@ -89,7 +91,7 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
 
     request.build_programs(&selection.tests)?;
     accepted.check_canary(&built.discovery);
-    let regressions = Regressions::read(&request.workspace.root);
+    let regressions = Regressions::read(&request.workspace.root, dating);
     let mut report = search(
         request,
         &built,

@@ -8,7 +8,7 @@ use interlock_reports::internal::{ExploreReport, counted};
 
 use super::gone::GoneTests;
 use super::symptom::Symptom;
-use super::test_table::{TableFile, TestTable};
+use super::test_table::{Dating, TableFile, TestTable};
 
 const FILE: &str = "interlock-accepted.toml";
 
@@ -31,10 +31,15 @@ pub(super) struct Accepted {
 
 impl Accepted {
     /// Reads the file in a workspace's root.
-    pub(super) fn read(root: &Path, faults: FaultKinds) -> anyhow::Result<Accepted> {
+    pub(super) fn read(
+        root: &Path,
+        dating: Dating,
+        faults: FaultKinds,
+    ) -> anyhow::Result<Accepted> {
         let file = TableFile {
             path: root.join(FILE),
             header: HEADER,
+            dating,
         };
         Ok(Accepted {
             tests: file.read()?,
@@ -217,6 +222,7 @@ mod tests {
     fn version_1() -> Accepted {
         Accepted::read(
             &Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/explore-files/1"),
+            Dating::Now,
             FaultKinds::default(),
         )
         .expect("version 1 always opens")
@@ -257,7 +263,7 @@ mod tests {
                 .join("\n");
             assert!(!entries.is_empty(), "the page shows no accepted result");
             let root = tempfile::tempdir().unwrap();
-            let file = Accepted::read(root.path(), FaultKinds::default())
+            let file = Accepted::read(root.path(), Dating::Now, FaultKinds::default())
                 .unwrap()
                 .file;
             file.update::<Symptom>(|tests| *tests = toml::from_str(&entries).unwrap())
@@ -301,7 +307,8 @@ mod tests {
             (false, false, true),
         ] {
             let root = tempfile::tempdir().unwrap();
-            let mut accepted = Accepted::read(root.path(), FaultKinds::default()).unwrap();
+            let mut accepted =
+                Accepted::read(root.path(), Dating::Now, FaultKinds::default()).unwrap();
             accepted.accept_new();
             accepted.has_failed_canary = has_failed_canary;
             let test = ExploredTest {

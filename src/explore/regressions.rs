@@ -10,7 +10,7 @@ use interlock_model_runner::{FoundModel, ModelId};
 use interlock_reports::internal::{ExploreReport, counted};
 
 use super::gone::GoneTests;
-use super::test_table::{TableFile, TestTable};
+use super::test_table::{Dating, TableFile, TestTable};
 use crate::config::suggestion;
 use crate::exit_code::UsageError;
 use crate::output::print_stderr;
@@ -38,8 +38,11 @@ pub(super) struct Regressions {
 
 impl Regressions {
     /// Reads the file in a workspace's root.
-    pub(super) fn read(root: &Path) -> Regressions {
-        let file = file_in(root);
+    pub(super) fn read(root: &Path, dating: Dating) -> Regressions {
+        let file = TableFile {
+            dating,
+            ..file_in(root)
+        };
         let tests = file.read();
         if let Err(error) = &tests {
             print_stderr(&format!(
@@ -184,6 +187,7 @@ fn file_in(root: &Path) -> TableFile {
     TableFile {
         path: root.join(FILE),
         header: HEADER,
+        dating: Dating::Now,
     }
 }
 
@@ -260,7 +264,7 @@ mod tests {
     #[test]
     fn a_file_of_version_1_is_read() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/explore-files/1");
-        let tests = Regressions::read(&root).tests;
+        let tests = Regressions::read(&root, Dating::Now).tests;
         assert_eq!(
             tests["sample/lib::fails"],
             ["is1:ok:2a:r0.3.1", "is1:rk:0:"]

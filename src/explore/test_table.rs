@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, ensure};
+use interlock_model_runner::ModelWorkspace;
 use interlock_reports::internal::visible_line;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -27,6 +28,16 @@ pub(super) struct TableFile {
     pub(super) path: PathBuf,
     /// The comment at the top.
     pub(super) header: &'static str,
+    pub(super) dating: Dating,
+}
+
+/// The date that a write gives the file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Dating {
+    Now,
+    /// Cargo runs a build script without `rerun-if` again when any file of its package is newer, which may replace
+    /// the user's edit of its output.
+    Kept,
 }
 
 /// The comments of such a file, as whole lines. Those of a removed entry go to the end.
@@ -52,6 +63,15 @@ struct Version1<T> {
     tests: TestTable<T>,
 }
 
+impl Dating {
+    pub(super) fn of(workspace: &ModelWorkspace) -> Dating {
+        match workspace.has_build_script() {
+            true => Dating::Kept,
+            false => Dating::Now,
+        }
+    }
+}
+
 impl TableFile {
     /// Reads the table, which is empty if there is no file.
     pub(super) fn read<T: DeserializeOwned>(&self) -> anyhow::Result<TestTable<T>> {
@@ -74,8 +94,21 @@ impl TableFile {
             return Ok(false);
         }
         let comments = Comments::of(&read_optional(&self.path)?.unwrap_or_default());
+        let date = self.date().filter(|_| self.dating == Dating::Kept);
         write_file(&self.path, &render(self.header, comments, &after))?;
+        if let Some(date) = date {
+            // Some file systems refuse this, and the table is saved all the same.
+            let _ = File::open(&self.path).and_then(|file| file.set_modified(date));
+        }
         Ok(true)
+    }
+
+    /// Returns the date of the file's last change, or for a new file one before that of the manifest beside it.
+    fn date(&self) -> Option<SystemTime> {
+        let modified = |path: &Path| path.metadata().and_then(|file| file.modified()).ok();
+        modified(&self.path).or_else(|| {
+            modified(&self.path.with_file_name("Cargo.toml"))?.checked_sub(Duration::from_secs(1))
+        })
     }
 
     /// Keeps other shards from writing. The lock is on the directory, because a write replaces the
@@ -228,6 +261,7 @@ mod tests {
         TableFile {
             path: folder.path().join("table.toml"),
             header: "",
+            dating: Dating::Now,
         }
     }
 
