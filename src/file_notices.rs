@@ -15,6 +15,7 @@ pub(crate) fn print(notice: &FileNotice) {
         FileNotice::NotUpdated { .. }
         | FileNotice::NotPutBack { .. }
         | FileNotice::RunnerSkipped(_)
+        | FileNotice::BuildNotPrivate(_)
         | FileNotice::SetAside(_)
         | FileNotice::NotUndone { .. } => "warning",
     };

@@ -20,6 +20,8 @@ mod explore_adopt;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_budget;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_build_steps;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_command;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_files;

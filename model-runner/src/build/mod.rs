@@ -13,16 +13,18 @@ mod invocation;
 pub(crate) mod launcher;
 mod mirror;
 pub(crate) mod patches;
+mod private_step;
 pub(crate) mod recording;
 mod scripts;
 pub(crate) mod shared_folder;
+mod users_build;
 pub(crate) mod wrapper;
 
 use std::io::BufReader;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 
-use cargo_metadata::{Artifact, Message, Package, PackageId};
+use cargo_metadata::{Artifact, BuildScript, Message, Package};
 use interlock_source::internal::configured_environment;
 
 use crate::build::instrument::environment::{self, Environment};
@@ -91,7 +93,7 @@ pub(crate) struct TestBinary {
     /// The private copies of its tests, and the scheduler's library, if it is instrumented.
     pub(crate) copies: Option<PrivateCopies>,
     pub(crate) scheduler: PathBuf,
-    pub(crate) users_build: UsersBuild,
+    pub(crate) users_build: Option<UsersBuild>,
     /// `true` if the user's profile optimises the binary or one of its libraries.
     pub(crate) is_optimised: bool,
     /// The options `--schedules` and `--preemptions` of an instrumented overlay.
@@ -115,13 +117,10 @@ impl TestBinary {
             || functions.contains("<std::process::Command>::new")
     }
 
-    /// Returns the products of the user's own build, if this command has made it for its build scripts. Another
-    /// build might run those again.
+    /// Returns the products of the user's own build, if this command has made it. Another one might run its
+    /// scripts again.
     pub(crate) fn users_artifacts(&self) -> Option<&[Artifact]> {
-        match &self.users_build {
-            UsersBuild::Made(artifacts) => Some(artifacts),
-            UsersBuild::NotNeeded | UsersBuild::Failed => None,
-        }
+        self.users_build.as_ref()?.artifacts().ok()?
     }
 
     /// Gives one of its commands a private copy of the user's files, if it is instrumented.
@@ -157,8 +156,8 @@ pub(crate) struct BuiltSuite {
 pub(crate) struct Products {
     pub(crate) status: ExitStatus,
     pub(crate) artifacts: Vec<Artifact>,
-    /// The packages whose build scripts have succeeded, or were not due.
-    pub(crate) scripted: Vec<PackageId>,
+    /// The build scripts that have succeeded, or were not due.
+    pub(crate) scripts: Vec<BuildScript>,
 }
 
 impl Products {
@@ -171,12 +170,12 @@ impl Products {
         let mut products = Products {
             status: output.status,
             artifacts: Vec::new(),
-            scripted: Vec::new(),
+            scripts: Vec::new(),
         };
         for message in Message::parse_stream(output.stdout.as_slice()) {
             match message? {
                 Message::CompilerArtifact(artifact) => products.artifacts.push(artifact),
-                Message::BuildScriptExecuted(script) => products.scripted.push(script.package_id),
+                Message::BuildScriptExecuted(script) => products.scripts.push(script),
                 _ => {}
             }
         }
@@ -186,6 +185,23 @@ impl Products {
 
 /// Builds a suite. Cargo's diagnostics go straight to stderr.
 pub(crate) fn build(
+    workspace: &ModelWorkspace,
+    suite: &Suite,
+    options: BuildOptions,
+) -> Result<BuiltSuite, BuildError> {
+    let mut built = run_cargo(workspace, suite, options);
+    let instrumented = workspace.instrumented.as_ref();
+    if let Some(users_build) = instrumented.and_then(|build| build.users_build.as_ref()) {
+        // A step may have turned out to write files, which the build or the tests need.
+        if users_build.make_if_due(workspace) {
+            built = run_cargo(workspace, suite, options);
+        }
+        private_step::tell_exposure(&workspace.target)?;
+    }
+    built
+}
+
+fn run_cargo(
     workspace: &ModelWorkspace,
     suite: &Suite,
     options: BuildOptions,

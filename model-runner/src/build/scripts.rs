@@ -1,68 +1,36 @@
-//! The build scripts of the user's own packages, in an instrumented build.
-//!
-//! Cargo runs a script again for each target directory. One that writes outside that directory would replace
-//! files which a warm `cargo test` leaves alone. So the wrapper puts a stub in its place, which runs it on a
-//! private copy. The real files come from the user's own build, which a command makes first, and only once.
+//! The build scripts of an instrumented build. Cargo has no wrapper for them, so the compiler's wrapper puts a
+//! stub in the place of each, which runs it as a `private_step`.
 
 use std::fs;
 use std::io::{self, Write};
-use std::path::Path;
-use std::process::{Command, ExitStatus};
-use std::sync::Arc;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus, Output};
 
-use cargo_metadata::PackageId;
+use interlock_source::internal::RealPath;
 
+use super::files::replace;
 use super::invocation::Invocation;
-use super::launcher::{LAUNCHER, launcher_variables, without_scheduler};
-use super::{BUILD_DIR_VARIABLE, Products, TestBinary, cargo, mirror};
-use crate::process::private_copy::PrivateCopies;
-use crate::suite::ModelWorkspace;
-use crate::suite::cargo_flags::BuildOptions;
-use crate::suite::instrumented::UsersBuild;
-use crate::suite::test_target::TestTarget;
+use super::mirror;
+use super::private_step::{self, Step};
 
 /// The first argument with which a stub starts this command.
 pub(super) const STUB_ARGUMENT: &str = "--interlock-build-script";
-/// The variable with the path of the scheduler's library. Without it, a script runs on the real files.
-pub(super) const SCHEDULER_VARIABLE: &str = "INTERLOCK_SCRIPTS_SCHEDULER";
+/// The variable that is set once the user's build has been made.
+pub(super) const USERS_BUILD_VARIABLE: &str = "INTERLOCK_AFTER_USERS_BUILD";
 
 /// The name of the real script, beside its stub.
 const SCRIPT: &str = "interlock-build-script";
+/// The file in the build's directory with the [`OrdinaryRuns`], as JSON.
+const ORDINARY_RUNS_FILE: &str = "ordinary-scripts.json";
 
-/// Makes the build that cargo would without this command, with the features of `target`. `scripted` are the
-/// local packages with a build script. Cargo prints the errors, which may be in a target that is not explored.
-pub(super) fn make_users_build(
-    workspace: &ModelWorkspace,
-    scripted: &[&PackageId],
-    target: TestTarget,
-    options: BuildOptions,
-) -> UsersBuild {
-    let flags = &workspace.flags;
-    let (folder, arguments) = workspace.ordinary_arguments(target, options);
-    let mut cargo = cargo(&folder);
-    match flags.program {
-        Some(_) => cargo.arg("build"),
-        None => cargo.args(["test", "--no-run"]).args(&flags.test_name),
-    };
-    cargo
-        .args(arguments)
-        .args(flags.targets.iter().map(ToString::to_string))
-        .stderr(flags.stderr());
-    match Products::of(&mut cargo) {
-        Ok(built)
-            if built.status.success() || scripted.iter().all(|id| built.scripted.contains(id)) =>
-        {
-            UsersBuild::Made(Arc::new(built.artifacts))
-        }
-        _ => UsersBuild::Failed,
-    }
-}
+/// The runs of local packages' scripts in the user's build: each package's directory, and the `OUT_DIR`.
+pub(super) type OrdinaryRuns = Vec<(PathBuf, PathBuf)>;
 
-/// Replaces the output of a compilation by a stub, if it is the build script of a local package.
+/// Replaces the output of a compilation by a stub, if it is a build script.
 pub(super) fn install_stub(folder: &Path, rustc: &Invocation) -> io::Result<()> {
     let output = Path::new(rustc.value_of("--out-dir").unwrap_or_default());
     let is_script = rustc.crate_name().starts_with("build_script_") && rustc.is_program();
-    if !is_script || rustc.is_dependency || !output.starts_with(folder) {
+    if !is_script || !output.starts_with(folder) {
         return Ok(());
     }
     let suffix = rustc.value_of("-Cextra-filename").unwrap_or_default();
@@ -76,56 +44,73 @@ pub(super) fn install_stub(folder: &Path, rustc: &Invocation) -> io::Result<()> 
     fs::set_permissions(stub, script.metadata()?.permissions())
 }
 
+/// Tells the stubs in `folder` where the user's build has the results of its scripts.
+pub(super) fn note_ordinary_runs(folder: &Path, runs: &OrdinaryRuns) -> io::Result<()> {
+    replace(&folder.join(ORDINARY_RUNS_FILE), &serde_json::to_vec(runs)?)
+}
+
 /// Runs the build script beside `stub`. `folder` is the target directory.
 pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
-    let script = stub.with_file_name(SCRIPT);
-    let Some(scheduler) = std::env::var_os(SCHEDULER_VARIABLE) else {
-        return command(&script).status();
-    };
-    let binary = TestBinary {
-        scheduler: scheduler.into(),
-        copies: Some(PrivateCopies::for_build_scripts(folder)?),
-        ..TestBinary::default()
-    };
-    let mut launcher = command(Path::new(LAUNCHER));
-    launcher
-        .arg(&script)
-        .envs(launcher_variables(&binary).ok_or(io::ErrorKind::InvalidFilename)?);
-    if let Some(original) = mirror::original(&std::env::current_dir()?) {
-        launcher
+    let mut script = Command::new(stub.with_file_name(SCRIPT));
+    let mut package = std::env::current_dir()?;
+    if let Some(original) = mirror::original(&package) {
+        script
             .current_dir(&original)
-            .env("CARGO_MANIFEST_DIR", original);
+            .env("CARGO_MANIFEST_DIR", &original);
+        package = original.real_path()?;
     }
-    let copy = without_scheduler(&binary, &mut launcher)?;
-    let output = launcher.output()?;
-    let has_changes = copy.has_changes();
+    match private_step::run(folder, &mut script, Command::output)? {
+        Step::Ended {
+            result,
+            has_changes,
+        } => pass_on(&result, has_changes),
+        Step::NotPrivate(reason) => match ordinary_out_dir(folder, &package) {
+            Some(out_dir) => repeat_ordinary_run(folder, &out_dir),
+            None => {
+                private_step::note_exposure(folder, &reason)?;
+                script.status()
+            }
+        },
+    }
+}
 
-    // A script that has merely failed, whatever the doubts, would leave half of its work in the real files.
-    if let Err(reason) = copy.finish(true) {
-        // Otherwise no test of the package could be explored.
-        writeln!(
-            io::stdout(),
-            "cargo:warning=the build script runs on your real files, because {reason}"
-        )?;
-        return command(&script).status();
-    }
-    io::stdout().write_all(&output.stdout)?;
+fn pass_on(output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
+    let mut stdout = io::stdout();
+    stdout.write_all(&output.stdout)?;
     io::stderr().write_all(&output.stderr)?;
     if has_changes {
         writeln!(
-            io::stdout(),
+            stdout,
             "\ncargo:warning=outside `OUT_DIR`, this script's files stay as the ordinary build has them; if they depend on features, explore one package at a time"
         )?;
+        // The result may name files that were only in the copy, so the script must run again after that build.
+        if std::env::var_os(USERS_BUILD_VARIABLE).is_none() {
+            writeln!(stdout, "cargo:rerun-if-env-changed={USERS_BUILD_VARIABLE}")?;
+        }
     }
     Ok(output.status)
 }
 
-/// Returns a command without the variables that would mislead a build which the script starts. That one
-/// would wait for the lock of this build's directory, and its scripts are on the same files already.
-fn command(program: &Path) -> Command {
-    let mut command = Command::new(program);
-    command
-        .env_remove(BUILD_DIR_VARIABLE)
-        .env_remove(SCHEDULER_VARIABLE);
-    command
+/// Returns the `OUT_DIR` that a local package has in the user's build, for the platform of this run.
+fn ordinary_out_dir(folder: &Path, package: &Path) -> Option<PathBuf> {
+    let runs = fs::read(folder.join(ORDINARY_RUNS_FILE)).ok()?;
+    let runs: OrdinaryRuns = serde_json::from_slice(&runs).ok()?;
+    let triple = std::env::var_os("TARGET")?;
+    let is_for_host = std::env::var_os("HOST")? == triple;
+    let out_dirs = runs.into_iter().filter(|(local, _)| local == package);
+    out_dirs
+        .map(|(_, out_dir)| out_dir)
+        .min_by_key(|out_dir| out_dir.iter().any(|name| name == triple) == is_for_host)
+}
+
+/// Gives cargo the result that the script had in the user's build, without running it.
+fn repeat_ordinary_run(folder: &Path, out_dir: &Path) -> io::Result<ExitStatus> {
+    let printed = out_dir.with_file_name("output");
+    let mut stdout = io::stdout();
+    stdout.write_all(&fs::read(&printed)?)?;
+    writeln!(stdout, "\ncargo:rustc-env=OUT_DIR={}", out_dir.display())?;
+    for source in [printed, folder.join(ORDINARY_RUNS_FILE)] {
+        writeln!(stdout, "cargo:rerun-if-changed={}", source.display())?;
+    }
+    Ok(ExitStatus::default())
 }

@@ -24,7 +24,7 @@ impl PrivateCopies {
         Ok(PrivateCopies)
     }
 
-    pub(crate) fn for_build_scripts(_: &Path) -> io::Result<PrivateCopies> {
+    pub(crate) fn for_build_steps(_: &Path) -> io::Result<PrivateCopies> {
         Ok(PrivateCopies)
     }
 

@@ -76,10 +76,11 @@ impl PrivateCopies {
         Ok(PrivateCopies { folders, request })
     }
 
-    /// Returns the copies for the scripts of the build in this directory, which the command has prepared.
-    pub(crate) fn for_build_scripts(build: &Path) -> io::Result<PrivateCopies> {
+    /// Returns the copies for the steps of the build in this directory, which the command has prepared.
+    pub(crate) fn for_build_steps(build: &Path) -> io::Result<PrivateCopies> {
         let mut request = PrivateFolder::at(build).read_request()?;
         request.keeping = Keeping::OnlyBuild;
+        request.caches.extend(programs_cache(&request.project));
         Ok(PrivateCopies {
             folders: request.build.join(FOLDERS),
             request,
@@ -149,7 +150,7 @@ impl PrivateCopy {
         serde_json::from_slice(&fs::read(self.folder.path(Part::WriteBack)).ok()?).ok()
     }
 
-    /// Returns `true` if a build script that has ended has changed a file on this copy.
+    /// Returns `true` if a step of a build has ended, and has written to a file on this copy.
     pub(crate) fn has_changes(&self) -> bool {
         await_users(&self.folder);
         self.folder.path(Part::Changed).exists()
@@ -215,4 +216,12 @@ fn caches() -> Vec<PathBuf> {
     home.iter()
         .flat_map(|home| NAMES.map(|name| home.join(name)))
         .collect()
+}
+
+/// Returns the directory in which programs such as ccache keep what they can make again, unless the project is
+/// in it.
+fn programs_cache(project: &Path) -> Option<PathBuf> {
+    let chosen = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
+    let cache = chosen.or_else(|| Some(std::env::home_dir()?.join(".cache")))?;
+    (cache.real_path().ok()).filter(|cache| !project.starts_with(cache))
 }

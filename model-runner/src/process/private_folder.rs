@@ -38,7 +38,7 @@ pub(crate) enum Part {
     Expected,
     /// The result of writing a run's changes to the user's files, as JSON.
     WriteBack,
-    /// An empty file, which says that a build script has changed a file on its copy.
+    /// An empty file, which says that a step of a build has written to a file on its copy.
     Changed,
 }
 
@@ -51,7 +51,7 @@ pub(crate) enum Keeping {
     Later,
     /// At the end of this run without the scheduler.
     Now,
-    /// This is a build script. Its changes to [`CopyRequest::build`] are real, and no others.
+    /// This is a step of a build. Its changes to [`CopyRequest::build`] and to the caches are real, and no others.
     OnlyBuild,
 }
 
@@ -66,7 +66,7 @@ pub(crate) struct CopyRequest {
     pub(crate) target: PathBuf,
     /// The directory of the instrumented build.
     pub(crate) build: PathBuf,
-    /// The caches in cargo's home, of which nothing is worth keeping.
+    /// The caches, such as those in cargo's home, of which nothing is worth keeping.
     pub(crate) caches: Vec<PathBuf>,
     pub(crate) keeping: Keeping,
     /// The directory for the old versions of updated files.

@@ -1,10 +1,12 @@
 //! The settings of an instrumented overlay, which `build/instrument` chooses and applies.
 
+use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use cargo_metadata::Artifact;
+use cargo_metadata::{Artifact, PackageId};
 
 use crate::process::private_copy::PrivateCopies;
 use crate::suite::platform::Platform;
@@ -41,17 +43,19 @@ pub(crate) struct Instrumented {
     pub(crate) optimises_nothing: bool,
     /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
     pub(crate) is_mirrored: bool,
-    pub(crate) users_build: UsersBuild,
+    /// `None` if the files are not the user's.
+    pub(crate) users_build: Option<UsersBuild>,
     pub(crate) copies: PrivateCopies,
 }
 
-/// The build that cargo makes without this command. In no other may a build script change the user's files.
-#[derive(Clone, Debug, Default)]
-pub(crate) enum UsersBuild {
-    /// No local package has a build script, or the files are not the user's.
-    #[default]
-    NotNeeded,
-    /// It has got past the scripts, and has these products.
-    Made(Arc<Vec<Artifact>>),
-    Failed,
+/// The build that cargo would make without this command (`build/users_build.rs`).
+#[derive(Clone, Debug)]
+pub(crate) struct UsersBuild {
+    /// Cargo's working directory and arguments.
+    pub(crate) folder: PathBuf,
+    pub(crate) arguments: Vec<OsString>,
+    /// The local packages with a build script, and their real directories.
+    pub(crate) scripted: BTreeMap<PackageId, PathBuf>,
+    /// The products or the error, once it has been made.
+    pub(crate) result: Arc<OnceLock<Result<Vec<Artifact>, String>>>,
 }

@@ -72,6 +72,11 @@ impl Changes {
                 .all(|change| change.scope == Scope::Index)
     }
 
+    /// Returns `true` if a file has changed or has been opened for writing, even to get the same content.
+    pub(crate) fn has_written(&self) -> bool {
+        !self.is_empty() || !self.claimed.is_empty()
+    }
+
     /// Returns the changed paths in a scope.
     pub(crate) fn paths(&self, scope: Scope) -> impl Iterator<Item = &Path> {
         let changes = self

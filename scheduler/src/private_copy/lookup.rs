@@ -330,8 +330,17 @@ impl PrivateCopy {
     fn is_own_root(&self, path: &Path) -> bool {
         path.as_os_str() == self.store.temporary().as_os_str()
             || self.store.is_root(path)
-            || (self.request.keeping == Keeping::OnlyBuild && path == self.request.build)
+            || (self.request.keeping == Keeping::OnlyBuild && self.is_real_in_build(path))
             || (KERNEL_FOLDERS.iter()).any(|folder| path.as_os_str() == *folder)
+    }
+
+    /// Returns `true` for a place that a step of a build shares with later ones. A script may download a
+    /// library to a cache, or generate code beside the sources that cargo has unpacked.
+    fn is_real_in_build(&self, path: &Path) -> bool {
+        let is_cache = self.request.caches.iter().any(|cache| cache == path);
+        // The empty files are the locks of those directories.
+        let is_shared = |file: Metadata| file.is_dir() || file.len() == 0;
+        path == self.request.build || (is_cache && path.metadata().is_ok_and(is_shared))
     }
 }
 

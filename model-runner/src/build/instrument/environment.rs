@@ -8,7 +8,8 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use crate::build::BUILD_DIR_VARIABLE;
-use crate::build::scripts::SCHEDULER_VARIABLE;
+use crate::build::private_step::SCHEDULER_VARIABLE;
+use crate::build::scripts::USERS_BUILD_VARIABLE;
 use crate::build::wrapper::{FOLDER_VARIABLE, RUSTC};
 
 /// The first argument of the runner.
@@ -42,6 +43,7 @@ pub(crate) fn parse(line: &str) -> Option<(PathBuf, Environment)> {
             FOLDER_VARIABLE,
             BUILD_DIR_VARIABLE,
             SCHEDULER_VARIABLE,
+            USERS_BUILD_VARIABLE,
             RUSTC.variable,
             RUSTC.inner_variable,
         ]

@@ -1,6 +1,6 @@
 //! The facts about an overlay that follow from cargo's dependency graph.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use cargo_metadata::{DependencyKind, Metadata, Node, NodeDep, Package, PackageId};
@@ -45,11 +45,11 @@ pub(super) fn built<'a>(metadata: &'a Metadata, asked: &BTreeSet<PackageId>) -> 
         .collect()
 }
 
-/// Returns the local packages whose build scripts may run for these packages' tests.
-pub(super) fn locally_scripted<'a>(
-    metadata: &'a Metadata,
+/// Returns the local packages whose build scripts may run for these packages' tests, with their real directories.
+pub(super) fn locally_scripted(
+    metadata: &Metadata,
     asked: &BTreeSet<PackageId>,
-) -> Vec<&'a PackageId> {
+) -> BTreeMap<PackageId, PathBuf> {
     let mut found = BTreeSet::from_iter(asked);
     let mut open = Vec::from_iter(asked);
     while let Some(id) = open.pop() {
@@ -66,7 +66,8 @@ pub(super) fn locally_scripted<'a>(
             .iter()
             .any(|target| target.is_custom_build())
     });
-    scripted.map(|package| &package.id).collect()
+    let real = |folder: PathBuf| folder.real_path().unwrap_or(folder);
+    BTreeMap::from_iter(scripted.map(|package| (package.id.clone(), real(folder(package)))))
 }
 
 fn dependencies<'a>(metadata: &'a Metadata, id: &PackageId) -> &'a [NodeDep] {

@@ -10,8 +10,9 @@ mod scheduler;
 pub(crate) mod symbols;
 mod users_runner;
 
+use std::collections::BTreeSet;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use cargo_metadata::{Metadata, MetadataCommand, Package, PackageId};
@@ -22,7 +23,7 @@ use crate::build::files::digest;
 use crate::build::patches::Profile;
 use crate::build::wrapper::computing::UNOPTIMISED_VARIABLE;
 use crate::build::wrapper::{self, RUSTC};
-use crate::build::{TestBinary, mirror, scripts};
+use crate::build::{TestBinary, mirror, private_step, scripts};
 use crate::process::notice::FileNotice;
 use crate::process::private_copy::{Places, PrivateCopies};
 use crate::stand_ins::{self, Overlay, OverlayError, OverlayRequest};
@@ -51,7 +52,7 @@ pub enum InstrumentError {
 }
 
 /// Prepares an instrumented overlay under the target directory. Calls `waits` if another run holds
-/// that directory. Nothing is built yet, except the ordinary build of packages with build scripts.
+/// that directory. Nothing is built yet, except the user's own build if that must come first.
 ///
 /// # Errors
 /// Cargo cannot read the workspace, the request names something that does not exist, or a file
@@ -131,8 +132,8 @@ pub fn instrument_in(
         copies.keep_nothing();
     }
     // The mirror needs the files that the scripts write.
-    let scripted = graph::locally_scripted(&metadata, &ids);
-    let users_build = users_build(&workspace, &scripted, request, &tools, options);
+    let users_build = (!flags.is_copy)
+        .then(|| begin_users_build(&workspace, (&metadata, &ids), request, &tools, options));
     let mirrors = workspace.target.join("mirrors");
     let folder = mirrors.join(digest(&workspace.root));
     let mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
@@ -170,22 +171,23 @@ pub fn instrument_in(
     })
 }
 
-fn users_build(
+/// Plans the user's build, and makes it if it is known to be needed.
+fn begin_users_build(
     workspace: &ModelWorkspace,
-    scripted: &[&PackageId],
+    (metadata, asked): (&Metadata, &BTreeSet<PackageId>),
     request: &OverlayRequest,
     tools: &Instrumentation,
     options: BuildOptions,
 ) -> UsersBuild {
-    if workspace.flags.is_copy || scripted.is_empty() {
-        return UsersBuild::NotNeeded;
-    }
     let target = TestTarget {
         features: request.features.clone(),
         no_default_features: tools.no_default_features,
         ..TestTarget::default()
     };
-    scripts::make_users_build(workspace, scripted, target, options)
+    let scripted = graph::locally_scripted(metadata, asked);
+    let build = UsersBuild::plan(workspace, scripted, target, options);
+    build.make_if_due(workspace);
+    build
 }
 
 /// Returns the platform of a build. The warning about its runner must come before any test runs.
@@ -285,20 +287,18 @@ impl Instrumented {
         workspace: &ModelWorkspace,
         options: BuildOptions,
     ) -> io::Result<()> {
-        if matches!(self.users_build, UsersBuild::Failed) {
-            return Err(io::Error::other(
-                "the ordinary build has failed before the end of your build scripts, whose files may be stale",
-            ));
+        if let Some(users_build) = &self.users_build {
+            let is_made = users_build.artifacts()?.is_some();
+            cargo.envs(is_made.then_some((scripts::USERS_BUILD_VARIABLE, "1")));
+            // A step cannot load the scheduler of another platform.
+            let library = match self.platform.is_host {
+                true => scheduler::library(&workspace.target, &self.platform),
+                false => PathBuf::new(),
+            };
+            cargo.env(private_step::SCHEDULER_VARIABLE, library);
         }
         scheduler::install(&self.tools.scheduler, &self.platform, workspace, options)?;
         self.wrap_compiler(cargo, &workspace.target);
-        // A build script cannot load the scheduler of another platform.
-        if !matches!(self.users_build, UsersBuild::NotNeeded) && self.platform.is_host {
-            cargo.env(
-                scripts::SCHEDULER_VARIABLE,
-                scheduler::library(&workspace.target, &self.platform),
-            );
-        }
 
         let runner = [
             &self.tools.wrapper.display().to_string(),

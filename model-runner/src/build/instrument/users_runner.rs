@@ -75,7 +75,7 @@ fn report(
 ) -> io::Result<Option<Environment>> {
     // The runner may redirect the stub's output, so the report is a file in the build's directory.
     let test = TestBinary {
-        copies: Some(PrivateCopies::for_build_scripts(folder)?),
+        copies: Some(PrivateCopies::for_build_steps(folder)?),
         ..test.clone()
     };
     let stub = write_stub(&build.tools.wrapper, &test)?;

@@ -25,6 +25,7 @@ use crate::build::instrument::environment::{self, RUNNER_ARGUMENT};
 use crate::build::instrument::symbols::{SYMBOLIZER_ARGUMENT, symbolize};
 use crate::build::invocation::{Invocation, run_aloud};
 use crate::build::patches::{self, LibraryCopy, Patch, Profile};
+use crate::build::private_step::{self, Step};
 use crate::build::scripts::{self, STUB_ARGUMENT};
 
 /// The environment variable that makes the command act as an overlay's wrapper. It names the overlay's
@@ -168,7 +169,7 @@ fn compile(profile: Profile, folder: &Path, given: &[OsString]) -> io::Result<Ex
         }
     };
     if !is_instrumented {
-        let status = rustc.run(folder, Command::status)?;
+        let status = run_compiler(folder, &rustc)?;
         if status.success() && profile == Profile::Schedule {
             scripts::install_stub(folder, &rustc)?;
         }
@@ -256,7 +257,7 @@ fn compile_patched(
 
 fn compile_original(folder: &Path, compilation: Compilation) -> io::Result<ExitStatus> {
     let Some(with_real_std) = compilation.with_real_std else {
-        return compilation.rustc.run(folder, Command::status);
+        return run_compiler(folder, &compilation.rustc);
     };
     let (status, stderr) = compilation.rustc.run(folder, run_aloud)?;
     // Any other failure is a crash or a signal.
@@ -266,4 +267,21 @@ fn compile_original(folder: &Path, compilation: Compilation) -> io::Result<ExitS
         writeln!(io::stderr(), "{message}")?;
     }
     Ok(status)
+}
+
+/// Runs the compiler, on a private copy if a macro may be given the paths of the user's files.
+fn run_compiler(folder: &Path, rustc: &Invocation) -> io::Result<ExitStatus> {
+    let is_users = std::env::var_os(private_step::SCHEDULER_VARIABLE).is_some();
+    if !is_users || rustc.is_dependency || !rustc.may_run_macros() {
+        return rustc.run(folder, Command::status);
+    }
+    rustc.run(folder, |command| {
+        match private_step::run(folder, command, Command::status)? {
+            Step::Ended { result, .. } => Ok(result),
+            Step::NotPrivate(reason) => {
+                private_step::note_exposure(folder, &reason)?;
+                command.status()
+            }
+        }
+    })
 }

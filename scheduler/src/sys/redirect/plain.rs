@@ -107,7 +107,7 @@ fn supervise(
                     let _ = std::fs::write(folder.path(Part::Doubt), doubt);
                 }
                 if keeping == Keeping::OnlyBuild
-                    && !supervisor.with_copy(|copy| copy.changes().is_empty())
+                    && supervisor.with_copy(|copy| copy.changes().has_written())
                 {
                     let _ = std::fs::write(folder.path(Part::Changed), "");
                 }

@@ -1,0 +1,90 @@
+//! The build that cargo would make without this command. In no other may a build script or macro change the
+//! user's files (`private_step`).
+//!
+//! A command makes it at most once. With a local build script it comes first, because a script that writes only
+//! what differs leaves no sign on a copy. Otherwise it is made only if a step has had changes.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use cargo_metadata::{Artifact, PackageId};
+
+use super::{Products, cargo, private_step, scripts};
+use crate::suite::ModelWorkspace;
+use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::instrumented::UsersBuild;
+use crate::suite::test_target::TestTarget;
+
+impl UsersBuild {
+    /// Plans the build with the features of `target`. `scripted` are the local packages with a build script.
+    pub(super) fn plan(
+        workspace: &ModelWorkspace,
+        scripted: BTreeMap<PackageId, PathBuf>,
+        target: TestTarget,
+        options: BuildOptions,
+    ) -> UsersBuild {
+        let flags = &workspace.flags;
+        let (folder, chosen) = workspace.ordinary_arguments(target, options);
+        let mut arguments = match flags.program {
+            Some(_) => vec!["build".into()],
+            None => vec!["test".into(), "--no-run".into()],
+        };
+        let filter = flags.test_name.iter().filter(|_| flags.program.is_none());
+        arguments.extend(filter.map(Into::into));
+        arguments.extend(chosen);
+        arguments.extend(flags.targets.iter().map(|target| target.to_string().into()));
+        UsersBuild {
+            folder,
+            arguments,
+            scripted,
+            result: Arc::default(),
+        }
+    }
+
+    /// Makes the build if it is needed and not made yet, and then returns `true`.
+    pub(super) fn make_if_due(&self, workspace: &ModelWorkspace) -> bool {
+        let is_due = self.result.get().is_none()
+            && (!self.scripted.is_empty() || private_step::have_had_changes(&workspace.target));
+        if is_due {
+            (self.result).get_or_init(|| self.make(workspace).map_err(|error| error.to_string()));
+        }
+        is_due
+    }
+
+    /// Returns the products, if the build has been made.
+    ///
+    /// # Errors
+    /// It has failed.
+    pub(super) fn artifacts(&self) -> io::Result<Option<&[Artifact]>> {
+        let result = self.result.get().map(Result::as_deref).transpose();
+        result.map_err(|error| io::Error::other(error.clone()))
+    }
+
+    fn make(&self, workspace: &ModelWorkspace) -> io::Result<Vec<Artifact>> {
+        let mut cargo = cargo(&self.folder);
+        let built = Products::of(cargo.args(&self.arguments).stderr(workspace.flags.stderr()))?;
+        let has_run = |id: &PackageId| built.scripts.iter().any(|script| script.package_id == *id);
+        let has_failed = !built.status.success();
+        if has_failed && !self.scripted.keys().all(has_run) {
+            return Err(io::Error::other(
+                "the ordinary build has failed before the end of your build scripts, whose files may be stale",
+            ));
+        }
+        // Only a command that stands for one of cargo's is concerned with all the targets that this builds.
+        if has_failed && workspace.flags.typed.is_some() {
+            return Err(io::Error::other(
+                "the ordinary build has failed; to leave out a target, choose the others, as with `--tests`",
+            ));
+        }
+
+        let mut runs = Vec::from_iter(built.scripts.iter().filter_map(|script| {
+            let package = self.scripted.get(&script.package_id)?;
+            Some((package.clone(), script.out_dir.clone().into()))
+        }));
+        runs.sort();
+        scripts::note_ordinary_runs(&workspace.target, &runs)?;
+        Ok(built.artifacts)
+    }
+}

@@ -1,0 +1,230 @@
+//! Tests that the build for exploring changes only those of the user's files that `cargo test` would.
+
+use std::fs;
+use std::path::Path;
+
+use super::harness::{Run, Scratch, interlock_with};
+use super::support::recipe::bash;
+
+#[test]
+fn a_build_script_changes_only_what_it_would_under_cargo() {
+    let package = Scratch::new("explore-build-script");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        let script = "echo >> runs; echo 1 > limit; echo 2 > $OUT_DIR/factor";
+        std::process::Command::new("sh").args(["-c", script]).status().unwrap();
+    }"#;
+    package.write("build.rs", script).package(
+        r#"#[test]
+        fn has_the_default() {
+            assert_eq!(include!("../limit") * include!(concat!(env!("OUT_DIR"), "/factor")), 2);
+        }"#,
+    );
+    let target = [("CARGO_TARGET_DIR", Path::new("target"))];
+    let explore = || {
+        interlock_with(
+            &package.0,
+            &target,
+            &["test", "--explore", "--executions=4"],
+        )
+    };
+    explore().assert_exit(0, "has_the_default ... ok");
+    assert_eq!(package.read("runs"), "\n");
+
+    package.write("limit", "21");
+    fs::remove_dir_all(package.0.join("target/interlock")).unwrap();
+    explore().assert_exit(1, "left: 42");
+    assert_eq!([package.read("runs"), package.read("limit")], ["\n", "21"]);
+}
+
+#[test]
+fn the_users_build_is_made_once_as_typed_and_before_every_test() {
+    let members = Scratch::new("explore-users-build");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-env-changed=LIMIT.MAX");
+        let runs = std::fs::read_to_string("runs").unwrap_or_default();
+        std::fs::write("runs", runs + if cfg!(typed) { "t" } else { "?" }).unwrap();
+        std::fs::write("limit", std::env::var("LIMIT.MAX").unwrap()).unwrap();
+        assert!(std::env::var("CARGO_BUILD_BUILD_DIR").is_err());
+    }"#;
+    members
+        .write("Cargo.toml", "workspace.members = ['a', 'b']")
+        .write("a/Cargo.toml", "package = { name = 'a', edition = '2021' }")
+        .write("a/.cargo/config.toml", "build.rustflags = ['--cfg=typed']")
+        .write("a/build.rs", script)
+        .write(
+            "a/src/lib.rs",
+            r#"#[cfg(typed)] #[test] fn low() { assert_eq!(include!("../limit"), 1); }"#,
+        )
+        .write("b/Cargo.toml", "package = { name = 'b', edition = '2021' }")
+        .write("b/src/lib.rs", "#[test] fn other() {}");
+    let run = |limit: u8, command: &str| {
+        let script =
+            format!("cd a; env -u CARGO_TARGET_DIR LIMIT.MAX={limit} {command} --workspace");
+        bash(&members, &script)
+    };
+    let explore = |limit| run(limit, r#""$TOOL" test --explore --executions=4"#);
+    explore(2).assert_exit(1, "left: 2");
+    assert_eq!(members.read("a/runs"), "t");
+
+    // The script is now due only in the user's build.
+    run(1, "cargo test").assert_exit(0, "1 passed");
+    explore(2).assert_exit(1, "left: 2");
+    assert_eq!(members.read("a/runs"), "ttt");
+
+    // A script that repairs a file and then fails would pass in the next build.
+    let repairs = r#"fn main() {
+        let was_right = std::fs::read_to_string("limit").unwrap() == "1";
+        std::fs::write("limit", "1").unwrap();
+        assert!(was_right);
+    }"#;
+    members.write("a/build.rs", repairs);
+    explore(1).assert_exit(101, "before the end of your build scripts");
+}
+
+#[test]
+fn a_macro_or_a_dependencys_script_changes_only_what_it_would_under_cargo() {
+    for writer in ["macro", "script"] {
+        let top = project_with_writers(writer);
+        let explore = || run_in_user(&top, r#""$TOOL" test --explore --executions=4"#);
+        explore().assert_exit(0, "reads ... ok");
+        assert_eq!(top.read("user/limit"), "1", "{writer}");
+
+        top.write("user/limit", "21");
+        fs::remove_dir_all(top.0.join("user/target/interlock")).unwrap();
+        explore().assert_exit(1, r#"left: "21""#);
+        assert_eq!(top.read("user/limit"), "21", "{writer}");
+    }
+}
+
+#[test]
+fn a_build_that_writes_nothing_needs_no_other() {
+    let top = project_with_writers("nobody");
+    top.write("user/limit", "1");
+    run_in_user(&top, r#""$TOOL" test --explore --executions=4"#).assert_exit(0, "reads ... ok");
+    assert!(!top.0.join("user/target/debug").exists());
+}
+
+#[test]
+fn a_script_that_cannot_be_traced_has_the_result_of_the_users_build() {
+    let top = project_with_writers("nobody");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs\ncargo:rustc-cfg=scripted");
+        std::fs::write("limit", "1").unwrap();
+        std::fs::write(std::env::var("OUT_DIR").unwrap() + "/factor", "2").unwrap();
+    }"#;
+    let test = r#"#[cfg(scripted)] #[test] fn multiplies() {
+        assert_eq!(include!("../limit") * include!(concat!(env!("OUT_DIR"), "/factor")), 42);
+    }"#;
+    top.write("user/build.rs", script)
+        .write("user/src/lib.rs", test);
+    run_in_user(&top, "cargo test --no-run").assert_exit(0, "");
+    top.write("user/limit", "21");
+
+    // A process has only one tracer.
+    let command = r#"strace -f --seccomp-bpf -e trace=mount -o ../calls "$TOOL" test --explore --executions=4 2>&1"#;
+    let run = run_in_user(&top, command);
+    run.assert_exit(0, "multiplies ... ok");
+    run.assert_exit(0, "a dependency's build script has run on your real files");
+    assert_eq!(top.read("user/limit"), "21");
+}
+
+#[test]
+fn a_saved_schedule_makes_no_script_due() {
+    let package = Scratch::new("explore-due-script");
+    let race = r#"#[test] fn race() {
+        use std::sync::atomic::{AtomicU8, Ordering::SeqCst};
+        let count = AtomicU8::new(0);
+        let add = || count.store(count.load(SeqCst) + 1, SeqCst);
+        std::thread::scope(|scope| drop([scope.spawn(add), scope.spawn(add)]));
+        assert_eq!(count.load(SeqCst), 2);
+    }"#;
+    package
+        .write(
+            "build.rs",
+            r#"fn main() { std::fs::write(".limit", "1").unwrap() }"#,
+        )
+        .package(race);
+    let run = |command: &str| bash(&package, &format!("unset CARGO_TARGET_DIR; {command}"));
+    run("cargo test --no-run").assert_exit(0, "");
+    package.write(".limit", "21");
+    run(r#""$TOOL" test --explore"#).assert_exit(1, "saved the failing schedules");
+    run(r#""$TOOL" test --explore --replay race"#).assert_exit(1, "FAILED");
+    assert_eq!(package.read(".limit"), "21");
+
+    // The command has seen `cargo test` fail.
+    package
+        .package("#[test] fn passes() {}")
+        .write("examples/broken.rs", "fn main() { 1 }");
+    run(r#""$TOOL" test --explore"#).assert_exit(101, "the ordinary build has failed;");
+    run(r#""$TOOL" test --explore --tests"#).assert_exit(0, "passes ... ok");
+}
+
+#[test]
+fn a_runner_chooses_the_database_and_changes_no_file() {
+    let package = Scratch::with_warm_target("explore-runner");
+    package
+        .write("log", "old")
+        .write(
+            "runner.sh",
+            r#"unset CARGO_PKG_AUTHORS; DATABASE=test exec "$@" > log"#,
+        )
+        .package(
+            r#"#[test] fn wipes() {
+                assert_eq!(std::env::var("DATABASE").unwrap(), "test");
+                assert!(std::env::var("CARGO_PKG_AUTHORS").is_err());
+            }"#,
+        );
+    let explore = |runner: &str| {
+        let setting = format!("target.'cfg(unix)'.runner = '{runner}'");
+        package.write(".cargo/config.toml", &setting);
+        package.run(&["test", "--explore"])
+    };
+    explore("sh runner.sh").assert_exit(0, "wipes ... ok");
+    assert_eq!(package.read("log"), "old");
+    explore("nice").assert_exit(4, "it fails without your runner");
+    explore("false").assert_exit(101, "your runner `false` has not started");
+}
+
+/// Returns a package `user`, whose test reads `limit`. That file is written by a `macro`, by the `script` of a
+/// dependency from git, or by `nobody`.
+fn project_with_writers(writer: &str) -> Scratch {
+    let top = Scratch::new(&format!("explore-written-by-{writer}"));
+    let writes = |name: &str| match name == writer {
+        true => format!(
+            r#"std::fs::write({:?}, "1").unwrap();"#,
+            top.0.join("user/limit")
+        ),
+        false => String::new(),
+    };
+    let manifest = format!(
+        "package = {{ name = 'user', edition = '2021' }}\nworkspace = {{}}\ndependencies.tools.git = 'file://{}/tools'",
+        top.0.display()
+    );
+    let export = format!(
+        "#[proc_macro] pub fn export(input: proc_macro::TokenStream) -> proc_macro::TokenStream {{ {} input }}",
+        writes("macro")
+    );
+    let test = r#"tools::export!();
+        #[test] fn reads() { assert_eq!(std::fs::read_to_string("limit").unwrap(), "1"); }"#;
+    top.write("user/Cargo.toml", &manifest)
+        .write("user/src/lib.rs", test)
+        .write(
+            "tools/Cargo.toml",
+            "package = { name = 'tools', edition = '2021' }\nlib.proc-macro = true",
+        )
+        .write("tools/src/lib.rs", &export)
+        .write(
+            "tools/build.rs",
+            &format!("fn main() {{ {} }}", writes("script")),
+        );
+    let commit = "cd tools; git init -q; git add .; git -c user.name=test -c user.email=test@localhost commit -qm tools";
+    bash(&top, commit).assert_exit(0, "");
+    top
+}
+
+/// Runs a command in the package `user`, with a target directory and a home for cargo of its own.
+fn run_in_user(top: &Scratch, command: &str) -> Run {
+    let setup = "unset CARGO_TARGET_DIR CARGO_NET_OFFLINE; export CARGO_HOME=$PWD/home; cd user";
+    bash(top, &format!("{setup}; {command}"))
+}
