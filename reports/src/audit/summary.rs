@@ -44,7 +44,10 @@ fn fitted(parts: Vec<Part>, n_bytes_max: usize, whole: &str) -> String {
 
     let mut text: String = parts.iter().map(|(_, part)| &*part.text).collect();
     if let n_left_out @ 1.. = n_parts - parts.len() {
-        text += &format!("**{n_left_out} sections did not fit. {whole} has them.**\n");
+        text += &match n_left_out {
+            1 => format!("**1 section did not fit. {whole} has it.**\n"),
+            _ => format!("**{n_left_out} sections did not fit. {whole} has them.**\n"),
+        };
     }
     text
 }
