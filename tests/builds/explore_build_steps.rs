@@ -84,8 +84,8 @@ fn the_users_build_is_made_once_as_typed_and_before_every_test() {
 
 #[test]
 fn a_macro_or_a_dependencys_script_changes_only_what_it_would_under_cargo() {
-    for writer in ["macro", "script"] {
-        let top = project_with_writers(writer);
+    for writer in ["macro", "inner-macro", "script"] {
+        let top = project_with_writer(writer, writer);
         let explore = || run_in_user(&top, r#""$TOOL" test --explore --executions=4"#);
         explore().assert_exit(0, "reads ... ok");
         assert_eq!(top.read("user/limit"), "1", "{writer}");
@@ -98,8 +98,32 @@ fn a_macro_or_a_dependencys_script_changes_only_what_it_would_under_cargo() {
 }
 
 #[test]
+fn a_crate_is_compiled_again_with_the_files_of_the_users_build() {
+    let top = project_with_writer("early", "macro");
+    let test = "#[test] fn read_it_early() { assert_eq!(tools::import!(), 2); }";
+    top.write("user/limit", "2")
+        .write("user/tests/early.rs", test);
+    run_in_user(&top, r#""$TOOL" test --explore --executions=4"#).assert_exit(1, "left: 1");
+}
+
+#[test]
+fn a_script_may_name_a_temporary_file_of_its_own() {
+    let package = Scratch::new("explore-temporary-of-script");
+    let script = r#"fn main() {
+        let file = std::env::temp_dir().join(std::process::id().to_string());
+        std::fs::write(&file, "1").unwrap();
+        println!("cargo:rerun-if-changed=build.rs\ncargo:rustc-env=LIMIT={}", file.display());
+    }"#;
+    package
+        .write("build.rs", script)
+        .package(r#"#[test] fn includes() { assert_eq!(include!(env!("LIMIT")), 1); }"#);
+    let command = r#"mkdir tmp; env -u CARGO_TARGET_DIR TMPDIR=$PWD/tmp "$TOOL" test --explore"#;
+    bash(&package, command).assert_exit(0, "includes ... ok");
+}
+
+#[test]
 fn a_build_that_writes_nothing_needs_no_other() {
-    let top = project_with_writers("nobody");
+    let top = project_with_writer("quiet", "nobody");
     top.write("user/limit", "1");
     run_in_user(&top, r#""$TOOL" test --explore --executions=4"#).assert_exit(0, "reads ... ok");
     assert!(!top.0.join("user/target/debug").exists());
@@ -107,7 +131,7 @@ fn a_build_that_writes_nothing_needs_no_other() {
 
 #[test]
 fn a_script_that_cannot_be_traced_has_the_result_of_the_users_build() {
-    let top = project_with_writers("nobody");
+    let top = project_with_writer("untraced", "nobody");
     let script = r#"fn main() {
         println!("cargo:rerun-if-changed=build.rs\ncargo:rustc-cfg=scripted");
         std::fs::write("limit", "1").unwrap();
@@ -186,38 +210,50 @@ fn a_runner_chooses_the_database_and_changes_no_file() {
     explore("false").assert_exit(101, "your runner `false` has not started");
 }
 
-/// Returns a package `user`, whose test reads `limit`. That file is written by a `macro`, by the `script` of a
-/// dependency from git, or by `nobody`.
-fn project_with_writers(writer: &str) -> Scratch {
-    let top = Scratch::new(&format!("explore-written-by-{writer}"));
-    let writes = |name: &str| match name == writer {
-        true => format!(
-            r#"std::fs::write({:?}, "1").unwrap();"#,
-            top.0.join("user/limit")
-        ),
-        false => String::new(),
+/// Returns a package `user`, whose test reads `limit`. That file is written by a `macro`, by an `inner-macro` that a
+/// dependency from git uses, by the `script` of such a dependency, or by `nobody`.
+fn project_with_writer(name: &str, writer: &str) -> Scratch {
+    let top = Scratch::new(&format!("explore-steps-{name}"));
+    let limit = top.0.join("user/limit");
+    let writes = format!(r#"std::fs::write({limit:?}, "1").unwrap();"#);
+    let macros = format!(
+        "use proc_macro::TokenStream as Code;
+        #[proc_macro] pub fn export(input: Code) -> Code {{ {writes} input }}
+        #[proc_macro] pub fn import(_: Code) -> Code {{ std::fs::read_to_string({limit:?}).unwrap().parse().unwrap() }}"
+    );
+    let if_by = |step: &str, code: &str| if step == writer { code } else { "" }.to_owned();
+    let manifest = |name: &str, rest: &str| {
+        format!("package = {{ name = '{name}', edition = '2021' }}\n{rest}")
     };
-    let manifest = format!(
-        "package = {{ name = 'user', edition = '2021' }}\nworkspace = {{}}\ndependencies.tools.git = 'file://{}/tools'",
+    let from_git = format!(
+        "workspace = {{}}\ndependencies.tools.git = 'file://{}/tools'",
         top.0.display()
     );
-    let export = format!(
-        "#[proc_macro] pub fn export(input: proc_macro::TokenStream) -> proc_macro::TokenStream {{ {} input }}",
-        writes("macro")
-    );
-    let test = r#"tools::export!();
-        #[test] fn reads() { assert_eq!(std::fs::read_to_string("limit").unwrap(), "1"); }"#;
-    top.write("user/Cargo.toml", &manifest)
-        .write("user/src/lib.rs", test)
+    let test =
+        r#"#[test] fn reads() { assert_eq!(std::fs::read_to_string("limit").unwrap(), "1"); }"#;
+
+    top.write("user/Cargo.toml", manifest("user", &from_git))
+        .write(
+            "user/src/lib.rs",
+            if_by("macro", "tools::export!();") + test,
+        )
         .write(
             "tools/Cargo.toml",
-            "package = { name = 'tools', edition = '2021' }\nlib.proc-macro = true",
+            manifest("tools", "dependencies.macros.path = 'macros'"),
         )
-        .write("tools/src/lib.rs", &export)
+        .write(
+            "tools/src/lib.rs",
+            if_by("inner-macro", "export!();") + "pub use macros::*;",
+        )
         .write(
             "tools/build.rs",
-            &format!("fn main() {{ {} }}", writes("script")),
-        );
+            format!("fn main() {{ {} }}", if_by("script", &writes)),
+        )
+        .write(
+            "tools/macros/Cargo.toml",
+            manifest("macros", "lib.proc-macro = true"),
+        )
+        .write("tools/macros/src/lib.rs", macros);
     let commit = "cd tools; git init -q; git add .; git -c user.name=test -c user.email=test@localhost commit -qm tools";
     bash(&top, commit).assert_exit(0, "");
     top

@@ -1,6 +1,5 @@
 //! A command line of the compiler or of rustdoc, as cargo gives it to a wrapper.
 
-use std::env::consts::DLL_EXTENSION;
 use std::ffi::{OsStr, OsString};
 use std::io::{self, BufRead, BufReader, Write};
 use std::path::Path;
@@ -75,15 +74,6 @@ impl Invocation {
     /// Returns `true` for a binary, example or test. A test has no crate type.
     pub(crate) fn is_program(&self) -> bool {
         self.values_of("--crate-type").all(|kind| kind == "bin")
-    }
-
-    /// Returns `true` if a procedural macro is within reach. Any library may export one of another crate.
-    pub(crate) fn may_run_macros(&self) -> bool {
-        let folders = (self.values_of("-L")).filter_map(|path| path.strip_prefix("dependency="));
-        let mut files = folders.flat_map(|folder| std::fs::read_dir(folder).into_iter().flatten());
-        files.any(|file| {
-            file.is_ok_and(|file| file.path().extension() == Some(DLL_EXTENSION.as_ref()))
-        })
     }
 
     pub(crate) fn has(&self, word: &str) -> bool {

@@ -11,6 +11,7 @@ pub(crate) mod files;
 pub(crate) mod instrument;
 mod invocation;
 pub(crate) mod launcher;
+mod macros;
 mod mirror;
 pub(crate) mod patches;
 mod private_step;

@@ -18,6 +18,8 @@ use crate::process::private_copy::PrivateCopies;
 /// The variable with the path of the scheduler's library, which is empty if that is for another platform.
 /// Without the variable, the files are not the user's.
 pub(super) const SCHEDULER_VARIABLE: &str = "INTERLOCK_STEPS_SCHEDULER";
+/// The variable that is set once the user's build has been made.
+pub(super) const USERS_BUILD_VARIABLE: &str = "INTERLOCK_AFTER_USERS_BUILD";
 
 /// The file in the build's directory which says that a step has had changes. It stays, because a step that is
 /// not due in this build may be in the user's.
@@ -77,6 +79,11 @@ pub(super) fn run<T>(
         result,
         has_changes,
     })
+}
+
+/// Returns `true` in a step that finds the files of the user's build.
+pub(super) fn follows_users_build() -> bool {
+    std::env::var_os(USERS_BUILD_VARIABLE).is_some()
 }
 
 /// Notes that a step is about to run on the real files.

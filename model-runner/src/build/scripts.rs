@@ -11,12 +11,10 @@ use interlock_source::internal::RealPath;
 use super::files::replace;
 use super::invocation::Invocation;
 use super::mirror;
-use super::private_step::{self, Step};
+use super::private_step::{self, Step, USERS_BUILD_VARIABLE};
 
 /// The first argument with which a stub starts this command.
 pub(super) const STUB_ARGUMENT: &str = "--interlock-build-script";
-/// The variable that is set once the user's build has been made.
-pub(super) const USERS_BUILD_VARIABLE: &str = "INTERLOCK_AFTER_USERS_BUILD";
 
 /// The name of the real script, beside its stub.
 const SCRIPT: &str = "interlock-build-script";
@@ -59,19 +57,34 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
             .env("CARGO_MANIFEST_DIR", &original);
         package = original.real_path()?;
     }
-    match private_step::run(folder, &mut script, Command::output)? {
+    let reason = match private_step::run(folder, &mut script, Command::output)? {
+        Step::Ended {
+            result,
+            has_changes: true,
+        } if private_step::follows_users_build() && names_lost_file(&result) => {
+            "its result names a temporary file of its own".to_owned()
+        }
         Step::Ended {
             result,
             has_changes,
-        } => pass_on(&result, has_changes),
-        Step::NotPrivate(reason) => match ordinary_out_dir(folder, &package) {
-            Some(out_dir) => repeat_ordinary_run(folder, &out_dir),
-            None => {
-                private_step::note_exposure(folder, &reason)?;
-                script.status()
-            }
-        },
+        } => return pass_on(&result, has_changes),
+        Step::NotPrivate(reason) => reason,
+    };
+    if let Some(out_dir) = ordinary_out_dir(folder, &package) {
+        return repeat_ordinary_run(folder, &out_dir);
     }
+    private_step::note_exposure(folder, &reason)?;
+    script.status()
+}
+
+/// Returns `true` if a script tells cargo of a temporary file that has gone with its copy.
+fn names_lost_file(output: &Output) -> bool {
+    let printed = String::from_utf8_lossy(&output.stdout);
+    let instructions = printed
+        .lines()
+        .filter(|line| line.starts_with("cargo:") && !line.contains(":rerun-if-"));
+    let mut values = instructions.filter_map(|line| Some(Path::new(line.rsplit_once('=')?.1)));
+    values.any(|path| path.starts_with(std::env::temp_dir()) && !path.exists())
 }
 
 fn pass_on(output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
@@ -84,7 +97,7 @@ fn pass_on(output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
             "\ncargo:warning=outside `OUT_DIR`, this script's files stay as the ordinary build has them; if they depend on features, explore one package at a time"
         )?;
         // The result may name files that were only in the copy, so the script must run again after that build.
-        if std::env::var_os(USERS_BUILD_VARIABLE).is_none() {
+        if !private_step::follows_users_build() {
             writeln!(stdout, "cargo:rerun-if-env-changed={USERS_BUILD_VARIABLE}")?;
         }
     }

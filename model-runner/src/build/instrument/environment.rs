@@ -8,8 +8,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use crate::build::BUILD_DIR_VARIABLE;
-use crate::build::private_step::SCHEDULER_VARIABLE;
-use crate::build::scripts::USERS_BUILD_VARIABLE;
+use crate::build::private_step::{SCHEDULER_VARIABLE, USERS_BUILD_VARIABLE};
 use crate::build::wrapper::{FOLDER_VARIABLE, RUSTC};
 
 /// The first argument of the runner.

@@ -23,7 +23,7 @@ use crate::build::files::digest;
 use crate::build::patches::Profile;
 use crate::build::wrapper::computing::UNOPTIMISED_VARIABLE;
 use crate::build::wrapper::{self, RUSTC};
-use crate::build::{TestBinary, mirror, private_step, scripts};
+use crate::build::{TestBinary, macros, mirror, private_step};
 use crate::process::notice::FileNotice;
 use crate::process::private_copy::{Places, PrivateCopies};
 use crate::stand_ins::{self, Overlay, OverlayError, OverlayRequest};
@@ -289,13 +289,16 @@ impl Instrumented {
     ) -> io::Result<()> {
         if let Some(users_build) = &self.users_build {
             let is_made = users_build.artifacts()?.is_some();
-            cargo.envs(is_made.then_some((scripts::USERS_BUILD_VARIABLE, "1")));
+            cargo.envs(is_made.then_some((private_step::USERS_BUILD_VARIABLE, "1")));
             // A step cannot load the scheduler of another platform.
             let library = match self.platform.is_host {
                 true => scheduler::library(&workspace.target, &self.platform),
                 false => PathBuf::new(),
             };
             cargo.env(private_step::SCHEDULER_VARIABLE, library);
+            if !self.users_wrapper.as_os_str().is_empty() {
+                macros::start_server_of(&self.users_wrapper);
+            }
         }
         scheduler::install(&self.tools.scheduler, &self.platform, workspace, options)?;
         self.wrap_compiler(cargo, &workspace.target);

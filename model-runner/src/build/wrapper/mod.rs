@@ -24,8 +24,8 @@ use crate::build::files::{digest, replace};
 use crate::build::instrument::environment::{self, RUNNER_ARGUMENT};
 use crate::build::instrument::symbols::{SYMBOLIZER_ARGUMENT, symbolize};
 use crate::build::invocation::{Invocation, run_aloud};
+use crate::build::macros::run_compiler;
 use crate::build::patches::{self, LibraryCopy, Patch, Profile};
-use crate::build::private_step::{self, Step};
 use crate::build::scripts::{self, STUB_ARGUMENT};
 
 /// The environment variable that makes the command act as an overlay's wrapper. It names the overlay's
@@ -142,6 +142,7 @@ pub(super) fn fingerprint(profile: Profile, users_wrapper: &Path) -> String {
     let flags: &[&str] = match profile {
         Profile::Record => &[include_str!("record.rs")],
         Profile::Schedule => &[
+            include_str!("../macros.rs"),
             include_str!("../scripts.rs"),
             include_str!("computing.rs"),
             include_str!("optimised.rs"),
@@ -267,21 +268,4 @@ fn compile_original(folder: &Path, compilation: Compilation) -> io::Result<ExitS
         writeln!(io::stderr(), "{message}")?;
     }
     Ok(status)
-}
-
-/// Runs the compiler, on a private copy if a macro may be given the paths of the user's files.
-fn run_compiler(folder: &Path, rustc: &Invocation) -> io::Result<ExitStatus> {
-    let is_users = std::env::var_os(private_step::SCHEDULER_VARIABLE).is_some();
-    if !is_users || rustc.is_dependency || !rustc.may_run_macros() {
-        return rustc.run(folder, Command::status);
-    }
-    rustc.run(folder, |command| {
-        match private_step::run(folder, command, Command::status)? {
-            Step::Ended { result, .. } => Ok(result),
-            Step::NotPrivate(reason) => {
-                private_step::note_exposure(folder, &reason)?;
-                command.status()
-            }
-        }
-    })
 }
