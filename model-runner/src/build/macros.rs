@@ -10,9 +10,10 @@ use std::process::{Command, ExitStatus};
 use super::invocation::Invocation;
 use super::private_step::{self, SCHEDULER_VARIABLE, Step, USERS_BUILD_VARIABLE};
 
-/// Runs the compiler, on a private copy if a macro could change the user's files.
+/// Runs the compiler, on a private copy if a macro or the linker could change the user's files.
 pub(super) fn run_compiler(folder: &Path, rustc: &Invocation) -> io::Result<ExitStatus> {
-    if std::env::var_os(SCHEDULER_VARIABLE).is_none() || !may_run_macros(rustc) {
+    let is_users = std::env::var_os(SCHEDULER_VARIABLE).is_some();
+    if !is_users || !(may_run_macros(rustc) || instructs_linker(folder, rustc)) {
         return rustc.run(folder, Command::status);
     }
     let status = rustc.run(folder, |command| {
@@ -45,6 +46,17 @@ fn may_run_macros(rustc: &Invocation) -> bool {
         .values_of("--extern")
         .any(|library| library.contains('='))
         && files.any(|file| file.path().extension() == Some(DLL_EXTENSION.as_ref()))
+}
+
+/// Returns `true` if a program's linker gets arguments, such as `-Map=FILE`, besides the scheduler's path.
+fn instructs_linker(folder: &Path, rustc: &Invocation) -> bool {
+    let mut arguments = rustc
+        .values_of("-Clink-arg")
+        .chain(rustc.values_of("-Clink-args"));
+    rustc.is_program()
+        && arguments.any(|argument| {
+            !argument.ends_with("-rpath -Xlinker") && !Path::new(argument).starts_with(folder)
+        })
 }
 
 /// Has cargo compile a crate again once the user's build is made. A macro may have read a file that only that

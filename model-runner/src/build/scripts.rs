@@ -18,6 +18,8 @@ pub(super) const STUB_ARGUMENT: &str = "--interlock-build-script";
 
 /// The name of the real script, beside its stub.
 const SCRIPT: &str = "interlock-build-script";
+/// The file beside a script which says that it has had changes.
+const CHANGES_FILE: &str = "interlock-changes-files";
 /// The file in the build's directory with the [`OrdinaryRuns`], as JSON.
 const ORDINARY_RUNS_FILE: &str = "ordinary-scripts.json";
 
@@ -57,7 +59,23 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
             .env("CARGO_MANIFEST_DIR", &original);
         package = original.real_path()?;
     }
-    let reason = match private_step::run(folder, &mut script, Command::output)? {
+    // Such a script may judge its `OUT_DIR` by a stamp outside, which the user's build has renewed.
+    let changes_file = stub.with_file_name(CHANGES_FILE);
+    if changes_file.exists() {
+        empty_out_dir(folder)?;
+    }
+
+    let step = private_step::run(folder, &mut script, Command::output)?;
+    if matches!(
+        step,
+        Step::Ended {
+            has_changes: true,
+            ..
+        }
+    ) {
+        fs::write(changes_file, "")?;
+    }
+    let reason = match step {
         Step::Ended {
             result,
             has_changes: true,
@@ -75,6 +93,15 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
     }
     private_step::note_exposure(folder, &reason)?;
     script.status()
+}
+
+fn empty_out_dir(folder: &Path) -> io::Result<()> {
+    let out_dir = PathBuf::from(std::env::var_os("OUT_DIR").unwrap_or_default());
+    if out_dir.starts_with(folder) {
+        fs::remove_dir_all(&out_dir)?;
+        fs::create_dir(out_dir)?;
+    }
+    Ok(())
 }
 
 /// Returns `true` if a script tells cargo of a temporary file that has gone with its copy.

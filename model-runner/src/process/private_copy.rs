@@ -80,7 +80,7 @@ impl PrivateCopies {
     pub(crate) fn for_build_steps(build: &Path) -> io::Result<PrivateCopies> {
         let mut request = PrivateFolder::at(build).read_request()?;
         request.keeping = Keeping::OnlyBuild;
-        request.caches.extend(programs_cache(&request.project));
+        request.caches.extend(programs_cache(&request));
         Ok(PrivateCopies {
             folders: request.build.join(FOLDERS),
             request,
@@ -218,10 +218,11 @@ fn caches() -> Vec<PathBuf> {
         .collect()
 }
 
-/// Returns the directory in which programs such as ccache keep what they can make again, unless the project is
-/// in it.
-fn programs_cache(project: &Path) -> Option<PathBuf> {
+/// Returns the directory in which programs such as ccache keep what they can make again, unless the project or
+/// its target directory is in it.
+fn programs_cache(request: &CopyRequest) -> Option<PathBuf> {
     let chosen = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
     let cache = chosen.or_else(|| Some(std::env::home_dir()?.join(".cache")))?;
-    (cache.real_path().ok()).filter(|cache| !project.starts_with(cache))
+    (cache.real_path().ok())
+        .filter(|cache| !request.project.starts_with(cache) && !request.target.starts_with(cache))
 }
