@@ -122,6 +122,48 @@ fn a_script_may_name_a_temporary_file_of_its_own() {
 }
 
 #[test]
+fn the_examples_are_built_whenever_cargo_would_and_only_then() {
+    let package = Scratch::new("explore-stale-example");
+    let test = r#"#[test] fn shows() {
+        assert_eq!(std::process::Command::new("target/debug/examples/demo").output().unwrap().stdout, b"1");
+    }"#;
+    package
+        .package(test)
+        .write("examples/demo.rs", "fn main() { print!(\"1\") }");
+    let run = |command: &str| bash(&package, &format!("unset CARGO_TARGET_DIR; {command}"));
+    run("cargo build --examples").assert_exit(0, "");
+    package.write("examples/demo.rs", "fn main() { print!(\"2\") }");
+    run(r#""$TOOL" test --explore --lib --executions=4"#).assert_exit(0, "shows ... ok");
+    run(r#""$TOOL" test --explore --executions=4"#).assert_exit(1, "shows ... FAILED");
+}
+
+#[test]
+fn neither_a_scripts_stamp_nor_the_linkers_map_is_shared_with_the_users_build() {
+    let package = Scratch::new("explore-stamp");
+    let script = r#"use std::fs::{read, write};
+    fn main() {
+        println!("cargo:rerun-if-changed=limit\ncargo:rustc-link-arg=-Wl,-Map=map");
+        let (output, limit) = (std::env::var("OUT_DIR").unwrap() + "/limit", read("limit").unwrap());
+        if read(&output).is_err() || read("stamp").ok().as_ref() != Some(&limit) {
+            write(output, &limit).and(write("stamp", &limit)).unwrap();
+        }
+    }"#;
+    let test =
+        r#"#[test] fn low() { assert_eq!(include!(concat!(env!("OUT_DIR"), "/limit")), 1); }"#;
+    package
+        .package(test)
+        .write("build.rs", script)
+        .write("limit", "1");
+    let run = |command: &str| bash(&package, &format!("unset CARGO_TARGET_DIR; {command}"));
+    run("cargo test --no-run").assert_exit(0, "");
+    package.write("map", "mine");
+    run(r#""$TOOL" test --explore"#).assert_exit(0, "low ... ok");
+    assert!(package.read("map") == "mine");
+    package.write("limit", "2");
+    run(r#""$TOOL" test --explore"#).assert_exit(1, "left: 2");
+}
+
+#[test]
 fn a_build_that_writes_nothing_needs_no_other() {
     let top = project_with_writer("quiet", "nobody");
     top.write("user/limit", "1");

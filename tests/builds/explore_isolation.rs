@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::harness::{Scratch, interlock_with};
 use super::lasting_file::lasting_file;
+use super::support::recipe::bash;
 
 /// The results of a run, by the paths of the tests.
 type Results = BTreeMap<String, Value>;
@@ -249,6 +250,8 @@ fn check_programs(scratch: &Scratch) {
         .assert_exit(0, "1 passed");
     assert!(!target.join("debug/sample").exists());
 
+    // Like cargo, the tool builds no example for `--test`.
+    bash(scratch, "cargo build --example=tour --target-dir=target").assert_exit(0, "");
     let arguments = ["test", "--explore", "--test=programs"];
     let run = interlock_with(&scratch.0, &[("CARGO_TARGET_DIR", &target)], &arguments);
     run.assert_exit(1, "test built ... ok");

@@ -194,7 +194,7 @@ pub(crate) fn build(
     let instrumented = workspace.instrumented.as_ref();
     if let Some(users_build) = instrumented.and_then(|build| build.users_build.as_ref()) {
         // A step may have turned out to write files, which the build or the tests need.
-        if users_build.make_if_due(workspace) {
+        if users_build.make_if_due() {
             built = run_cargo(workspace, suite, options);
         }
         private_step::tell_exposure(&workspace.target)?;

@@ -2,7 +2,7 @@
 //! user's files (`private_step`).
 //!
 //! A command makes it at most once. With a local build script it comes first, because a script that writes only
-//! what differs leaves no sign on a copy. Otherwise it is made only if a step has had changes.
+//! what differs leaves no sign on a copy. Otherwise it waits until a step has had changes, or a test needs it.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -38,19 +38,34 @@ impl UsersBuild {
         UsersBuild {
             folder,
             arguments,
+            flags: flags.clone(),
+            instrumented: workspace.target.clone(),
             scripted,
             result: Arc::default(),
         }
     }
 
-    /// Makes the build if it is needed and not made yet, and then returns `true`.
-    pub(super) fn make_if_due(&self, workspace: &ModelWorkspace) -> bool {
+    /// Makes the build if the steps need it and it is not made yet, and then returns `true`.
+    pub(super) fn make_if_due(&self) -> bool {
         let is_due = self.result.get().is_none()
-            && (!self.scripted.is_empty() || private_step::have_had_changes(&workspace.target));
+            && (!self.scripted.is_empty() || private_step::have_had_changes(&self.instrumented));
         if is_due {
-            (self.result).get_or_init(|| self.make(workspace).map_err(|error| error.to_string()));
+            // The error is kept, and ends the next instrumented build.
+            let _ = self.make();
         }
         is_due
+    }
+
+    /// Makes the build unless it is made, and returns its products.
+    ///
+    /// # Errors
+    /// It has failed, now or before.
+    pub(crate) fn make(&self) -> io::Result<&[Artifact]> {
+        let result =
+            (self.result).get_or_init(|| self.run_cargo().map_err(|error| error.to_string()));
+        result
+            .as_deref()
+            .map_err(|error| io::Error::other(error.clone()))
     }
 
     /// Returns the products, if the build has been made.
@@ -58,13 +73,12 @@ impl UsersBuild {
     /// # Errors
     /// It has failed.
     pub(super) fn artifacts(&self) -> io::Result<Option<&[Artifact]>> {
-        let result = self.result.get().map(Result::as_deref).transpose();
-        result.map_err(|error| io::Error::other(error.clone()))
+        self.result.get().map(|_| self.make()).transpose()
     }
 
-    fn make(&self, workspace: &ModelWorkspace) -> io::Result<Vec<Artifact>> {
+    fn run_cargo(&self) -> io::Result<Vec<Artifact>> {
         let mut cargo = cargo(&self.folder);
-        let built = Products::of(cargo.args(&self.arguments).stderr(workspace.flags.stderr()))?;
+        let built = Products::of(cargo.args(&self.arguments).stderr(self.flags.stderr()))?;
         let has_run = |id: &PackageId| built.scripts.iter().any(|script| script.package_id == *id);
         let has_failed = !built.status.success();
         if has_failed && !self.scripted.keys().all(has_run) {
@@ -73,7 +87,7 @@ impl UsersBuild {
             ));
         }
         // Only a command that stands for one of cargo's is concerned with all the targets that this builds.
-        if has_failed && workspace.flags.typed.is_some() {
+        if has_failed && self.flags.typed.is_some() {
             return Err(io::Error::other(
                 "the ordinary build has failed; to leave out a target, choose the others, as with `--tests`",
             ));
@@ -84,7 +98,7 @@ impl UsersBuild {
             Some((package.clone(), script.out_dir.clone().into()))
         }));
         runs.sort();
-        scripts::note_ordinary_runs(&workspace.target, &runs)?;
+        scripts::note_ordinary_runs(&self.instrumented, &runs)?;
         Ok(built.artifacts)
     }
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use cargo_metadata::{Artifact, PackageId};
 
 use crate::process::private_copy::PrivateCopies;
+use crate::suite::cargo_flags::CargoFlags;
 use crate::suite::platform::Platform;
 
 /// The tools and search options of an instrumented overlay.
@@ -54,6 +55,9 @@ pub(crate) struct UsersBuild {
     /// Cargo's working directory and arguments.
     pub(crate) folder: PathBuf,
     pub(crate) arguments: Vec<OsString>,
+    pub(crate) flags: CargoFlags,
+    /// The directory of the instrumented build.
+    pub(crate) instrumented: PathBuf,
     /// The local packages with a build script, and their real directories.
     pub(crate) scripted: BTreeMap<PackageId, PathBuf>,
     /// The products or the error, once it has been made.

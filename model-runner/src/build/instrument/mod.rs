@@ -186,7 +186,7 @@ fn begin_users_build(
     };
     let scripted = graph::locally_scripted(metadata, asked);
     let build = UsersBuild::plan(workspace, scripted, target, options);
-    build.make_if_due(workspace);
+    build.make_if_due();
     build
 }
 
