@@ -138,6 +138,39 @@ fn the_examples_are_built_whenever_cargo_would_and_only_then() {
 }
 
 #[test]
+fn a_shared_library_is_renewed_and_keeps_its_map() {
+    let package = Scratch::new("explore-stale-library");
+    let source = |word: &str| {
+        let test = r#"#[test] fn has_it() {
+            let library = std::fs::read("target/debug/deps/libplugin.so").unwrap();
+            assert!(library.windows(12).any(|bytes| bytes == b"first_answer"));
+        }"#;
+        format!("#[no_mangle] pub fn {word}_answer() {{}} {test}")
+    };
+    let manifest =
+        "package = { name = 'plugin', edition = '2021' }\nlib.crate-type = ['cdylib', 'rlib']";
+    package
+        .write("Cargo.toml", manifest)
+        .write(
+            ".cargo/config.toml",
+            "build.rustflags = ['-Clink-arg=-Wl,-Map=map']",
+        )
+        .write("src/lib.rs", source("first"))
+        .write("tests/links.rs", "");
+    let run = |command: &str| bash(&package, &format!("unset CARGO_TARGET_DIR; {command}"));
+    run("cargo test --no-run").assert_exit(0, "");
+    package.write("map", "mine");
+    run(r#""$TOOL" test --explore"#).assert_exit(0, "has_it ... ok");
+    assert!(package.read("map") == "mine");
+
+    // Without the linker's files, only the library calls for the user's build.
+    package.write(".cargo/config.toml", "");
+    run("rm -r target; cargo test --no-run").assert_exit(0, "");
+    package.write("src/lib.rs", source("other"));
+    run(r#""$TOOL" test --explore"#).assert_exit(1, "has_it ... FAILED");
+}
+
+#[test]
 fn neither_a_scripts_stamp_nor_the_linkers_map_is_shared_with_the_users_build() {
     let package = Scratch::new("explore-stamp");
     let script = r#"use std::fs::{read, write};

@@ -76,6 +76,12 @@ impl Invocation {
         self.values_of("--crate-type").all(|kind| kind == "bin")
     }
 
+    /// Returns `true` for a program or a shared library.
+    pub(crate) fn is_linked(&self) -> bool {
+        let mut kinds = self.values_of("--crate-type");
+        self.is_program() || kinds.any(|kind| matches!(kind, "bin" | "cdylib" | "dylib"))
+    }
+
     pub(crate) fn has(&self, word: &str) -> bool {
         self.arguments.iter().any(|argument| argument == word)
     }

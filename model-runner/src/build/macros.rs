@@ -48,12 +48,12 @@ fn may_run_macros(rustc: &Invocation) -> bool {
         && files.any(|file| file.path().extension() == Some(DLL_EXTENSION.as_ref()))
 }
 
-/// Returns `true` if a program's linker gets arguments, such as `-Map=FILE`, besides the scheduler's path.
+/// Returns `true` if the linker gets arguments, such as `-Map=FILE`, besides the scheduler's path.
 fn instructs_linker(folder: &Path, rustc: &Invocation) -> bool {
     let mut arguments = rustc
         .values_of("-Clink-arg")
         .chain(rustc.values_of("-Clink-args"));
-    rustc.is_program()
+    rustc.is_linked()
         && arguments.any(|argument| {
             !argument.ends_with("-rpath -Xlinker") && !Path::new(argument).starts_with(folder)
         })

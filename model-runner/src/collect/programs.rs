@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use cargo_metadata::{Artifact, Target};
+use cargo_metadata::{Artifact, CrateType, Target};
 
 use crate::build::{Products, TestBinary, cargo};
 use crate::discover::FoundModel;
@@ -31,19 +31,24 @@ pub struct OrdinaryBuild<'a> {
 }
 
 impl OrdinaryBuild<'_> {
-    /// Builds the programs that these tests may start, for each package once.
+    /// Builds the programs and libraries that these tests may start or load, for each package once.
     ///
     /// # Errors
     /// Cargo cannot be started, or the build fails.
     pub fn build_programs(&self, tests: &[FoundModel]) -> io::Result<()> {
-        let may_be_stale = self.has_built_program();
+        // Their files may be stale. Any test may load a library.
+        let (has_program, has_library) =
+            (self.has_built(program_files), self.has_built(library_files));
         let mut examined = BTreeSet::new();
         let mut built = BTreeSet::new();
         for test in tests {
             let package = &test.id.package;
+            let may_start_program = || {
+                (has_program || self.comes_with_programs(package, &test.binary))
+                    && test.binary.starts_processes()
+            };
             if examined.insert(&test.binary.executable)
-                && (may_be_stale || self.comes_with_programs(package, &test.binary))
-                && test.binary.starts_processes()
+                && (has_library || may_start_program())
                 && built.insert(package)
             {
                 self.artifacts_for(test)?;
@@ -109,20 +114,31 @@ impl OrdinaryBuild<'_> {
             && package.is_ok_and(|package| package.targets.iter().any(Target::is_bin))
     }
 
-    /// Returns `true` if an earlier build has left a program or example of any member, for any profile.
-    fn has_built_program(&self) -> bool {
+    /// Returns `true` if an earlier build has left one of the `files` of any member's target, for any profile.
+    fn has_built(&self, files: fn(&Target) -> Vec<String>) -> bool {
         let mut builds = self.workspace.target.with_file_name("");
         builds.extend(&self.workspace.flags.target);
         let targets = (self.workspace.packages.iter()).flat_map(|package| &package.targets);
-        let programs = Vec::from_iter(targets.filter_map(|target| {
-            let folder = if target.is_example() { "examples" } else { "" };
-            (target.is_bin() || target.is_example()).then(|| Path::new(folder).join(&target.name))
-        }));
-        let mut profiles = std::fs::read_dir(builds).into_iter().flatten().flatten();
-        profiles.any(|profile| {
-            programs
-                .iter()
-                .any(|name| profile.path().join(name).is_file())
-        })
+        let names = Vec::from_iter(targets.flat_map(files));
+        let profiles = std::fs::read_dir(builds).into_iter().flatten().flatten();
+        let mut folders = profiles
+            .flat_map(|profile| ["", "deps", "examples"].map(|name| profile.path().join(name)));
+        folders.any(|folder| names.iter().any(|name| folder.join(name).is_file()))
     }
+}
+
+/// Returns the name of a target's file, if that is a program.
+fn program_files(target: &Target) -> Vec<String> {
+    Vec::from_iter((target.is_bin() || target.is_example()).then(|| target.name.clone()))
+}
+
+/// Returns the names of a target's libraries that are not linked by cargo alone.
+fn library_files(target: &Target) -> Vec<String> {
+    let extensions = target.crate_types.iter().filter_map(|kind| match kind {
+        CrateType::CDyLib | CrateType::DyLib => Some("so"),
+        CrateType::StaticLib => Some("a"),
+        _ => None,
+    });
+    let name = target.name.replace('-', "_");
+    Vec::from_iter(extensions.map(|extension| format!("lib{name}.{extension}")))
 }

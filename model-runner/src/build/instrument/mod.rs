@@ -288,14 +288,7 @@ impl Instrumented {
         options: BuildOptions,
     ) -> io::Result<()> {
         if let Some(users_build) = &self.users_build {
-            let is_made = users_build.artifacts()?.is_some();
-            cargo.envs(is_made.then_some((private_step::USERS_BUILD_VARIABLE, "1")));
-            // A step cannot load the scheduler of another platform.
-            let library = match self.platform.is_host {
-                true => scheduler::library(&workspace.target, &self.platform),
-                false => PathBuf::new(),
-            };
-            cargo.env(private_step::SCHEDULER_VARIABLE, library);
+            users_build.artifacts()?;
             if !self.users_wrapper.as_os_str().is_empty() {
                 macros::start_server_of(&self.users_wrapper);
             }
@@ -330,6 +323,17 @@ impl Instrumented {
                     .then_some((UNOPTIMISED_VARIABLE, "1")),
             )
             .env(wrapper::FOLDER_VARIABLE, target);
+
+        if let Some(users_build) = &self.users_build {
+            let is_made = matches!(users_build.artifacts(), Ok(Some(_)));
+            cargo.envs(is_made.then_some((private_step::USERS_BUILD_VARIABLE, "1")));
+            // A step cannot load the scheduler of another platform.
+            let library = match self.platform.is_host {
+                true => scheduler::library(target, &self.platform),
+                false => PathBuf::new(),
+            };
+            cargo.env(private_step::SCHEDULER_VARIABLE, library);
+        }
     }
 
     /// Makes the built tests ready for the scheduler.

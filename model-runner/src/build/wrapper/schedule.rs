@@ -64,7 +64,7 @@ pub(super) fn instrument(folder: &Path, mut rustc: Invocation) -> io::Result<Com
     }
     let mut flags = Vec::from_iter(unoptimising_flags(&rustc.arguments).map(OsString::from));
     let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
-    if rustc.crate_name() == "interlock_scenarios" && !is_linked(&rustc) {
+    if rustc.crate_name() == "interlock_scenarios" && !rustc.is_linked() {
         flags.extend(SCENARIO_FLAGS.map(OsString::from));
     } else if rustc.is_dependency
         && only_computes(&package)
@@ -84,7 +84,7 @@ pub(super) fn instrument(folder: &Path, mut rustc: Invocation) -> io::Result<Com
     if let Some(original) = mirror::original(&current) {
         flags.push(remap(&current, &original));
     }
-    if is_linked(&rustc) {
+    if rustc.is_linked() {
         let scheduler_folder = folder.join(rustc.value_of("--target").unwrap_or_default());
         flags.extend([
             flag("-Lnative=", &scheduler_folder),
@@ -108,14 +108,6 @@ pub(super) fn instrument(folder: &Path, mut rustc: Invocation) -> io::Result<Com
         hook_arguments: Vec::new(),
         with_real_std: None,
     })
-}
-
-fn is_linked(rustc: &Invocation) -> bool {
-    // A test has no crate type.
-    rustc.value_of("--crate-type").is_none()
-        || rustc
-            .values_of("--crate-type")
-            .any(|kind| matches!(kind, "bin" | "cdylib" | "dylib"))
 }
 
 #[cfg(test)]
