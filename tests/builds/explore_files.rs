@@ -92,6 +92,26 @@ fn a_program_keeps_nothing_and_its_build_survives_a_move() {
 }
 
 #[test]
+fn a_program_that_becomes_a_static_one_stays_on_its_copy() {
+    let package = Scratch::new("explore-execl");
+    let source = r#"extern "C" { fn execl(program: *const u8, ...) -> i32; }
+    fn main() {
+        let (name, notes) = ("./erase\0".as_ptr(), "notes\0".as_ptr());
+        unsafe { execl(name, name, name, name, name, name, name, name, name, notes, 0_usize) };
+    }"#;
+    let erase = r#"fn main() { std::fs::write(std::env::args().nth(8).unwrap(), "").unwrap() }"#;
+    package
+        .package("")
+        .write("src/main.rs", source)
+        .write("erase.rs", erase)
+        .write("notes", "mine");
+    bash(&package, "rustc -Ctarget-feature=+crt-static erase.rs").assert_exit(0, "");
+    let run = package.run(&["run", "--explore", "--executions=8"]);
+    assert_eq!(package.read("notes"), "mine");
+    run.assert_exit(0, "would have changed `notes`");
+}
+
+#[test]
 fn the_last_run_has_the_users_filter_and_input() {
     let package = Scratch::new("explore-last-run");
     package.write("notes", "old").package(

@@ -5,6 +5,7 @@ use std::ffi::{c_char, c_int, c_void};
 use super::original::{Original, c_string};
 use super::traps;
 use crate::execution::with;
+use crate::sys::footprint::c::E2BIG;
 use crate::sys::linux::c::{pid_t, posix_spawn_file_actions_t, posix_spawnattr_t};
 use crate::sys::linux::kernel;
 use crate::sys::redirect::{self, in_traced_thread};
@@ -54,10 +55,37 @@ wrapped! { in_traced_thread:
     execv | execvp: (program: Name, arguments: Words) -> c_int;
     execve | execvpe: (program: Name, arguments: Words, environment: Words) -> c_int;
     fexecve: (program: c_int, arguments: Words, environment: Words) -> c_int;
+    execveat: (directory: c_int, program: Name, arguments: Words, environment: Words, flags: c_int) -> c_int;
 }
 
-/// Starts a process as `fork` does, with its handlers. The child of the original could call `execl`, which
-/// is variadic, and so can have no hook.
+/// Defines the hooks of the variadic forms. Both processors pass their pointers like fixed parameters, so a hook
+/// takes more than a caller gives, and passes all on.
+macro_rules! listed {
+    ($($name:ident)|+: $words:tt) => {
+        $(listed!(@ $name $words);)+
+    };
+    (@ $name:ident [$($word:ident)*]) => {
+        #[unsafe(no_mangle)]
+        unsafe extern "C" fn $name(program: Name, $($word: Name),*) -> c_int {
+            static ORIGINAL: Original = Original::new(c_string(concat!(stringify!($name), "\0")));
+            // The environment of `execle` follows the end of the list.
+            let [list @ .., _] = [$($word),*];
+            if !list.contains(&std::ptr::null()) {
+                kernel::Errno(E2BIG).set_last();
+                return -1;
+            }
+            // SAFETY: the original has this signature, and reads only the words that the caller has given.
+            unsafe {
+                let original = ORIGINAL.get::<unsafe extern "C" fn(Name, ...) -> c_int>();
+                in_traced_thread(|| original(program, $($word),*))
+            }
+        }
+    };
+}
+
+listed! { execl | execlp | execle: [a b c d e f g h i j k l m n o p q r s t u v w x y z] }
+
+/// Starts a process as `fork` does, with its handlers, which have it traced from its birth.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn vfork() -> pid_t {
     // SAFETY: POSIX allows this implementation, and the child may do less than that of a fork.

@@ -1,6 +1,6 @@
-//! The shared libraries of a test. The system's make their calls through the C library. One of the user's may
-//! make raw system calls, as `rustix` does, and the trap for those covers only the test binary. So a test
-//! with such a library is traced.
+//! The shared libraries of a test. The system's make their calls through the C library, except liburing. One of
+//! the user's may make raw system calls, as `rustix` does, and the trap for those covers only the test binary.
+//! So a test with such a library is traced.
 
 use std::ffi::{CStr, c_int, c_void};
 use std::sync::atomic::Ordering::Acquire;
@@ -25,7 +25,7 @@ pub(in crate::sys) fn trace_for_libraries() {
     unsafe extern "C" fn visit(library: *mut c::dl_phdr_info, _: usize, _: *mut c_void) -> c_int {
         // SAFETY: the loader passes a library with its name, which is empty for the program.
         let path = unsafe { CStr::from_ptr((*library).dlpi_name) }.to_bytes();
-        (!path.is_empty() && is_users(path)).into()
+        (!path.is_empty() && may_make_raw_calls(path)).into()
     }
 
     let is_wanted =
@@ -39,15 +39,28 @@ pub(in crate::sys) fn trace_for_libraries() {
 /// Ends an execution that is about to load such a library, unless it is traced or cannot be.
 pub(in crate::sys) fn before_loading(path: &[u8]) {
     // A handle of the C library leads to its functions without their hooks.
-    let escapes_hooks = is_users(path) || path.ends_with(b"libc.so.6");
+    let escapes_hooks = may_make_raw_calls(path) || path.ends_with(b"libc.so.6");
     if let Some(mailbox) = mailbox_for_hooks().filter(|_| escapes_hooks) {
         // The other answer is to go on.
         let _ = mailbox.take().ask(Question::LoadsLibrary);
     }
 }
 
-fn is_users(path: &[u8]) -> bool {
+fn may_make_raw_calls(path: &[u8]) -> bool {
     let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or(path);
-    !SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder))
-        && !SYSTEM_NAMES.iter().any(|start| name.starts_with(start))
+    let is_systems = SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder))
+        || SYSTEM_NAMES.iter().any(|start| name.starts_with(start));
+    !is_systems || name.starts_with(b"liburing")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::may_make_raw_calls;
+
+    #[test]
+    fn the_users_libraries_and_liburing_are_traced() {
+        assert!(may_make_raw_calls(b"/opt/libplugin.so"));
+        assert!(may_make_raw_calls(b"/usr/lib/liburing.so.2"));
+        assert!(!may_make_raw_calls(b"/usr/lib/libsqlite3.so.0"));
+    }
 }
