@@ -14,7 +14,7 @@ for word; do [[ $last == -o ]] && out=$word; last=$word; done
 nm "$out" | awk '$3 ~ /^_(ZN|R)/ { print $3 }' | sort -u >"$out.old"
 sed -Ef "${0%/*}/rename.sed" "$out.old" | paste "$out.old" - | awk '$1 != $2' >"$out.new"
 [[ -s $out.new ]] || exit 0
-touch "${0%/*}/renamed"
+touch "$out.renamed"
 objcopy --redefine-syms="$out.new" "$out""#;
 
 /// A test that has the symbols of `alloc::task`, which tokio does not use.
@@ -130,12 +130,21 @@ fn rename_symbols(scratch: &Scratch, path: &str) {
         format!("s/({before}{start}){last}/\\1X/g\n")
     };
     scratch.write("rename.sed", rule("", &counted) + &rule("[$.]", &dotted));
-    let _ = std::fs::remove_file(scratch.0.join("renamed"));
+    for marker in markers(scratch) {
+        std::fs::remove_file(marker).unwrap();
+    }
     for file in files_below(&scratch.0.join("target")) {
         if file.extension() == Some("functions".as_ref()) {
             let _ = std::fs::remove_file(file.with_extension(""));
         }
     }
+}
+
+/// Returns the files by which the linker says that it has renamed a symbol. Only the build keeps what it writes.
+fn markers(scratch: &Scratch) -> Vec<PathBuf> {
+    let mut files = files_below(&scratch.0.join("target"));
+    files.retain(|file| file.extension() == Some("renamed".as_ref()));
+    files
 }
 
 fn overlay(scratch: &Scratch) -> Run {
@@ -187,7 +196,7 @@ fn a_renamed_symbol_of_std_or_libtest_hides_no_race() {
     for name in listed("Symbols of") {
         rename_symbols(&scratch, name);
         let run = overlay(&scratch);
-        assert!(scratch.0.join("renamed").exists(), "no symbol has `{name}`");
+        assert!(!markers(&scratch).is_empty(), "no symbol has `{name}`");
         assert_found_or_refused(name, &run);
         if name == "std::sync" {
             run.assert_exit(1, "no function is recognised as `std::sync::")
