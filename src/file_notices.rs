@@ -15,7 +15,6 @@ pub(crate) fn print(notice: &FileNotice) {
         FileNotice::NotUpdated { .. }
         | FileNotice::NotPutBack { .. }
         | FileNotice::RunnerSkipped(_)
-        | FileNotice::BuildNotPrivate(_)
         | FileNotice::SetAside(_)
         | FileNotice::NotUndone { .. } => "warning",
     };

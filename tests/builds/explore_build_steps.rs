@@ -1,6 +1,7 @@
 //! Tests that the build for exploring changes only those of the user's files that `cargo test` would.
 
 use std::fs;
+use std::net::TcpListener;
 use std::path::Path;
 
 use super::harness::{Run, Scratch, interlock_with};
@@ -220,11 +221,40 @@ fn a_script_that_cannot_be_traced_has_the_result_of_the_users_build() {
     run_in_user(&top, "cargo test --no-run").assert_exit(0, "");
     top.write("user/limit", "21");
 
-    // A process has only one tracer.
-    let command = r#"strace -f --seccomp-bpf -e trace=mount -o ../calls "$TOOL" test --explore --executions=4 2>&1"#;
-    let run = run_in_user(&top, command);
-    run.assert_exit(0, "multiplies ... ok");
-    run.assert_exit(0, "a dependency's build script has run on your real files");
+    run_in_user(&top, &explore_untraced("")).assert_exit(0, "multiplies ... ok");
+    assert_eq!(top.read("user/limit"), "21");
+}
+
+#[test]
+fn a_step_that_cannot_be_traced_changes_no_file_unless_the_user_allows_it() {
+    for writer in ["macro", "script"] {
+        let top = project_with_writer(&format!("untraced-{writer}"), writer);
+        run_in_user(&top, "cargo test --no-run").assert_exit(0, "");
+        top.write("user/limit", "21");
+
+        let without_landlock = explore_untraced("-e inject=landlock_create_ruleset:error=ENOSYS");
+        run_in_user(&top, &without_landlock).assert_exit(101, "the kernel has no Landlock");
+        run_in_user(&top, &explore_untraced("")).assert_exit(101, "so they were read-only");
+        assert_eq!(top.read("user/limit"), "21", "{writer}");
+
+        let allowed = format!("INTERLOCK_BUILD_ON_REAL_FILES=1 {without_landlock}");
+        run_in_user(&top, &allowed).assert_exit(0, "reads ... ok");
+    }
+}
+
+#[test]
+fn no_macro_runs_in_the_server_of_sccache() {
+    let top = project_with_writer("sccache", "inner-macro");
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    drop(listener);
+
+    let script = format!(
+        r#"export RUSTC_WRAPPER=sccache SCCACHE_DIR=$PWD/../cache SCCACHE_SERVER_PORT={port}
+        trap 'sccache --stop-server' EXIT
+        cargo test --no-run && printf 21 > limit && "$TOOL" test --explore --executions=4"#
+    );
+    run_in_user(&top, &script).assert_exit(1, r#"left: "21""#);
     assert_eq!(top.read("user/limit"), "21");
 }
 
@@ -332,6 +362,12 @@ fn project_with_writer(name: &str, writer: &str) -> Scratch {
     let commit = "cd tools; git init -q; git add .; git -c user.name=test -c user.email=test@localhost commit -qm tools";
     bash(&top, commit).assert_exit(0, "");
     top
+}
+
+/// Returns the command that explores under `strace` with these options. A process has only one tracer.
+fn explore_untraced(options: &str) -> String {
+    let strace = "strace -f --seccomp-bpf -e trace=landlock_create_ruleset -o ../calls";
+    format!(r#"{strace} {options} "$TOOL" test --explore --executions=4"#)
 }
 
 /// Runs a command in the package `user`, with a target directory and a home for cargo of its own.

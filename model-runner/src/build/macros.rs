@@ -1,7 +1,6 @@
 //! The procedural macros of an instrumented build. They run inside the compiler, which is therefore a
 //! `private_step`.
 
-use std::env::consts::DLL_EXTENSION;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
@@ -10,19 +9,24 @@ use std::process::{Command, ExitStatus};
 use super::invocation::Invocation;
 use super::private_step::{self, SCHEDULER_VARIABLE, Step, USERS_BUILD_VARIABLE};
 
+/// The extension of the empty file beside a library that depends on no procedural macro.
+const NO_MACROS_EXTENSION: &str = "no-macros";
+
 /// Runs the compiler, on a private copy if a macro or the linker could change the user's files.
 pub(super) fn run_compiler(folder: &Path, rustc: &Invocation) -> io::Result<ExitStatus> {
     let is_users = std::env::var_os(SCHEDULER_VARIABLE).is_some();
-    if !is_users || !(may_run_macros(rustc) || instructs_linker(folder, rustc)) {
+    let has_macros = may_run_macros(rustc);
+    if !has_macros {
+        mark_as_without_macros(folder, rustc)?;
+    }
+    if !is_users || !(has_macros || instructs_linker(folder, rustc)) {
         return rustc.run(folder, Command::status);
     }
-    let status = rustc.run(folder, |command| {
+
+    let status = uncacheable(rustc).run(folder, |command| {
         match private_step::run(folder, command, Command::status)? {
             Step::Ended { result, .. } => Ok(result),
-            Step::NotPrivate(reason) => {
-                private_step::note_exposure(folder, &reason)?;
-                command.status()
-            }
+            Step::NotPrivate(reason) => private_step::run_read_only(folder, command, &reason),
         }
     })?;
     if status.success() && !private_step::follows_users_build() {
@@ -40,12 +44,36 @@ pub(super) fn start_server_of(wrapper: &Path) {
 
 /// Returns `true` if a procedural macro is within reach. Any library may export one of another crate.
 fn may_run_macros(rustc: &Invocation) -> bool {
-    let folders = (rustc.values_of("-L")).filter_map(|path| path.strip_prefix("dependency="));
-    let mut files = folders.flat_map(|folder| fs::read_dir(folder).into_iter().flatten().flatten());
-    rustc
+    let mut libraries = rustc
         .values_of("--extern")
-        .any(|library| library.contains('='))
-        && files.any(|file| file.path().extension() == Some(DLL_EXTENSION.as_ref()))
+        .filter_map(|library| library.split_once('='));
+    libraries.any(|(_, file)| !Path::new(file).with_extension(NO_MACROS_EXTENSION).exists())
+}
+
+/// Tells the dependents of a library that it exports no procedural macro. They may start before it is finished.
+fn mark_as_without_macros(folder: &Path, rustc: &Invocation) -> io::Result<()> {
+    let output = Path::new(rustc.value_of("--out-dir").unwrap_or_default());
+    let is_library = rustc
+        .values_of("--crate-type")
+        .any(|kind| matches!(kind, "lib" | "rlib"));
+    // Only a name with cargo's hash changes when the library gains a dependency.
+    match rustc.value_of("-Cextra-filename") {
+        Some(hash) if is_library && output.starts_with(folder) => {
+            let name = format!("lib{}{hash}.{NO_MACROS_EXTENSION}", rustc.crate_name());
+            fs::write(output.join(name), "")
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns the same compilation in a form that sccache runs in place, because its server has no private copy.
+/// It does not cache a command that repeats `--emit`.
+fn uncacheable(rustc: &Invocation) -> Invocation {
+    let mut repeating = rustc.clone();
+    if let Some(outputs) = rustc.value_of("--emit") {
+        repeating.arguments.push(format!("--emit={outputs}").into());
+    }
+    repeating
 }
 
 /// Returns `true` if the linker gets arguments, such as `-Map=FILE`, besides the scheduler's path.

@@ -190,14 +190,12 @@ pub(crate) fn build(
     suite: &Suite,
     options: BuildOptions,
 ) -> Result<BuiltSuite, BuildError> {
-    let mut built = run_cargo(workspace, suite, options);
+    let built = run_cargo(workspace, suite, options);
     let instrumented = workspace.instrumented.as_ref();
-    if let Some(users_build) = instrumented.and_then(|build| build.users_build.as_ref()) {
-        // A step may have turned out to write files, which the build or the tests need.
-        if users_build.make_if_due() {
-            built = run_cargo(workspace, suite, options);
-        }
-        private_step::tell_exposure(&workspace.target)?;
+    let users_build = instrumented.and_then(|build| build.users_build.as_ref());
+    // A step may have turned out to write files, which the build or the tests need.
+    if users_build.is_some_and(UsersBuild::make_if_due) {
+        return run_cargo(workspace, suite, options);
     }
     built
 }

@@ -3,29 +3,30 @@
 //!
 //! Cargo repeats them for each target directory. One that writes outside that directory would replace files which
 //! a warm `cargo test` leaves alone. So each runs on a private copy, in which only the build's directory is real.
-//! Its other files come from the user's own build (`users_build`).
+//! Its other files come from the user's own build (`users_build`). A step that can have no copy may only read them.
 
 use std::fs;
-use std::io;
+use std::io::{self, Write};
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, ExitStatus};
 
 use super::launcher::{LAUNCHER, launcher_variables, without_scheduler};
 use super::{BUILD_DIR_VARIABLE, TestBinary};
-use crate::process::notice::FileNotice;
 use crate::process::private_copy::PrivateCopies;
+use crate::process::read_only;
 
-/// The variable with the path of the scheduler's library, which is empty if that is for another platform.
-/// Without the variable, the files are not the user's.
+/// The variable with the path of the scheduler's library. Without it, the files are not the user's.
 pub(super) const SCHEDULER_VARIABLE: &str = "INTERLOCK_STEPS_SCHEDULER";
 /// The variable that is set once the user's build has been made.
 pub(super) const USERS_BUILD_VARIABLE: &str = "INTERLOCK_AFTER_USERS_BUILD";
+/// The variable with which the user lets a step that can have no copy write to the real files.
+const REAL_FILES_VARIABLE: &str = "INTERLOCK_BUILD_ON_REAL_FILES";
 
-/// The file in the build's directory which says that a step has had changes. It stays, because a step that is
+/// The file in the build's directory which says that a step may have had changes. It stays, because a step that is
 /// not due in this build may be in the user's.
 const CHANGES_FILE: &str = "steps-change-files";
-/// The file with the reason why a step has run on the real files, until the user is told.
-const EXPOSED_FILE: &str = "steps-on-real-files";
+/// The `TMPDIR` of read-only steps, in the build's directory. It stays, because a script's result may name its files.
+const TEMPORARY_FOLDER: &str = "tmp-of-steps";
 
 /// The end of a step on a private copy.
 pub(super) enum Step<T> {
@@ -61,7 +62,7 @@ pub(super) fn run<T>(
         ..TestBinary::default()
     };
     let Some(variables) = launcher_variables(&binary) else {
-        let reason = "the tests are built for another platform";
+        let reason = "the path of the target directory is not Unicode";
         return Ok(Step::NotPrivate(reason.to_owned()));
     };
 
@@ -81,24 +82,47 @@ pub(super) fn run<T>(
     })
 }
 
+/// Runs a step that can have no private copy, for this `reason`. It can write only where it could on a copy.
+///
+/// # Errors
+/// The kernel cannot ensure that, and the user has not allowed more.
+pub(super) fn run_read_only(
+    folder: &Path,
+    command: &mut Command,
+    reason: &str,
+) -> io::Result<ExitStatus> {
+    if std::env::var_os(REAL_FILES_VARIABLE).is_some_and(|value| value == "1") {
+        return command.status();
+    }
+    // Nothing tells whether the step has tried to write, and ignored the error.
+    fs::write(folder.join(CHANGES_FILE), "")?;
+    let temporary = folder.join(TEMPORARY_FOLDER);
+    fs::create_dir_all(&temporary)?;
+    command.env("TMPDIR", temporary);
+
+    let problem =
+        format!("this step of the build has no private copy of your files, because {reason}");
+    let advice = format!(
+        "set {REAL_FILES_VARIABLE}=1 to let it change them, as it would after `cargo clean`"
+    );
+    let writable = PrivateCopies::for_build_steps(folder)?.real_places();
+    let status = read_only::except(&writable, || command.status()).ok_or_else(|| {
+        io::Error::other(format!(
+            "{problem}, and the kernel has no Landlock to protect them; {advice}"
+        ))
+    })??;
+    if !status.success() {
+        writeln!(
+            io::stderr(),
+            "note: {problem}, so they were read-only; {advice}"
+        )?;
+    }
+    Ok(status)
+}
+
 /// Returns `true` in a step that finds the files of the user's build.
 pub(super) fn follows_users_build() -> bool {
     std::env::var_os(USERS_BUILD_VARIABLE).is_some()
-}
-
-/// Notes that a step is about to run on the real files.
-pub(super) fn note_exposure(folder: &Path, reason: &str) -> io::Result<()> {
-    fs::write(folder.join(EXPOSED_FILE), reason)
-}
-
-/// Tells the user if a step of the build that has ended has run on the real files.
-pub(super) fn tell_exposure(folder: &Path) -> io::Result<()> {
-    let file = folder.join(EXPOSED_FILE);
-    let Ok(reason) = fs::read_to_string(&file) else {
-        return Ok(());
-    };
-    FileNotice::BuildNotPrivate(reason).tell();
-    fs::remove_file(file)
 }
 
 /// Returns `true` if a step in this directory has ever had changes.

@@ -91,8 +91,8 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
     if let Some(out_dir) = ordinary_out_dir(folder, &package) {
         return repeat_ordinary_run(folder, &out_dir);
     }
-    private_step::note_exposure(folder, &reason)?;
-    script.status()
+    expire_with_users_build()?;
+    private_step::run_read_only(folder, &mut script, &reason)
 }
 
 fn empty_out_dir(folder: &Path) -> io::Result<()> {
@@ -123,12 +123,20 @@ fn pass_on(output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
             stdout,
             "\ncargo:warning=outside `OUT_DIR`, this script's files stay as the ordinary build has them; if they depend on features, explore one package at a time"
         )?;
-        // The result may name files that were only in the copy, so the script must run again after that build.
-        if !private_step::follows_users_build() {
-            writeln!(stdout, "cargo:rerun-if-env-changed={USERS_BUILD_VARIABLE}")?;
-        }
+        expire_with_users_build()?;
     }
     Ok(output.status)
+}
+
+/// Has cargo run this script again once the user's build is made. Its result may name files that only that writes.
+fn expire_with_users_build() -> io::Result<()> {
+    if private_step::follows_users_build() {
+        return Ok(());
+    }
+    writeln!(
+        io::stdout(),
+        "cargo:rerun-if-env-changed={USERS_BUILD_VARIABLE}"
+    )
 }
 
 /// Returns the `OUT_DIR` that a local package has in the user's build, for the platform of this run.

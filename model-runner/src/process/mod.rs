@@ -11,6 +11,7 @@ pub(crate) mod private_copy;
 #[cfg(unix)]
 #[allow(dead_code, reason = "the scheduler uses other parts")]
 mod private_folder;
+pub(crate) mod read_only;
 mod silence;
 mod standstill;
 pub(crate) mod workspace_copy;

@@ -1,7 +1,7 @@
 //! The stand-in for `private_copy` on the systems that have no scheduler.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::protocol::exploration::{Exploration, WriteBack};
@@ -26,6 +26,10 @@ impl PrivateCopies {
 
     pub(crate) fn for_build_steps(_: &Path) -> io::Result<PrivateCopies> {
         Ok(PrivateCopies)
+    }
+
+    pub(crate) fn real_places(&self) -> Vec<PathBuf> {
+        Vec::new()
     }
 
     pub(crate) fn keep_nothing(&mut self) {}

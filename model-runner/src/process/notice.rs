@@ -37,8 +37,6 @@ pub enum FileNotice {
     },
     /// The tests get only the variables of cargo's runner, which is this command.
     RunnerSkipped(String),
-    /// A macro or a dependency's build script has run on the real files, for this reason.
-    BuildNotPrivate(String),
     /// The run whose changes are kept has printed this.
     Printed(String),
     /// Passing tests would have left these new files.
@@ -112,10 +110,6 @@ impl fmt::Display for FileNotice {
                 f,
                 "the tests run without your runner `{}`, and get only the variables that it sets; if they need more of it, put it before this command",
                 runner.escape_debug()
-            ),
-            FileNotice::BuildNotPrivate(reason) => write!(
-                f,
-                "a macro or a dependency's build script has run on your real files, as in any new build of cargo, because {reason}"
             ),
             FileNotice::Printed(output) => write!(
                 f,

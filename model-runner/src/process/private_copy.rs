@@ -87,6 +87,13 @@ impl PrivateCopies {
         })
     }
 
+    /// Returns the places in which a step of a build may change the real files.
+    pub(crate) fn real_places(&self) -> Vec<PathBuf> {
+        let mut places = self.request.caches.clone();
+        places.push(self.request.build.clone());
+        places
+    }
+
     /// Keeps even passing tests from changing the project.
     pub(crate) fn keep_nothing(&mut self) {
         self.request.keeping = Keeping::Never;

@@ -16,8 +16,8 @@ pub(crate) const AARCH64: &str = "aarch64-unknown-linux-gnu";
 #[derive(Clone, Debug)]
 pub(crate) struct Platform {
     pub(crate) triple: String,
-    /// `true` if it is the compiler's own.
-    pub(crate) is_host: bool,
+    /// The compiler's own platform, on which build scripts and macros run.
+    pub(crate) host: String,
     /// The compiler's name and version, such as `rustc 1.95.0 (59807616e 2026-04-14)`.
     pub(crate) compiler: String,
     /// The command that starts a test, such as an emulator. It is empty for the compiler's own platform.
@@ -56,7 +56,7 @@ impl Platform {
         let triple = target.filter(|name| *name != "host-tuple").unwrap_or(host);
         let mut platform = Platform {
             triple: triple.to_owned(),
-            is_host: triple == host,
+            host: host.to_owned(),
             compiler: text.lines().next().unwrap_or_default().to_owned(),
             runner: Vec::new(),
             skipped_runner: Vec::new(),
@@ -65,7 +65,7 @@ impl Platform {
             Ok(words) => words.split_whitespace().map(str::to_owned).collect(),
             Err(_) => configured_runner(&configuration, &platform.triple).unwrap_or_default(),
         };
-        if platform.is_host {
+        if triple == host {
             // Cargo has no other way to turn a configured runner off.
             platform.skipped_runner = if runner == ["env"] {
                 Vec::new()

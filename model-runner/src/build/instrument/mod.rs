@@ -12,7 +12,7 @@ mod users_runner;
 
 use std::collections::BTreeSet;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use cargo_metadata::{Metadata, MetadataCommand, Package, PackageId};
@@ -327,11 +327,7 @@ impl Instrumented {
         if let Some(users_build) = &self.users_build {
             let is_made = matches!(users_build.artifacts(), Ok(Some(_)));
             cargo.envs(is_made.then_some((private_step::USERS_BUILD_VARIABLE, "1")));
-            // A step cannot load the scheduler of another platform.
-            let library = match self.platform.is_host {
-                true => scheduler::library(target, &self.platform),
-                false => PathBuf::new(),
-            };
+            let library = scheduler::library(target, &self.platform.host);
             cargo.env(private_step::SCHEDULER_VARIABLE, library);
         }
     }
@@ -349,7 +345,7 @@ impl Instrumented {
             test.environment.remove(&self.platform.runner_variable());
             test.copies = Some(self.copies.clone());
             test.users_build.clone_from(&self.users_build);
-            test.scheduler = scheduler::library(target, &self.platform);
+            test.scheduler = scheduler::library(target, &self.platform.triple);
             test.max_delay = self.tools.max_delay;
             test.schedules = self.tools.schedules;
             test.preemptions = self.tools.preemptions;

@@ -18,13 +18,22 @@ const LIBRARY: &str = "libinterlock_scheduler.so";
 /// The scheduler's `rust-version`.
 const RUST_VERSION: Version = Version::new(1, 88, 0);
 
-/// Puts the scheduler's library into the workspace's target directory, where the tests look for it.
+/// Puts the scheduler's library into the workspace's target directory, where the tests look for it. The steps of
+/// a build for another platform get one of their own.
 pub(super) fn install(
     files: &[(String, Vec<u8>)],
     platform: &Platform,
     workspace: &ModelWorkspace,
     options: BuildOptions,
 ) -> io::Result<()> {
+    if platform.triple != platform.host {
+        let host = Platform {
+            triple: platform.host.clone(),
+            ..platform.clone()
+        };
+        install(files, &host, workspace, options)?;
+    }
+
     let shared = shared_folder().filter(|folder| lock(folder).is_ok());
     let cache = shared.unwrap_or_else(|| workspace.target.join("scheduler"));
     let _lock = lock(&cache)?;
@@ -37,14 +46,14 @@ pub(super) fn install(
         replace(&built, &build(cargo, files, platform, &cache)?)?;
     }
     replace(
-        &library(&workspace.target, platform),
+        &library(&workspace.target, &platform.triple),
         &std::fs::read(built)?,
     )
 }
 
 /// Returns the place of the library in a target directory.
-pub(super) fn library(target: &Path, platform: &Platform) -> PathBuf {
-    target.join(&platform.triple).join(LIBRARY)
+pub(super) fn library(target: &Path, triple: &str) -> PathBuf {
+    target.join(triple).join(LIBRARY)
 }
 
 /// Returns `true` if [`install`] will find the library, and need not build it.
