@@ -49,7 +49,9 @@ pub(crate) fn wrap_compiler() -> Option<ExitCode> {
     let code = match run_as_wrapper(&arguments)? {
         Ok(status) => status.code().and_then(|code| u8::try_from(code).ok()),
         Err(error) => {
-            print_stderr(&format!("error: failed to run the compiler: {error}"));
+            print_stderr(&format!(
+                "error: failed to run a step of the build: {error}"
+            ));
             None
         }
     };

@@ -171,6 +171,7 @@ impl ModelBuildArgs {
             targets: self.targets.clone(),
             passed_on: self.passed_on.clone(),
             typed: self.typed.clone(),
+            follows_working_folder: self.overlay || self.typed.is_some(),
             test_name: self.test_name.clone(),
             is_copy: self.in_copy,
             is_silent: false,

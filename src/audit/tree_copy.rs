@@ -7,6 +7,7 @@ use std::rc::Rc;
 use anyhow::{Context, bail, ensure};
 use interlock_claims::internal::Build;
 use interlock_claims::{ChangedCopy, Copies, TestCheck, TreeChange};
+use interlock_model_runner::internal::TEMPORARY_COPY_MARKER;
 use interlock_source::Workspace;
 use interlock_source::internal::RealPath;
 
@@ -463,7 +464,9 @@ impl Folder {
     fn new(name: &Path) -> anyhow::Result<Folder> {
         let guard = TempFolder::new("interlock-copy")?;
         let path = guard.path().real_path()?.join(name);
-        std::fs::create_dir(&path).context("failed to make a temporary folder")?;
+        std::fs::create_dir(&path)
+            .and_then(|()| std::fs::write(path.with_file_name(TEMPORARY_COPY_MARKER), ""))
+            .context("failed to make a temporary folder")?;
         Ok(Folder {
             path,
             _guard: guard,

@@ -73,6 +73,10 @@ fn the_users_build_is_made_once_as_typed_and_before_every_test() {
     explore(2).assert_exit(1, "left: 2");
     assert_eq!(members.read("a/runs"), "ttt");
 
+    let overlay = r#""$TOOL" model run --overlay --schedules=4"#;
+    run(2, overlay).assert_exit(1, "left: 2");
+    assert_eq!(members.read("a/runs"), "ttt");
+
     // A script that repairs a file and then fails would pass in the next build.
     let repairs = r#"fn main() {
         let was_right = std::fs::read_to_string("limit").unwrap() == "1";
@@ -240,6 +244,46 @@ fn a_step_that_cannot_be_traced_changes_no_file_unless_the_user_allows_it() {
         let allowed = format!("INTERLOCK_BUILD_ON_REAL_FILES=1 {without_landlock}");
         run_in_user(&top, &allowed).assert_exit(0, "reads ... ok");
     }
+}
+
+#[test]
+fn the_script_of_a_proof_or_an_audit_changes_only_its_copy() {
+    let package = Scratch::new("explore-script-in-copy");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        let out_dir = std::path::PathBuf::from(std::env::var("OUT_DIR").unwrap());
+        let root = out_dir.ancestors().find(|folder| folder.join("Cargo.lock").exists());
+        std::fs::write(root.unwrap().join("api"), "generated").unwrap();
+        std::fs::write("ignored", "1").unwrap();
+    }"#;
+    let source = |second_order: &str| {
+        format!(
+            r#"use std::sync::Mutex;
+            static A: Mutex<u8> = Mutex::new(include!("../ignored"));
+            static B: Mutex<u8> = Mutex::new(2);
+            pub fn first() {{ let _a = A.lock().unwrap(); let _b = B.lock().unwrap(); }}
+            pub fn second() {{ {second_order} }}"#
+        )
+    };
+    let run = |command: &str| bash(&package, &format!("unset CARGO_TARGET_DIR; {command}"));
+    package
+        .package(&source(
+            "let _b = B.lock().unwrap(); let _a = A.lock().unwrap();",
+        ))
+        .write("build.rs", script)
+        .write(".gitignore", "api\nignored\ntarget\n");
+    run("cargo test --no-run").assert_exit(0, "");
+    package.write("api", "mine").commit();
+    run(r#""$TOOL" prove "$("$TOOL" prove 2>&1 | grep -oEm1 '[0-9a-f]{12}')""#)
+        .assert_exit(1, "proven: ");
+    assert_eq!(package.read("api"), "mine");
+
+    let test = "\n#[test] fn both() { let other = std::thread::spawn(first); second(); other.join().unwrap() }";
+    let fixed = source("let _a = A.lock().unwrap(); let _b = B.lock().unwrap();");
+    package.package(&(fixed + test)).commit();
+    run(r#""$TOOL" audit --from-fix HEAD --out out"#).assert_exit(0, "VERIFIED");
+    assert!(package.read("out/audit.toml").contains("test = \"both\""));
+    assert_eq!(package.read("api"), "mine");
 }
 
 #[test]

@@ -251,8 +251,16 @@ impl Runner {
             options.build.locked = false;
             let mut copy = Site::load(root, options, Some(site.workspace.target.join("copies")))?;
             copy.workspace.flags = site.workspace.flags.clone();
+            let shared = site.shared.for_copy(&copy.workspace, copy.options.build);
+            if let Some(tools) = &site.overlay {
+                (copy.workspace)
+                    .make_builds_private(tools, &shared.path, copy.options.build)
+                    .map_err(|error| {
+                        format!("failed to keep a copy's build from your files: {error}")
+                    })?;
+            }
             Ok(Site {
-                shared: site.shared.for_copy(&copy.workspace, copy.options.build),
+                shared,
                 saved: site.saved.clone(),
                 search_limit: site.search_limit,
                 overlay: site.overlay.clone(),

@@ -327,12 +327,12 @@ fn build(site: &Site, target: &TestTarget, kind: BuildKind) -> Result<Built, Str
     };
     let binaries = match &recording {
         Some(own) => TestBinaries::build_with(workspace, target, options, &|| own.cargo_test()),
-        // A draft always builds a copy too, so both sides share their dependencies.
-        None if site.is_drafting || site.shared.is_for_copy() => {
+        None if site.shared.is_for_copy() => {
             TestBinaries::build_with(workspace, target, options, &|| {
                 site.shared.cargo_test(workspace)
             })
         }
+        // In any other directory than cargo's own, the build scripts would run again on the user's files.
         None => TestBinaries::build(workspace, target, None, options),
     };
     let binaries =

@@ -14,12 +14,12 @@ const NO_MACROS_EXTENSION: &str = "no-macros";
 
 /// Runs the compiler, on a private copy if a macro or the linker could change the user's files.
 pub(super) fn run_compiler(folder: &Path, rustc: &Invocation) -> io::Result<ExitStatus> {
-    let is_users = std::env::var_os(SCHEDULER_VARIABLE).is_some();
+    let has_copies = std::env::var_os(SCHEDULER_VARIABLE).is_some();
     let has_macros = may_run_macros(rustc);
     if !has_macros {
         mark_as_without_macros(folder, rustc)?;
     }
-    if !is_users || !(has_macros || instructs_linker(folder, rustc)) {
+    if !has_copies || !(has_macros || instructs_linker(folder, rustc)) {
         return rustc.run(folder, Command::status);
     }
 
@@ -37,6 +37,9 @@ pub(super) fn run_compiler(folder: &Path, rustc: &Invocation) -> io::Result<Exit
 
 /// Lets a wrapper such as sccache start its server. On a private copy, that would lose the files of other builds.
 pub(super) fn start_server_of(wrapper: &Path) {
+    if wrapper.as_os_str().is_empty() {
+        return;
+    }
     let compiler = std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into());
     // Cargo asks the same, unless it has stored the answer. It also reports a wrapper that is broken.
     let _ = Command::new(wrapper).arg(compiler).arg("-vV").output();

@@ -14,6 +14,7 @@ pub(crate) mod launcher;
 mod macros;
 mod mirror;
 pub(crate) mod patches;
+mod private_cargo;
 mod private_step;
 pub(crate) mod recording;
 mod scripts;
@@ -362,7 +363,7 @@ fn command(
     suite: &Suite,
     options: BuildOptions,
 ) -> Command {
-    let mut command = cargo(&workspace.configured_folder());
+    let mut command = workspace.launched(cargo(&workspace.configured_folder()));
     command.args(words).stderr(workspace.flags.stderr());
     if workspace.flags.program.is_some() {
         // The canary is a test, which cannot link libraries that abort. A panic fails the program anyway.

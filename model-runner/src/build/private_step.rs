@@ -15,7 +15,7 @@ use super::{BUILD_DIR_VARIABLE, TestBinary};
 use crate::process::private_copy::PrivateCopies;
 use crate::process::read_only;
 
-/// The variable with the path of the scheduler's library. Without it, the files are not the user's.
+/// The variable with the path of the scheduler's library. A build that a step starts lacks it.
 pub(super) const SCHEDULER_VARIABLE: &str = "INTERLOCK_STEPS_SCHEDULER";
 /// The variable that is set once the user's build has been made.
 pub(super) const USERS_BUILD_VARIABLE: &str = "INTERLOCK_AFTER_USERS_BUILD";
@@ -39,8 +39,7 @@ pub(super) enum Step<T> {
     NotPrivate(String),
 }
 
-/// Runs a command through `start`, on a private copy if the files are the user's. `folder` is the build's
-/// directory.
+/// Runs a command through `start`, on a private copy. `folder` is the build's directory.
 pub(super) fn run<T>(
     folder: &Path,
     command: &mut Command,
@@ -56,6 +55,16 @@ pub(super) fn run<T>(
             has_changes: false,
         });
     };
+    run_on_copy(folder, scheduler.as_ref(), command, start)
+}
+
+/// Like [`run`], with this library of the scheduler.
+pub(super) fn run_on_copy<T>(
+    folder: &Path,
+    scheduler: &Path,
+    command: &Command,
+    start: impl FnOnce(&mut Command) -> io::Result<T>,
+) -> io::Result<Step<T>> {
     let binary = TestBinary {
         scheduler: scheduler.into(),
         copies: Some(PrivateCopies::for_build_steps(folder)?),
@@ -66,7 +75,7 @@ pub(super) fn run<T>(
         return Ok(Step::NotPrivate(reason.to_owned()));
     };
 
-    let mut launcher = launched(command);
+    let mut launcher = launched_by(Command::new(LAUNCHER), command);
     let copy = without_scheduler(&binary, launcher.envs(variables))?;
     let result = start(&mut launcher)?;
     let has_changes = copy.has_changes();
@@ -100,8 +109,7 @@ pub(super) fn run_read_only(
     fs::create_dir_all(&temporary)?;
     command.env("TMPDIR", temporary);
 
-    let problem =
-        format!("this step of the build has no private copy of your files, because {reason}");
+    let problem = format!("the step has no private copy of your files, because {reason}");
     let advice = format!(
         "set {REAL_FILES_VARIABLE}=1 to let it change them, as it would after `cargo clean`"
     );
@@ -130,9 +138,8 @@ pub(super) fn have_had_changes(folder: &Path) -> bool {
     folder.join(CHANGES_FILE).exists()
 }
 
-/// Returns the command with which the launcher starts `command`.
-fn launched(command: &Command) -> Command {
-    let mut launcher = Command::new(LAUNCHER);
+/// Returns the command with which `launcher` starts `command`.
+pub(super) fn launched_by(mut launcher: Command, command: &Command) -> Command {
     launcher.arg(command.get_program()).args(command.get_args());
     for (name, value) in command.get_envs() {
         match value {

@@ -79,9 +79,7 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
         Step::Ended {
             result,
             has_changes: true,
-        } if private_step::follows_users_build() && names_lost_file(&result) => {
-            "its result names a temporary file of its own".to_owned()
-        }
+        } if names_lost_file(&result) => "its result names a temporary file of its own".to_owned(),
         Step::Ended {
             result,
             has_changes,

@@ -93,7 +93,8 @@ impl OrdinaryBuild<'_> {
         };
         let (folder, arguments) = self.workspace.ordinary_arguments(target, self.options);
         let built = Products::of(
-            cargo(&folder)
+            self.workspace
+                .launched(cargo(&folder))
                 .args(["test", "--no-run", &test.target_filter().to_string()])
                 .args(arguments)
                 .stderr(self.workspace.flags.stderr()),

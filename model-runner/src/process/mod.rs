@@ -26,6 +26,9 @@ pub(crate) use procfs::{cpu_ms, is_runnable, memory_bytes};
 #[cfg(any(windows, target_os = "macos"))]
 pub(crate) use table::{cpu_ms, is_runnable, memory_bytes};
 
+/// The file which says that its directory holds a temporary copy of a workspace, which a build may change.
+pub const TEMPORARY_COPY_MARKER: &str = ".interlock-temporary-copy";
+
 /// `true` if the memory of a process can be monitored on this platform.
 pub(crate) const WATCHES_MEMORY: bool =
     cfg!(any(target_os = "linux", target_os = "macos", windows));

@@ -11,10 +11,10 @@ use std::time::UNIX_EPOCH;
 
 use interlock_source::internal::RealPath;
 
-use super::journal;
 use super::private_folder::{
     CopyRequest, Expected, FOLDER_VARIABLE, Keeping, Part, PrivateFolder, remove_all,
 };
+use super::{TEMPORARY_COPY_MARKER, journal};
 use crate::protocol::exploration::{Exploration, WriteBack};
 
 /// The directory of the processes' folders, in that of the build.
@@ -81,6 +81,9 @@ impl PrivateCopies {
         let mut request = PrivateFolder::at(build).read_request()?;
         request.keeping = Keeping::OnlyBuild;
         request.caches.extend(programs_cache(&request));
+        request
+            .caches
+            .extend(temporary_copy_around(&request.project));
         Ok(PrivateCopies {
             folders: request.build.join(FOLDERS),
             request,
@@ -200,7 +203,12 @@ fn open_lock(folder: &PrivateFolder, part: Part) -> io::Result<File> {
 fn project_of(root: &Path) -> PathBuf {
     let home = std::env::home_dir().and_then(|home| home.real_path().ok());
     let holds_home = |folder: &Path| home.as_ref().is_some_and(|home| home.starts_with(folder));
-    let repository = root.ancestors().find(|folder| folder.join(".git").exists());
+    // The repository that holds the temporary directory is not that of a copy.
+    let is_in_project = |folder: &&Path| !folder.join(TEMPORARY_COPY_MARKER).exists();
+    let repository = root
+        .ancestors()
+        .take_while(is_in_project)
+        .find(|folder| folder.join(".git").exists());
     repository
         .filter(|folder| !holds_home(folder))
         .unwrap_or(root)
@@ -223,6 +231,14 @@ fn caches() -> Vec<PathBuf> {
     home.iter()
         .flat_map(|home| NAMES.map(|name| home.join(name)))
         .collect()
+}
+
+/// Returns the directory of the tool's own copy of a workspace, if `path` is in one.
+fn temporary_copy_around(path: &Path) -> Option<PathBuf> {
+    let mut above = path.ancestors();
+    above
+        .find(|folder| folder.join(TEMPORARY_COPY_MARKER).exists())
+        .map(Path::to_owned)
 }
 
 /// Returns the directory in which programs such as ccache keep what they can make again, unless the project or

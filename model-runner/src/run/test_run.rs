@@ -229,11 +229,12 @@ impl Binary {
 
 /// Adds the arguments that select `target` to a `cargo test`.
 fn for_target(
-    mut command: Command,
+    cargo_test: Command,
     workspace: &ModelWorkspace,
     target: &TestTarget,
     options: BuildOptions,
 ) -> Command {
+    let mut command = workspace.launched(cargo_test);
     command.current_dir(&workspace.root).stdin(Stdio::null());
     command.args(workspace.test_arguments(target));
     command.args(options.locked.then_some("--locked"));

@@ -48,6 +48,8 @@ pub struct CargoFlags {
     /// Cargo's options as the user has typed them in this process's working directory, without those that
     /// select targets. `None` if the command stands for none of cargo's.
     pub typed: Option<Vec<OsString>>,
+    /// `true` if cargo's configuration is that of the working directory. An audit's verdict must not depend on that.
+    pub follows_working_folder: bool,
     /// The first filter before `--`, with which cargo leaves out the examples and doctests.
     pub test_name: Option<String>,
     /// `true` if the workspace is a temporary copy, whose files a build may change.
@@ -76,16 +78,21 @@ impl CargoFlags {
 }
 
 impl ModelWorkspace {
-    /// Returns the directory whose configuration of cargo holds: the one in which the user has typed the
-    /// command, if that is in the workspace, and otherwise the root.
+    /// Returns the directory whose configuration of cargo holds for the tool's builds.
     pub(crate) fn configured_folder(&self) -> PathBuf {
+        if self.flags.follows_working_folder {
+            self.working_folder()
+        } else {
+            self.root.clone()
+        }
+    }
+
+    /// Returns the directory in which the user has typed the command, if that is in the workspace, and otherwise
+    /// the root.
+    fn working_folder(&self) -> PathBuf {
         let root = self.root.real_path().unwrap_or_else(|_| self.root.clone());
-        let typed_in = self
-            .flags
-            .typed
-            .as_ref()
-            .and_then(|_| std::env::current_dir().ok());
-        typed_in
+        std::env::current_dir()
+            .ok()
             .filter(|folder| *folder != root && folder.starts_with(&root))
             .unwrap_or_else(|| self.root.clone())
     }
@@ -148,10 +155,12 @@ impl ModelWorkspace {
         ] {
             arguments.extend(is_on.then(|| flag.to_owned()));
         }
-        (
-            self.root.clone(),
-            arguments.into_iter().map(OsString::from).collect(),
-        )
+        let mut arguments = Vec::from_iter(arguments.into_iter().map(OsString::from));
+        arguments.extend([
+            "--manifest-path".into(),
+            self.root.join("Cargo.toml").into(),
+        ]);
+        (self.working_folder(), arguments)
     }
 
     /// Returns `target` with the features that its package is built with. One that the package has

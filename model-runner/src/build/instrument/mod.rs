@@ -6,7 +6,7 @@ mod demangle;
 pub(crate) mod environment;
 mod graph;
 pub(crate) mod image;
-mod scheduler;
+pub(super) mod scheduler;
 pub(crate) mod symbols;
 mod users_runner;
 
@@ -289,10 +289,8 @@ impl Instrumented {
     ) -> io::Result<()> {
         if let Some(users_build) = &self.users_build {
             users_build.artifacts()?;
-            if !self.users_wrapper.as_os_str().is_empty() {
-                macros::start_server_of(&self.users_wrapper);
-            }
         }
+        macros::start_server_of(&self.users_wrapper);
         scheduler::install(&self.tools.scheduler, &self.platform, workspace, options)?;
         self.wrap_compiler(cargo, &workspace.target);
 
@@ -327,9 +325,9 @@ impl Instrumented {
         if let Some(users_build) = &self.users_build {
             let is_made = matches!(users_build.artifacts(), Ok(Some(_)));
             cargo.envs(is_made.then_some((private_step::USERS_BUILD_VARIABLE, "1")));
-            let library = scheduler::library(target, &self.platform.host);
-            cargo.env(private_step::SCHEDULER_VARIABLE, library);
         }
+        let library = scheduler::library(target, &self.platform.host);
+        cargo.env(private_step::SCHEDULER_VARIABLE, library);
     }
 
     /// Makes the built tests ready for the scheduler.

@@ -11,7 +11,7 @@ use crate::build::files::{digest, lock, replace, shared_folder};
 use crate::build::{build_in, cargo, use_own_package};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
-use crate::suite::platform::Platform;
+use crate::suite::platform::{Platform, SCHEDULED_PLATFORMS};
 
 const LIBRARY: &str = "libinterlock_scheduler.so";
 
@@ -20,7 +20,7 @@ const RUST_VERSION: Version = Version::new(1, 88, 0);
 
 /// Puts the scheduler's library into the workspace's target directory, where the tests look for it. The steps of
 /// a build for another platform get one of their own.
-pub(super) fn install(
+pub(crate) fn install(
     files: &[(String, Vec<u8>)],
     platform: &Platform,
     workspace: &ModelWorkspace,
@@ -52,8 +52,13 @@ pub(super) fn install(
 }
 
 /// Returns the place of the library in a target directory.
-pub(super) fn library(target: &Path, triple: &str) -> PathBuf {
+pub(crate) fn library(target: &Path, triple: &str) -> PathBuf {
     target.join(triple).join(LIBRARY)
+}
+
+/// Returns `true` if the scheduler supports a platform, and an installed compiler can build it.
+pub(crate) fn is_available(root: &Path, platform: &Platform) -> bool {
+    SCHEDULED_PLATFORMS.contains(&platform.triple.as_str()) && recent_cargo(root, platform).is_ok()
 }
 
 /// Returns `true` if [`install`] will find the library, and need not build it.

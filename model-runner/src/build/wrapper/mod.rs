@@ -26,6 +26,7 @@ use crate::build::instrument::symbols::{SYMBOLIZER_ARGUMENT, symbolize};
 use crate::build::invocation::{Invocation, run_aloud};
 use crate::build::macros::run_compiler;
 use crate::build::patches::{self, LibraryCopy, Patch, Profile};
+use crate::build::private_cargo::{self, CARGO_ARGUMENT};
 use crate::build::scripts::{self, STUB_ARGUMENT};
 
 /// The environment variable that makes the command act as an overlay's wrapper. It names the overlay's
@@ -114,13 +115,16 @@ pub fn run_as_wrapper(arguments: &[OsString]) -> Option<io::Result<ExitStatus>> 
 
 /// Runs the compiler if cargo started this process as an overlay's wrapper, and otherwise returns
 /// `None`. It also acts as cargo's test runner, which reports a test's environment, as the stub of a build
-/// script, and as the scheduler's symbolizer. `arguments` excludes the program's own name.
+/// script, as the launcher of a private cargo, and as the scheduler's symbolizer. `arguments`
+/// excludes the program's own name.
 pub fn run_as_compiler(arguments: &[OsString]) -> Option<io::Result<ExitStatus>> {
     let (first, rest) = arguments
         .split_first()
         .filter(|(first, _)| *first != "interlock")?;
     if first == SYMBOLIZER_ARGUMENT {
         return Some(symbolize(rest.first()?.as_ref()).map(|()| ExitStatus::default()));
+    } else if first == CARGO_ARGUMENT {
+        return Some(private_cargo::run(rest));
     } else if first == RUNNER_ARGUMENT {
         return Some(environment::print(rest.first()?).map(|()| ExitStatus::default()));
     }
