@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 
 use super::harness::{Run, Scratch, interlock_with, root};
 use super::model_command::scratch;
+use super::support::recipe::bash;
 
 /// A program that takes two locks in both orders, and hangs if it is told to.
 const PROGRAM: &str = r#"use std::sync::Mutex;
@@ -211,6 +212,25 @@ fn slow_waits_are_no_deadlock_and_long_holds_and_lost_failures_are_listed() {
         .assert_exit(0, "waits.rs:115:5 panicked");
     assert_eq!(run.out.matches("handle was not read").count(), 2);
     assert!(!run.out.contains("::free`"), "{}", run.out);
+}
+
+#[test]
+fn a_program_goes_on_after_its_waits_are_listed() {
+    let source = r#"fn main() {
+        let (sender, receiver) = std::sync::mpsc::channel();
+        std::thread::spawn(move || {
+            let is_listed = (0..600).any(|_| {
+                let printed = std::fs::read_to_string("errors").unwrap();
+                std::thread::sleep(std::time::Duration::from_millis(200));
+                printed.contains("for a message")
+            });
+            sender.send(is_listed)
+        });
+        println!("went on: {:?}", receiver.recv());
+    }"#;
+    let package = program("recorded-patient");
+    package.write("src/main.rs", source);
+    bash(&package, r#""$TOOL" run --hang-after=1s 2>errors"#).assert_exit(0, "went on: Ok(true)");
 }
 
 #[test]

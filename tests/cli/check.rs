@@ -1,7 +1,7 @@
 //! End-to-end tests of the command: the fixtures, the output formats, and the exit codes for bad
 //! input.
 
-use crate::harness::{Scratch, check_fixture, findings, interlock_in, root};
+use crate::harness::{Scratch, TWICE, check_fixture, findings, interlock_in, root};
 
 fn of_lint<'a>(findings: &'a [serde_json::Value], lint: &str) -> Vec<&'a serde_json::Value> {
     findings
@@ -159,6 +159,18 @@ fn the_graph_is_printed_as_dot_and_as_json() {
     );
     assert_eq!(unknown.code, 2);
     assert!(unknown.err.contains("did you mean"), "{}", unknown.err);
+}
+
+#[test]
+fn a_case_of_junit_fails_if_its_finding_fails_the_run() {
+    let scratch = Scratch::new("junit-levels");
+    scratch.package(TWICE);
+    for (level, code, result) in [("deny", 0, "<skipped "), ("warn", 1, "<failure ")] {
+        scratch
+            .run(&["-W", "reentrant-lock", "--format=junit", "--fail-on", level])
+            .assert_exit(code, result)
+            .assert_exit(code, &format!(r#"failures="{code}""#));
+    }
 }
 
 #[test]

@@ -30,6 +30,22 @@ fn a_focus_narrows_the_drawing() {
 }
 
 #[test]
+fn a_focus_keeps_the_neighbours_on_both_sides_and_no_further_lock() {
+    let mut source = String::from("use std::sync::Mutex;\n");
+    for lock in 0..5 {
+        source += &format!("static L{lock}: Mutex<u8> = Mutex::new(0);\n");
+    }
+    for (outer, inner) in (0..4).zip(1..) {
+        source +=
+            &format!("pub fn f{outer}() {{ let a = L{outer}.lock(); let b = L{inner}.lock(); }}\n");
+    }
+    Scratch::new("focus-chain")
+        .package(&source)
+        .run(&["graph", "--format", "svg", "--focus", "L2"])
+        .assert_exit(0, "3 locks, 2 arrows, 0 cycles");
+}
+
+#[test]
 fn a_part_of_the_graph_counts_the_rest() {
     let scratch = bank("part");
     for format in ["html", "svg", "mermaid"] {

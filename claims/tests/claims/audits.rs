@@ -500,6 +500,19 @@ fn a_finding_refutes_even_when_a_comment_suppresses_it() {
 }
 
 #[test]
+fn a_finding_refutes_only_the_check_of_its_own_lock() {
+    let source = "use std::sync::Mutex;
+        pub struct Till { once: Mutex<u8>, twice: Mutex<u8> }
+        pub fn count(till: &Till) { drop(till.once.lock()); let a = till.twice.lock(); let b = till.twice.lock(); }";
+    let is_refuted = |lock: &str| {
+        let keys =
+            format!("lint = 'reentrant-lock'\nlock = 'Till::{lock}'\nwithin = 'crate::count'");
+        claim_of(source, &check("lint-absent", &keys)).verdict == Verdict::Refuted
+    };
+    assert_eq!(["once", "twice"].map(is_refuted), [false, true]);
+}
+
+#[test]
 fn a_lint_with_nothing_to_look_at_is_vacuous() {
     assert_inconclusive(
         &claim_of(SWEEP, &sweep_check("no_map")),

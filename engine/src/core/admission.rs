@@ -143,14 +143,12 @@ mod tests {
             Some(ApiError::WORK_QUEUE_FILTERS_OVERLAP)
         );
 
-        let by_delivery = ConsumerConfig {
-            ack: AckPolicy::None,
-            ..all.clone()
-        };
-        assert_eq!(
-            refused(&by_delivery, &[]),
-            Some(ApiError::WORK_QUEUE_NEEDS_EXPLICIT_ACK)
-        );
+        for ack in [AckPolicy::None, AckPolicy::All] {
+            assert_eq!(
+                refused(&ConsumerConfig { ack, ..all.clone() }, &[]),
+                Some(ApiError::WORK_QUEUE_NEEDS_EXPLICIT_ACK)
+            );
+        }
 
         let late = ConsumerConfig {
             deliver: DeliverPolicy::New,
