@@ -165,6 +165,7 @@ impl ModelBuildArgs {
             optimises_nothing: self.optimises_nothing,
             program: self.program.clone(),
             packages: self.selection.packages.clone(),
+            users_packages: Vec::new(),
             all_features: self.cargo.all_features,
             profile: self.cargo.profile.clone(),
             target: self.target.as_ref().map(|own| own.triple.clone()),

@@ -255,17 +255,25 @@ fn the_script_of_a_proof_or_an_audit_changes_only_its_copy() {
         let root = out_dir.ancestors().find(|folder| folder.join("Cargo.lock").exists());
         std::fs::write(root.unwrap().join("api"), "generated").unwrap();
         std::fs::write("ignored", "1").unwrap();
+        let generated = std::env::var("CARGO_TARGET_DIR").unwrap() + "/generated";
+        std::fs::write(&generated, "2").unwrap();
+        println!("cargo:rustc-env=GENERATED={generated}");
     }"#;
     let source = |second_order: &str| {
         format!(
             r#"use std::sync::Mutex;
             static A: Mutex<u8> = Mutex::new(include!("../ignored"));
-            static B: Mutex<u8> = Mutex::new(2);
+            static B: Mutex<u8> = Mutex::new(include!(env!("GENERATED")));
             pub fn first() {{ let _a = A.lock().unwrap(); let _b = B.lock().unwrap(); }}
             pub fn second() {{ {second_order} }}"#
         )
     };
-    let run = |command: &str| bash(&package, &format!("unset CARGO_TARGET_DIR; {command}"));
+    let run = |command: &str| {
+        bash(
+            &package,
+            &format!("export CARGO_TARGET_DIR=$PWD/target; {command}"),
+        )
+    };
     package
         .package(&source(
             "let _b = B.lock().unwrap(); let _a = A.lock().unwrap();",
@@ -284,6 +292,50 @@ fn the_script_of_a_proof_or_an_audit_changes_only_its_copy() {
     run(r#""$TOOL" audit --from-fix HEAD --out out"#).assert_exit(0, "VERIFIED");
     assert!(package.read("out/audit.toml").contains("test = \"both\""));
     assert_eq!(package.read("api"), "mine");
+}
+
+#[test]
+fn an_audit_of_one_member_keeps_the_files_of_the_whole_workspace() {
+    let members = Scratch::new("explore-audited-member");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        std::fs::write("has-extra", cfg!(feature = "extra").to_string()).unwrap();
+    }"#;
+    let source = |increment: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicU8, Ordering::SeqCst}};\npub fn add(n: &AtomicU8) {{ {increment}; }}\n"
+        )
+    };
+    let test = "#[test] fn both() {
+        let n = AtomicU8::new(0);
+        std::thread::scope(|scope| { scope.spawn(|| add(&n)); add(&n) });
+        assert_eq!(n.into_inner(), 2);
+    }";
+    members
+        .write("Cargo.toml", "workspace.members = ['a', 'b']")
+        .write(
+            "a/Cargo.toml",
+            "package = { name = 'a', edition = '2021' }\nfeatures.extra = []",
+        )
+        .write("a/build.rs", script)
+        .write(
+            "a/src/lib.rs",
+            source("n.store(n.load(SeqCst) + 1, SeqCst)"),
+        )
+        .write(
+            "b/Cargo.toml",
+            "package.name = 'b'\ndependencies.a = { path = '../a', features = ['extra'] }",
+        )
+        .write("b/src/lib.rs", "")
+        .commit();
+    members
+        .write("a/src/lib.rs", source("n.fetch_add(1, SeqCst)") + test)
+        .commit();
+
+    let script =
+        r#"unset CARGO_TARGET_DIR; "$TOOL" audit --from-fix HEAD --out out && "$TOOL" audit out"#;
+    bash(&members, script).assert_exit(0, "VERIFIED");
+    assert_eq!(members.read("a/has-extra"), "true");
 }
 
 #[test]

@@ -32,7 +32,7 @@ pub(super) fn build(site: &Site, target: &TestTarget) -> Result<(Overlay, Vec<Fo
         site.workspace.flags.clone(),
     );
     if let Some(name) = &target.package {
-        flags.packages = vec![name.clone()];
+        flags = site.workspace.flags_for_member(name);
     }
     flags.is_copy = site.shared.is_for_copy();
     flags.passed_on.extend_from_slice(&site.shared.arguments);

@@ -327,18 +327,29 @@ fn build(site: &Site, target: &TestTarget, kind: BuildKind) -> Result<Built, Str
     };
     let binaries = match &recording {
         Some(own) => TestBinaries::build_with(workspace, target, options, &|| own.cargo_test()),
-        None if site.shared.is_for_copy() => {
-            TestBinaries::build_with(workspace, target, options, &|| {
-                site.shared.cargo_test(workspace)
-            })
-        }
-        // In any other directory than cargo's own, the build scripts would run again on the user's files.
-        None => TestBinaries::build(workspace, target, None, options),
+        None => build_plain(site, target),
     };
     let binaries =
         binaries.map_err(|error| format!("failed to build the tests ({arguments}): {error}"))?;
     Ok(Built {
         binaries,
         recording,
+    })
+}
+
+fn build_plain(site: &Site, target: &TestTarget) -> std::io::Result<TestBinaries> {
+    let (mut workspace, options) = (site.workspace.clone(), site.options.build);
+    if !site.shared.is_for_copy() {
+        match &site.overlay {
+            // A draft has chosen the member, whose scripts must not replace the files of the user's selection.
+            Some(tools) if site.is_drafting && workspace.make_wider_build(target, options)? => {
+                workspace.make_builds_private(tools, &site.shared.path, options)?;
+            }
+            // In any other directory than cargo's own, the scripts would run again.
+            _ => return TestBinaries::build(&workspace, target, None, options),
+        }
+    }
+    TestBinaries::build_with(&workspace, target, options, &|| {
+        site.shared.cargo_test(&workspace)
     })
 }

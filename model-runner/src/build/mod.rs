@@ -337,6 +337,13 @@ pub(crate) fn build_in(cargo: &mut Command, folder: &Path) {
     }
 }
 
+/// Points `CARGO_TARGET_DIR` at `folder`, if it is set. A script may generate code there, and in a temporary copy
+/// no other build would renew that.
+fn redirect_target_variable(cargo: &mut Command, folder: &Path) {
+    const VARIABLE: &str = "CARGO_TARGET_DIR";
+    cargo.envs(std::env::var_os(VARIABLE).map(|_| (VARIABLE, folder)));
+}
+
 /// Returns the variables of cargo's table `env`. The files are read directly: asking cargo would
 /// start the tests without any limit if the workspace has a runner of its own.
 pub(crate) fn env_table(root: &Path) -> Environment {
@@ -379,6 +386,9 @@ fn command(
     }
     command.args(workspace.flags.profile_argument());
     build_in(&mut command, &target_directory(workspace, suite));
+    if workspace.flags.is_copy {
+        redirect_target_variable(&mut command, &workspace.target);
+    }
     let instrumented = workspace.instrumented.as_ref();
     if instrumented.is_none() {
         command.arg("--no-run");

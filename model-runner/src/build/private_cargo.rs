@@ -1,31 +1,29 @@
-//! The builds of a temporary copy of the workspace that are not instrumented, such as an audit's build of old code.
+//! The builds of an audit that are neither the user's own nor instrumented, such as those of old code.
 //!
-//! A build script there can reach the user's files, by an absolute path or by walking up from its `OUT_DIR`. These
+//! Even in a temporary copy, a build script can reach the user's files by walking up from its `OUT_DIR`. These
 //! builds have no stubs for single steps, so the whole of cargo is one `private_step`.
 
 use std::ffi::OsString;
 use std::io;
+use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::process::{Command, ExitStatus};
 
-use interlock_source::internal::configured_program;
-
 use super::files::lock;
 use super::instrument::scheduler;
-use super::macros;
 use super::private_step::{self, Step};
-use super::wrapper::RUSTC;
+use super::redirect_target_variable;
 use crate::process::private_copy::{Places, PrivateCopies};
+use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::Instrumentation;
 use crate::suite::platform::Platform;
-use crate::suite::{ModelWorkspace, configuration_at};
 
 /// The first argument with which this command runs cargo on a private copy.
 pub(super) const CARGO_ARGUMENT: &str = "--interlock-private-cargo";
 
 impl ModelWorkspace {
-    /// Lets the builds of this temporary copy change only its own files and the tool's directory `folder`, wherever
+    /// Lets this workspace's builds change only the tool's directory `folder` and temporary copies, wherever
     /// the scheduler is available.
     ///
     /// # Errors
@@ -42,10 +40,6 @@ impl ModelWorkspace {
             return Ok(());
         }
         scheduler::install(&tools.scheduler, &platform, self, options)?;
-        let configuration = configuration_at(&self.root);
-        macros::start_server_of(
-            &RUSTC.users_program(|key| configured_program(&configuration, key)),
-        );
 
         self.cargo_launcher = vec![
             tools.wrapper.clone().into(),
@@ -85,8 +79,20 @@ pub(super) fn run(words: &[OsString]) -> io::Result<ExitStatus> {
 
     let mut cargo = Command::new(program);
     cargo.args(arguments);
+    redirect_target_variable(&mut cargo, &launchers);
+    use_own_sccache_server(&mut cargo);
     match private_step::run_on_copy(folder, scheduler.as_ref(), &cargo, Command::status)? {
         Step::Ended { result, .. } => Ok(result),
         Step::NotPrivate(reason) => private_step::run_read_only(folder, &mut cargo, &reason),
+    }
+}
+
+/// Has sccache start a server for this build alone. The user's server would run the macros on the real files.
+fn use_own_sccache_server(cargo: &mut Command) {
+    let unused = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|socket| socket.local_addr());
+    cargo.env_remove("SCCACHE_SERVER_UDS");
+    // Without a loopback interface, there is no such server either.
+    if let Ok(address) = unused {
+        cargo.env("SCCACHE_SERVER_PORT", address.port().to_string());
     }
 }

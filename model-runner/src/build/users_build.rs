@@ -9,7 +9,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use cargo_metadata::{Artifact, PackageId};
+use cargo_metadata::{Artifact, PackageId, Target};
 
 use super::{Products, cargo, private_step, scripts};
 use crate::suite::ModelWorkspace;
@@ -77,8 +77,7 @@ impl UsersBuild {
     }
 
     fn run_cargo(&self) -> io::Result<Vec<Artifact>> {
-        let mut cargo = cargo(&self.folder);
-        let built = Products::of(cargo.args(&self.arguments).stderr(self.flags.stderr()))?;
+        let built = self.build_users_packages()?;
         let has_run = |id: &PackageId| built.scripts.iter().any(|script| script.package_id == *id);
         let has_failed = !built.status.success();
         if has_failed && !self.scripted.keys().all(has_run) {
@@ -100,5 +99,44 @@ impl UsersBuild {
         runs.sort();
         scripts::note_ordinary_runs(&self.instrumented, &runs)?;
         Ok(built.artifacts)
+    }
+
+    /// Builds all that the user has selected, because a member alone may get other features, and run its script
+    /// again. If that fails, the user cannot have built more than this member either.
+    fn build_users_packages(&self) -> io::Result<Products> {
+        let build_with = |packages: &[String]| {
+            let mut cargo = cargo(&self.folder);
+            cargo.args(&self.arguments).stderr(self.flags.stderr());
+            Products::of(cargo.args(packages.iter().map(|name| format!("--package={name}"))))
+        };
+        let built = build_with(&self.flags.users_packages)?;
+        if built.status.success() || self.flags.users_packages.is_empty() {
+            return Ok(built);
+        }
+        build_with(&[])
+    }
+}
+
+impl ModelWorkspace {
+    /// Makes the user's build and returns `true`, if one of only `target`'s member could run a build script again.
+    ///
+    /// # Errors
+    /// Cargo cannot be started.
+    #[doc(hidden)]
+    pub fn make_wider_build(&self, target: &TestTarget, options: BuildOptions) -> io::Result<bool> {
+        let Some(Ok(member)) = target.package.as_ref().map(|name| self.package(name)) else {
+            return Ok(false);
+        };
+        let mut narrowed = self.clone();
+        narrowed.flags = self.flags_for_member(&member.name);
+        let mut targets = self
+            .built_members(member)
+            .flat_map(|package| &package.targets);
+        if narrowed.flags.users_packages.is_empty() || !targets.any(Target::is_custom_build) {
+            return Ok(false);
+        }
+        UsersBuild::plan(&narrowed, BTreeMap::new(), target.clone(), options)
+            .build_users_packages()?;
+        Ok(true)
     }
 }

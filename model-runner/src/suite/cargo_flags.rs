@@ -31,6 +31,8 @@ pub struct BuildOptions {
 pub struct CargoFlags {
     /// The selected members, to which features apply. Empty means all.
     pub packages: Vec<String>,
+    /// The user's selection, if the tool has narrowed that to `packages`. Otherwise it is empty.
+    pub users_packages: Vec<String>,
     /// `--all-features`.
     pub all_features: bool,
     /// `--profile`.
@@ -95,6 +97,26 @@ impl ModelWorkspace {
             .ok()
             .filter(|folder| *folder != root && folder.starts_with(&root))
             .unwrap_or_else(|| self.root.clone())
+    }
+
+    /// Returns the flags with which an audit builds one member alone.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn flags_for_member(&self, name: &str) -> CargoFlags {
+        let selected = match self.flags.packages.as_slice() {
+            [] => self.default_members(),
+            packages => packages,
+        };
+        let is_narrowed = selected.len() > 1 && selected.iter().any(|member| member == name);
+        CargoFlags {
+            packages: vec![name.to_owned()],
+            users_packages: if is_narrowed {
+                selected.to_vec()
+            } else {
+                Vec::new()
+            },
+            ..self.flags.clone()
+        }
     }
 
     /// Returns the arguments of `cargo test` that build `target` with this workspace's flags.
@@ -251,7 +273,7 @@ impl ModelWorkspace {
     }
 
     /// Returns a package and the members that its tests are built from.
-    fn built_members(&self, package: &Package) -> impl Iterator<Item = &Package> {
+    pub(crate) fn built_members(&self, package: &Package) -> impl Iterator<Item = &Package> {
         let folders = self.source_folders(&package.name);
         self.packages
             .iter()
