@@ -12,7 +12,8 @@ use std::time::UNIX_EPOCH;
 use interlock_source::internal::RealPath;
 
 use super::private_folder::{
-    CopyRequest, Expected, FOLDER_VARIABLE, Keeping, Part, PrivateFolder, remove_all,
+    ANNOUNCED_LINK, CopyRequest, Expected, FOLDER_VARIABLE, Keeping, Part, PrivateFolder,
+    remove_all,
 };
 use super::{TEMPORARY_COPY_MARKER, journal};
 use crate::protocol::exploration::{Exploration, WriteBack};
@@ -182,6 +183,11 @@ impl PrivateCopy {
 fn remove(folder: &PrivateFolder) {
     await_users(folder);
     folder.clear();
+    // It is still there, and empty, if the process was killed before its copy was made.
+    let announced = folder
+        .root()
+        .join(OsStr::from_bytes(ANNOUNCED_LINK.to_bytes()));
+    let _ = announced.read_link().and_then(fs::remove_dir);
     remove_all(folder.root());
 }
 

@@ -13,6 +13,8 @@ use std::path::{Path, PathBuf};
 pub(crate) const FOLDER_VARIABLE: &std::ffi::CStr = c"INTERLOCK_OVERLAY_FILES";
 /// The start of the name of a private `TMPDIR`.
 pub(crate) const TEMPORARY_PREFIX: &str = "interlock-";
+/// The link in a [`PrivateFolder`] to the `TMPDIR` that its process is about to create.
+pub(crate) const ANNOUNCED_LINK: &std::ffi::CStr = c"announced";
 
 /// The folder of one process.
 #[derive(Clone, Debug)]

@@ -23,9 +23,11 @@ use std::sync::OnceLock;
 
 pub(crate) use claims::release as release_claims;
 
-use super::linux::kernel::{self, Arguments, Result};
+use super::linux::kernel::{self, Arguments, Errno, Result};
 use super::redirect::{self, Fallback, Supervisor};
-use crate::private_folder::{FOLDER_VARIABLE, Part, PrivateFolder, TEMPORARY_PREFIX};
+use crate::private_folder::{
+    ANNOUNCED_LINK, FOLDER_VARIABLE, Part, PrivateFolder, TEMPORARY_PREFIX,
+};
 
 /// The variables of `model-runner/src`: `run/isolation.rs`, `run/plain.rs` and `discover/mod.rs`.
 const CLAIMS_VARIABLE: &CStr = c"INTERLOCK_OVERLAY_CLAIMS";
@@ -135,13 +137,54 @@ pub(super) fn clear() {
 
 /// Creates a private directory among the system's temporary files.
 pub(super) fn new_temporary() -> Option<PathBuf> {
+    const N_LETTERS: usize = 6;
+    const LETTERS: &[u8] = b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+
     let pattern = std::env::temp_dir().join(TEMPORARY_PREFIX.to_owned() + "XXXXXX");
     let pattern = CString::new(pattern.into_os_string().into_vec()).ok()?;
-    let mut bytes = pattern.into_bytes_with_nul();
-    // SAFETY: the bytes are a C string, which the call rewrites in place.
-    unsafe { c::mkdtemp(bytes.as_mut_ptr().cast()).as_ref() }?;
-    bytes.pop();
-    Some(OsString::from_vec(bytes).into())
+    let mut path = pattern.into_bytes_with_nul();
+    // `mkdtemp` tells the name only afterwards, so a kill could leave a directory of which nobody knows.
+    loop {
+        let mut random = [0_u8; N_LETTERS];
+        // SAFETY: the buffer has this length.
+        let drawn = unsafe {
+            kernel::call(
+                c::SYS_getrandom,
+                [random.as_mut_ptr() as usize, N_LETTERS, 0],
+            )
+        };
+        for (letter, byte) in path.iter_mut().rev().skip(1).zip(random) {
+            *letter = LETTERS[usize::from(byte) % LETTERS.len()];
+        }
+        let name = CStr::from_bytes_with_nul(&path).ok()?;
+        match drawn.and_then(|_| announce_and_create(name)) {
+            Ok(_) => break,
+            Err(Errno(c::EEXIST)) => {}
+            Err(errno) => {
+                errno.set_last();
+                return None;
+            }
+        }
+    }
+    path.pop();
+    Some(OsString::from_vec(path).into())
+}
+
+/// Creates a directory, after a link to it in the private folder.
+fn announce_and_create(directory: &CStr) -> Result<usize> {
+    let (path, link) = (
+        directory.as_ptr() as usize,
+        ANNOUNCED_LINK.as_ptr() as usize,
+    );
+    // SAFETY: the names are C strings.
+    unsafe {
+        // Without the link, only the clean-up after a kill is incomplete.
+        if let Some(Ok(folder)) = variable(FOLDER_VARIABLE).map(|folder| open(folder, c::O_PATH)) {
+            let _ = kernel::call(c::SYS_unlinkat, [folder.0, link, 0]);
+            let _ = kernel::call(c::SYS_symlinkat, [path, folder.0, link]);
+        }
+        kernel::call(c::SYS_mkdirat, [c::AT_FDCWD as usize, path, 0o700])
+    }
 }
 
 /// Returns a copy of a descriptor, with a number so high that a test's own descriptors keep theirs.

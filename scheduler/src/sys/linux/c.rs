@@ -206,7 +206,6 @@ functions! {
     fn malloc_trim(padding: usize) -> c_int;
     fn mallopt(option: c_int, value: c_int) -> c_int;
     fn memfd_create(name: *const c_char, flags: c_uint) -> c_int;
-    fn mkdtemp(pattern: *mut c_char) -> *mut c_char;
     fn mmap(address: *mut c_void, size: usize, access: c_int, flags: c_int, file: c_int, offset: i64) -> *mut c_void;
     fn personality(flags: c_ulong) -> c_int;
     fn pthread_atfork(before: Callback, in_parent: Callback, in_child: Callback) -> c_int;
