@@ -30,6 +30,8 @@ mod explore_isolation;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_programs;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_recovery;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_replay;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_search;
