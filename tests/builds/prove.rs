@@ -137,6 +137,14 @@ fn an_inversion_is_proven_only_by_a_test_that_reaches_it() {
         .assert_exit(1, "src/lib.rs:8")
         .assert_exit(1, "`audit` waits for `Bank::accounts`");
     assert_eq!(finding(&scratch)["certainty"], "proven");
+
+    scratch.package(
+        &BANK
+            .replace("GATE", "year == 1999")
+            .replace("let _journal =", "*")
+            .replace("journal.lock().unwrap()", "journal.lock().unwrap() += 1"),
+    );
+    scratch.run(&["prove"]).assert_exit(0, "no finding");
 }
 
 #[test]

@@ -299,6 +299,18 @@ fn a_release_build_explains_its_hang_elsewhere_and_its_record_survives_a_kill() 
     package
         .run(&["check", "--record", "interlock-record"])
         .assert_exit(1, "proven");
+
+    package.write(
+        "src/main.rs",
+        PROGRAM.replace("(B.lock(), A.lock())", "drop((A.lock(), B.lock()))"),
+    );
+    std::fs::remove_dir_all(package.0.join("interlock-record")).unwrap();
+    interlock(&package.0, "build|--release").assert_exit(0, path);
+    let fixed = Command::new(path).current_dir(&package.0).output().unwrap();
+    assert!(fixed.status.success(), "{fixed:?}");
+    package
+        .run(&["check", "--record", "interlock-record"])
+        .assert_exit(0, "the run reached");
 }
 
 #[test]

@@ -130,9 +130,21 @@ fn every_step_and_test_target_is_in_a_tier() {
     let (_, beyond_gate) = steps(&script, &["gate_lanes="]);
     for step in unlisted
         .iter()
-        .chain(&["format", "clippy", "scheduler", "self-check"])
+        .chain(&["format", "clippy", "scheduler", "self-check", "controls"])
     {
         assert!(!beyond_gate.contains(step), "the gate lacks {step}");
+    }
+    let (_, beyond_all) = steps(&script, &["all_lanes="]);
+    for step in [
+        "seeds",
+        "builds",
+        "audits",
+        "faults",
+        "production",
+        "model-libraries",
+        "models",
+    ] {
+        assert!(!beyond_all.contains(&step), "`--all` lacks {step}");
     }
 
     for (target, path) in targets().iter().filter(|(target, _)| target.is_test()) {
