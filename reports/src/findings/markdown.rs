@@ -201,7 +201,7 @@ fn push_suppressed(text: &mut String, suppressed: &[(Finding, String)], files: &
             code(finding.lint.id),
             code_cell(&format_location(finding.primary.span, files)),
         );
-        let (message, reason) = (cell(&finding.message), cell(reason));
+        let (message, reason) = (cell(&finding.title()), cell(reason));
         text.push_str(&format!("| {lint} | {place} | {message} | {reason} |\n"));
     }
 }

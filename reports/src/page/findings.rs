@@ -206,7 +206,7 @@ fn suppressed(suppressed: &[(Finding, String)], excerpts: &Excerpts<'_>) -> Stri
         markup += &format!(
             "<li><p>{}</p><p class=\"meta\"><span>{}</span> <span>{}</span></p>\
              <p class=\"remark\">Reason: {}</p></li>\n",
-            prose(&finding.message),
+            prose(&finding.title()),
             finding.lint.id,
             excerpts.location(finding.primary.span),
             prose(reason)
