@@ -241,7 +241,7 @@ fn a_step_that_cannot_be_traced_changes_no_file_unless_the_user_allows_it() {
         run_in_user(&top, &explore_untraced("")).assert_exit(101, "so they were read-only");
         assert_eq!(top.read("user/limit"), "21", "{writer}");
 
-        let allowed = format!("INTERLOCK_BUILD_ON_REAL_FILES=1 {without_landlock}");
+        let allowed = format!("INTERLOCK_REAL_FILES=1 {without_landlock}");
         run_in_user(&top, &allowed).assert_exit(0, "reads ... ok");
     }
 }
@@ -336,6 +336,39 @@ fn an_audit_of_one_member_keeps_the_files_of_the_whole_workspace() {
         r#"unset CARGO_TARGET_DIR; "$TOOL" audit --from-fix HEAD --out out && "$TOOL" audit out"#;
     bash(&members, script).assert_exit(0, "VERIFIED");
     assert_eq!(members.read("a/has-extra"), "true");
+}
+
+#[test]
+fn the_plain_and_recorded_trials_of_a_draft_change_no_file() {
+    let package = Scratch::new("explore-draft-trials");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        std::fs::write("api", "generated").unwrap();
+    }"#;
+    let source = |[outer, inner]: [&str; 2]| {
+        format!(
+            "use std::sync::Mutex;
+            static A: Mutex<u8> = Mutex::new(1);
+            static B: Mutex<u8> = Mutex::new(2);
+            pub fn first() {{ let _a = A.lock().unwrap(); let _b = B.lock().unwrap(); }}
+            pub fn second() {{ let _a = {outer}.lock().unwrap(); let _b = {inner}.lock().unwrap(); }}\n"
+        )
+    };
+    let report = package.0.join("report");
+    let test = format!(
+        "#[test] fn both() {{ first(); second(); std::fs::write({report:?}, [0]).unwrap() }}"
+    );
+    package
+        .package(&source(["B", "A"]))
+        .write("build.rs", script)
+        .commit();
+    package.package(&(source(["A", "B"]) + &test)).commit();
+
+    let script = r#"unset CARGO_TARGET_DIR; cargo test && printf mine | tee api report &&
+        "$TOOL" audit --from-fix HEAD --out out"#;
+    bash(&package, script).assert_exit(0, "VERIFIED");
+    assert!(package.read("out/audit.toml").contains("recorded = true"));
+    assert_eq!([package.read("api"), package.read("report")], ["mine"; 2]);
 }
 
 #[test]

@@ -315,41 +315,48 @@ fn run_one(site: &Site, built: &Built, request: &Request) -> (TestVerdict, Durat
 fn build(site: &Site, target: &TestTarget, kind: BuildKind) -> Result<Built, String> {
     let arguments = site.workspace.test_arguments(target).join(" ");
     site.say(&format!("building the tests ({arguments})"));
-    let (workspace, options) = (&site.workspace, site.options.build);
     let recording = match kind {
         BuildKind::Plain => None,
         BuildKind::Recorded => {
             let recorder = site
                 .recorder
                 .ok_or("this audit cannot record the locks of a test")?;
-            Some(recorder(workspace, target)?)
+            Some(recorder(&site.workspace, target)?)
         }
     };
-    let binaries = match &recording {
-        Some(own) => TestBinaries::build_with(workspace, target, options, &|| own.cargo_test()),
-        None => build_plain(site, target),
-    };
-    let binaries =
-        binaries.map_err(|error| format!("failed to build the tests ({arguments}): {error}"))?;
+    let binaries = build_binaries(site, target, recording.as_deref())
+        .map_err(|error| format!("failed to build the tests ({arguments}): {error}"))?;
     Ok(Built {
         binaries,
         recording,
     })
 }
 
-fn build_plain(site: &Site, target: &TestTarget) -> std::io::Result<TestBinaries> {
+/// Builds on a private copy, unless this is the very `cargo test` that a manifest names. Any other build would run
+/// the scripts again.
+fn build_binaries(
+    site: &Site,
+    target: &TestTarget,
+    recording: Option<&dyn Recording>,
+) -> std::io::Result<TestBinaries> {
     let (mut workspace, options) = (site.workspace.clone(), site.options.build);
+    // The builds of a temporary copy are private already.
     if !site.shared.is_for_copy() {
-        match &site.overlay {
-            // A draft has chosen the member, whose scripts must not replace the files of the user's selection.
-            Some(tools) if site.is_drafting && workspace.make_wider_build(target, options)? => {
-                workspace.make_builds_private(tools, &site.shared.path, options)?;
-            }
-            // In any other directory than cargo's own, the scripts would run again.
-            _ => return TestBinaries::build(&workspace, target, None, options),
+        if !site.is_drafting && recording.is_none() {
+            return TestBinaries::build(&workspace, target, None, options);
+        } else if let Some(tools) = &site.overlay {
+            workspace.run_users_scripts(target, options)?;
+            workspace.make_builds_private(tools, &site.shared.path, options)?;
         }
     }
-    TestBinaries::build_with(&workspace, target, options, &|| {
-        site.shared.cargo_test(&workspace)
-    })
+
+    // A draft always builds a copy too, so both sides share their dependencies.
+    let cargo_test =
+        || recording.map_or_else(|| site.shared.cargo_test(&workspace), Recording::cargo_test);
+    let mut binaries = TestBinaries::build_with(&workspace, target, options, &cargo_test)?;
+    // It also chooses the tests by itself, and runs each several times.
+    if site.is_drafting {
+        binaries.make_runs_private(&workspace);
+    }
+    Ok(binaries)
 }

@@ -15,7 +15,7 @@ mod macros;
 mod mirror;
 pub(crate) mod patches;
 mod private_cargo;
-mod private_step;
+pub(crate) mod private_step;
 pub(crate) mod recording;
 mod scripts;
 pub(crate) mod shared_folder;

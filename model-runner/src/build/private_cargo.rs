@@ -9,14 +9,14 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::process::{Command, ExitStatus};
 
-use super::files::lock;
+use super::files::{lock, shared_folder};
 use super::instrument::scheduler;
 use super::private_step::{self, Step};
 use super::redirect_target_variable;
 use crate::process::private_copy::{Places, PrivateCopies};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
-use crate::suite::instrumented::Instrumentation;
+use crate::suite::instrumented::{Instrumentation, PrivateCargo};
 use crate::suite::platform::Platform;
 
 /// The first argument with which this command runs cargo on a private copy.
@@ -41,22 +41,23 @@ impl ModelWorkspace {
         }
         scheduler::install(&tools.scheduler, &platform, self, options)?;
 
-        self.cargo_launcher = vec![
-            tools.wrapper.clone().into(),
-            CARGO_ARGUMENT.into(),
-            folder.into(),
-            scheduler::library(&self.target, &platform.host).into(),
-        ];
+        self.private_cargo = Some(PrivateCargo {
+            wrapper: tools.wrapper.clone(),
+            scheduler: scheduler::library(&self.target, &platform.host),
+            folder: folder.to_owned(),
+        });
         Ok(())
     }
 
     /// Returns a command of cargo as this workspace runs it. Its standard streams must be set afterwards.
     pub(crate) fn launched(&self, cargo: Command) -> Command {
-        let Some((program, arguments)) = self.cargo_launcher.split_first() else {
+        let Some(private) = &self.private_cargo else {
             return cargo;
         };
-        let mut launcher = Command::new(program);
-        launcher.args(arguments);
+        let mut launcher = Command::new(&private.wrapper);
+        launcher
+            .arg(CARGO_ARGUMENT)
+            .args([&private.folder, &private.scheduler]);
         private_step::launched_by(launcher, &cargo)
     }
 }
@@ -75,7 +76,9 @@ pub(super) fn run(words: &[OsString]) -> io::Result<ExitStatus> {
         target: folder,
         tool: &launchers,
         build: folder,
-    })?;
+    })?
+    // A recorded build compiles the recorder there.
+    .keep_changes_in(shared_folder().as_deref())?;
 
     let mut cargo = Command::new(program);
     cargo.args(arguments);

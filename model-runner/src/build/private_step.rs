@@ -19,8 +19,8 @@ use crate::process::read_only;
 pub(super) const SCHEDULER_VARIABLE: &str = "INTERLOCK_STEPS_SCHEDULER";
 /// The variable that is set once the user's build has been made.
 pub(super) const USERS_BUILD_VARIABLE: &str = "INTERLOCK_AFTER_USERS_BUILD";
-/// The variable with which the user lets a step that can have no copy write to the real files.
-const REAL_FILES_VARIABLE: &str = "INTERLOCK_BUILD_ON_REAL_FILES";
+/// The variable with which the user lets a step or a draft's test that can have no copy write to the real files.
+pub(crate) const REAL_FILES_VARIABLE: &str = "INTERLOCK_REAL_FILES";
 
 /// The file in the build's directory which says that a step may have had changes. It stays, because a step that is
 /// not due in this build may be in the user's.
@@ -100,7 +100,7 @@ pub(super) fn run_read_only(
     command: &mut Command,
     reason: &str,
 ) -> io::Result<ExitStatus> {
-    if std::env::var_os(REAL_FILES_VARIABLE).is_some_and(|value| value == "1") {
+    if may_use_real_files() {
         return command.status();
     }
     // Nothing tells whether the step has tried to write, and ignored the error.
@@ -128,6 +128,11 @@ pub(super) fn run_read_only(
     Ok(status)
 }
 
+/// Returns `true` if the user has set [`REAL_FILES_VARIABLE`].
+pub(crate) fn may_use_real_files() -> bool {
+    std::env::var_os(REAL_FILES_VARIABLE).is_some_and(|value| value == "1")
+}
+
 /// Returns `true` in a step that finds the files of the user's build.
 pub(super) fn follows_users_build() -> bool {
     std::env::var_os(USERS_BUILD_VARIABLE).is_some()
@@ -139,7 +144,7 @@ pub(super) fn have_had_changes(folder: &Path) -> bool {
 }
 
 /// Returns the command with which `launcher` starts `command`.
-pub(super) fn launched_by(mut launcher: Command, command: &Command) -> Command {
+pub(crate) fn launched_by(mut launcher: Command, command: &Command) -> Command {
     launcher.arg(command.get_program()).args(command.get_args());
     for (name, value) in command.get_envs() {
         match value {

@@ -9,7 +9,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use cargo_metadata::{Artifact, PackageId, Target};
+use cargo_metadata::{Artifact, Package, PackageId, Target};
 
 use super::{Products, cargo, private_step, scripts};
 use crate::suite::ModelWorkspace;
@@ -118,25 +118,33 @@ impl UsersBuild {
 }
 
 impl ModelWorkspace {
-    /// Makes the user's build and returns `true`, if one of only `target`'s member could run a build script again.
+    /// Makes the user's build if `target` needs a local build script, whose files a private build does not keep.
     ///
     /// # Errors
-    /// Cargo cannot be started.
+    /// Cargo cannot be started. A failure is left to that private build.
     #[doc(hidden)]
-    pub fn make_wider_build(&self, target: &TestTarget, options: BuildOptions) -> io::Result<bool> {
-        let Some(Ok(member)) = target.package.as_ref().map(|name| self.package(name)) else {
-            return Ok(false);
-        };
+    pub fn run_users_scripts(&self, target: &TestTarget, options: BuildOptions) -> io::Result<()> {
         let mut narrowed = self.clone();
-        narrowed.flags = self.flags_for_member(&member.name);
-        let mut targets = self
-            .built_members(member)
-            .flat_map(|package| &package.targets);
-        if narrowed.flags.users_packages.is_empty() || !targets.any(Target::is_custom_build) {
-            return Ok(false);
+        if let Some(name) = &target.package {
+            narrowed.flags = self.flags_for_member(name);
         }
-        UsersBuild::plan(&narrowed, BTreeMap::new(), target.clone(), options)
-            .build_users_packages()?;
-        Ok(true)
+        let has_script = |member: &Package| {
+            let mut targets = self
+                .built_members(member)
+                .flat_map(|package| &package.targets);
+            // Cargo has not described the path dependencies outside the workspace.
+            targets.any(Target::is_custom_build)
+                || (self.source_folders(&member.name).iter())
+                    .any(|folder| folder.join("build.rs").exists())
+        };
+        let mut selected = self
+            .packages
+            .iter()
+            .filter(|member| narrowed.is_selected(member));
+        if selected.any(has_script) {
+            UsersBuild::plan(&narrowed, BTreeMap::new(), target.clone(), options)
+                .build_users_packages()?;
+        }
+        Ok(())
     }
 }

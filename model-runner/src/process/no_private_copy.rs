@@ -28,6 +28,10 @@ impl PrivateCopies {
         Ok(PrivateCopies)
     }
 
+    pub(crate) fn keep_changes_in(self, _: Option<&Path>) -> io::Result<PrivateCopies> {
+        Ok(self)
+    }
+
     pub(crate) fn real_places(&self) -> Vec<PathBuf> {
         Vec::new()
     }

@@ -91,6 +91,16 @@ impl PrivateCopies {
         })
     }
 
+    /// Leaves the build's directory and a further `folder` real, also in the copies for that build's steps.
+    pub(crate) fn keep_changes_in(mut self, folder: Option<&Path>) -> io::Result<PrivateCopies> {
+        self.request.keeping = Keeping::OnlyBuild;
+        self.request
+            .caches
+            .extend(folder.and_then(|folder| folder.real_path().ok()));
+        PrivateFolder::at(&self.request.build).write_request(&self.request)?;
+        Ok(self)
+    }
+
     /// Returns the places in which a step of a build may change the real files.
     pub(crate) fn real_places(&self) -> Vec<PathBuf> {
         let mut places = self.request.caches.clone();

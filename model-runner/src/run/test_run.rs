@@ -7,13 +7,17 @@ use std::process::{Command, Stdio};
 
 use cargo_metadata::Message;
 
+use crate::build::launcher::{LAUNCHER, launcher_variables, without_scheduler};
+use crate::build::private_step::{REAL_FILES_VARIABLE, launched_by, may_use_real_files};
 use crate::build::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
-use crate::build::{BUILD_DIR_VARIABLE, build_in, env_table};
+use crate::build::{BUILD_DIR_VARIABLE, TestBinary, build_in, env_table};
 use crate::discover::LIST_LIMITS;
 use crate::process::child::{self, Ended, Limits, Liveness, Stop, Termination};
+use crate::process::private_copy::{Places, PrivateCopies};
 use crate::run::{KEPT_BYTES, RunOptions};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::instrumented::PrivateCargo;
 use crate::suite::test_target::TestTarget;
 
 /// The line that the test harness prints if exactly one test ran and passed.
@@ -35,6 +39,8 @@ struct Binary {
     executable: PathBuf,
     variables: BTreeMap<String, String>,
     tests: BTreeSet<String>,
+    /// `None` if its tests work on the real files.
+    private: Option<PrivateCargo>,
 }
 
 /// The result of running one test.
@@ -139,11 +145,20 @@ impl TestBinaries {
                 executable: executable.into(),
                 folder: folder.into(),
                 tests: BTreeSet::new(),
+                private: None,
             };
             binary.tests = binary.listed();
             binaries.push(binary);
         }
         Ok(TestBinaries(binaries))
+    }
+
+    /// Gives each run a private copy of the user's files, if the builds of `workspace` have one.
+    #[doc(hidden)]
+    pub fn make_runs_private(&mut self, workspace: &ModelWorkspace) {
+        for binary in &mut self.0 {
+            binary.private.clone_from(&workspace.private_cargo);
+        }
     }
 
     /// Returns the name of every test, with its package.
@@ -197,8 +212,20 @@ impl TestBinaries {
             memory_bytes: options.memory_bytes,
             kept_bytes: KEPT_BYTES,
         };
-        let ended = child::run(&mut command, None, limits, Liveness::Processor, &mut |_| ());
-        verdict(&ended, options)
+        let run = |command: &mut Command| {
+            let ended = child::run(command, None, limits, Liveness::Processor, &mut |_| ());
+            verdict(&ended, options)
+        };
+        let Some(private) = &binary.private else {
+            return run(&mut command);
+        };
+        match binary.run_on_copy(private, &command, record, run) {
+            Ok(verdict) => verdict,
+            Err(_) if may_use_real_files() => run(&mut command),
+            Err(reason) => TestVerdict::NoResult(format!(
+                "it has no result on a private copy, because {reason}; set {REAL_FILES_VARIABLE}=1 to run it several times on your files"
+            )),
+        }
     }
 }
 
@@ -207,6 +234,40 @@ impl Binary {
         let mut command = Command::new(&self.executable);
         command.current_dir(&self.folder).envs(&self.variables);
         command
+    }
+
+    /// Runs one of its commands on a private copy, in which only `record` and a new `TMPDIR` are real.
+    fn run_on_copy(
+        &self,
+        private: &PrivateCargo,
+        command: &Command,
+        record: Option<&Path>,
+        run: impl FnOnce(&mut Command) -> TestVerdict,
+    ) -> std::io::Result<TestVerdict> {
+        let scratch = tempfile::tempdir()?;
+        let temporary = scratch.path().join("tmp");
+        std::fs::create_dir(&temporary)?;
+        let copies = PrivateCopies::prepare(&Places {
+            root: &self.folder,
+            target: &private.folder,
+            tool: scratch.path(),
+            build: scratch.path(),
+        })?;
+        let binary = TestBinary {
+            scheduler: private.scheduler.clone(),
+            environment: self.variables.clone(),
+            copies: Some(copies.keep_changes_in(record)?),
+            ..TestBinary::default()
+        };
+
+        let variables = launcher_variables(&binary).ok_or(std::io::ErrorKind::InvalidFilename)?;
+        let mut launcher = launched_by(Command::new(LAUNCHER), command);
+        launcher.envs(variables).env("TMPDIR", temporary);
+        let copy = without_scheduler(&binary, &mut launcher)?;
+        let verdict = run(&mut launcher);
+        copy.finish(verdict == TestVerdict::Passed)
+            .map_err(std::io::Error::other)?;
+        Ok(verdict)
     }
 
     fn listed(&self) -> BTreeSet<String> {

@@ -280,7 +280,7 @@ impl ModelWorkspace {
             .filter(move |member| folders.contains(&folder(member)))
     }
 
-    pub(super) fn is_selected(&self, member: &Package) -> bool {
+    pub(crate) fn is_selected(&self, member: &Package) -> bool {
         self.flags.packages.is_empty() || self.flags.packages.contains(&member.name)
     }
 

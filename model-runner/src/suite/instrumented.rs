@@ -63,3 +63,13 @@ pub(crate) struct UsersBuild {
     /// The products or the error, once it has been made.
     pub(crate) result: Arc<OnceLock<Result<Vec<Artifact>, String>>>,
 }
+
+/// The means to run cargo and its tests on a private copy (`build/private_cargo.rs`).
+#[derive(Clone, Debug)]
+pub(crate) struct PrivateCargo {
+    /// This command, and the scheduler's library.
+    pub(crate) wrapper: PathBuf,
+    pub(crate) scheduler: PathBuf,
+    /// The tool's directory in cargo's target directory.
+    pub(crate) folder: PathBuf,
+}

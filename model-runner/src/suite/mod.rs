@@ -143,8 +143,8 @@ pub struct ModelWorkspace {
     pub(crate) overlaid: BTreeMap<String, OverlaidFrom>,
     /// The instrumentation of every build, if this is an instrumented overlay.
     pub(crate) instrumented: Option<Instrumented>,
-    /// The command that starts cargo on a private copy, or nothing (`build/private_cargo.rs`).
-    pub(crate) cargo_launcher: Vec<std::ffi::OsString>,
+    /// `None` if cargo works on the real files.
+    pub(crate) private_cargo: Option<instrumented::PrivateCargo>,
     name: String,
     default_members: Vec<String>,
 }
@@ -181,7 +181,7 @@ impl ModelWorkspace {
             packages: metadata.packages,
             overlaid: BTreeMap::new(),
             instrumented: None,
-            cargo_launcher: Vec::new(),
+            private_cargo: None,
         })
     }
 
