@@ -165,7 +165,6 @@ impl ModelBuildArgs {
             optimises_nothing: self.optimises_nothing,
             program: self.program.clone(),
             packages: self.selection.packages.clone(),
-            users_packages: Vec::new(),
             all_features: self.cargo.all_features,
             profile: self.cargo.profile.clone(),
             target: self.target.as_ref().map(|own| own.triple.clone()),
@@ -175,7 +174,7 @@ impl ModelBuildArgs {
             follows_working_folder: self.overlay || self.typed.is_some(),
             test_name: self.test_name.clone(),
             is_copy: self.in_copy,
-            is_silent: false,
+            ..CargoFlags::default()
         }
     }
 

@@ -53,6 +53,7 @@ pub(super) fn cargo_flags(
             true => Vec::new(),
             false => members(selection, root)?,
         },
+        audited_packages: build.packages.clone(),
         all_features: build.all_features,
         profile: build.profile.clone(),
         ..CargoFlags::default()

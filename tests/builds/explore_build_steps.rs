@@ -336,6 +336,24 @@ fn an_audit_of_one_member_keeps_the_files_of_the_whole_workspace() {
         r#"unset CARGO_TARGET_DIR; "$TOOL" audit --from-fix HEAD --out out && "$TOOL" audit out"#;
     bash(&members, script).assert_exit(0, "VERIFIED");
     assert_eq!(members.read("a/has-extra"), "true");
+
+    // Both the directory and the manifest may select the member alone.
+    let audit_anew = |command: &str| {
+        bash(
+            &members,
+            &format!("unset CARGO_TARGET_DIR; touch a/build.rs; {command}"),
+        )
+        .assert_exit(0, "VERIFIED");
+        members.read("a/has-extra")
+    };
+    assert_eq!(audit_anew(r#"cd a; "$TOOL" audit ../out"#), "false");
+    members.write(
+        "out/audit.toml",
+        members
+            .read("out/audit.toml")
+            .replace("[target]", "[target]\npackages = ['a']"),
+    );
+    assert_eq!(audit_anew(r#""$TOOL" audit out"#), "false");
 }
 
 #[test]
@@ -356,7 +374,9 @@ fn the_plain_and_recorded_trials_of_a_draft_change_no_file() {
     };
     let report = package.0.join("report");
     let test = format!(
-        "#[test] fn both() {{ first(); second(); std::fs::write({report:?}, [0]).unwrap() }}"
+        r#"#[test] fn both() {{ first(); second() }}
+        #[cfg(test)] #[used] #[unsafe(link_section = ".init_array")]
+        static SET_UP: extern "C" fn() = {{ extern "C" fn set_up() {{ std::fs::write({report:?}, "").unwrap() }} set_up }};"#
     );
     package
         .package(&source(["B", "A"]))

@@ -147,7 +147,7 @@ impl TestBinaries {
                 tests: BTreeSet::new(),
                 private: None,
             };
-            binary.tests = binary.listed();
+            binary.tests = binary.listed(workspace.private_cargo.as_ref());
             binaries.push(binary);
         }
         Ok(TestBinaries(binaries))
@@ -213,15 +213,14 @@ impl TestBinaries {
             kept_bytes: KEPT_BYTES,
         };
         let run = |command: &mut Command| {
-            let ended = child::run(command, None, limits, Liveness::Processor, &mut |_| ());
-            verdict(&ended, options)
+            child::run(command, None, limits, Liveness::Processor, &mut |_| ())
         };
         let Some(private) = &binary.private else {
-            return run(&mut command);
+            return verdict(&run(&mut command), options);
         };
         match binary.run_on_copy(private, &command, record, run) {
-            Ok(verdict) => verdict,
-            Err(_) if may_use_real_files() => run(&mut command),
+            Ok(ended) => verdict(&ended, options),
+            Err(_) if may_use_real_files() => verdict(&run(&mut command), options),
             Err(reason) => TestVerdict::NoResult(format!(
                 "it has no result on a private copy, because {reason}; set {REAL_FILES_VARIABLE}=1 to run it several times on your files"
             )),
@@ -242,8 +241,8 @@ impl Binary {
         private: &PrivateCargo,
         command: &Command,
         record: Option<&Path>,
-        run: impl FnOnce(&mut Command) -> TestVerdict,
-    ) -> std::io::Result<TestVerdict> {
+        run: impl FnOnce(&mut Command) -> Ended,
+    ) -> std::io::Result<Ended> {
         let scratch = tempfile::tempdir()?;
         let temporary = scratch.path().join("tmp");
         std::fs::create_dir(&temporary)?;
@@ -264,24 +263,24 @@ impl Binary {
         let mut launcher = launched_by(Command::new(LAUNCHER), command);
         launcher.envs(variables).env("TMPDIR", temporary);
         let copy = without_scheduler(&binary, &mut launcher)?;
-        let verdict = run(&mut launcher);
-        copy.finish(verdict == TestVerdict::Passed)
+        let ended = run(&mut launcher);
+        copy.finish(matches!(ended.ending, Termination::Ended(status) if status.success()))
             .map_err(std::io::Error::other)?;
-        Ok(verdict)
+        Ok(ended)
     }
 
-    fn listed(&self) -> BTreeSet<String> {
+    fn listed(&self, private: Option<&PrivateCargo>) -> BTreeSet<String> {
         let mut command = self.command();
         command
             .args(["--list", "--format", "terse"])
             .env(RECORD_VARIABLE, "");
-        let ended = child::run(
-            &mut command,
-            None,
-            LIST_LIMITS,
-            Liveness::Lines,
-            &mut |_| (),
-        );
+        // A constructor runs even for a listing. Where no copy can be had, that is as under `cargo test -- --list`.
+        let list = |command: &mut Command| {
+            child::run(command, None, LIST_LIMITS, Liveness::Lines, &mut |_| ())
+        };
+        let on_copy =
+            private.and_then(|private| self.run_on_copy(private, &command, None, list).ok());
+        let ended = on_copy.unwrap_or_else(|| list(&mut command));
         let text = ended.stdout_text();
         let names = text.lines().filter_map(|line| line.strip_suffix(": test"));
         names.map(str::to_owned).collect()

@@ -31,6 +31,8 @@ pub struct BuildOptions {
 pub struct CargoFlags {
     /// The selected members, to which features apply. Empty means all.
     pub packages: Vec<String>,
+    /// The members that an audit reads, if its manifest names any. Its tests may be in others.
+    pub audited_packages: Vec<String>,
     /// The user's selection, if the tool has narrowed that to `packages`. Otherwise it is empty.
     pub users_packages: Vec<String>,
     /// `--all-features`.
@@ -103,19 +105,32 @@ impl ModelWorkspace {
     #[doc(hidden)]
     #[must_use]
     pub fn flags_for_member(&self, name: &str) -> CargoFlags {
-        let selected = match self.flags.packages.as_slice() {
-            [] => self.default_members(),
-            packages => packages,
-        };
+        let selected = self.users_selection();
         let is_narrowed = selected.len() > 1 && selected.iter().any(|member| member == name);
         CargoFlags {
             packages: vec![name.to_owned()],
-            users_packages: if is_narrowed {
-                selected.to_vec()
-            } else {
-                Vec::new()
-            },
+            users_packages: if is_narrowed { selected } else { Vec::new() },
             ..self.flags.clone()
+        }
+    }
+
+    /// Returns the members that the command line or the audit names, or else those that cargo would choose in the
+    /// working directory.
+    fn users_selection(&self) -> Vec<String> {
+        let named = [&self.flags.packages, &self.flags.audited_packages];
+        if let Some(names) = named.into_iter().find(|names| !names.is_empty()) {
+            return names.clone();
+        }
+        let working_folder = self.working_folder();
+        let around = self.packages.iter().filter(|member| {
+            folder(member) != self.root
+                && folder(member)
+                    .real_path()
+                    .is_ok_and(|real| working_folder.starts_with(real))
+        });
+        match around.max_by_key(|member| folder(member)) {
+            Some(innermost) => vec![innermost.name.to_string()],
+            None => self.default_members().to_vec(),
         }
     }
 
