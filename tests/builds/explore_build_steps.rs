@@ -310,9 +310,13 @@ fn an_audit_of_one_member_keeps_the_files_of_the_whole_workspace() {
         let n = AtomicU8::new(0);
         std::thread::scope(|scope| { scope.spawn(|| add(&n)); add(&n) });
         assert_eq!(n.into_inner(), 2);
+        assert_eq!(include!(\"../has-extra\"), cfg!(feature = \"extra\"));
     }";
     members
-        .write("Cargo.toml", "workspace.members = ['a', 'b']")
+        .write(
+            "Cargo.toml",
+            "workspace = { members = ['a', 'b'], default-members = ['b'] }",
+        )
         .write(
             "a/Cargo.toml",
             "package = { name = 'a', edition = '2021' }\nfeatures.extra = []",
@@ -337,7 +341,6 @@ fn an_audit_of_one_member_keeps_the_files_of_the_whole_workspace() {
     bash(&members, script).assert_exit(0, "VERIFIED");
     assert_eq!(members.read("a/has-extra"), "true");
 
-    // Both the directory and the manifest may select the member alone.
     let audit_anew = |command: &str| {
         bash(
             &members,
@@ -346,6 +349,10 @@ fn an_audit_of_one_member_keeps_the_files_of_the_whole_workspace() {
         .assert_exit(0, "VERIFIED");
         members.read("a/has-extra")
     };
+    members.write("b/src/lib.rs", "const UNFINISHED: u8 = ();");
+    assert_eq!(audit_anew(r#""$TOOL" audit out"#), "true");
+
+    // Both the directory and the manifest may select the member alone.
     assert_eq!(audit_anew(r#"cd a; "$TOOL" audit ../out"#), "false");
     members.write(
         "out/audit.toml",

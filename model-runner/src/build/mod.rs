@@ -191,14 +191,24 @@ pub(crate) fn build(
     suite: &Suite,
     options: BuildOptions,
 ) -> Result<BuiltSuite, BuildError> {
-    let built = run_cargo(workspace, suite, options);
+    let mut built = run_cargo(workspace, suite, options);
     let instrumented = workspace.instrumented.as_ref();
-    let users_build = instrumented.and_then(|build| build.users_build.as_ref());
+    let Some(users_build) = instrumented.and_then(|build| build.users_build.as_ref()) else {
+        return built;
+    };
     // A step may have turned out to write files, which the build or the tests need.
-    if users_build.is_some_and(UsersBuild::make_if_due) {
-        return run_cargo(workspace, suite, options);
+    if users_build.make_if_due() {
+        built = run_cargo(workspace, suite, options);
     }
-    built
+
+    let built = built?;
+    let missing = users_build.missing_features(workspace, &suite.package, &built.libraries);
+    if missing.is_empty() {
+        return Ok(built);
+    }
+    let mut unified = suite.clone();
+    unified.features.extend(missing);
+    run_cargo(workspace, &unified, options)
 }
 
 fn run_cargo(

@@ -18,8 +18,8 @@ pub(super) const STUB_ARGUMENT: &str = "--interlock-build-script";
 
 /// The name of the real script, beside its stub.
 const SCRIPT: &str = "interlock-build-script";
-/// The file beside a script which says that it has had changes.
-const CHANGES_FILE: &str = "interlock-changes-files";
+/// The folder in the build's directory with an empty file for each package whose script has had changes.
+const CHANGES_FOLDER: &str = "scripts-that-change-files";
 /// The file in the build's directory with the [`OrdinaryRuns`], as JSON.
 const ORDINARY_RUNS_FILE: &str = "ordinary-scripts.json";
 
@@ -60,7 +60,8 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
         package = original.real_path()?;
     }
     // Such a script may judge its `OUT_DIR` by a stamp outside, which the user's build has renewed.
-    let changes_file = stub.with_file_name(CHANGES_FILE);
+    let name = std::env::var("CARGO_PKG_NAME").map_err(io::Error::other)?;
+    let changes_file = folder.join(CHANGES_FOLDER).join(name);
     if changes_file.exists() {
         empty_out_dir(folder)?;
     }
@@ -73,7 +74,7 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
             ..
         }
     ) {
-        fs::write(changes_file, "")?;
+        replace(&changes_file, b"")?;
     }
     let reason = match step {
         Step::Ended {
@@ -87,10 +88,17 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
         Step::NotPrivate(reason) => reason,
     };
     if let Some(out_dir) = ordinary_out_dir(folder, &package) {
+        // That result is for the features of the user's build too.
+        replace(&changes_file, b"")?;
         return repeat_ordinary_run(folder, &out_dir);
     }
     expire_with_users_build()?;
     private_step::run_read_only(folder, &mut script, &reason)
+}
+
+/// Returns `true` if the script of a package has ever written outside this target directory.
+pub(super) fn has_had_changes(folder: &Path, package: &str) -> bool {
+    folder.join(CHANGES_FOLDER).join(package).exists()
 }
 
 fn empty_out_dir(folder: &Path) -> io::Result<()> {
@@ -119,7 +127,7 @@ fn pass_on(output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
     if has_changes {
         writeln!(
             stdout,
-            "\ncargo:warning=outside `OUT_DIR`, this script's files stay as the ordinary build has them; if they depend on features, explore one package at a time"
+            "\ncargo:warning=outside `OUT_DIR`, this script's files stay as the ordinary build has them; if they do not compile, explore one package at a time"
         )?;
         expire_with_users_build()?;
     }

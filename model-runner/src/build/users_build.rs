@@ -4,7 +4,7 @@
 //! A command makes it at most once. With a local build script it comes first, because a script that writes only
 //! what differs leaves no sign on a copy. Otherwise it waits until a step has had changes, or a test needs it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use cargo_metadata::{Artifact, Package, PackageId, Target};
 use super::{Products, cargo, private_step, scripts};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
-use crate::suite::instrumented::UsersBuild;
+use crate::suite::instrumented::{UsersBuild, UsersProducts};
 use crate::suite::test_target::TestTarget;
 
 impl UsersBuild {
@@ -41,6 +41,9 @@ impl UsersBuild {
             flags: flags.clone(),
             instrumented: workspace.target.clone(),
             scripted,
+            members: (workspace.packages.iter())
+                .map(|member| (member.id.clone(), member.name.to_string()))
+                .collect(),
             result: Arc::default(),
         }
     }
@@ -60,11 +63,11 @@ impl UsersBuild {
     ///
     /// # Errors
     /// It has failed, now or before.
-    pub(crate) fn make(&self) -> io::Result<&[Artifact]> {
+    pub(crate) fn make(&self) -> io::Result<&UsersProducts> {
         let result =
             (self.result).get_or_init(|| self.run_cargo().map_err(|error| error.to_string()));
         result
-            .as_deref()
+            .as_ref()
             .map_err(|error| io::Error::other(error.clone()))
     }
 
@@ -73,16 +76,51 @@ impl UsersBuild {
     /// # Errors
     /// It has failed.
     pub(super) fn artifacts(&self) -> io::Result<Option<&[Artifact]>> {
-        self.result.get().map(|_| self.make()).transpose()
+        self.result
+            .get()
+            .map(|_| Ok(self.make()?.artifacts.as_slice()))
+            .transpose()
     }
 
-    fn run_cargo(&self) -> io::Result<Vec<Artifact>> {
+    /// Returns the values of `--features` that a suite of `package` lacks. A member whose script writes files must
+    /// have the features for which this build has made those. `built` are the libraries and scripts of that suite.
+    pub(super) fn missing_features(
+        &self,
+        workspace: &ModelWorkspace,
+        package: &str,
+        built: &[Artifact],
+    ) -> Vec<String> {
+        let ordinary = self.artifacts().ok().flatten().unwrap_or_default();
+        let mut missing = Vec::new();
+        for (id, name) in &self.members {
+            // In a mirror, the member has another id.
+            if scripts::has_had_changes(&self.instrumented, name)
+                && let Ok(member) = workspace.package(name)
+                && let Some(present) = features_of(built, &member.id)
+                && let Some(wanted) = features_of(ordinary, id)
+            {
+                let owner = if name == package {
+                    String::new()
+                } else {
+                    format!("{name}?/")
+                };
+                missing.extend(
+                    wanted
+                        .difference(&present)
+                        .map(|feature| format!("{owner}{feature}")),
+                );
+            }
+        }
+        missing
+    }
+
+    fn run_cargo(&self) -> io::Result<UsersProducts> {
         let built = self.build_users_packages()?;
         let has_run = |id: &PackageId| built.scripts.iter().any(|script| script.package_id == *id);
         let has_failed = !built.status.success();
         if has_failed && !self.scripted.keys().all(has_run) {
             return Err(io::Error::other(
-                "the ordinary build has failed before the end of your build scripts, whose files may be stale",
+                "the ordinary build has failed before the end of your build scripts, whose files may be stale; `-p` leaves out other members",
             ));
         }
         // Only a command that stands for one of cargo's is concerned with all the targets that this builds.
@@ -98,22 +136,22 @@ impl UsersBuild {
         }));
         runs.sort();
         scripts::note_ordinary_runs(&self.instrumented, &runs)?;
-        Ok(built.artifacts)
+        Ok(UsersProducts {
+            artifacts: built.artifacts,
+            has_failed,
+        })
     }
 
     /// Builds all that the user has selected, because a member alone may get other features, and run its script
-    /// again. If that fails, the user cannot have built more than this member either.
+    /// again.
     fn build_users_packages(&self) -> io::Result<Products> {
-        let build_with = |packages: &[String]| {
-            let mut cargo = cargo(&self.folder);
-            cargo.args(&self.arguments).stderr(self.flags.stderr());
-            Products::of(cargo.args(packages.iter().map(|name| format!("--package={name}"))))
-        };
-        let built = build_with(&self.flags.users_packages)?;
-        if built.status.success() || self.flags.users_packages.is_empty() {
-            return Ok(built);
-        }
-        build_with(&[])
+        let packages = self.flags.users_packages.iter();
+        Products::of(
+            cargo(&self.folder)
+                .args(&self.arguments)
+                .args(packages.map(|name| format!("--package={name}")))
+                .stderr(self.flags.stderr()),
+        )
     }
 }
 
@@ -147,4 +185,14 @@ impl ModelWorkspace {
         }
         Ok(())
     }
+}
+
+/// Returns the features with which a package is built, if it is.
+fn features_of<'a>(artifacts: &'a [Artifact], id: &PackageId) -> Option<BTreeSet<&'a String>> {
+    let mut of_package = artifacts
+        .iter()
+        .filter(|artifact| artifact.package_id == *id)
+        .peekable();
+    of_package.peek()?;
+    Some(of_package.flat_map(|artifact| &artifact.features).collect())
 }

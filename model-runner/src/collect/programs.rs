@@ -84,7 +84,11 @@ impl OrdinaryBuild<'_> {
         if let Some(users_build) = &test.binary.users_build
             && (self.workspace.flags.typed.is_some() || test.binary.users_artifacts().is_some())
         {
-            return Ok(users_build.make()?.to_vec());
+            let built = users_build.make()?;
+            if built.has_failed {
+                return Err(io::Error::other("the ordinary build has failed"));
+            }
+            return Ok(built.artifacts.clone());
         }
         let target = TestTarget {
             features: self.features.clone(),

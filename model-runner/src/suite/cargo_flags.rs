@@ -106,7 +106,10 @@ impl ModelWorkspace {
     #[must_use]
     pub fn flags_for_member(&self, name: &str) -> CargoFlags {
         let selected = self.users_selection();
-        let is_narrowed = selected.len() > 1 && selected.iter().any(|member| member == name);
+        let is_narrowed = (selected.iter())
+            .filter_map(|member| self.package(member).ok())
+            .flat_map(|member| self.built_members(member))
+            .any(|built| built.name == name);
         CargoFlags {
             packages: vec![name.to_owned()],
             users_packages: if is_narrowed { selected } else { Vec::new() },

@@ -60,8 +60,18 @@ pub(crate) struct UsersBuild {
     pub(crate) instrumented: PathBuf,
     /// The local packages with a build script, and their real directories.
     pub(crate) scripted: BTreeMap<PackageId, PathBuf>,
+    /// The names of the workspace's members.
+    pub(crate) members: BTreeMap<PackageId, String>,
     /// The products or the error, once it has been made.
-    pub(crate) result: Arc<OnceLock<Result<Vec<Artifact>, String>>>,
+    pub(crate) result: Arc<OnceLock<Result<UsersProducts, String>>>,
+}
+
+/// The result of a [`UsersBuild`] whose scripts have all run.
+#[derive(Debug)]
+pub(crate) struct UsersProducts {
+    pub(crate) artifacts: Vec<Artifact>,
+    /// `true` if a target has failed, so that the programs in the target directory may be stale.
+    pub(crate) has_failed: bool,
 }
 
 /// The means to run cargo and its tests on a private copy (`build/private_cargo.rs`).
