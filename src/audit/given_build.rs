@@ -54,6 +54,7 @@ pub(super) fn cargo_flags(
             false => members(selection, root)?,
         },
         audited_packages: build.packages.clone(),
+        audited_features: build.features.clone(),
         all_features: build.all_features,
         profile: build.profile.clone(),
         ..CargoFlags::default()

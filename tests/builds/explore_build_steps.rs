@@ -349,6 +349,17 @@ fn an_audit_of_one_member_keeps_the_files_of_the_whole_workspace() {
         .assert_exit(0, "VERIFIED");
         members.read("a/has-extra")
     };
+    members
+        .write(
+            "b/Cargo.toml",
+            members.read("b/Cargo.toml") + "\nfeatures.extra = []",
+        )
+        .write("b/build.rs", members.read("a/build.rs"));
+    for options in ["out --all-features", "out -F b/extra"] {
+        audit_anew(&format!(r#""$TOOL" audit {options}"#));
+        assert_eq!(members.read("b/has-extra"), "true");
+    }
+
     members.write("b/src/lib.rs", "const UNFINISHED: u8 = ();");
     assert_eq!(audit_anew(r#""$TOOL" audit out"#), "true");
 
@@ -361,6 +372,54 @@ fn an_audit_of_one_member_keeps_the_files_of_the_whole_workspace() {
             .replace("[target]", "[target]\npackages = ['a']"),
     );
     assert_eq!(audit_anew(r#""$TOOL" audit out"#), "false");
+}
+
+#[test]
+fn a_member_that_writes_files_gets_no_feature_that_cargo_would_not_test() {
+    let members = Scratch::new("explore-generated-features");
+    let write_member = |name: &str, manifest: &str, source: &str| {
+        let package = format!("package = {{ name = '{name}', edition = '2021' }}\n{manifest}");
+        members
+            .write(&format!("{name}/Cargo.toml"), package)
+            .write(&format!("{name}/src/lib.rs"), source);
+    };
+    let on_base = |features: &str| {
+        format!(
+            "dependencies.base = {{ path = '../base', default-features = false, features = [{features}] }}"
+        )
+    };
+    write_member(
+        "base",
+        "features = { default = [], extra = [] }",
+        r#"#[test] fn plain() { assert!(!cfg!(feature = "extra")) }"#,
+    );
+    write_member("middle", &on_base(""), "");
+    write_member(
+        "app",
+        "dependencies.middle.path = '../middle'",
+        "#[test] fn passes() {}",
+    );
+    write_member("other", &format!("build-{}", on_base("'extra'")), "");
+    members
+        .write(
+            "Cargo.toml",
+            "workspace = { members = ['app', 'other'], resolver = '2' }",
+        )
+        .write("other/build.rs", "fn main() {}")
+        .write(
+            "base/build.rs",
+            r#"fn main() { std::fs::write(".header", "").unwrap() }"#,
+        );
+    let explore = |selection: &str| {
+        bash(
+            &members,
+            &format!(r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore {selection}"#),
+        )
+    };
+    explore("-p base -p other").assert_exit(0, "plain ... ok");
+
+    write_member("other", &on_base("'extra'"), "");
+    explore("-p app -p other").assert_exit(101, "as with `-p app`");
 }
 
 #[test]

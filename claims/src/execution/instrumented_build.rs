@@ -27,13 +27,8 @@ pub(super) fn build(site: &Site, target: &TestTarget) -> Result<(Overlay, Vec<Fo
         format!("failed to build the tests ({arguments}) to run them under many schedules: {why}")
     };
 
-    let (target, mut flags) = (
-        site.workspace.with_test_features(target),
-        site.workspace.flags.clone(),
-    );
-    if let Some(name) = &target.package {
-        flags = site.workspace.flags_for_member(name);
-    }
+    let mut flags = site.workspace.flags_for(target);
+    let target = site.workspace.with_test_features(target);
     flags.is_copy = site.shared.is_for_copy();
     flags.passed_on.extend_from_slice(&site.shared.arguments);
     let request = OverlayRequest {

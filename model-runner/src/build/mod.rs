@@ -8,6 +8,7 @@
 
 pub(crate) mod canary;
 pub(crate) mod files;
+mod generated_features;
 pub(crate) mod instrument;
 mod invocation;
 pub(crate) mod launcher;
@@ -202,7 +203,7 @@ pub(crate) fn build(
     }
 
     let built = built?;
-    let missing = users_build.missing_features(workspace, &suite.package, &built.libraries);
+    let missing = generated_features::missing(workspace, users_build, suite, &built.libraries)?;
     if missing.is_empty() {
         return Ok(built);
     }

@@ -4,7 +4,7 @@
 //! A command makes it at most once. With a local build script it comes first, because a script that writes only
 //! what differs leaves no sign on a copy. Otherwise it waits until a step has had changes, or a test needs it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -82,40 +82,8 @@ impl UsersBuild {
             .transpose()
     }
 
-    /// Returns the values of `--features` that a suite of `package` lacks. A member whose script writes files must
-    /// have the features for which this build has made those. `built` are the libraries and scripts of that suite.
-    pub(super) fn missing_features(
-        &self,
-        workspace: &ModelWorkspace,
-        package: &str,
-        built: &[Artifact],
-    ) -> Vec<String> {
-        let ordinary = self.artifacts().ok().flatten().unwrap_or_default();
-        let mut missing = Vec::new();
-        for (id, name) in &self.members {
-            // In a mirror, the member has another id.
-            if scripts::has_had_changes(&self.instrumented, name)
-                && let Ok(member) = workspace.package(name)
-                && let Some(present) = features_of(built, &member.id)
-                && let Some(wanted) = features_of(ordinary, id)
-            {
-                let owner = if name == package {
-                    String::new()
-                } else {
-                    format!("{name}?/")
-                };
-                missing.extend(
-                    wanted
-                        .difference(&present)
-                        .map(|feature| format!("{owner}{feature}")),
-                );
-            }
-        }
-        missing
-    }
-
     fn run_cargo(&self) -> io::Result<UsersProducts> {
-        let built = self.build_users_packages()?;
+        let built = self.products()?;
         let has_run = |id: &PackageId| built.scripts.iter().any(|script| script.package_id == *id);
         let has_failed = !built.status.success();
         if has_failed && !self.scripted.keys().all(has_run) {
@@ -142,16 +110,9 @@ impl UsersBuild {
         })
     }
 
-    /// Builds all that the user has selected, because a member alone may get other features, and run its script
-    /// again.
-    fn build_users_packages(&self) -> io::Result<Products> {
-        let packages = self.flags.users_packages.iter();
-        Products::of(
-            cargo(&self.folder)
-                .args(&self.arguments)
-                .args(packages.map(|name| format!("--package={name}")))
-                .stderr(self.flags.stderr()),
-        )
+    fn products(&self) -> io::Result<Products> {
+        let mut cargo = cargo(&self.folder);
+        Products::of(cargo.args(&self.arguments).stderr(self.flags.stderr()))
     }
 }
 
@@ -163,9 +124,7 @@ impl ModelWorkspace {
     #[doc(hidden)]
     pub fn run_users_scripts(&self, target: &TestTarget, options: BuildOptions) -> io::Result<()> {
         let mut narrowed = self.clone();
-        if let Some(name) = &target.package {
-            narrowed.flags = self.flags_for_member(name);
-        }
+        narrowed.flags = self.flags_for(target);
         let has_script = |member: &Package| {
             let mut targets = self
                 .built_members(member)
@@ -180,19 +139,8 @@ impl ModelWorkspace {
             .iter()
             .filter(|member| narrowed.is_selected(member));
         if selected.any(has_script) {
-            UsersBuild::plan(&narrowed, BTreeMap::new(), target.clone(), options)
-                .build_users_packages()?;
+            UsersBuild::plan(&narrowed, BTreeMap::new(), target.clone(), options).products()?;
         }
         Ok(())
     }
-}
-
-/// Returns the features with which a package is built, if it is.
-fn features_of<'a>(artifacts: &'a [Artifact], id: &PackageId) -> Option<BTreeSet<&'a String>> {
-    let mut of_package = artifacts
-        .iter()
-        .filter(|artifact| artifact.package_id == *id)
-        .peekable();
-    of_package.peek()?;
-    Some(of_package.flat_map(|artifact| &artifact.features).collect())
 }

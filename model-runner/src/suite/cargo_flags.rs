@@ -33,8 +33,10 @@ pub struct CargoFlags {
     pub packages: Vec<String>,
     /// The members that an audit reads, if its manifest names any. Its tests may be in others.
     pub audited_packages: Vec<String>,
-    /// The user's selection, if the tool has narrowed that to `packages`. Otherwise it is empty.
-    pub users_packages: Vec<String>,
+    /// The features of an audit, of which a test has only those of its own member.
+    pub audited_features: Vec<String>,
+    /// The user's selection, if the tool has narrowed that to `packages`.
+    pub users_selection: Option<UsersSelection>,
     /// `--all-features`.
     pub all_features: bool,
     /// `--profile`.
@@ -60,6 +62,14 @@ pub struct CargoFlags {
     pub is_copy: bool,
     /// `true` if not even cargo's errors are shown.
     pub is_silent: bool,
+}
+
+/// The members and features of the user's own build. One member alone may get other features, and run its build
+/// script again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UsersSelection {
+    pub(crate) packages: Vec<String>,
+    pub(crate) features: Vec<String>,
 }
 
 impl CargoFlags {
@@ -101,25 +111,46 @@ impl ModelWorkspace {
             .unwrap_or_else(|| self.root.clone())
     }
 
-    /// Returns the flags with which an audit builds one member alone.
+    /// Returns the flags with which an audit builds `target`, whose member is built alone.
     #[doc(hidden)]
     #[must_use]
-    pub fn flags_for_member(&self, name: &str) -> CargoFlags {
-        let selected = self.users_selection();
-        let is_narrowed = (selected.iter())
+    pub fn flags_for(&self, target: &TestTarget) -> CargoFlags {
+        let Some(name) = &target.package else {
+            return self.flags.clone();
+        };
+        let mut packages = self.users_packages();
+        let is_narrowed = (packages.iter())
             .filter_map(|member| self.package(member).ok())
             .flat_map(|member| self.built_members(member))
             .any(|built| built.name == name);
+        if !packages.contains(name) {
+            packages.push(name.clone());
+        }
+        let is_accepted = |feature: &&String| {
+            let mut members = packages
+                .iter()
+                .filter_map(|member| self.package(member).ok());
+            members.any(|member| self.accepts(member, feature))
+        };
+        let mut features = target.features.clone();
+        features.extend(
+            self.flags
+                .audited_features
+                .iter()
+                .filter(is_accepted)
+                .cloned(),
+        );
+
         CargoFlags {
-            packages: vec![name.to_owned()],
-            users_packages: if is_narrowed { selected } else { Vec::new() },
+            packages: vec![name.clone()],
+            users_selection: is_narrowed.then(|| UsersSelection { packages, features }),
             ..self.flags.clone()
         }
     }
 
     /// Returns the members that the command line or the audit names, or else those that cargo would choose in the
     /// working directory.
-    fn users_selection(&self) -> Vec<String> {
+    fn users_packages(&self) -> Vec<String> {
         let named = [&self.flags.packages, &self.flags.audited_packages];
         if let Some(names) = named.into_iter().find(|names| !names.is_empty()) {
             return names.clone();
@@ -172,6 +203,14 @@ impl ModelWorkspace {
             let quiet = options.quiet.then(|| "--quiet".into());
             return (".".into(), typed.iter().cloned().chain(quiet).collect());
         }
+        if let Some(selection) = &flags.users_selection {
+            let mut selected = self.clone();
+            selected.flags.users_selection = None;
+            selected.flags.packages.clone_from(&selection.packages);
+            target.features.clone_from(&selection.features);
+            return selected.ordinary_arguments(target, options);
+        }
+
         target.name = None;
         target.package = flags
             .packages
