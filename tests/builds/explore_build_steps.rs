@@ -355,8 +355,8 @@ fn an_audit_of_one_member_keeps_the_files_of_the_whole_workspace() {
             members.read("b/Cargo.toml") + "\nfeatures.extra = []",
         )
         .write("b/build.rs", members.read("a/build.rs"));
-    for options in ["out --all-features", "out -F b/extra"] {
-        audit_anew(&format!(r#""$TOOL" audit {options}"#));
+    for options in ["--all-features", "-F b/extra"] {
+        audit_anew(&format!(r#""$TOOL" audit out --workspace {options}"#));
         assert_eq!(members.read("b/has-extra"), "true");
     }
 

@@ -345,7 +345,7 @@ fn build_binaries(
         if !site.is_drafting && recording.is_none() {
             return TestBinaries::build(&workspace, target, None, options);
         } else if let Some(tools) = &site.overlay {
-            workspace.run_users_scripts(target, options)?;
+            workspace.make_users_build(target, options)?;
             workspace.make_builds_private(tools, &site.shared.path, options)?;
         }
     }

@@ -7,70 +7,77 @@ use std::io;
 
 use cargo_metadata::{Artifact, PackageId};
 
-use super::scripts;
+use super::{BuildError, BuiltSuite, scripts};
 use crate::suite::instrumented::UsersBuild;
 use crate::suite::{ModelWorkspace, Suite};
 
-/// Returns the values of `--features` that a suite lacks. `built` are its libraries and scripts.
+/// Returns `built`, or the result of `build` with further features, so that each such member has those of the
+/// user's build.
 ///
 /// # Errors
-/// Cargo cannot turn them on without others.
-pub(super) fn missing(
+/// The second build fails, or a member's features still differ.
+pub(super) fn unify(
     workspace: &ModelWorkspace,
     users_build: &UsersBuild,
     suite: &Suite,
-    built: &[Artifact],
-) -> io::Result<Vec<String>> {
-    let package = &suite.package;
-    let ordinary = users_build.artifacts()?.unwrap_or_default();
-    let mut missing = Vec::new();
-    for (id, name) in &users_build.members {
-        // In a mirror, the member has another id.
-        let (Ok(member), Some(wanted)) = (workspace.package(name), tested_features(ordinary, id))
-        else {
-            continue;
-        };
-        let present = Vec::from_iter(
-            built
-                .iter()
-                .filter(|artifact| artifact.package_id == member.id),
-        );
-        if !scripts::has_had_changes(&users_build.instrumented, name)
-            || present.iter().any(|artifact| artifact.features == wanted)
-        {
-            continue;
-        }
+    built: BuiltSuite,
+    build: impl FnOnce(&Suite) -> Result<BuiltSuite, BuildError>,
+) -> Result<BuiltSuite, BuildError> {
+    let members = differing(workspace, users_build, &built)?;
+    if members.is_empty() {
+        return Ok(built);
+    }
 
+    let (package, mut unified) = (&suite.package, suite.clone());
+    for (name, features) in members {
         let owner = if name == package {
             String::new()
         } else {
             format!("{name}?/")
         };
-        let is_absent = |feature: &&String| {
-            present
-                .iter()
-                .any(|artifact| !artifact.features.contains(feature))
-        };
-        let absent = Vec::from_iter(
-            wanted
-                .iter()
-                .filter(is_absent)
-                .map(|feature| format!("{owner}{feature}")),
-        );
-        // An indirect dependency must be selected for that, which turns on its default features.
-        let lacks_defaults = member.features.contains_key("default")
-            && !wanted.iter().any(|feature| feature == "default");
-        if lacks_defaults
-            && !suite.no_default_features
-            && workspace.feature_owners(package, &absent).next().is_some()
-        {
-            return Err(io::Error::other(format!(
-                "the build script of `{name}` has written its files for features that `{package}` alone does not use; select one package at a time, as with `-p {package}`"
-            )));
-        }
-        missing.extend(absent);
+        unified
+            .features
+            .extend(features.iter().map(|feature| format!("{owner}{feature}")));
     }
-    Ok(missing)
+    let built = build(&unified)?;
+
+    // Cargo can turn no feature off, and gives an indirect dependency its default ones too.
+    let Some((name, _)) = differing(workspace, users_build, &built)?.pop() else {
+        return Ok(built);
+    };
+    let problem = format!(
+        "the build script of `{name}` has written its files for other features than the tests of `{package}` have; select one package at a time, as with `-p {package}`"
+    );
+    Err(io::Error::other(problem).into())
+}
+
+/// Returns the names of such members whose features differ in a suite, with those of the user's build.
+fn differing<'a>(
+    workspace: &ModelWorkspace,
+    users_build: &'a UsersBuild,
+    built: &BuiltSuite,
+) -> io::Result<Vec<(&'a str, &'a [String])>> {
+    let ordinary = users_build.artifacts()?.unwrap_or_default();
+    let mut members = Vec::new();
+    for (id, name) in &users_build.members {
+        // In a mirror, the member has another id.
+        if scripts::has_had_changes(&users_build.instrumented, name)
+            && let Ok(member) = workspace.package(name)
+            && let Some(wanted) = tested_features(ordinary, id)
+        {
+            let mut present = (built.libraries.iter())
+                .filter(|artifact| artifact.package_id == member.id)
+                .peekable();
+            let is_ordinary = |ours: &Artifact| {
+                (ordinary.iter())
+                    .any(|users| users.package_id == *id && users.features == ours.features)
+            };
+            if present.peek().is_some() && !present.any(is_ordinary) {
+                members.push((name.as_str(), wanted));
+            }
+        }
+    }
+    Ok(members)
 }
 
 /// Returns the features that a package has in the tests of a build. As a dependency of a script or macro it may

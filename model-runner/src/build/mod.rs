@@ -62,7 +62,7 @@ pub enum BuildError {
     Suite(#[from] SuiteError),
     /// Cargo cannot be started, or its output cannot be read.
     #[error("failed to run cargo: {0}")]
-    Cargo(#[from] std::io::Error),
+    Cargo(std::io::Error),
     /// The build failed. Cargo has printed the reason to stderr.
     #[error("failed to build the tests of `{package}`{label}: cargo ended with {status}")]
     Failed {
@@ -73,6 +73,13 @@ pub enum BuildError {
         /// Cargo's exit status.
         status: String,
     },
+}
+
+// With `#[from]`, the error would also be the source, and be printed twice.
+impl From<std::io::Error> for BuildError {
+    fn from(error: std::io::Error) -> BuildError {
+        BuildError::Cargo(error)
+    }
 }
 
 /// A test binary.
@@ -202,14 +209,9 @@ pub(crate) fn build(
         built = run_cargo(workspace, suite, options);
     }
 
-    let built = built?;
-    let missing = generated_features::missing(workspace, users_build, suite, &built.libraries)?;
-    if missing.is_empty() {
-        return Ok(built);
-    }
-    let mut unified = suite.clone();
-    unified.features.extend(missing);
-    run_cargo(workspace, &unified, options)
+    generated_features::unify(workspace, users_build, suite, built?, |suite| {
+        run_cargo(workspace, suite, options)
+    })
 }
 
 fn run_cargo(

@@ -9,7 +9,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use cargo_metadata::{Artifact, Package, PackageId, Target};
+use cargo_metadata::{Artifact, PackageId};
 
 use super::{Products, cargo, private_step, scripts};
 use crate::suite::ModelWorkspace;
@@ -26,6 +26,17 @@ impl UsersBuild {
         options: BuildOptions,
     ) -> UsersBuild {
         let flags = &workspace.flags;
+        let of_member = flags.tests_a_dependency().then(|| {
+            let mut alone = workspace.clone();
+            alone.flags.users_selection = None;
+            Box::new(UsersBuild::plan(
+                &alone,
+                scripted.clone(),
+                target.clone(),
+                options,
+            ))
+        });
+
         let (folder, chosen) = workspace.ordinary_arguments(target, options);
         let mut arguments = match flags.program {
             Some(_) => vec!["build".into()],
@@ -41,6 +52,7 @@ impl UsersBuild {
             flags: flags.clone(),
             instrumented: workspace.target.clone(),
             scripted,
+            of_member,
             members: (workspace.packages.iter())
                 .map(|member| (member.id.clone(), member.name.to_string()))
                 .collect(),
@@ -86,7 +98,14 @@ impl UsersBuild {
         let built = self.products()?;
         let has_run = |id: &PackageId| built.scripts.iter().any(|script| script.package_id == *id);
         let has_failed = !built.status.success();
-        if has_failed && !self.scripted.keys().all(has_run) {
+        let have_all_run = self.scripted.keys().all(has_run);
+        if let Some(of_member) = self
+            .of_member
+            .as_ref()
+            .filter(|_| !has_failed && !have_all_run)
+        {
+            return of_member.run_cargo();
+        } else if has_failed && !have_all_run {
             return Err(io::Error::other(
                 "the ordinary build has failed before the end of your build scripts, whose files may be stale; `-p` leaves out other members",
             ));
@@ -117,30 +136,15 @@ impl UsersBuild {
 }
 
 impl ModelWorkspace {
-    /// Makes the user's build if `target` needs a local build script, whose files a private build does not keep.
+    /// Makes the user's build for `target`. A private build does not keep the files of its scripts and macros.
     ///
     /// # Errors
     /// Cargo cannot be started. A failure is left to that private build.
     #[doc(hidden)]
-    pub fn run_users_scripts(&self, target: &TestTarget, options: BuildOptions) -> io::Result<()> {
+    pub fn make_users_build(&self, target: &TestTarget, options: BuildOptions) -> io::Result<()> {
         let mut narrowed = self.clone();
         narrowed.flags = self.flags_for(target);
-        let has_script = |member: &Package| {
-            let mut targets = self
-                .built_members(member)
-                .flat_map(|package| &package.targets);
-            // Cargo has not described the path dependencies outside the workspace.
-            targets.any(Target::is_custom_build)
-                || (self.source_folders(&member.name).iter())
-                    .any(|folder| folder.join("build.rs").exists())
-        };
-        let mut selected = self
-            .packages
-            .iter()
-            .filter(|member| narrowed.is_selected(member));
-        if selected.any(has_script) {
-            UsersBuild::plan(&narrowed, BTreeMap::new(), target.clone(), options).products()?;
-        }
+        UsersBuild::plan(&narrowed, BTreeMap::new(), target.clone(), options).products()?;
         Ok(())
     }
 }

@@ -73,6 +73,16 @@ pub struct UsersSelection {
 }
 
 impl CargoFlags {
+    /// Returns `true` if the user's selection only depends on the member whose tests are built.
+    pub(crate) fn tests_a_dependency(&self) -> bool {
+        (self.users_selection.as_ref()).is_some_and(|selection| {
+            !self
+                .packages
+                .iter()
+                .all(|name| selection.packages.contains(name))
+        })
+    }
+
     /// Returns the place for cargo's progress and errors.
     pub(crate) fn stderr(&self) -> Stdio {
         if self.is_silent {
@@ -118,14 +128,15 @@ impl ModelWorkspace {
         let Some(name) = &target.package else {
             return self.flags.clone();
         };
-        let mut packages = self.users_packages();
-        let is_narrowed = (packages.iter())
+        let packages = self.users_packages();
+        let is_built = (packages.iter())
             .filter_map(|member| self.package(member).ok())
             .flat_map(|member| self.built_members(member))
             .any(|built| built.name == name);
-        if !packages.contains(name) {
-            packages.push(name.clone());
-        }
+        // Cargo takes the features of a member only if that is selected.
+        let has_features =
+            !target.features.is_empty() || target.no_default_features || self.flags.all_features;
+        let is_narrowed = packages.contains(name) || (is_built && !has_features);
         let is_accepted = |feature: &&String| {
             let mut members = packages
                 .iter()
@@ -143,7 +154,7 @@ impl ModelWorkspace {
 
         CargoFlags {
             packages: vec![name.clone()],
-            users_selection: is_narrowed.then(|| UsersSelection { packages, features }),
+            users_selection: is_narrowed.then_some(UsersSelection { packages, features }),
             ..self.flags.clone()
         }
     }
@@ -330,14 +341,14 @@ impl ModelWorkspace {
     }
 
     /// Returns a package and the members that its tests are built from.
-    pub(crate) fn built_members(&self, package: &Package) -> impl Iterator<Item = &Package> {
+    fn built_members(&self, package: &Package) -> impl Iterator<Item = &Package> {
         let folders = self.source_folders(&package.name);
         self.packages
             .iter()
             .filter(move |member| folders.contains(&folder(member)))
     }
 
-    pub(crate) fn is_selected(&self, member: &Package) -> bool {
+    pub(super) fn is_selected(&self, member: &Package) -> bool {
         self.flags.packages.is_empty() || self.flags.packages.contains(&member.name)
     }
 

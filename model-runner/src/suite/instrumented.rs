@@ -60,6 +60,8 @@ pub(crate) struct UsersBuild {
     pub(crate) instrumented: PathBuf,
     /// The local packages with a build script, and their real directories.
     pub(crate) scripted: BTreeMap<PackageId, PathBuf>,
+    /// The build of a member on which the user's selection only depends. Its tests may need further scripts.
+    pub(crate) of_member: Option<Box<UsersBuild>>,
     /// The names of the workspace's members.
     pub(crate) members: BTreeMap<PackageId, String>,
     /// The products or the error, once it has been made.
