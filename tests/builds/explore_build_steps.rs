@@ -408,7 +408,7 @@ fn a_member_that_writes_files_gets_no_feature_that_cargo_would_not_test() {
         .write("other/build.rs", "fn main() {}")
         .write(
             "base/build.rs",
-            r#"fn main() { std::fs::write(".header", "").unwrap() }"#,
+            r#"fn main() { std::fs::write(".header", cfg!(feature = "extra").to_string()).unwrap() }"#,
         );
     let explore = |selection: &str| {
         bash(
@@ -420,6 +420,14 @@ fn a_member_that_writes_files_gets_no_feature_that_cargo_would_not_test() {
 
     write_member("other", &on_base("'extra'"), "");
     explore("-p app -p other").assert_exit(101, "as with `-p app`");
+
+    // The same file serves all features.
+    members.write(
+        "base/build.rs",
+        r#"fn main() { std::fs::write(".header", "").unwrap() }"#,
+    );
+    fs::remove_dir_all(members.0.join("target")).unwrap();
+    explore("-p app -p other").assert_exit(0, "passes ... ok");
 }
 
 #[test]

@@ -58,7 +58,14 @@ pub(super) fn build(site: &Site, target: &TestTarget) -> Result<(Overlay, Vec<Fo
         Err(BuildError::Failed { status, .. }) => Err(NoRun::Unbuilt(format!(
             "failed to build the tests ({arguments}): cargo ended with {status}"
         ))),
-        Err(error) => Err(NoRun::Other(failed(error.to_string()))),
+        Err(error) => {
+            let why = failed(error.to_string());
+            // A draft goes on with plain runs, and reports only their results.
+            if site.is_drafting {
+                site.say(&why);
+            }
+            Err(NoRun::Other(why))
+        }
     }
 }
 

@@ -34,6 +34,8 @@ pub(super) enum Step<T> {
         result: T,
         /// `true` if it would have written outside the build's directory.
         has_changes: bool,
+        /// `true` if that would have given other files than the real ones.
+        differs: bool,
     },
     /// It could not start or go on there, for this reason.
     NotPrivate(String),
@@ -53,6 +55,7 @@ pub(super) fn run<T>(
         return Ok(Step::Ended {
             result: start(command)?,
             has_changes: false,
+            differs: false,
         });
     };
     run_on_copy(folder, scheduler.as_ref(), command, start)
@@ -78,7 +81,7 @@ pub(super) fn run_on_copy<T>(
     let mut launcher = launched_by(Command::new(LAUNCHER), command);
     let copy = without_scheduler(&binary, launcher.envs(variables))?;
     let result = start(&mut launcher)?;
-    let has_changes = copy.has_changes();
+    let (has_changes, differs) = (copy.has_changes(), copy.differs());
     // A step that has merely failed, whatever the doubts, would leave half of its work in the real files.
     if let Err(reason) = copy.finish(true) {
         return Ok(Step::NotPrivate(reason));
@@ -88,6 +91,7 @@ pub(super) fn run_on_copy<T>(
     Ok(Step::Ended {
         result,
         has_changes,
+        differs,
     })
 }
 

@@ -18,8 +18,10 @@ pub(super) const STUB_ARGUMENT: &str = "--interlock-build-script";
 
 /// The name of the real script, beside its stub.
 const SCRIPT: &str = "interlock-build-script";
-/// The folder in the build's directory with an empty file for each package whose script has had changes.
-const CHANGES_FOLDER: &str = "scripts-that-change-files";
+/// The file beside a script which says that it has had changes.
+const CHANGES_FILE: &str = "interlock-changes-files";
+/// The folder in the build's directory with an empty file for each package of [`has_differed`].
+const DIFFERING_FOLDER: &str = "differing-scripts";
 /// The file in the build's directory with the [`OrdinaryRuns`], as JSON.
 const ORDINARY_RUNS_FILE: &str = "ordinary-scripts.json";
 
@@ -60,8 +62,7 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
         package = original.real_path()?;
     }
     // Such a script may judge its `OUT_DIR` by a stamp outside, which the user's build has renewed.
-    let name = std::env::var("CARGO_PKG_NAME").map_err(io::Error::other)?;
-    let changes_file = folder.join(CHANGES_FOLDER).join(name);
+    let changes_file = stub.with_file_name(CHANGES_FILE);
     if changes_file.exists() {
         empty_out_dir(folder)?;
     }
@@ -74,31 +75,36 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
             ..
         }
     ) {
-        replace(&changes_file, b"")?;
+        fs::write(changes_file, "")?;
     }
+    if !matches!(step, Step::Ended { differs: false, .. }) {
+        let name = std::env::var("CARGO_PKG_NAME").map_err(io::Error::other)?;
+        replace(&folder.join(DIFFERING_FOLDER).join(name), b"")?;
+    }
+
     let reason = match step {
         Step::Ended {
             result,
             has_changes: true,
+            ..
         } if names_lost_file(&result) => "its result names a temporary file of its own".to_owned(),
         Step::Ended {
             result,
             has_changes,
-        } => return pass_on(&result, has_changes),
+            ..
+        } => return pass_on(folder, &result, has_changes),
         Step::NotPrivate(reason) => reason,
     };
     if let Some(out_dir) = ordinary_out_dir(folder, &package) {
-        // That result is for the features of the user's build too.
-        replace(&changes_file, b"")?;
         return repeat_ordinary_run(folder, &out_dir);
     }
     expire_with_users_build()?;
     private_step::run_read_only(folder, &mut script, &reason)
 }
 
-/// Returns `true` if the script of a package has ever written outside this target directory.
-pub(super) fn has_had_changes(folder: &Path, package: &str) -> bool {
-    folder.join(CHANGES_FOLDER).join(package).exists()
+/// Returns `true` if the script of a package may ever have needed other files than the user's build has made.
+pub(super) fn has_differed(folder: &Path, package: &str) -> bool {
+    folder.join(DIFFERING_FOLDER).join(package).exists()
 }
 
 fn empty_out_dir(folder: &Path) -> io::Result<()> {
@@ -120,7 +126,7 @@ fn names_lost_file(output: &Output) -> bool {
     values.any(|path| path.starts_with(std::env::temp_dir()) && !path.exists())
 }
 
-fn pass_on(output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
+fn pass_on(folder: &Path, output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
     let mut stdout = io::stdout();
     stdout.write_all(&output.stdout)?;
     io::stderr().write_all(&output.stderr)?;
@@ -130,6 +136,16 @@ fn pass_on(output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
             "\ncargo:warning=outside `OUT_DIR`, this script's files stay as the ordinary build has them; if they do not compile, explore one package at a time"
         )?;
         expire_with_users_build()?;
+        // Its files must be compared again if that build changes. Without any `rerun-if`, they make it due.
+        if private_step::follows_users_build()
+            && String::from_utf8_lossy(&output.stdout).contains(":rerun-if-")
+        {
+            writeln!(
+                stdout,
+                "cargo:rerun-if-changed={}",
+                folder.join(ORDINARY_RUNS_FILE).display()
+            )?;
+        }
     }
     Ok(output.status)
 }

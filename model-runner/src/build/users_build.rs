@@ -4,9 +4,7 @@
 //! A command makes it at most once. With a local build script it comes first, because a script that writes only
 //! what differs leaves no sign on a copy. Otherwise it waits until a step has had changes, or a test needs it.
 
-use std::collections::BTreeMap;
 use std::io;
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use cargo_metadata::{Artifact, PackageId};
@@ -14,29 +12,18 @@ use cargo_metadata::{Artifact, PackageId};
 use super::{Products, cargo, private_step, scripts};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
-use crate::suite::instrumented::{UsersBuild, UsersProducts};
+use crate::suite::instrumented::{ScriptedPackage, UsersBuild, UsersProducts};
 use crate::suite::test_target::TestTarget;
 
 impl UsersBuild {
     /// Plans the build with the features of `target`. `scripted` are the local packages with a build script.
     pub(super) fn plan(
         workspace: &ModelWorkspace,
-        scripted: BTreeMap<PackageId, PathBuf>,
+        scripted: Vec<ScriptedPackage>,
         target: TestTarget,
         options: BuildOptions,
     ) -> UsersBuild {
         let flags = &workspace.flags;
-        let of_member = flags.tests_a_dependency().then(|| {
-            let mut alone = workspace.clone();
-            alone.flags.users_selection = None;
-            Box::new(UsersBuild::plan(
-                &alone,
-                scripted.clone(),
-                target.clone(),
-                options,
-            ))
-        });
-
         let (folder, chosen) = workspace.ordinary_arguments(target, options);
         let mut arguments = match flags.program {
             Some(_) => vec!["build".into()],
@@ -52,10 +39,6 @@ impl UsersBuild {
             flags: flags.clone(),
             instrumented: workspace.target.clone(),
             scripted,
-            of_member,
-            members: (workspace.packages.iter())
-                .map(|member| (member.id.clone(), member.name.to_string()))
-                .collect(),
             result: Arc::default(),
         }
     }
@@ -98,14 +81,7 @@ impl UsersBuild {
         let built = self.products()?;
         let has_run = |id: &PackageId| built.scripts.iter().any(|script| script.package_id == *id);
         let has_failed = !built.status.success();
-        let have_all_run = self.scripted.keys().all(has_run);
-        if let Some(of_member) = self
-            .of_member
-            .as_ref()
-            .filter(|_| !has_failed && !have_all_run)
-        {
-            return of_member.run_cargo();
-        } else if has_failed && !have_all_run {
+        if has_failed && !self.scripted.iter().all(|package| has_run(&package.id)) {
             return Err(io::Error::other(
                 "the ordinary build has failed before the end of your build scripts, whose files may be stale; `-p` leaves out other members",
             ));
@@ -118,8 +94,11 @@ impl UsersBuild {
         }
 
         let mut runs = Vec::from_iter(built.scripts.iter().filter_map(|script| {
-            let package = self.scripted.get(&script.package_id)?;
-            Some((package.clone(), script.out_dir.clone().into()))
+            let package = self
+                .scripted
+                .iter()
+                .find(|package| package.id == script.package_id)?;
+            Some((package.folder.clone(), script.out_dir.clone().into()))
         }));
         runs.sort();
         scripts::note_ordinary_runs(&self.instrumented, &runs)?;
@@ -144,7 +123,7 @@ impl ModelWorkspace {
     pub fn make_users_build(&self, target: &TestTarget, options: BuildOptions) -> io::Result<()> {
         let mut narrowed = self.clone();
         narrowed.flags = self.flags_for(target);
-        UsersBuild::plan(&narrowed, BTreeMap::new(), target.clone(), options).products()?;
+        UsersBuild::plan(&narrowed, Vec::new(), target.clone(), options).products()?;
         Ok(())
     }
 }

@@ -82,7 +82,7 @@ impl OrdinaryBuild<'_> {
     /// Makes the user's own build. A command that stands for none of cargo's builds only the test's target.
     fn artifacts_for(&self, test: &FoundModel) -> io::Result<Vec<Artifact>> {
         if let Some(users_build) = &test.binary.users_build
-            && users_build.of_member.is_none()
+            && !users_build.flags.tests_a_dependency()
             && (self.workspace.flags.typed.is_some() || test.binary.users_artifacts().is_some())
         {
             let built = users_build.make()?;

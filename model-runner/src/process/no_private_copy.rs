@@ -62,6 +62,10 @@ impl PrivateCopy {
         match *self {}
     }
 
+    pub(crate) fn differs(&self) -> bool {
+        match *self {}
+    }
+
     pub(crate) fn finish(self, _has_passed: bool) -> Result<(), String> {
         match self {}
     }

@@ -177,6 +177,12 @@ impl PrivateCopy {
         self.folder.path(Part::Changed).exists()
     }
 
+    /// Like [`PrivateCopy::has_changes`], but not for a file that has got the content that it had.
+    pub(crate) fn differs(&self) -> bool {
+        await_users(&self.folder);
+        self.folder.path(Part::Differs).exists()
+    }
+
     /// Removes the copy of a process that has ended.
     ///
     /// # Errors

@@ -42,6 +42,8 @@ pub(crate) enum Part {
     WriteBack,
     /// An empty file, which says that a step of a build has written to a file on its copy.
     Changed,
+    /// An empty file, if the result of that differs from the real files.
+    Differs,
 }
 
 /// The time at which a test's changes are written to the user's files.
@@ -106,6 +108,7 @@ impl Part {
             Part::Expected => "expected",
             Part::WriteBack => "write-back",
             Part::Changed => "changed",
+            Part::Differs => "differs",
         }
     }
 }

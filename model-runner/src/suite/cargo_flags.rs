@@ -133,28 +133,18 @@ impl ModelWorkspace {
             .filter_map(|member| self.package(member).ok())
             .flat_map(|member| self.built_members(member))
             .any(|built| built.name == name);
-        // Cargo takes the features of a member only if that is selected.
-        let has_features =
-            !target.features.is_empty() || target.no_default_features || self.flags.all_features;
-        let is_narrowed = packages.contains(name) || (is_built && !has_features);
         let is_accepted = |feature: &&String| {
             let mut members = packages
                 .iter()
                 .filter_map(|member| self.package(member).ok());
             members.any(|member| self.accepts(member, feature))
         };
-        let mut features = target.features.clone();
-        features.extend(
-            self.flags
-                .audited_features
-                .iter()
-                .filter(is_accepted)
-                .cloned(),
-        );
+        let requested = target.features.iter().chain(&self.flags.audited_features);
+        let features = requested.filter(is_accepted).cloned().collect();
 
         CargoFlags {
             packages: vec![name.clone()],
-            users_selection: is_narrowed.then_some(UsersSelection { packages, features }),
+            users_selection: is_built.then_some(UsersSelection { packages, features }),
             ..self.flags.clone()
         }
     }
@@ -250,6 +240,9 @@ impl ModelWorkspace {
             "--manifest-path".into(),
             self.root.join("Cargo.toml").into(),
         ]);
+        if flags.follows_working_folder {
+            return (".".into(), arguments);
+        }
         (self.working_folder(), arguments)
     }
 

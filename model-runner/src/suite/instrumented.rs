@@ -1,6 +1,5 @@
 //! The settings of an instrumented overlay, which `build/instrument` chooses and applies.
 
-use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -58,14 +57,18 @@ pub(crate) struct UsersBuild {
     pub(crate) flags: CargoFlags,
     /// The directory of the instrumented build.
     pub(crate) instrumented: PathBuf,
-    /// The local packages with a build script, and their real directories.
-    pub(crate) scripted: BTreeMap<PackageId, PathBuf>,
-    /// The build of a member on which the user's selection only depends. Its tests may need further scripts.
-    pub(crate) of_member: Option<Box<UsersBuild>>,
-    /// The names of the workspace's members.
-    pub(crate) members: BTreeMap<PackageId, String>,
+    pub(crate) scripted: Vec<ScriptedPackage>,
     /// The products or the error, once it has been made.
     pub(crate) result: Arc<OnceLock<Result<UsersProducts, String>>>,
+}
+
+/// A local package with a build script.
+#[derive(Clone, Debug)]
+pub(crate) struct ScriptedPackage {
+    pub(crate) id: PackageId,
+    pub(crate) name: String,
+    /// Its real directory.
+    pub(crate) folder: PathBuf,
 }
 
 /// The result of a [`UsersBuild`] whose scripts have all run.

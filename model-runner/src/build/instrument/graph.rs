@@ -1,6 +1,6 @@
 //! The facts about an overlay that follow from cargo's dependency graph.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use cargo_metadata::{DependencyKind, Metadata, Node, NodeDep, Package, PackageId};
@@ -11,6 +11,7 @@ use crate::build::patches::{self, Profile};
 use crate::build::wrapper::computing::only_computes;
 use crate::stand_ins::{is_library, is_macro};
 use crate::suite::folder;
+use crate::suite::instrumented::ScriptedPackage;
 
 /// The crates with which build scripts compile or find code in other languages.
 const NATIVE_BUILDERS: [&str; 6] = [
@@ -45,11 +46,11 @@ pub(super) fn built<'a>(metadata: &'a Metadata, asked: &BTreeSet<PackageId>) -> 
         .collect()
 }
 
-/// Returns the local packages whose build scripts may run for these packages' tests, with their real directories.
+/// Returns the local packages whose build scripts may run for these packages' tests.
 pub(super) fn locally_scripted(
     metadata: &Metadata,
     asked: &BTreeSet<PackageId>,
-) -> BTreeMap<PackageId, PathBuf> {
+) -> Vec<ScriptedPackage> {
     let mut found = BTreeSet::from_iter(asked);
     let mut open = Vec::from_iter(asked);
     while let Some(id) = open.pop() {
@@ -67,7 +68,11 @@ pub(super) fn locally_scripted(
             .any(|target| target.is_custom_build())
     });
     let real = |folder: PathBuf| folder.real_path().unwrap_or(folder);
-    BTreeMap::from_iter(scripted.map(|package| (package.id.clone(), real(folder(package)))))
+    Vec::from_iter(scripted.map(|package| ScriptedPackage {
+        id: package.id.clone(),
+        name: package.name.to_string(),
+        folder: real(folder(package)),
+    }))
 }
 
 fn dependencies<'a>(metadata: &'a Metadata, id: &PackageId) -> &'a [NodeDep] {

@@ -106,10 +106,18 @@ fn supervise(
                 if let Some(doubt) = stop.map(|stop| stop.to_string()).or(doubt) {
                     let _ = std::fs::write(folder.path(Part::Doubt), doubt);
                 }
-                if keeping == Keeping::OnlyBuild
-                    && supervisor.with_copy(|copy| copy.changes().has_written())
-                {
-                    let _ = std::fs::write(folder.path(Part::Changed), "");
+                if keeping == Keeping::OnlyBuild {
+                    let changes = supervisor.with_copy(|copy| copy.changes());
+                    let differs = changes.is_cut
+                        || [Scope::Project, Scope::Outside]
+                            .into_iter()
+                            .any(|scope| changes.paths(scope).next().is_some());
+                    if changes.has_written() {
+                        let _ = std::fs::write(folder.path(Part::Changed), "");
+                    }
+                    if differs {
+                        let _ = std::fs::write(folder.path(Part::Differs), "");
+                    }
                 }
             }
         }
