@@ -52,6 +52,8 @@ pub(super) struct FixDraft {
     pub(super) change: Change,
     /// The workspace's directory in the working tree.
     pub(super) root: PathBuf,
+    /// `--manifest-path`.
+    pub(super) given_manifest: Option<PathBuf>,
     /// The build that reads the changed code.
     pub(super) build: Build,
     pub(super) drafted: DraftedFix,
@@ -325,6 +327,7 @@ impl FixDraft {
         drafted.draft.remarks.extend(remarks);
 
         let mut fix = FixDraft {
+            given_manifest: request.manifest_path.map(Path::to_owned),
             change,
             root,
             build,

@@ -26,7 +26,8 @@ impl<'a> Trial<'a> {
     /// Prepares the tree of the fix for running its tests, if there are any to run.
     pub(super) fn of(mut fix: FixDraft, args: &'a DecideArgs) -> anyhow::Result<Trial<'a>> {
         let runs = !args.no_run && !fix.tests.is_empty();
-        let flags = cargo_flags(&fix.build, &args.selection, fix.after.root())?;
+        let mut flags = cargo_flags(&fix.build, &args.selection, fix.after.root())?;
+        flags.given_manifest.clone_from(&fix.given_manifest);
         let mut runner = runs
             .then(|| {
                 new_runner(&fix.root, flags, fix.saved.clone(), args).map(Runner::for_drafting)

@@ -426,8 +426,58 @@ fn a_member_that_writes_files_gets_no_feature_that_cargo_would_not_test() {
         "base/build.rs",
         r#"fn main() { std::fs::write(".header", "").unwrap() }"#,
     );
-    fs::remove_dir_all(members.0.join("target")).unwrap();
     explore("-p app -p other").assert_exit(0, "passes ... ok");
+}
+
+#[test]
+fn generated_files_are_compared_again_when_the_selection_changes() {
+    let write = r#"if std::fs::read_to_string(&path).ok() != Some(text.clone()) { std::fs::write(path, text).unwrap() }"#;
+    let script = format!(
+        r#"fn main() {{ println!("cargo:rerun-if-changed=build.rs");
+        let (path, text) = ("has-extra", cfg!(feature = "extra").to_string()); {write} }}"#
+    );
+    let macros = format!(
+        r#"use proc_macro::TokenStream as Code;
+        #[proc_macro] pub fn export(input: Code) -> Code {{
+        let (path, text) = ("a/has-extra", input.to_string()); {write} Code::new() }}"#
+    );
+    let exports = r#"#[cfg(feature = "extra")] macros::export!(true); #[cfg(not(feature = "extra"))] macros::export!(false);"#;
+    let test = r#"#[test] fn agrees() {
+        assert_eq!(std::fs::read_to_string("has-extra").unwrap(), cfg!(feature = "extra").to_string());
+    }"#;
+
+    for (file, writer) in [
+        ("a/build.rs", script),
+        ("a/src/lib.rs", [exports, test].concat()),
+    ] {
+        let members = Scratch::new("explore-other-selection");
+        members
+            .write("Cargo.toml", "workspace.members = ['a', 'b']")
+            .write(
+                "a/Cargo.toml",
+                "package.name = 'a'\nfeatures.extra = []\ndependencies.macros.path = '../macros'",
+            )
+            .write(
+                "b/Cargo.toml",
+                "package.name = 'b'\ndependencies.a = { path = '../a', features = ['extra'] }",
+            )
+            .write(
+                "macros/Cargo.toml",
+                "package = { name = 'macros', edition = '2021' }\nlib.proc-macro = true",
+            )
+            .write("macros/src/lib.rs", &macros)
+            .write("a/src/lib.rs", test)
+            .write("b/src/lib.rs", "")
+            .write(file, writer);
+        for (selection, has_extra) in [("-p a", "false"), ("-p a -p b", "true")] {
+            bash(
+                &members,
+                &format!(r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore {selection}"#),
+            )
+            .assert_exit(0, "agrees ... ok");
+            assert_eq!(members.read("a/has-extra"), has_extra, "{file}");
+        }
+    }
 }
 
 #[test]

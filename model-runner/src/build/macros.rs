@@ -6,6 +6,8 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::process::{Command, ExitStatus};
 
+use super::files::digest;
+use super::generated_files;
 use super::invocation::Invocation;
 use super::private_step::{self, SCHEDULER_VARIABLE, Step, USERS_BUILD_VARIABLE};
 
@@ -25,12 +27,23 @@ pub(super) fn run_compiler(folder: &Path, rustc: &Invocation) -> io::Result<Exit
 
     let status = uncacheable(rustc).run(folder, |command| {
         match private_step::run(folder, command, Command::status)? {
-            Step::Ended { result, .. } => Ok(result),
+            Step::Ended {
+                result, differs, ..
+            } => {
+                let step = digest((rustc.crate_name(), rustc.is_program()));
+                generated_files::note(folder, &step, &features(rustc), differs)?;
+                Ok(result)
+            }
             Step::NotPrivate(reason) => private_step::run_read_only(folder, command, &reason),
         }
     })?;
-    if status.success() && !private_step::follows_users_build() {
-        expire_with_users_build(rustc)?;
+    // A macro may have read a file that only the user's build renews, and does not tell cargo so.
+    if !private_step::follows_users_build() {
+        depend_on_variable(rustc, USERS_BUILD_VARIABLE)?;
+    } else if let Some((variable, value)) = generated_files::current_stamp()
+        && private_step::have_had_changes(folder)
+    {
+        depend_on_variable(rustc, &format!("{variable}={value}"))?;
     }
     Ok(status)
 }
@@ -90,14 +103,20 @@ fn instructs_linker(folder: &Path, rustc: &Invocation) -> bool {
         })
 }
 
-/// Has cargo compile a crate again once the user's build is made. A macro may have read a file that only that
-/// build renews, and does not tell cargo so.
-fn expire_with_users_build(rustc: &Invocation) -> io::Result<()> {
+fn features(rustc: &Invocation) -> Vec<String> {
+    let quoted = rustc
+        .values_of("--cfg")
+        .filter_map(|cfg| cfg.strip_prefix("feature="));
+    Vec::from_iter(quoted.map(|name| name.trim_matches('"').to_owned()))
+}
+
+/// Has cargo compile a crate again once a variable changes. `setting` is `NAME=VALUE`, or `NAME` if it is not set.
+fn depend_on_variable(rustc: &Invocation, setting: &str) -> io::Result<()> {
     let output = Path::new(rustc.value_of("--out-dir").unwrap_or_default());
     let suffix = rustc.value_of("-Cextra-filename").unwrap_or_default();
     let inputs = output.join(format!("{}{suffix}.d", rustc.crate_name()));
     match File::options().append(true).open(inputs) {
-        Ok(mut inputs) => writeln!(inputs, "\n# env-dep:{USERS_BUILD_VARIABLE}"),
+        Ok(mut inputs) => writeln!(inputs, "\n# env-dep:{setting}"),
         // Cargo has not asked for this compilation.
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(error) => Err(error),

@@ -9,6 +9,7 @@
 pub(crate) mod canary;
 pub(crate) mod files;
 mod generated_features;
+mod generated_files;
 pub(crate) mod instrument;
 mod invocation;
 pub(crate) mod launcher;
@@ -160,6 +161,8 @@ pub(crate) struct BuiltSuite {
     /// The test binaries, sorted by name.
     pub(crate) binaries: Vec<TestBinary>,
     pub(crate) libraries: Vec<Artifact>,
+    /// The other products, the tests among them.
+    programs: Vec<Artifact>,
 }
 
 /// The result of a build that is not instrumented.
@@ -256,7 +259,7 @@ fn run_cargo(
         .spawn()?;
 
     let mut binaries = Vec::new();
-    let mut libraries = Vec::new();
+    let (mut libraries, mut programs) = (Vec::new(), Vec::new());
     let mut is_optimised = false;
     if let Some(stdout) = child.stdout.take() {
         for message in Message::parse_stream(BufReader::new(stdout)) {
@@ -270,6 +273,7 @@ fn run_cargo(
                     libraries.push(artifact)
                 }
                 Message::CompilerArtifact(artifact) => {
+                    programs.push(artifact.clone());
                     let program = &workspace.flags.program;
                     let is_wanted = (artifact.profile.test || program.is_some())
                         && artifact.package_id == package.id;
@@ -311,6 +315,7 @@ fn run_cargo(
     Ok(BuiltSuite {
         binaries,
         libraries,
+        programs,
     })
 }
 

@@ -10,8 +10,8 @@ use interlock_source::internal::RealPath;
 
 use super::files::replace;
 use super::invocation::Invocation;
-use super::mirror;
 use super::private_step::{self, Step, USERS_BUILD_VARIABLE};
+use super::{generated_files, mirror};
 
 /// The first argument with which a stub starts this command.
 pub(super) const STUB_ARGUMENT: &str = "--interlock-build-script";
@@ -20,8 +20,6 @@ pub(super) const STUB_ARGUMENT: &str = "--interlock-build-script";
 const SCRIPT: &str = "interlock-build-script";
 /// The file beside a script which says that it has had changes.
 const CHANGES_FILE: &str = "interlock-changes-files";
-/// The folder in the build's directory with an empty file for each package of [`has_differed`].
-const DIFFERING_FOLDER: &str = "differing-scripts";
 /// The file in the build's directory with the [`OrdinaryRuns`], as JSON.
 const ORDINARY_RUNS_FILE: &str = "ordinary-scripts.json";
 
@@ -77,10 +75,9 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
     ) {
         fs::write(changes_file, "")?;
     }
-    if !matches!(step, Step::Ended { differs: false, .. }) {
-        let name = std::env::var("CARGO_PKG_NAME").map_err(io::Error::other)?;
-        replace(&folder.join(DIFFERING_FOLDER).join(name), b"")?;
-    }
+    // The results of the user's build, which stand in for a step without a copy, are for that build's features too.
+    let differs = !matches!(step, Step::Ended { differs: false, .. });
+    generated_files::note(folder, SCRIPT, &features(), differs)?;
 
     let reason = match step {
         Step::Ended {
@@ -92,7 +89,7 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
             result,
             has_changes,
             ..
-        } => return pass_on(folder, &result, has_changes),
+        } => return pass_on(&result, has_changes),
         Step::NotPrivate(reason) => reason,
     };
     if let Some(out_dir) = ordinary_out_dir(folder, &package) {
@@ -102,9 +99,10 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
     private_step::run_read_only(folder, &mut script, &reason)
 }
 
-/// Returns `true` if the script of a package may ever have needed other files than the user's build has made.
-pub(super) fn has_differed(folder: &Path, package: &str) -> bool {
-    folder.join(DIFFERING_FOLDER).join(package).exists()
+/// Returns the features of this script's package.
+fn features() -> Vec<String> {
+    let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+    Vec::from_iter(names.filter_map(|name| Some(name.strip_prefix("CARGO_FEATURE_")?.to_owned())))
 }
 
 fn empty_out_dir(folder: &Path) -> io::Result<()> {
@@ -126,7 +124,7 @@ fn names_lost_file(output: &Output) -> bool {
     values.any(|path| path.starts_with(std::env::temp_dir()) && !path.exists())
 }
 
-fn pass_on(folder: &Path, output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
+fn pass_on(output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
     let mut stdout = io::stdout();
     stdout.write_all(&output.stdout)?;
     io::stderr().write_all(&output.stderr)?;
@@ -136,16 +134,12 @@ fn pass_on(folder: &Path, output: &Output, has_changes: bool) -> io::Result<Exit
             "\ncargo:warning=outside `OUT_DIR`, this script's files stay as the ordinary build has them; if they do not compile, explore one package at a time"
         )?;
         expire_with_users_build()?;
-        // Its files must be compared again if that build changes. Without any `rerun-if`, they make it due.
-        if private_step::follows_users_build()
-            && String::from_utf8_lossy(&output.stdout).contains(":rerun-if-")
-        {
-            writeln!(
-                stdout,
-                "cargo:rerun-if-changed={}",
-                folder.join(ORDINARY_RUNS_FILE).display()
-            )?;
-        }
+    }
+    // Without any `rerun-if`, the files of the user's build make the script due.
+    if let Some((variable, _)) = generated_files::current_stamp()
+        && String::from_utf8_lossy(&output.stdout).contains(":rerun-if-")
+    {
+        writeln!(stdout, "\ncargo:rerun-if-env-changed={variable}")?;
     }
     Ok(output.status)
 }

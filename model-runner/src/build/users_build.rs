@@ -9,17 +9,17 @@ use std::sync::Arc;
 
 use cargo_metadata::{Artifact, PackageId};
 
-use super::{Products, cargo, private_step, scripts};
+use super::{Products, cargo, generated_files, private_step, scripts};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
-use crate::suite::instrumented::{ScriptedPackage, UsersBuild, UsersProducts};
+use crate::suite::instrumented::{LocalPackage, UsersBuild, UsersProducts};
 use crate::suite::test_target::TestTarget;
 
 impl UsersBuild {
-    /// Plans the build with the features of `target`. `scripted` are the local packages with a build script.
+    /// Plans the build with the features of `target`.
     pub(super) fn plan(
         workspace: &ModelWorkspace,
-        scripted: Vec<ScriptedPackage>,
+        local: Vec<LocalPackage>,
         target: TestTarget,
         options: BuildOptions,
     ) -> UsersBuild {
@@ -38,7 +38,7 @@ impl UsersBuild {
             arguments,
             flags: flags.clone(),
             instrumented: workspace.target.clone(),
-            scripted,
+            local,
             result: Arc::default(),
         }
     }
@@ -46,7 +46,8 @@ impl UsersBuild {
     /// Makes the build if the steps need it and it is not made yet, and then returns `true`.
     pub(super) fn make_if_due(&self) -> bool {
         let is_due = self.result.get().is_none()
-            && (!self.scripted.is_empty() || private_step::have_had_changes(&self.instrumented));
+            && (self.local.iter().any(|package| package.has_script)
+                || private_step::have_had_changes(&self.instrumented));
         if is_due {
             // The error is kept, and ends the next instrumented build.
             let _ = self.make();
@@ -81,7 +82,12 @@ impl UsersBuild {
         let built = self.products()?;
         let has_run = |id: &PackageId| built.scripts.iter().any(|script| script.package_id == *id);
         let has_failed = !built.status.success();
-        if has_failed && !self.scripted.iter().all(|package| has_run(&package.id)) {
+        if has_failed
+            && !self
+                .local
+                .iter()
+                .all(|package| !package.has_script || has_run(&package.id))
+        {
             return Err(io::Error::other(
                 "the ordinary build has failed before the end of your build scripts, whose files may be stale; `-p` leaves out other members",
             ));
@@ -95,7 +101,7 @@ impl UsersBuild {
 
         let mut runs = Vec::from_iter(built.scripts.iter().filter_map(|script| {
             let package = self
-                .scripted
+                .local
                 .iter()
                 .find(|package| package.id == script.package_id)?;
             Some((package.folder.clone(), script.out_dir.clone().into()))
@@ -103,6 +109,11 @@ impl UsersBuild {
         runs.sort();
         scripts::note_ordinary_runs(&self.instrumented, &runs)?;
         Ok(UsersProducts {
+            stamps: self
+                .local
+                .iter()
+                .map(|package| generated_files::stamp_of(package, &built))
+                .collect(),
             artifacts: built.artifacts,
             has_failed,
         })

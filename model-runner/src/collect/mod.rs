@@ -82,6 +82,7 @@ fn build_checked(
     let BuiltSuite {
         mut binaries,
         libraries,
+        ..
     } = build(workspace, suite, options)?;
     if let Some(instrumented) = &workspace.instrumented
         && let Some(test) = binaries.first()

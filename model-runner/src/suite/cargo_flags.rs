@@ -35,6 +35,8 @@ pub struct CargoFlags {
     pub audited_packages: Vec<String>,
     /// The features of an audit, of which a test has only those of its own member.
     pub audited_features: Vec<String>,
+    /// The `--manifest-path` of an audit.
+    pub given_manifest: Option<PathBuf>,
     /// The user's selection, if the tool has narrowed that to `packages`.
     pub users_selection: Option<UsersSelection>,
     /// `--all-features`.
@@ -121,6 +123,14 @@ impl ModelWorkspace {
             .unwrap_or_else(|| self.root.clone())
     }
 
+    /// Returns the real path of an audit's `--manifest-path`, unless this workspace is a copy.
+    fn given_manifest(&self) -> Option<PathBuf> {
+        let manifest = self.flags.given_manifest.as_ref()?.real_path().ok()?;
+        manifest
+            .starts_with(self.root.real_path().ok()?)
+            .then_some(manifest)
+    }
+
     /// Returns the flags with which an audit builds `target`, whose member is built alone.
     #[doc(hidden)]
     #[must_use]
@@ -149,19 +159,21 @@ impl ModelWorkspace {
         }
     }
 
-    /// Returns the members that the command line or the audit names, or else those that cargo would choose in the
-    /// working directory.
+    /// Returns the members that the command line or the audit names, or else those that cargo would choose for the
+    /// given manifest or in the working directory.
     fn users_packages(&self) -> Vec<String> {
         let named = [&self.flags.packages, &self.flags.audited_packages];
         if let Some(names) = named.into_iter().find(|names| !names.is_empty()) {
             return names.clone();
         }
-        let working_folder = self.working_folder();
+        let start = self
+            .given_manifest()
+            .unwrap_or_else(|| self.working_folder());
         let around = self.packages.iter().filter(|member| {
             folder(member) != self.root
                 && folder(member)
                     .real_path()
-                    .is_ok_and(|real| working_folder.starts_with(real))
+                    .is_ok_and(|real| start.starts_with(real))
         });
         match around.max_by_key(|member| folder(member)) {
             Some(innermost) => vec![innermost.name.to_string()],
@@ -240,7 +252,7 @@ impl ModelWorkspace {
             "--manifest-path".into(),
             self.root.join("Cargo.toml").into(),
         ]);
-        if flags.follows_working_folder {
+        if flags.follows_working_folder || self.given_manifest().is_some() {
             return (".".into(), arguments);
         }
         (self.working_folder(), arguments)

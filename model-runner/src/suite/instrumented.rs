@@ -57,18 +57,19 @@ pub(crate) struct UsersBuild {
     pub(crate) flags: CargoFlags,
     /// The directory of the instrumented build.
     pub(crate) instrumented: PathBuf,
-    pub(crate) scripted: Vec<ScriptedPackage>,
+    pub(crate) local: Vec<LocalPackage>,
     /// The products or the error, once it has been made.
     pub(crate) result: Arc<OnceLock<Result<UsersProducts, String>>>,
 }
 
-/// A local package with a build script.
+/// A member or path dependency.
 #[derive(Clone, Debug)]
-pub(crate) struct ScriptedPackage {
+pub(crate) struct LocalPackage {
     pub(crate) id: PackageId,
     pub(crate) name: String,
     /// Its real directory.
     pub(crate) folder: PathBuf,
+    pub(crate) has_script: bool,
 }
 
 /// The result of a [`UsersBuild`] whose scripts have all run.
@@ -77,6 +78,8 @@ pub(crate) struct UsersProducts {
     pub(crate) artifacts: Vec<Artifact>,
     /// `true` if a target has failed, so that the programs in the target directory may be stale.
     pub(crate) has_failed: bool,
+    /// The variables with the stamps of the local packages (`build/generated_files.rs`).
+    pub(crate) stamps: Vec<(String, String)>,
 }
 
 /// The means to run cargo and its tests on a private copy (`build/private_cargo.rs`).

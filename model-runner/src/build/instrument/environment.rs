@@ -8,6 +8,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use crate::build::BUILD_DIR_VARIABLE;
+use crate::build::generated_files::STAMP_PREFIX;
 use crate::build::private_step::{SCHEDULER_VARIABLE, USERS_BUILD_VARIABLE};
 use crate::build::wrapper::{FOLDER_VARIABLE, RUSTC};
 
@@ -47,6 +48,7 @@ pub(crate) fn parse(line: &str) -> Option<(PathBuf, Environment)> {
             RUSTC.inner_variable,
         ]
         .contains(&name.as_str())
+            && !name.starts_with(STAMP_PREFIX)
             && std::env::var(name).as_ref() != Ok(value)
     });
     Some((test, variables))

@@ -11,7 +11,7 @@ use crate::build::patches::{self, Profile};
 use crate::build::wrapper::computing::only_computes;
 use crate::stand_ins::{is_library, is_macro};
 use crate::suite::folder;
-use crate::suite::instrumented::ScriptedPackage;
+use crate::suite::instrumented::LocalPackage;
 
 /// The crates with which build scripts compile or find code in other languages.
 const NATIVE_BUILDERS: [&str; 6] = [
@@ -46,11 +46,11 @@ pub(super) fn built<'a>(metadata: &'a Metadata, asked: &BTreeSet<PackageId>) -> 
         .collect()
 }
 
-/// Returns the local packages whose build scripts may run for these packages' tests.
-pub(super) fn locally_scripted(
+/// Returns the local packages that may be built for these packages' tests.
+pub(super) fn local_packages(
     metadata: &Metadata,
     asked: &BTreeSet<PackageId>,
-) -> Vec<ScriptedPackage> {
+) -> Vec<LocalPackage> {
     let mut found = BTreeSet::from_iter(asked);
     let mut open = Vec::from_iter(asked);
     while let Some(id) = open.pop() {
@@ -61,17 +61,17 @@ pub(super) fn locally_scripted(
     }
     let packages = metadata.packages.iter();
     let local = packages.filter(|package| package.source.is_none() && found.contains(&package.id));
-    let scripted = local.filter(|package| {
-        package
-            .targets
-            .iter()
-            .any(|target| target.is_custom_build())
-    });
     let real = |folder: PathBuf| folder.real_path().unwrap_or(folder);
-    Vec::from_iter(scripted.map(|package| ScriptedPackage {
-        id: package.id.clone(),
-        name: package.name.to_string(),
-        folder: real(folder(package)),
+    Vec::from_iter(local.map(|package| {
+        LocalPackage {
+            id: package.id.clone(),
+            name: package.name.to_string(),
+            folder: real(folder(package)),
+            has_script: package
+                .targets
+                .iter()
+                .any(|target| target.is_custom_build()),
+        }
     }))
 }
 

@@ -184,8 +184,8 @@ fn begin_users_build(
         no_default_features: tools.no_default_features,
         ..TestTarget::default()
     };
-    let scripted = graph::locally_scripted(metadata, asked);
-    let build = UsersBuild::plan(workspace, scripted, target, options);
+    let local = graph::local_packages(metadata, asked);
+    let build = UsersBuild::plan(workspace, local, target, options);
     build.make_if_due();
     build
 }
@@ -322,9 +322,14 @@ impl Instrumented {
             )
             .env(wrapper::FOLDER_VARIABLE, target);
 
-        if let Some(users_build) = &self.users_build {
-            let is_made = matches!(users_build.artifacts(), Ok(Some(_)));
-            cargo.envs(is_made.then_some((private_step::USERS_BUILD_VARIABLE, "1")));
+        if let Some(Ok(made)) = self
+            .users_build
+            .as_ref()
+            .and_then(|build| build.result.get())
+        {
+            cargo
+                .env(private_step::USERS_BUILD_VARIABLE, "1")
+                .envs(made.stamps.iter().cloned());
         }
         let library = scheduler::library(target, &self.platform.host);
         cargo.env(private_step::SCHEDULER_VARIABLE, library);
