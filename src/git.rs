@@ -2,11 +2,13 @@
 
 mod programs;
 
+use std::fs::File;
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, ensure};
 use interlock_source::internal::RealPath;
+use tempfile::TempDir;
 
 /// Returns the nearest directory at or above `folder` that is the root of a checkout.
 pub(crate) fn repository_root(folder: &Path) -> Option<&Path> {
@@ -41,6 +43,9 @@ pub(crate) fn command(folder: &Path) -> Command {
 /// Runs a command and returns its stdout. The error contains git's own message.
 pub(crate) fn output(command: &mut Command) -> anyhow::Result<Vec<u8>> {
     let unusual = programs::disable(command)?;
+    // `git diff` rewrites the index even without optional locks, and a build script may watch that file.
+    let is_diff = command.get_args().any(|word| word == "diff");
+    let _index = is_diff.then(|| use_copy_of_index(command)).transpose()?;
     stdout_of(command).map_err(|error| match unusual {
         Some(setting) if error.to_string().contains("fetch") => error.context(format!(
             "missing files are not fetched, because the repository's setting `{setting}` could \
@@ -48,6 +53,23 @@ pub(crate) fn output(command: &mut Command) -> anyhow::Result<Vec<u8>> {
         )),
         _ => error,
     })
+}
+
+/// Gives a command a copy of the repository's index, in the directory that it returns.
+fn use_copy_of_index(git: &mut Command) -> anyhow::Result<TempDir> {
+    let folder = git.get_current_dir().unwrap_or(Path::new("."));
+    let name = stdout_of(command(folder).args(["rev-parse", "--git-path", "index"]))?;
+    let index = folder.join(String::from_utf8_lossy(&name).trim_end_matches('\n'));
+    let scratch = tempfile::tempdir().context("failed to make a temporary folder")?;
+    if let Ok(mut original) = File::open(index) {
+        let path = std::path::absolute(scratch.path().join("index"))?;
+        let mut copy = File::create(&path)?;
+        std::io::copy(&mut original, &mut copy)?;
+        // Git compares the content of a file that is as new as the index.
+        copy.set_modified(original.metadata()?.modified()?)?;
+        git.env("GIT_INDEX_FILE", path);
+    }
+    Ok(scratch)
 }
 
 fn stdout_of(command: &mut Command) -> anyhow::Result<Vec<u8>> {

@@ -162,6 +162,22 @@ fn the_graph_is_printed_as_dot_and_as_json() {
 }
 
 #[test]
+fn a_comparison_with_a_commit_leaves_the_index_of_git_alone() {
+    let scratch = Scratch::new("git-index");
+    scratch.package(TWICE).commit();
+    let source = std::fs::File::options()
+        .append(true)
+        .open(scratch.0.join("src/lib.rs"));
+    source.unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
+    let index = || std::fs::read(scratch.0.join(".git/index")).unwrap();
+    let before = index();
+    scratch
+        .run(&["check", "--since", "HEAD"])
+        .assert_exit(0, "");
+    assert!(index() == before);
+}
+
+#[test]
 fn a_case_of_junit_fails_if_its_finding_fails_the_run() {
     let scratch = Scratch::new("junit-levels");
     scratch.package(TWICE);
