@@ -361,7 +361,8 @@ fn an_audit_of_one_member_keeps_the_files_of_the_whole_workspace() {
     }
 
     members.write("b/src/lib.rs", "const UNFINISHED: u8 = ();");
-    assert_eq!(audit_anew(r#""$TOOL" audit out"#), "true");
+    bash(&members, r#"unset CARGO_TARGET_DIR; "$TOOL" audit out"#).assert_exit(4, "as with `-p a`");
+    assert_eq!(members.read("a/has-extra"), "true");
 
     // Both the directory and the manifest may select the member alone.
     assert_eq!(audit_anew(r#"cd a; "$TOOL" audit ../out"#), "false");
@@ -419,12 +420,15 @@ fn a_member_that_writes_files_gets_no_feature_that_cargo_would_not_test() {
     explore("-p base -p other").assert_exit(0, "plain ... ok");
 
     write_member("other", &on_base("'extra'"), "");
-    explore("-p app -p other").assert_exit(101, "as with `-p app`");
-
-    // The same file serves all features.
+    write_member("middle", &on_base(""), "pub use base::*;");
+    write_member(
+        "base",
+        "features = { default = [], extra = [] }",
+        r#"pub const ON: [bool; 2] = [cfg!(feature = "default"), cfg!(feature = "extra")];"#,
+    );
     members.write(
-        "base/build.rs",
-        r#"fn main() { std::fs::write(".header", "").unwrap() }"#,
+        "app/src/lib.rs",
+        "#[test] fn passes() { assert_eq!(middle::ON, [false, true]) }",
     );
     explore("-p app -p other").assert_exit(0, "passes ... ok");
 }

@@ -2,118 +2,107 @@
 //! unifies the features of all selected members. A suite is built alone, and with other features it would test a
 //! mix that cargo never does.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 
-use cargo_metadata::Artifact;
+use cargo_metadata::camino::Utf8Path;
+use cargo_metadata::{Artifact, Package};
 use interlock_source::internal::RealPath;
 
 use super::{BuildError, BuiltSuite, generated_files, mirror};
-use crate::suite::instrumented::UsersBuild;
+use crate::stand_ins::is_macro;
+use crate::suite::instrumented::{LocalPackage, UsersBuild};
 use crate::suite::{ModelWorkspace, Suite};
 
-/// Returns `built`, or the result of `build` with further features, so that each such package has those of the
-/// user's build.
+/// Returns `built`, unless its steps would write other files than the real ones. Then it calls `build` for the
+/// suite together with all the members that the user has selected.
 ///
 /// # Errors
-/// The second build fails, or a package's features still differ.
+/// That build fails, or a package with other files still has other features.
 pub(super) fn unify(
     workspace: &ModelWorkspace,
     users_build: &UsersBuild,
     suite: &Suite,
-    built: BuiltSuite,
-    build: impl FnOnce(&Suite) -> Result<BuiltSuite, BuildError>,
+    mut built: BuiltSuite,
+    build: impl FnOnce(&ModelWorkspace, &Suite) -> Result<BuiltSuite, BuildError>,
 ) -> Result<BuiltSuite, BuildError> {
-    let packages = differing(users_build, &built, &[])?;
-    if packages.is_empty() {
-        return Ok(built);
-    }
-
-    let names = Vec::from_iter(packages.iter().map(|(name, _)| *name));
-    let (package, mut unified) = (&suite.package, suite.clone());
-    for (name, features) in packages
-        .into_iter()
-        .filter(|(name, _)| workspace.package(name).is_ok())
-    {
-        let owner = if name == package {
-            String::new()
-        } else {
-            format!("{name}?/")
-        };
-        unified
-            .features
-            .extend(features.iter().map(|feature| format!("{owner}{feature}")));
-    }
-    let built = build(&unified)?;
-
-    // Cargo can turn no feature off, and gives an indirect dependency its default ones too.
-    // Only a member can be selected.
-    let Some((name, _)) = differing(users_build, &built, &names)?.pop() else {
-        return Ok(built);
-    };
-    let problem = format!(
-        "the build of `{name}` writes other files for the tests of `{package}` than in the ordinary build; select one package at a time, as with `-p {package}`"
-    );
-    Err(io::Error::other(problem).into())
-}
-
-/// Returns the names of such packages whose features differ in a suite, with those of the user's build. The
-/// `unified` packages must have just those, even if their files are now the same.
-fn differing<'a>(
-    users_build: &'a UsersBuild,
-    built: &BuiltSuite,
-    unified: &[&str],
-) -> io::Result<Vec<(&'a str, &'a [String])>> {
     let Some(ordinary) = users_build.artifacts()? else {
-        return Ok(Vec::new());
+        return Ok(built);
     };
-    let products = built.libraries.iter().chain(&built.programs);
-    let products = Vec::from_iter(products.map(|artifact| (real_folder(artifact), artifact)));
+    let mut others = selected_members(workspace, ordinary);
+    others.retain(|(member, _)| member.name != suite.package);
+    if !others.is_empty() && !differing(users_build, &built).is_empty() {
+        let (mut together, mut unified) = (workspace.clone(), suite.clone());
+        for (member, features) in others {
+            together
+                .flags
+                .passed_on
+                .push(format!("--package={}", member.id.repr));
+            let named = features
+                .iter()
+                .map(|feature| format!("{}?/{feature}", member.name));
+            unified.features.extend(named);
+        }
+        built = build(&together, &unified)?;
+    }
 
-    let mut packages = Vec::new();
-    for package in &users_build.local {
-        let differs = |artifact: &&Artifact| {
-            unified.contains(&package.name.as_str())
-                || generated_files::differ(
-                    &users_build.instrumented,
-                    &package.name,
-                    &artifact.features,
-                )
-        };
-        let mut present = products
+    // The suite of a member that the user has not selected may turn further features on.
+    for (package, ours) in differing(users_build, &built) {
+        if !ordinary
             .iter()
-            .filter(|(folder, _)| *folder == package.folder)
-            .map(|(_, artifact)| *artifact)
-            .filter(differs);
-        let users = Vec::from_iter(
-            ordinary
-                .iter()
-                .filter(|artifact| artifact.package_id == package.id),
-        );
-        if present.any(|ours| {
-            users
-                .iter()
-                .all(|artifact| artifact.features != ours.features)
-        }) {
-            // As a dependency of a script or macro it may have other features, which only its tests tell apart.
-            let is_only_set = users
-                .windows(2)
-                .all(|pair| pair[0].features == pair[1].features);
-            let tested = users
-                .iter()
-                .find(|artifact| artifact.profile.test || is_only_set);
-            packages.push((
-                package.name.as_str(),
-                tested.map_or(&[][..], |artifact| &artifact.features),
-            ));
+            .any(|users| users.package_id == package.id && users.features == ours.features)
+        {
+            let (name, tested) = (&package.name, &suite.package);
+            let problem = format!(
+                "the build of `{name}` writes other files for the tests of `{tested}` than in the ordinary build; select one package at a time, as with `-p {tested}`"
+            );
+            return Err(io::Error::other(problem).into());
         }
     }
-    Ok(packages)
+    Ok(built)
 }
 
-/// Returns the directory of a product's package, also if that is mirrored.
-fn real_folder(artifact: &Artifact) -> PathBuf {
-    let folder = artifact.manifest_path.as_std_path().with_file_name("");
+/// Returns the members that the user's build has selected, with the features of their tests.
+fn selected_members<'a>(
+    workspace: &'a ModelWorkspace,
+    ordinary: &'a [Artifact],
+) -> Vec<(&'a Package, &'a [String])> {
+    let tests = ordinary.iter().filter(|artifact| artifact.profile.test);
+    let features = BTreeMap::from_iter(
+        tests.map(|test| (real_folder(&test.manifest_path), test.features.as_slice())),
+    );
+    // The tests of a macro are built for the host, where cargo might run them.
+    let members = workspace.packages.iter().filter(|member| !is_macro(member));
+    Vec::from_iter(members.filter_map(|member| {
+        // With `--test NAME`, a member may be selected and have no test.
+        let is_selected = workspace.flags.program.is_none()
+            && workspace.overlaid.contains_key(member.name.as_str());
+        let tested = features.get(&real_folder(&member.manifest_path)).copied();
+        Some((member, tested.or(is_selected.then_some(&[]))?))
+    }))
+}
+
+/// Returns the products of a suite whose steps would write other files, with their packages.
+fn differing<'a>(
+    users_build: &'a UsersBuild,
+    built: &'a BuiltSuite,
+) -> Vec<(&'a LocalPackage, &'a Artifact)> {
+    let products = built.libraries.iter().chain(&built.programs);
+    Vec::from_iter(products.filter_map(|artifact| {
+        let folder = real_folder(&artifact.manifest_path);
+        let package = users_build
+            .local
+            .iter()
+            .find(|package| package.folder == folder)?;
+        generated_files::differ(&users_build.instrumented, &package.name, &artifact.features)
+            .then_some((package, artifact))
+    }))
+}
+
+/// Returns the directory of a manifest, also if that is mirrored.
+fn real_folder(manifest: &Utf8Path) -> PathBuf {
+    let folder = manifest.as_std_path().with_file_name("");
     let original = mirror::original(&folder).unwrap_or(folder);
     original.real_path().unwrap_or(original)
 }

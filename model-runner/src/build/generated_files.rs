@@ -21,7 +21,8 @@ pub(super) fn stamp_of(package: &LocalPackage, built: &Products) -> (String, Str
         .artifacts
         .iter()
         .filter(|artifact| artifact.package_id == package.id);
-    let features = BTreeSet::from_iter(artifacts.map(|artifact| &artifact.features));
+    // The hashes in the names cover the features of the dependencies too.
+    let names = BTreeSet::from_iter(artifacts.flat_map(|artifact| &artifact.filenames));
     let scripts = built
         .scripts
         .iter()
@@ -29,7 +30,13 @@ pub(super) fn stamp_of(package: &LocalPackage, built: &Products) -> (String, Str
     let outputs =
         scripts.filter_map(|script| script.out_dir.with_file_name("output").metadata().ok());
     let last_run = outputs.filter_map(|output| output.modified().ok()).max();
-    (stamp_variable(&package.name), digest((features, last_run)))
+    // Another choice of targets changes the names too, and must not repeat a long script.
+    let stamp = if package.has_script {
+        digest(last_run)
+    } else {
+        digest(names)
+    };
+    (stamp_variable(&package.name), stamp)
 }
 
 /// Returns the same in a step, if its package is local and the user's build is made.

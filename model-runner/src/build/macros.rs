@@ -30,7 +30,7 @@ pub(super) fn run_compiler(folder: &Path, rustc: &Invocation) -> io::Result<Exit
             Step::Ended {
                 result, differs, ..
             } => {
-                let step = digest((rustc.crate_name(), rustc.is_program()));
+                let step = digest((rustc.crate_name(), rustc.value_of("-Cextra-filename")));
                 generated_files::note(folder, &step, &features(rustc), differs)?;
                 Ok(result)
             }

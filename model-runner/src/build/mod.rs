@@ -212,7 +212,7 @@ pub(crate) fn build(
         built = run_cargo(workspace, suite, options);
     }
 
-    generated_features::unify(workspace, users_build, suite, built?, |suite| {
+    generated_features::unify(workspace, users_build, suite, built?, |workspace, suite| {
         run_cargo(workspace, suite, options)
     })
 }

@@ -8,7 +8,7 @@ use std::process::{Command, ExitStatus, Output};
 
 use interlock_source::internal::RealPath;
 
-use super::files::replace;
+use super::files::{digest, replace};
 use super::invocation::Invocation;
 use super::private_step::{self, Step, USERS_BUILD_VARIABLE};
 use super::{generated_files, mirror};
@@ -77,7 +77,12 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
     }
     // The results of the user's build, which stand in for a step without a copy, are for that build's features too.
     let differs = !matches!(step, Step::Ended { differs: false, .. });
-    generated_files::note(folder, SCRIPT, &features(), differs)?;
+    generated_files::note(
+        folder,
+        &digest(std::env::var_os("OUT_DIR")),
+        &features(),
+        differs,
+    )?;
 
     let reason = match step {
         Step::Ended {
