@@ -431,6 +431,25 @@ fn a_member_that_writes_files_gets_no_feature_that_cargo_would_not_test() {
         "#[test] fn passes() { assert_eq!(middle::ON, [false, true]) }",
     );
     explore("-p app -p other").assert_exit(0, "passes ... ok");
+
+    // Here the writer has the same features in both builds, and only its generator has others.
+    write_member("app", &format!("build-{}", on_base("")), "");
+    write_member("other", &format!("build-{}", on_base("'extra'")), "");
+    members
+        .write("base/build.rs", "fn main() {}")
+        .write(
+            "app/build.rs",
+            r#"fn main() { std::fs::write(".on", base::ON[1].to_string()).unwrap() }"#,
+        )
+        .write("app/src/main.rs", "fn main() {}");
+    let run = |selection: &str| {
+        bash(
+            &members,
+            &format!(r#"unset CARGO_TARGET_DIR; "$TOOL" run --explore {selection}"#),
+        )
+    };
+    run("").assert_exit(101, "as with `-p app`");
+    run("-p app").assert_exit(0, "");
 }
 
 #[test]

@@ -42,25 +42,41 @@ pub(super) fn unify(
             let named = features
                 .iter()
                 .map(|feature| format!("{}?/{feature}", member.name));
-            unified.features.extend(named);
+            // Cargo also applies them to a build dependency of that name.
+            unified
+                .features
+                .extend(named.filter(|_| users_build.has_features));
         }
         built = build(&together, &unified)?;
     }
 
-    // The suite of a member that the user has not selected may turn further features on.
+    // A program cannot be built together with other members, and the suite of a member that the user has not
+    // selected may turn further features on.
+    let has_other_dependencies =
+        workspace.flags.program.is_some() && has_other_features(&built.libraries, ordinary);
     for (package, ours) in differing(users_build, &built) {
-        if !ordinary
-            .iter()
-            .any(|users| users.package_id == package.id && users.features == ours.features)
-        {
-            let (name, tested) = (&package.name, &suite.package);
+        let is_same =
+            |users: &Artifact| users.package_id == package.id && users.features == ours.features;
+        if has_other_dependencies || !ordinary.iter().any(is_same) {
+            let (name, explored) = (&package.name, &suite.package);
             let problem = format!(
-                "the build of `{name}` writes other files for the tests of `{tested}` than in the ordinary build; select one package at a time, as with `-p {tested}`"
+                "the build of `{name}` writes other files for `{explored}` alone than in the ordinary build; select one package at a time, as with `-p {explored}`"
             );
             return Err(io::Error::other(problem).into());
         }
     }
     Ok(built)
+}
+
+/// Returns `true` if a package is in both builds, with other features.
+fn has_other_features(libraries: &[Artifact], ordinary: &[Artifact]) -> bool {
+    libraries.iter().any(|ours| {
+        let mut users = ordinary
+            .iter()
+            .filter(|users| users.package_id == ours.package_id)
+            .peekable();
+        users.peek().is_some() && users.all(|users| users.features != ours.features)
+    })
 }
 
 /// Returns the members that the user's build has selected, with the features of their tests.

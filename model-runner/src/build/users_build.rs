@@ -24,6 +24,8 @@ impl UsersBuild {
         options: BuildOptions,
     ) -> UsersBuild {
         let flags = &workspace.flags;
+        let has_features =
+            flags.all_features || !target.features.is_empty() || !flags.audited_features.is_empty();
         let (folder, chosen) = workspace.ordinary_arguments(target, options);
         let mut arguments = match flags.program {
             Some(_) => vec!["build".into()],
@@ -39,6 +41,7 @@ impl UsersBuild {
             flags: flags.clone(),
             instrumented: workspace.target.clone(),
             local,
+            has_features,
             result: Arc::default(),
         }
     }

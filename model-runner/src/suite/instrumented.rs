@@ -55,6 +55,8 @@ pub(crate) struct UsersBuild {
     pub(crate) folder: PathBuf,
     pub(crate) arguments: Vec<OsString>,
     pub(crate) flags: CargoFlags,
+    /// `true` if the arguments turn features on.
+    pub(crate) has_features: bool,
     /// The directory of the instrumented build.
     pub(crate) instrumented: PathBuf,
     pub(crate) local: Vec<LocalPackage>,
