@@ -18,6 +18,8 @@ mod engine_scenarios;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_adopt;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_audit_files;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_budget;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_build_steps;
@@ -25,6 +27,8 @@ mod explore_build_steps;
 mod explore_command;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_files;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_generated_files;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_isolation;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]

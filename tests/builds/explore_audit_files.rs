@@ -1,0 +1,168 @@
+//! Tests that the builds and trials of audits and proofs leave the user's files alone.
+
+use super::harness::Scratch;
+use super::support::recipe::bash;
+
+#[test]
+fn the_script_of_a_proof_or_an_audit_changes_only_its_copy() {
+    let package = Scratch::new("explore-script-in-copy");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        let out_dir = std::path::PathBuf::from(std::env::var("OUT_DIR").unwrap());
+        let root = out_dir.ancestors().find(|folder| folder.join("Cargo.lock").exists());
+        std::fs::write(root.unwrap().join("api"), "generated").unwrap();
+        std::fs::write("ignored", "1").unwrap();
+        let generated = std::env::var("CARGO_TARGET_DIR").unwrap() + "/generated";
+        std::fs::write(&generated, "2").unwrap();
+        println!("cargo:rustc-env=GENERATED={generated}");
+    }"#;
+    let source = |second_order: &str| {
+        format!(
+            r#"use std::sync::Mutex;
+            static A: Mutex<u8> = Mutex::new(include!("../ignored"));
+            static B: Mutex<u8> = Mutex::new(include!(env!("GENERATED")));
+            pub fn first() {{ let _a = A.lock().unwrap(); let _b = B.lock().unwrap(); }}
+            pub fn second() {{ {second_order} }}"#
+        )
+    };
+    let run = |command: &str| {
+        bash(
+            &package,
+            &format!("export CARGO_TARGET_DIR=$PWD/target; {command}"),
+        )
+    };
+    package
+        .package(&source(
+            "let _b = B.lock().unwrap(); let _a = A.lock().unwrap();",
+        ))
+        .write("build.rs", script)
+        .write(".gitignore", "api\nignored\ntarget\n");
+    run("cargo test --no-run").assert_exit(0, "");
+    package.write("api", "mine").commit();
+    run(r#""$TOOL" prove "$("$TOOL" prove 2>&1 | grep -oEm1 '[0-9a-f]{12}')""#)
+        .assert_exit(1, "proven: ");
+    assert_eq!(package.read("api"), "mine");
+
+    let test = "\n#[test] fn both() { let other = std::thread::spawn(first); second(); other.join().unwrap() }";
+    let fixed = source("let _a = A.lock().unwrap(); let _b = B.lock().unwrap();");
+    package.package(&(fixed + test)).commit();
+    run(r#""$TOOL" audit --from-fix HEAD --out out"#).assert_exit(0, "VERIFIED");
+    assert!(package.read("out/audit.toml").contains("test = \"both\""));
+    assert_eq!(package.read("api"), "mine");
+}
+
+#[test]
+fn an_audit_of_one_member_keeps_the_files_of_the_whole_workspace() {
+    let members = Scratch::new("explore-audited-member");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        std::fs::write("has-extra", cfg!(feature = "extra").to_string()).unwrap();
+    }"#;
+    let source = |increment: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicU8, Ordering::SeqCst}};\npub fn add(n: &AtomicU8) {{ {increment}; }}\n"
+        )
+    };
+    let test = "#[test] fn both() {
+        let n = AtomicU8::new(0);
+        std::thread::scope(|scope| { scope.spawn(|| add(&n)); add(&n) });
+        assert_eq!(n.into_inner(), 2);
+        assert_eq!(include!(\"../has-extra\"), cfg!(feature = \"extra\"));
+    }";
+    members
+        .write(
+            "Cargo.toml",
+            "workspace = { members = ['a', 'b'], default-members = ['b'] }",
+        )
+        .write(
+            "a/Cargo.toml",
+            "package = { name = 'a', edition = '2021' }\nfeatures.extra = []",
+        )
+        .write("a/build.rs", script)
+        .write(
+            "a/src/lib.rs",
+            source("n.store(n.load(SeqCst) + 1, SeqCst)"),
+        )
+        .write(
+            "b/Cargo.toml",
+            "package.name = 'b'\ndependencies.a = { path = '../a', features = ['extra'] }",
+        )
+        .write("b/src/lib.rs", "")
+        .commit();
+    members
+        .write("a/src/lib.rs", source("n.fetch_add(1, SeqCst)") + test)
+        .commit();
+
+    let script =
+        r#"unset CARGO_TARGET_DIR; "$TOOL" audit --from-fix HEAD --out out && "$TOOL" audit out"#;
+    bash(&members, script).assert_exit(0, "VERIFIED");
+    assert_eq!(members.read("a/has-extra"), "true");
+
+    let audit_anew = |command: &str| {
+        bash(
+            &members,
+            &format!("unset CARGO_TARGET_DIR; touch a/build.rs; {command}"),
+        )
+        .assert_exit(0, "VERIFIED");
+        members.read("a/has-extra")
+    };
+    members
+        .write(
+            "b/Cargo.toml",
+            members.read("b/Cargo.toml") + "\nfeatures.extra = []",
+        )
+        .write("b/build.rs", members.read("a/build.rs"));
+    for options in ["--all-features", "-F b/extra"] {
+        audit_anew(&format!(r#""$TOOL" audit out --workspace {options}"#));
+        assert_eq!(members.read("b/has-extra"), "true");
+    }
+
+    members.write("b/src/lib.rs", "const UNFINISHED: u8 = ();");
+    bash(&members, r#"unset CARGO_TARGET_DIR; "$TOOL" audit out"#).assert_exit(4, "as with `-p a`");
+    assert_eq!(members.read("a/has-extra"), "true");
+
+    // Both the directory and the manifest may select the member alone.
+    assert_eq!(audit_anew(r#"cd a; "$TOOL" audit ../out"#), "false");
+    members.write(
+        "out/audit.toml",
+        members
+            .read("out/audit.toml")
+            .replace("[target]", "[target]\npackages = ['a']"),
+    );
+    assert_eq!(audit_anew(r#""$TOOL" audit out"#), "false");
+}
+
+#[test]
+fn the_plain_and_recorded_trials_of_a_draft_change_no_file() {
+    let package = Scratch::new("explore-draft-trials");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        std::fs::write("api", "generated").unwrap();
+    }"#;
+    let source = |[outer, inner]: [&str; 2]| {
+        format!(
+            "use std::sync::Mutex;
+            static A: Mutex<u8> = Mutex::new(1);
+            static B: Mutex<u8> = Mutex::new(2);
+            pub fn first() {{ let _a = A.lock().unwrap(); let _b = B.lock().unwrap(); }}
+            pub fn second() {{ let _a = {outer}.lock().unwrap(); let _b = {inner}.lock().unwrap(); }}\n"
+        )
+    };
+    let report = package.0.join("report");
+    let test = format!(
+        r#"#[test] fn both() {{ first(); second() }}
+        #[cfg(test)] #[used] #[unsafe(link_section = ".init_array")]
+        static SET_UP: extern "C" fn() = {{ extern "C" fn set_up() {{ std::fs::write({report:?}, "").unwrap() }} set_up }};"#
+    );
+    package
+        .package(&source(["B", "A"]))
+        .write("build.rs", script)
+        .commit();
+    package.package(&(source(["A", "B"]) + &test)).commit();
+
+    let script = r#"unset CARGO_TARGET_DIR; cargo test && printf mine | tee api report &&
+        "$TOOL" audit --from-fix HEAD --out out"#;
+    bash(&package, script).assert_exit(0, "VERIFIED");
+    assert!(package.read("out/audit.toml").contains("recorded = true"));
+    assert_eq!([package.read("api"), package.read("report")], ["mine"; 2]);
+}
