@@ -295,17 +295,7 @@ fn run_cargo(
 
     let status = child.wait()?;
     if !status.success() {
-        let label = suite.label();
-        let label = if label.is_empty() {
-            label
-        } else {
-            format!(" ({label})")
-        };
-        return Err(BuildError::Failed {
-            package: suite.package.clone(),
-            label,
-            status: status.to_string(),
-        });
+        return Err(failure_of(suite, status));
     }
 
     binaries.sort_by(|a, b| (&a.name, &a.executable).cmp(&(&b.name, &b.executable)));
@@ -317,6 +307,20 @@ fn run_cargo(
         libraries,
         programs,
     })
+}
+
+fn failure_of(suite: &Suite, status: ExitStatus) -> BuildError {
+    let label = suite.label();
+    let label = if label.is_empty() {
+        label
+    } else {
+        format!(" ({label})")
+    };
+    BuildError::Failed {
+        package: suite.package.clone(),
+        label,
+        status: status.to_string(),
+    }
 }
 
 /// Returns `true` for a crate that is instrumented, unlike macros and build scripts.
