@@ -17,8 +17,8 @@ use std::time::Instant;
 
 use anyhow::Context;
 use interlock_model_runner::internal::{
-    ExploreEvent, ExploreOptions, PairSearch, Reach, TestLimits, TestResult, catch_interrupt,
-    explore, has_faults, is_interrupted, keep_updates,
+    ExploreEvent, ExploreOptions, PairSearch, Reach, SerialFailures, TestLimits, TestResult,
+    catch_interrupt, explore, has_faults, is_interrupted, keep_updates,
 };
 use interlock_model_runner::{FoundModel, ModelId};
 use interlock_reports::internal::{
@@ -170,6 +170,11 @@ fn search(
     let start = Instant::now();
     printer.start(&report, selection.tests.len() + selection.unlisted.len());
 
+    let options = request.run_options(built);
+    let of_cargo = selection.unsharded.iter().chain(&selection.unaffected);
+    let serial_failures = SerialFailures::find(of_cargo, request.is_serial()?, &options)
+        .context("failed to read the statics of a test binary")?;
+
     let mut failures = Failures::new(built, &request.build, false);
     let mut on_event = |event: ExploreEvent<'_>| match event {
         ExploreEvent::Started { name } => printer.still_running(selection.label(&name), 0, 0),
@@ -181,6 +186,7 @@ fn search(
         ExploreEvent::Paused { .. } if is_interrupted() => {}
         ExploreEvent::Paused { name } => printer.paused(selection.label(&name)),
         ExploreEvent::Finished(result) => {
+            serial_failures.correct(result);
             failures.post_process(&mut result.run);
             let found = selection.find(&result.run.name);
             let test = ExploredTest {
@@ -197,7 +203,6 @@ fn search(
     for result in &selection.unlisted {
         on_event(ExploreEvent::Finished(&mut result.clone()));
     }
-    let options = request.run_options(built);
     let results = explore(
         &selection.unsharded,
         &search,

@@ -172,6 +172,11 @@ impl Request {
         Ok(self.suite.pairs.or(runs_alone.then_some(0)).or(configured))
     }
 
+    /// Returns `true` if `cargo test` would run the tests of each binary one after another, in one process.
+    pub(super) fn is_serial(&self) -> anyhow::Result<bool> {
+        Ok(!self.is_for_nextest && test_threads(&self.libtest)? == NonZero::new(1))
+    }
+
     pub(super) fn seed(&self) -> u64 {
         self.explore.seed.unwrap_or(0)
     }

@@ -162,6 +162,26 @@ fn two_tests_that_create_one_folder_are_a_pair() {
 }
 
 #[test]
+fn a_serial_test_meets_what_the_earlier_ones_have_left() {
+    let package = Scratch::with_warm_target("explore-serial");
+    package.package(
+        r#"fn path() -> std::path::PathBuf { std::env::temp_dir().join("app.db") }
+        #[test] fn a_saves() { std::fs::write(path(), "row").unwrap(); }
+        #[test] fn b_clears() { let _ = std::fs::remove_file(path()); }
+        #[test] fn c_starts_empty() { assert!(!path().exists()); }
+        #[test] fn d_crashes() { if path().exists() { std::process::abort() } }"#,
+    );
+    let explore = |more: &[&str]| package.run(&[&["test", "--explore", "--"], more].concat());
+    explore(&["--test-threads=1"]).assert_exit(0, "4 passed");
+    explore(&["--test-threads=1", "--skip=b_clears"])
+        .assert_exit(4, "c_starts_empty ... not explored (it passes by itself")
+        .assert_exit(4, "d_crashes ... not explored (it passes by itself");
+
+    package.write(".cargo/config.toml", "env.RUST_TEST_THREADS = '1'");
+    explore(&["--skip=b_clears"]).assert_exit(4, "c_starts_empty ... not explored");
+}
+
+#[test]
 fn pairs_can_be_limited_turned_off_and_accepted() {
     test(&copy(), &["meet::", "--pairs=1"]).assert_exit(1, "5 pairs of tests with");
     let copy = copy();

@@ -5,6 +5,7 @@ pub(crate) mod dry_run;
 pub(crate) mod explore;
 pub(crate) mod pairs;
 pub(crate) mod replay;
+pub(crate) mod sequence;
 pub(crate) mod test_run;
 
 mod confirm;

@@ -10,7 +10,7 @@ use std::process::Command;
 use super::RunOptions;
 use crate::build::instrument::OPTIONS_VARIABLE;
 use crate::build::launcher::{LAUNCHER, launcher_variables, without_scheduler};
-use crate::discover::{FoundModel, LIST_LIMITS};
+use crate::discover::{FoundModel, LIST_LIMITS, ModelId};
 use crate::process::child::{self, Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
 use crate::protocol::note::{Note, NoteKind};
@@ -175,24 +175,11 @@ impl<'a> PlainRuns<'a> {
     fn needs_other_tests(&mut self, test: &FoundModel, result: &mut TestResult) -> bool {
         let binary = &test.binary.executable;
         if !self.outputs.contains_key(binary) {
-            let mut paths = Vec::new();
-            for other in self.selected {
-                if other.binary.executable == *binary {
-                    paths.push(&other.id.path);
-                }
-            }
-            if paths.len() == 1 {
+            if self.of_same_binary(test).count() == 1 {
                 return false;
             }
-            let mut command = test.binary.command();
-            command
-                .args(["--exact", "--include-ignored", "--test-threads=1"])
-                .args(paths)
-                .current_dir(&test.folder)
-                .env("CARGO_MANIFEST_DIR", &test.folder)
-                .env_remove("RUST_TEST_NOCAPTURE");
             let output = self
-                .run(test, command, result)
+                .run(test, self.serial_command(test), &mut result.cpu_ms)
                 .map(|ended| ended.stdout_text());
             self.outputs
                 .insert(binary.clone(), output.unwrap_or_default());
@@ -204,9 +191,43 @@ impl<'a> PlainRuns<'a> {
         self.run_alone(test, result) == Plain::Fails
     }
 
+    /// Runs the selected tests of a test's binary one after another, and returns those that fail.
+    pub(super) fn failing_in_order(&self, test: &FoundModel) -> Vec<ModelId> {
+        let Some(ended) = self.run(test, self.serial_command(test), &mut 0) else {
+            return Vec::new();
+        };
+        let output = ended.stdout_text();
+        // The last test that has started has no result if it crashes, or if it merely takes long.
+        let has_crashed = |path: &str| {
+            matches!(ended.ending, Termination::Ended(status) if !status.success())
+                && after_start(&output, path).is_some()
+        };
+        let failed = self.of_same_binary(test).filter(|test| {
+            let path = &test.id.path;
+            reported_result(&output, path).map_or_else(|| has_crashed(path), |passed| !passed)
+        });
+        failed.map(|test| test.id.clone()).collect()
+    }
+
+    fn of_same_binary(&self, test: &FoundModel) -> impl Iterator<Item = &'a FoundModel> {
+        let selected = self.selected.iter().copied();
+        selected.filter(move |other| other.executable() == test.executable())
+    }
+
+    fn serial_command(&self, test: &FoundModel) -> Command {
+        let mut command = test.binary.command();
+        command
+            .args(["--exact", "--include-ignored", "--test-threads=1"])
+            .args(self.of_same_binary(test).map(|other| &other.id.path))
+            .current_dir(&test.folder)
+            .env("CARGO_MANIFEST_DIR", &test.folder)
+            .env_remove("RUST_TEST_NOCAPTURE");
+        command
+    }
+
     fn run_alone(&self, test: &FoundModel, result: &mut TestResult) -> Plain {
         match self
-            .run(test, test.command(), result)
+            .run(test, test.command(), &mut result.cpu_ms)
             .map(|ended| ended.ending)
         {
             Some(Termination::Ended(status)) if status.success() => Plain::Passes,
@@ -218,12 +239,7 @@ impl<'a> PlainRuns<'a> {
 
     /// Runs a command of a test's binary on a private copy of the user's files. Returns `None` if
     /// the copy has kept it from running as it would.
-    fn run(
-        &self,
-        test: &FoundModel,
-        mut command: Command,
-        result: &mut TestResult,
-    ) -> Option<Ended> {
+    fn run(&self, test: &FoundModel, mut command: Command, cpu_ms: &mut u64) -> Option<Ended> {
         let limits = Limits {
             time: self.options.budget,
             silence: self.options.silence,
@@ -234,7 +250,7 @@ impl<'a> PlainRuns<'a> {
         let copy = without_scheduler(&test.binary, &mut command).ok()?;
         let ended = child::run_as_group(&mut command, limits);
         let has_passed = matches!(ended.ending, Termination::Ended(status) if status.success());
-        result.cpu_ms += ended.cpu_ms;
+        *cpu_ms += ended.cpu_ms;
         let doubt = copy.finish(has_passed).err();
         self.doubt.replace(doubt.clone());
         doubt.is_none().then_some(ended)
@@ -244,13 +260,18 @@ impl<'a> PlainRuns<'a> {
 /// Returns whether a test has passed, if libtest's output has its result. A logger may write between the
 /// test's name and that.
 pub(super) fn reported_result(output: &str, path: &str) -> Option<bool> {
-    let (_, rest) = output.split_once(&format!("\ntest {path} "))?;
-    rest.lines()
+    after_start(output, path)?
+        .lines()
         .find_map(|line| match line.rsplit("... ").next() {
             Some("ok") => Some(true),
             Some("FAILED") => Some(false),
             _ => None,
         })
+}
+
+/// Returns libtest's output after the name of a test, if that has started.
+fn after_start<'o>(output: &'o str, path: &str) -> Option<&'o str> {
+    Some(output.split_once(&format!("\ntest {path} "))?.1)
 }
 
 #[cfg(test)]
