@@ -343,9 +343,10 @@ impl Request {
     fn target_words(&self, test: &FoundModel, needs_faults: bool) -> Vec<String> {
         let mut build = self.typed_build();
         build.targets = vec![test.target_filter()];
-        // The meaning of a feature depends on the selected packages, and so may the files that a script writes.
+        // The meaning of a feature depends on the selected packages, and so may the files that the build writes.
         if self.workspace.n_members() > 1
             && !self.workspace.has_build_script()
+            && !test.build_may_write_files()
             && build.cargo.features.is_empty()
             && !build.cargo.all_features
         {

@@ -130,3 +130,42 @@ fn generated_files_are_compared_again_when_the_selection_changes() {
         }
     }
 }
+
+#[test]
+fn the_printed_replay_keeps_the_selection_for_which_files_were_generated() {
+    let members = Scratch::new("explore-replay-selection");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        std::fs::write("config.h", cfg!(feature = "tls").to_string()).unwrap();
+    }"#;
+    let on_sys = |name: &str, features: &str| {
+        format!(
+            "package.name = '{name}'\ndependencies.sys = {{ path = '../sys', features = [{features}] }}"
+        )
+    };
+    members
+        .write(
+            "Cargo.toml",
+            "workspace = { members = ['a', 'b'], exclude = ['sys'] }",
+        )
+        .write("sys/Cargo.toml", "package.name = 'sys'\nfeatures.tls = []")
+        .write("sys/build.rs", script)
+        .write("sys/src/lib.rs", "")
+        .write("a/Cargo.toml", on_sys("a", ""))
+        .write("a/src/lib.rs", "#[test] fn fails() { panic!() }")
+        .write("b/Cargo.toml", on_sys("b", "'tls'"))
+        .write("b/src/lib.rs", "");
+    let run = |arguments: &str| {
+        bash(
+            &members,
+            &format!(r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore {arguments}"#),
+        )
+    };
+    let search = run("");
+    search.assert_exit(1, "fails ... FAILED");
+    let (_, printed) = (search.out.rsplit_once("cargo interlock test --explore ")).unwrap();
+
+    members.write("sys/config.h", "edited");
+    run(printed.lines().next().unwrap()).assert_exit(1, "explicit panic");
+    assert_eq!(members.read("sys/config.h"), "edited");
+}

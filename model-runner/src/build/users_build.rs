@@ -46,11 +46,15 @@ impl UsersBuild {
         }
     }
 
+    /// Returns `true` if a script or macro may write outside the target directory.
+    pub(crate) fn may_write_files(&self) -> bool {
+        self.local.iter().any(|package| package.has_script)
+            || private_step::have_had_changes(&self.instrumented)
+    }
+
     /// Makes the build if the steps need it and it is not made yet, and then returns `true`.
     pub(super) fn make_if_due(&self) -> bool {
-        let is_due = self.result.get().is_none()
-            && (self.local.iter().any(|package| package.has_script)
-                || private_step::have_had_changes(&self.instrumented));
+        let is_due = self.result.get().is_none() && self.may_write_files();
         if is_due {
             // The error is kept, and ends the next instrumented build.
             let _ = self.make();
