@@ -112,6 +112,38 @@ fn a_crate_is_compiled_again_with_the_files_of_the_users_build() {
 }
 
 #[test]
+fn a_macro_works_in_the_users_directory_although_cargo_builds_a_mirror() {
+    let package = Scratch::new("explore-macro-in-mirror");
+    let macros = r#"use proc_macro::TokenStream as Code;
+        #[proc_macro] pub fn export(input: Code) -> Code {
+            let _ = std::fs::remove_file("api");
+            std::fs::write("api", input.to_string()).unwrap();
+            Code::new()
+        }"#;
+    let manifest = "package = { name = 'user', edition = '2021' }\nworkspace = {}\n\
+                    dependencies.macros.path = 'macros'\ndev-dependencies.timer.path = 'timer'";
+    let test = r#"macros::export!(new);
+        #[test] fn is_stable() { assert_eq!(std::fs::read_to_string("api").unwrap(), "old"); }"#;
+    package
+        .write("Cargo.toml", manifest)
+        .write("src/lib.rs", test)
+        .write("api", "old")
+        .write("benches/speed.rs", "use timer as _;")
+        .write("timer/Cargo.toml", "package.name = 'timer'")
+        .write("timer/src/lib.rs", "")
+        .write(
+            "macros/Cargo.toml",
+            "package = { name = 'macros', edition = '2021' }\nlib.proc-macro = true",
+        )
+        .write("macros/src/lib.rs", macros);
+    bash(
+        &package,
+        r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore"#,
+    )
+    .assert_exit(1, r#"left: "new""#);
+}
+
+#[test]
 fn a_script_may_name_a_temporary_file_of_its_own() {
     let package = Scratch::new("explore-temporary-of-script");
     let script = r#"fn main() {

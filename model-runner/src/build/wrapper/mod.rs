@@ -169,7 +169,7 @@ fn compile(profile: Profile, folder: &Path, given: &[OsString]) -> io::Result<Ex
     let is_instrumented = match profile {
         Profile::Record => record::applies_to(&rustc),
         Profile::Schedule => {
-            schedule::configure(&mut rustc);
+            schedule::configure(&mut rustc)?;
             schedule::applies_to(&rustc)
         }
     };

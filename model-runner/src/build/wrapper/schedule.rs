@@ -7,7 +7,7 @@ use std::path::Path;
 use super::Compilation;
 use super::computing::{self, UNOPTIMISED_VARIABLE, only_computes};
 use super::optimised::unoptimising_flags;
-use crate::build::invocation::{Invocation, flag, remap};
+use crate::build::invocation::{Invocation, flag};
 use crate::build::mirror;
 use crate::build::patches::{self, Profile};
 use crate::suite::platform::AARCH64;
@@ -35,7 +35,7 @@ const FLAGS: [&str; 9] = [
 const SCENARIO_FLAGS: [&str; 3] = ["--cfg=interlock_scheduler", "-Copt-level=2", "-Clto=off"];
 
 /// Adds the settings that build scripts, macros and cargo's questions need too.
-pub(super) fn configure(rustc: &mut Invocation) {
+pub(super) fn configure(rustc: &mut Invocation) -> io::Result<()> {
     if rustc.value_of("--target") == Some(AARCH64) {
         // System calls in inline assembly cannot be trapped there. Cargo learns of the cfg by asking
         // the compiler, and so gives `rustix` the dependencies that it then needs.
@@ -47,6 +47,11 @@ pub(super) fn configure(rustc: &mut Invocation) {
         && let Some(original) = mirror::original(package.as_ref())
     {
         rustc.variables.push((name, original.into()));
+    }
+    // Debug information names the working directory, and a macro may write there.
+    match mirror::original(&std::env::current_dir()?) {
+        Some(original) => std::env::set_current_dir(original),
+        None => Ok(()),
     }
 }
 
@@ -78,11 +83,6 @@ pub(super) fn instrument(folder: &Path, mut rustc: Invocation) -> io::Result<Com
     // caps the lints of all packages but those by path.
     if rustc.value_of("--cap-lints").is_none() {
         flags.push("-Cdebuginfo=2".into());
-    }
-    // Debug information names the working directory, and outlasts a mirror.
-    let current = std::env::current_dir()?;
-    if let Some(original) = mirror::original(&current) {
-        flags.push(remap(&current, &original));
     }
     if rustc.is_linked() {
         let scheduler_folder = folder.join(rustc.value_of("--target").unwrap_or_default());
