@@ -17,7 +17,7 @@ use std::time::Instant;
 
 use anyhow::Context;
 use interlock_model_runner::internal::{
-    ExploreEvent, ExploreOptions, PairSearch, Reach, SerialFailures, TestLimits, TestResult,
+    ExploreEvent, ExploreOptions, PairSearch, Reach, SerialRuns, TestLimits, TestResult,
     catch_interrupt, explore, has_faults, is_interrupted, keep_updates,
 };
 use interlock_model_runner::{FoundModel, ModelId};
@@ -172,8 +172,8 @@ fn search(
 
     let options = request.run_options(built);
     let of_cargo = selection.unsharded.iter().chain(&selection.unaffected);
-    let serial_failures = SerialFailures::find(of_cargo, request.is_serial()?, &options)
-        .context("failed to read the statics of a test binary")?;
+    let mut serial_runs = SerialRuns::of(of_cargo, request.is_serial()?, &options);
+    report.notes.append(&mut serial_runs.notes);
 
     let mut failures = Failures::new(built, &request.build, false);
     let mut on_event = |event: ExploreEvent<'_>| match event {
@@ -186,7 +186,7 @@ fn search(
         ExploreEvent::Paused { .. } if is_interrupted() => {}
         ExploreEvent::Paused { name } => printer.paused(selection.label(&name)),
         ExploreEvent::Finished(result) => {
-            serial_failures.correct(result);
+            serial_runs.correct(result);
             failures.post_process(&mut result.run);
             let found = selection.find(&result.run.name);
             let test = ExploredTest {

@@ -98,7 +98,7 @@ pub mod internal {
     pub use crate::run::explore::{ExploreEvent, ExploreOptions, TestLimits, explore};
     pub use crate::run::pairs::{PairCounts, PairSearch};
     pub use crate::run::replay::{Debugger, ReplaySteps, Replayed, replay_test};
-    pub use crate::run::sequence::SerialFailures;
+    pub use crate::run::sequence::SerialRuns;
     pub use crate::run::updates::{CargoTest, keep_updates};
     pub use crate::run::{
         RunEvent, Runs, describe_all, replay, run_all, run_in_rounds, run_without_twins,

@@ -166,19 +166,39 @@ fn a_serial_test_meets_what_the_earlier_ones_have_left() {
     let package = Scratch::with_warm_target("explore-serial");
     package.package(
         r#"fn path() -> std::path::PathBuf { std::env::temp_dir().join("app.db") }
-        #[test] fn a_saves() { std::fs::write(path(), "row").unwrap(); }
+        fn print_row() { std::io::Write::write_all(&mut std::io::stdout(), b"[row]").unwrap() }
+        #[test] fn a_saves() { std::process::Command::new("touch").arg(path()).status().unwrap(); }
         #[test] fn b_clears() { let _ = std::fs::remove_file(path()); }
-        #[test] fn c_starts_empty() { assert!(!path().exists()); }
-        #[test] fn d_crashes() { if path().exists() { std::process::abort() } }"#,
+        #[test] fn fails() { print_row(); assert!(!path().exists()); }
+        #[test] fn crashes() { if path().exists() { std::process::abort() } }
+        #[test] fn hangs() { while path().exists() { std::thread::park() } }
+        #[test] fn z_passes() {}
+        #[test] #[ignore] fn sleeps() { std::thread::sleep(std::time::Duration::from_secs(3600)) }"#,
     );
-    let explore = |more: &[&str]| package.run(&[&["test", "--explore", "--"], more].concat());
-    explore(&["--test-threads=1"]).assert_exit(0, "4 passed");
-    explore(&["--test-threads=1", "--skip=b_clears"])
-        .assert_exit(4, "c_starts_empty ... not explored (it passes by itself")
-        .assert_exit(4, "d_crashes ... not explored (it passes by itself");
+    let explore = |options: &str, harness: &str| {
+        let line = format!("test --explore {options} -- {harness}");
+        package.run(&Vec::from_iter(line.split_whitespace()))
+    };
+    explore("", "--test-threads=1").assert_exit(0, "6 passed");
+    for (options, victim) in [("", "fails"), ("", "crashes"), ("--hang-after=3s", "hangs")] {
+        explore(
+            options,
+            &format!("--test-threads=1 a_saves {victim} z_passes"),
+        )
+        .assert_exit(
+            4,
+            &format!("{victim} ... not explored (it passes by itself"),
+        )
+        .assert_exit(4, "z_passes ... ok");
+    }
+    explore(
+        "--hang-after=3s",
+        "--test-threads=1 --include-ignored sleeps z_passes",
+    )
+    .assert_exit(0, "not checked one after another, because `sleeps`");
 
     package.write(".cargo/config.toml", "env.RUST_TEST_THREADS = '1'");
-    explore(&["--skip=b_clears"]).assert_exit(4, "c_starts_empty ... not explored");
+    explore("", "a_saves fails").assert_exit(4, "fails ... not explored");
 }
 
 #[test]

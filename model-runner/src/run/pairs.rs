@@ -147,7 +147,7 @@ impl PairSearch<'_> {
     }
 }
 
-pub(super) fn footprints(dry_runs: &[(&FoundModel, DryRun)]) -> io::Result<Vec<Footprint>> {
+fn footprints(dry_runs: &[(&FoundModel, DryRun)]) -> io::Result<Vec<Footprint>> {
     let uses = dry_runs.iter().flat_map(|(_, dry_run)| &dry_run.uses);
     let addresses = BTreeSet::from_iter(uses.filter_map(|used| match used.resource {
         Resource::Address(address) => Some(address),

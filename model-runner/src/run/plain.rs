@@ -10,7 +10,7 @@ use std::process::Command;
 use super::RunOptions;
 use crate::build::instrument::OPTIONS_VARIABLE;
 use crate::build::launcher::{LAUNCHER, launcher_variables, without_scheduler};
-use crate::discover::{FoundModel, LIST_LIMITS, ModelId};
+use crate::discover::{FoundModel, LIST_LIMITS};
 use crate::process::child::{self, Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
 use crate::protocol::note::{Note, NoteKind};
@@ -69,7 +69,7 @@ impl<'a> PlainRuns<'a> {
     /// Corrects the result of a test that passed under none of `n_tried` schedules.
     pub(super) fn judge(&mut self, test: &FoundModel, result: &mut TestResult, n_tried: u64) {
         let noun = test.subject().noun();
-        let (reason, text) = match self.run_alone(test, result) {
+        let (reason, text) = match self.run_alone(test, &mut result.cpu_ms) {
             Plain::Passes => (
                 Some(Unexplored::FailsOnlyWhenScheduled),
                 format!(
@@ -122,7 +122,7 @@ impl<'a> PlainRuns<'a> {
         let noun = test.subject().noun();
         let ordinary = self.in_ordinary_build(test);
         let text = match (
-            ordinary.map(|test| self.run_alone(&test, result)),
+            ordinary.map(|test| self.run_alone(&test, &mut result.cpu_ms)),
             instrumented,
         ) {
             (Some(Plain::Passes), _) => {
@@ -188,25 +188,20 @@ impl<'a> PlainRuns<'a> {
             return false;
         }
         // A test that is only flaky may pass by itself as well.
-        self.run_alone(test, result) == Plain::Fails
+        self.run_alone(test, &mut result.cpu_ms) == Plain::Fails
     }
 
-    /// Runs the selected tests of a test's binary one after another, and returns those that fail.
-    pub(super) fn failing_in_order(&self, test: &FoundModel) -> Vec<ModelId> {
-        let Some(ended) = self.run(test, self.serial_command(test), &mut 0) else {
-            return Vec::new();
-        };
-        let output = ended.stdout_text();
-        // The last test that has started has no result if it crashes, or if it merely takes long.
-        let has_crashed = |path: &str| {
-            matches!(ended.ending, Termination::Ended(status) if !status.success())
-                && after_start(&output, path).is_some()
-        };
-        let failed = self.of_same_binary(test).filter(|test| {
-            let path = &test.id.path;
-            reported_result(&output, path).map_or_else(|| has_crashed(path), |passed| !passed)
-        });
-        failed.map(|test| test.id.clone()).collect()
+    /// Runs the selected tests of a test's binary one after another.
+    ///
+    /// # Errors
+    /// The private copy has kept them from running as they would, for this reason.
+    pub(super) fn run_in_order(&self, test: &FoundModel) -> Result<Ended, String> {
+        let ended = self.run(test, self.serial_command(test), &mut 0);
+        ended.ok_or_else(|| (self.doubt.take()).unwrap_or("they have no private copy".to_owned()))
+    }
+
+    pub(super) fn passes_alone(&self, test: &FoundModel) -> bool {
+        self.run_alone(test, &mut 0) == Plain::Passes
     }
 
     fn of_same_binary(&self, test: &FoundModel) -> impl Iterator<Item = &'a FoundModel> {
@@ -225,9 +220,9 @@ impl<'a> PlainRuns<'a> {
         command
     }
 
-    fn run_alone(&self, test: &FoundModel, result: &mut TestResult) -> Plain {
+    fn run_alone(&self, test: &FoundModel, cpu_ms: &mut u64) -> Plain {
         match self
-            .run(test, test.command(), &mut result.cpu_ms)
+            .run(test, test.command(), cpu_ms)
             .map(|ended| ended.ending)
         {
             Some(Termination::Ended(status)) if status.success() => Plain::Passes,
@@ -260,18 +255,13 @@ impl<'a> PlainRuns<'a> {
 /// Returns whether a test has passed, if libtest's output has its result. A logger may write between the
 /// test's name and that.
 pub(super) fn reported_result(output: &str, path: &str) -> Option<bool> {
-    after_start(output, path)?
-        .lines()
+    let (_, rest) = output.split_once(&format!("\ntest {path} "))?;
+    rest.lines()
         .find_map(|line| match line.rsplit("... ").next() {
             Some("ok") => Some(true),
             Some("FAILED") => Some(false),
             _ => None,
         })
-}
-
-/// Returns libtest's output after the name of a test, if that has started.
-fn after_start<'o>(output: &'o str, path: &str) -> Option<&'o str> {
-    Some(output.split_once(&format!("\ntest {path} "))?.1)
 }
 
 #[cfg(test)]
