@@ -144,6 +144,42 @@ fn a_macro_works_in_the_users_directory_although_cargo_builds_a_mirror() {
 }
 
 #[test]
+fn no_package_learns_a_path_in_the_mirror() {
+    let top = Scratch::new("explore-paths-of-mirror");
+    let members = "package.name = 'benched'\nworkspace.members = ['linked']\n\
+                   dev-dependencies.timer.path = '../timer'";
+    let script = r#"fn main() {
+        println!("cargo:rustc-env=OF_SCRIPT={}", std::env::var("CARGO_MANIFEST_DIR").unwrap());
+    }"#;
+    let test = r#"#[test] fn has_real_paths() {
+        for path in [env!("CARGO_MANIFEST_DIR"), env!("CARGO_MANIFEST_PATH"), env!("OF_SCRIPT"), outer::FILE] {
+            assert!(!path.contains("/inner/target/"), "{}", path);
+        }
+    }"#;
+    top.write(
+        "Cargo.toml",
+        "package.name = 'outer'\nworkspace.exclude = ['inner']",
+    )
+    .write("src/lib.rs", "pub const FILE: &str = file!();")
+    .write("timer/Cargo.toml", "package.name = 'timer'")
+    .write("timer/src/lib.rs", "")
+    .write("inner/Cargo.toml", members)
+    .write("inner/src/lib.rs", "")
+    .write("inner/benches/speed.rs", "extern crate timer;")
+    .write(
+        "inner/linked/Cargo.toml",
+        "package.name = 'linked'\ndependencies.outer.path = '../..'",
+    )
+    .write("inner/linked/build.rs", script)
+    .write("inner/linked/src/lib.rs", test);
+    let command = r#"cd inner; unset CARGO_TARGET_DIR
+        "$TOOL" test --explore --workspace && ls target/interlock/*/mirrors/*/inner"#;
+    bash(&top, command)
+        .assert_exit(0, "has_real_paths ... ok")
+        .assert_exit(0, "Cargo.lock");
+}
+
+#[test]
 fn a_script_may_name_a_temporary_file_of_its_own() {
     let package = Scratch::new("explore-temporary-of-script");
     let script = r#"fn main() {

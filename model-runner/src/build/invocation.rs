@@ -2,7 +2,7 @@
 
 use std::ffi::{OsStr, OsString};
 use std::io::{self, BufRead, BufReader, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 
 use crate::build::recording::RECORD_VARIABLE;
@@ -64,7 +64,18 @@ impl Invocation {
 
     fn source(&self) -> Option<&Path> {
         let mut paths = self.arguments.iter().map(Path::new);
-        paths.find(|path| path.extension() == Some("rs".as_ref()))
+        paths.find(|path| is_source(path))
+    }
+
+    /// Replaces the path of the crate's root, if that is absolute and `moved` has another.
+    pub(crate) fn move_source(&mut self, moved: impl FnOnce(&Path) -> Option<PathBuf>) {
+        let mut arguments = self.arguments.iter_mut();
+        if let Some(source) = arguments.find(|argument| is_source(argument.as_ref()))
+            && Path::new(source).is_absolute()
+            && let Some(other) = moved(source.as_ref())
+        {
+            *source = other.into();
+        }
     }
 
     pub(crate) fn crate_name(&self) -> &str {
@@ -171,6 +182,10 @@ pub(crate) fn run_aloud(command: &mut Command) -> io::Result<(ExitStatus, Vec<u8
         io::stderr().write_all(&copy[copy.len() - n_bytes..])?;
     }
     Ok((child.wait()?, copy))
+}
+
+fn is_source(argument: &Path) -> bool {
+    argument.extension() == Some("rs".as_ref())
 }
 
 /// Returns the value of a flag with which the words begin, and the number of words that both take.

@@ -79,11 +79,19 @@ fn remove_others(mirror: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns the directory that a directory of a mirror stands for.
-pub(super) fn original(folder: &Path) -> Option<PathBuf> {
-    std::fs::read_to_string(folder.join(ORIGINAL))
-        .ok()
-        .map(PathBuf::from)
+/// Returns the path that a path in a mirror stands for.
+pub(super) fn original(path: &Path) -> Option<PathBuf> {
+    path.ancestors().find_map(|folder| {
+        let mut original = PathBuf::from(std::fs::read_to_string(folder.join(ORIGINAL)).ok()?);
+        original.extend(path.strip_prefix(folder).ok()?);
+        Some(original)
+    })
+}
+
+/// Returns the variables in which cargo has told this process of a mirrored package, with their original paths.
+pub(super) fn original_variables() -> impl Iterator<Item = (&'static str, OsString)> {
+    let names = ["CARGO_MANIFEST_DIR", "CARGO_MANIFEST_PATH"].into_iter();
+    names.filter_map(|name| Some((name, original(std::env::var_os(name)?.as_ref())?.into())))
 }
 
 /// Mirrors the directory `from`, with the content of `files` replaced and without `target`. All that is

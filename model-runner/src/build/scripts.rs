@@ -52,11 +52,10 @@ pub(super) fn note_ordinary_runs(folder: &Path, runs: &OrdinaryRuns) -> io::Resu
 /// Runs the build script beside `stub`. `folder` is the target directory.
 pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
     let mut script = Command::new(stub.with_file_name(SCRIPT));
+    script.envs(mirror::original_variables());
     let mut package = std::env::current_dir()?;
     if let Some(original) = mirror::original(&package) {
-        script
-            .current_dir(&original)
-            .env("CARGO_MANIFEST_DIR", &original);
+        script.current_dir(&original);
         package = original.real_path()?;
     }
     // Such a script may judge its `OUT_DIR` by a stamp outside, which the user's build has renewed.

@@ -42,12 +42,8 @@ pub(super) fn configure(rustc: &mut Invocation) -> io::Result<()> {
         rustc.arguments.push("--cfg=rustix_use_libc".into());
     }
     // A path that is compiled in outlasts the mirror.
-    let name = "CARGO_MANIFEST_DIR";
-    if let Some(package) = std::env::var_os(name)
-        && let Some(original) = mirror::original(package.as_ref())
-    {
-        rustc.variables.push((name, original.into()));
-    }
+    rustc.variables.extend(mirror::original_variables());
+    rustc.move_source(mirror::original);
     // Debug information names the working directory, and a macro may write there.
     match mirror::original(&std::env::current_dir()?) {
         Some(original) => std::env::set_current_dir(original),
