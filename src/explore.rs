@@ -172,8 +172,12 @@ fn search(
 
     let options = request.run_options(built);
     let of_cargo = selection.unsharded.iter().chain(&selection.unaffected);
-    let mut serial_runs = SerialRuns::of(of_cargo, request.is_serial()?, &options);
-    report.notes.append(&mut serial_runs.notes);
+    // Nextest gives each test a process of its own.
+    let serial_runs = match request.is_for_nextest {
+        true => SerialRuns::default(),
+        false => SerialRuns::of(of_cargo, request.has_one_thread()?, &options)
+            .context("failed to run the tests one after another")?,
+    };
 
     let mut failures = Failures::new(built, &request.build, false);
     let mut on_event = |event: ExploreEvent<'_>| match event {
@@ -210,6 +214,7 @@ fn search(
         Some(&|test| request.ordinary_build().build(test)),
         &mut on_event,
     );
+    report.notes.extend(serial_runs.notes(&results));
     if request.fails_fast() && results.len() < selection.tests.len() {
         report.notes.push(left_out(selection, &results));
     } else if search.lists_uses && !is_interrupted() {

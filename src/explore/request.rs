@@ -36,7 +36,7 @@ pub(super) struct Request {
     pub(super) libtest: LibtestArgs,
     pub(super) no_run: bool,
     no_fail_fast: bool,
-    is_for_nextest: bool,
+    pub(super) is_for_nextest: bool,
     /// The values of `--format`.
     pub(super) formats: Vec<String>,
     pub(super) style: ExploreStyle,
@@ -167,14 +167,14 @@ impl Request {
 
     /// Returns the number of pairs for each binary, unless the budget decides.
     pub(super) fn n_pairs(&self) -> anyhow::Result<Option<usize>> {
-        let runs_alone = self.is_program() || test_threads(&self.libtest)? == NonZero::new(1);
+        let runs_alone = self.is_program() || self.has_one_thread()?;
         let configured = crate::config::load(&self.workspace.root)?.n_pairs;
         Ok(self.suite.pairs.or(runs_alone.then_some(0)).or(configured))
     }
 
-    /// Returns `true` if `cargo test` would run the tests of each binary one after another, in one process.
-    pub(super) fn is_serial(&self) -> anyhow::Result<bool> {
-        Ok(!self.is_for_nextest && test_threads(&self.libtest)? == NonZero::new(1))
+    /// Returns `true` if the tests of each binary would run one after another.
+    pub(super) fn has_one_thread(&self) -> anyhow::Result<bool> {
+        Ok(test_threads(&self.libtest)? == NonZero::new(1))
     }
 
     pub(super) fn seed(&self) -> u64 {

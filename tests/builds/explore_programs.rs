@@ -170,6 +170,7 @@ fn a_serial_test_meets_what_the_earlier_ones_have_left() {
         #[test] fn a_saves() { std::process::Command::new("touch").arg(path()).status().unwrap(); }
         #[test] fn b_clears() { let _ = std::fs::remove_file(path()); }
         #[test] fn fails() { print_row(); assert!(!path().exists()); }
+        #[test] fn finds_nothing() { assert!(!path().exists()); }
         #[test] fn crashes() { if path().exists() { std::process::abort() } }
         #[test] fn hangs() { while path().exists() { std::thread::park() } }
         #[test] fn z_passes() {}
@@ -179,7 +180,7 @@ fn a_serial_test_meets_what_the_earlier_ones_have_left() {
         let line = format!("test --explore {options} -- {harness}");
         package.run(&Vec::from_iter(line.split_whitespace()))
     };
-    explore("", "--test-threads=1").assert_exit(0, "6 passed");
+    explore("", "--test-threads=1").assert_exit(0, "7 passed");
     for (options, victim) in [("", "fails"), ("", "crashes"), ("--hang-after=3s", "hangs")] {
         explore(
             options,
@@ -191,14 +192,15 @@ fn a_serial_test_meets_what_the_earlier_ones_have_left() {
         )
         .assert_exit(4, "z_passes ... ok");
     }
-    explore(
-        "--hang-after=3s",
-        "--test-threads=1 --include-ignored sleeps z_passes",
-    )
-    .assert_exit(0, "not checked one after another, because `sleeps`");
+    let with_sleep = "--test-threads=1 --include-ignored a_saves finds_nothing sleeps";
+    explore("--hang-after=3s", with_sleep)
+        .assert_exit(4, "finds_nothing ... not explored")
+        .assert_exit(4, "sleeps ... ok")
+        .assert_exit(4, "`sleeps` fails or takes too long on the real clock");
 
     package.write(".cargo/config.toml", "env.RUST_TEST_THREADS = '1'");
     explore("", "a_saves fails").assert_exit(4, "fails ... not explored");
+    explore("--nextest a_saves fails", "").assert_exit(0, "2 passed");
 }
 
 #[test]

@@ -1,11 +1,12 @@
 //! Runs a test without the scheduler, after it has failed under every schedule. That tells a broken
 //! test from one that needs other tests or the user's own build, and from a fault of the scheduler.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 use std::process::Command;
+use std::time::Duration;
 
 use super::RunOptions;
 use crate::build::instrument::OPTIONS_VARIABLE;
@@ -29,7 +30,7 @@ pub(super) struct PlainRuns<'a> {
     /// For each binary, that of the user's own build, if that succeeds.
     ordinary: BTreeMap<PathBuf, Option<PathBuf>>,
     /// The reason why the last run has no result, if that is its private copy.
-    doubt: Cell<Option<String>>,
+    doubt: RefCell<Option<String>>,
 }
 
 /// The end of a plain run.
@@ -62,7 +63,7 @@ impl<'a> PlainRuns<'a> {
             build_ordinary,
             outputs: BTreeMap::new(),
             ordinary: BTreeMap::new(),
-            doubt: Cell::new(None),
+            doubt: RefCell::new(None),
         }
     }
 
@@ -191,13 +192,14 @@ impl<'a> PlainRuns<'a> {
         self.run_alone(test, &mut result.cpu_ms) == Plain::Fails
     }
 
-    /// Runs the selected tests of a test's binary one after another.
+    /// Runs the selected tests of a test's binary one after another. Each adds to the time limit.
     ///
     /// # Errors
-    /// The private copy has kept them from running as they would, for this reason.
-    pub(super) fn run_in_order(&self, test: &FoundModel) -> Result<Ended, String> {
-        let ended = self.run(test, self.serial_command(test), &mut 0);
-        ended.ok_or_else(|| (self.doubt.take()).unwrap_or("they have no private copy".to_owned()))
+    /// A private copy cannot be made.
+    pub(super) fn run_in_order(&self, test: &FoundModel) -> io::Result<Ended> {
+        let n_tests = u32::try_from(self.of_same_binary(test).count()).unwrap_or(u32::MAX);
+        let time_limit = self.options.budget.saturating_mul(n_tests);
+        self.run_on_copy(test, self.serial_command(test), time_limit)
     }
 
     pub(super) fn passes_alone(&self, test: &FoundModel) -> bool {
@@ -232,23 +234,32 @@ impl<'a> PlainRuns<'a> {
         }
     }
 
-    /// Runs a command of a test's binary on a private copy of the user's files. Returns `None` if
-    /// the copy has kept it from running as it would.
-    fn run(&self, test: &FoundModel, mut command: Command, cpu_ms: &mut u64) -> Option<Ended> {
+    /// Runs a command of a test's binary. Returns `None` if the private copy has kept it from running as it would.
+    fn run(&self, test: &FoundModel, command: Command, cpu_ms: &mut u64) -> Option<Ended> {
+        let ended = self.run_on_copy(test, command, self.options.budget).ok()?;
+        *cpu_ms += ended.cpu_ms;
+        self.doubt.borrow().is_none().then_some(ended)
+    }
+
+    /// Runs a command on a private copy of the user's files, and notes any doubt about that.
+    fn run_on_copy(
+        &self,
+        test: &FoundModel,
+        mut command: Command,
+        time_limit: Duration,
+    ) -> io::Result<Ended> {
         let limits = Limits {
-            time: self.options.budget,
+            time: time_limit,
             silence: self.options.silence,
             memory_bytes: self.options.memory_bytes,
             ..LIST_LIMITS
         };
         command.env("RUST_BACKTRACE", "0");
-        let copy = without_scheduler(&test.binary, &mut command).ok()?;
+        let copy = without_scheduler(&test.binary, &mut command)?;
         let ended = child::run_as_group(&mut command, limits);
         let has_passed = matches!(ended.ending, Termination::Ended(status) if status.success());
-        *cpu_ms += ended.cpu_ms;
-        let doubt = copy.finish(has_passed).err();
-        self.doubt.replace(doubt.clone());
-        doubt.is_none().then_some(ended)
+        self.doubt.replace(copy.finish(has_passed).err());
+        Ok(ended)
     }
 }
 

@@ -4,30 +4,34 @@
 //! left. A serial suite has no pairs, and a test between the two may clean up, so its order is run as a whole.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 
-use super::plain::PlainRuns;
+use super::plain::{PlainRuns, reported_result};
 use super::{RunOptions, is_wanted};
 use crate::discover::{FoundModel, ModelId};
-use crate::process::child::Termination;
+use crate::process::child::{Ended, Termination};
 use crate::process::interrupt::is_interrupted;
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
-/// The results of the serial runs, which are made without the scheduler.
+/// The tests that have not passed in the serial runs, which are made without the scheduler.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct SerialRuns {
-    failed: BTreeSet<ModelId>,
-    /// A note on each run that has no result.
-    pub notes: Vec<String>,
+    /// Those that pass by themselves.
+    failed_in_order: BTreeSet<ModelId>,
+    /// The others. They may only be too slow in an unoptimised build, or on the real clock.
+    failed_alone: BTreeSet<ModelId>,
 }
 
 impl SerialRuns {
     /// Runs the serial binaries among those of `tests`. All are serial if `has_one_thread`.
+    ///
+    /// # Errors
+    /// A private copy cannot be made.
     pub fn of<'t>(
         tests: impl Iterator<Item = &'t FoundModel>,
         has_one_thread: bool,
         options: &RunOptions,
-    ) -> SerialRuns {
+    ) -> io::Result<SerialRuns> {
         let mut binaries = BTreeMap::<_, Vec<&FoundModel>>::new();
         for test in tests.filter(|test| is_wanted(test) && (has_one_thread || test.runs_alone())) {
             binaries.entry(test.executable()).or_default().push(test);
@@ -35,66 +39,66 @@ impl SerialRuns {
 
         let mut runs = SerialRuns::default();
         for tests in binaries.into_values().filter(|tests| tests.len() > 1) {
-            match failing(&tests, options) {
-                _ if is_interrupted() => break,
-                Ok(failed) => runs
-                    .failed
-                    .extend(failed.iter().map(|test| test.id.clone())),
-                Err(reason) => runs.notes.push(format!(
-                    "the tests of `{}` were not checked one after another, because {reason}",
-                    tests[0].binary.name
-                )),
+            let plain = PlainRuns::new(&tests, options, None);
+            for test in failing(&tests, &plain.run_in_order(tests[0])?) {
+                if is_interrupted() {
+                    return Ok(runs);
+                } else if plain.passes_alone(test) {
+                    runs.failed_in_order.insert(test.id.clone());
+                } else {
+                    runs.failed_alone.insert(test.id.clone());
+                }
             }
         }
-        runs
+        Ok(runs)
     }
 
-    /// Withdraws the pass of a test that has failed in its serial run.
+    /// Withdraws the pass of a test that fails after the earlier ones.
     pub fn correct(&self, result: &mut TestResult) {
-        if result.has_passed() && self.failed.contains(&result.run.id) {
+        if result.has_passed() && self.failed_in_order.contains(&result.run.id) {
             let reason = "it passes by itself, but not when the selected tests run one after another, \
                           as with `cargo test -- --test-threads=1`";
             result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason.to_owned()));
         }
     }
+
+    /// Returns a note on each test that passes only under the scheduler.
+    pub fn notes(&self, results: &[TestResult]) -> Vec<String> {
+        let passed = results.iter().filter(|result| result.has_passed());
+        let unchecked = passed.filter(|result| self.failed_alone.contains(&result.run.id));
+        Vec::from_iter(unchecked.map(|result| {
+            format!(
+                "`{}` fails or takes too long on the real clock, in an unoptimised build, so the serial order \
+                 is not checked from that test on",
+                result.run.id.path
+            )
+        }))
+    }
 }
 
-/// Runs the tests of one binary, and returns those that fail, crash or hang.
-///
-/// # Errors
-/// The run has no result, for this reason.
-fn failing<'t>(
-    tests: &[&'t FoundModel],
-    options: &RunOptions,
-) -> Result<Vec<&'t FoundModel>, String> {
-    let plain = PlainRuns::new(tests, options, None);
-    let ended = plain.run_in_order(tests[0])?;
+/// Returns the tests that have failed, crashed or been stopped in a serial run.
+fn failing<'t>(tests: &[&'t FoundModel], ended: &Ended) -> Vec<&'t FoundModel> {
     if matches!(ended.ending, Termination::Ended(status) if status.success()) {
-        return Ok(Vec::new());
+        return Vec::new();
     }
-
     let output = ended.stdout_text();
     let listed = listed_failures(&output);
-    let mut failed = tests.to_vec();
-    failed.retain(|test| listed.contains(test.id.path.as_str()));
-    if !failed.is_empty() {
-        return Ok(failed);
-    }
+    let start = |test: &FoundModel| output.rfind(&format!("\ntest {} ", test.id.path));
+    let last_start = tests.iter().filter_map(|test| start(test)).max();
 
-    let starts = (tests.iter())
-        .filter_map(|test| Some((output.rfind(&format!("\ntest {} ", test.id.path))?, *test)));
-    let (_, last) = (starts.max_by_key(|(position, _)| *position)).ok_or("none has started")?;
-    // A test that was stopped may only sleep for long, which takes no time under the scheduler.
-    if matches!(ended.ending, Termination::Ended(_)) || plain.passes_alone(last) {
-        return Ok(vec![last]);
-    }
-    Err(format!(
-        "`{}` does not end without the scheduler before `--hang-after`",
-        last.id.path
-    ))
+    let mut failed = tests.to_vec();
+    failed.retain(|test| match listed.is_empty() {
+        false => listed.contains(test.id.path.as_str()),
+        true => {
+            reported_result(&output, &test.id.path) == Some(false)
+                || (last_start.is_some() && start(test) == last_start)
+        }
+    });
+    failed
 }
 
-/// Returns the paths in libtest's last list of failures. A test's own output may garble its line of the progress.
+/// Returns the paths in the list of failures with which libtest ends. A test's own output may garble its line
+/// of the progress.
 fn listed_failures(output: &str) -> BTreeSet<&str> {
     let (_, list) = output.rsplit_once("\nfailures:\n").unwrap_or_default();
     (list.lines().map_while(|line| line.strip_prefix("    "))).collect()
