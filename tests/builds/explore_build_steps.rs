@@ -152,7 +152,8 @@ fn no_package_learns_a_path_in_the_mirror() {
         println!("cargo:rustc-env=OF_SCRIPT={}", std::env::var("CARGO_MANIFEST_DIR").unwrap());
     }"#;
     let test = r#"#[test] fn has_real_paths() {
-        for path in [env!("CARGO_MANIFEST_DIR"), env!("CARGO_MANIFEST_PATH"), env!("OF_SCRIPT"), outer::FILE] {
+        let manifest = std::env::var("CARGO_MANIFEST_PATH").unwrap();
+        for path in [env!("CARGO_MANIFEST_DIR"), env!("OF_SCRIPT"), &manifest, outer::FILE] {
             assert!(!path.contains("/inner/target/"), "{}", path);
         }
     }"#;

@@ -7,10 +7,10 @@ use std::ffi::OsStr;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use crate::build::BUILD_DIR_VARIABLE;
 use crate::build::generated_files::STAMP_PREFIX;
 use crate::build::private_step::{SCHEDULER_VARIABLE, USERS_BUILD_VARIABLE};
 use crate::build::wrapper::{FOLDER_VARIABLE, RUSTC};
+use crate::build::{BUILD_DIR_VARIABLE, mirror};
 
 /// The first argument of the runner.
 pub(crate) const RUNNER_ARGUMENT: &str = "--interlock-print-environment";
@@ -21,6 +21,7 @@ pub(crate) type Environment = BTreeMap<String, String>;
 /// Prints the line that [`parse`] reads.
 pub(crate) fn print(test: &OsStr) -> io::Result<()> {
     let variables: Environment = std::env::vars_os()
+        .chain(mirror::original_variables().map(|(name, path)| (name.into(), path)))
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect();
     let line = serde_json::json!([
