@@ -22,6 +22,17 @@ fn high_needs_a_static_check_and_a_test_that_each_notice_the_bug() {
 }
 
 #[test]
+fn a_diff_runs_the_tests_of_both_commits() {
+    let scratch = subject("diff-runs", &[ORDER, TEST, EDIT, SWITCH]);
+    scratch.package(&buggy()).commit();
+    scratch.package(SOURCE).commit();
+    scratch
+        .run(&["audit", "diff", "HEAD~1", "HEAD"])
+        .assert_exit(0, "| `handoff` | REFUTED | VERIFIED | better |")
+        .assert_exit(0, "functions changed: `sample::Monitor::remap`");
+}
+
+#[test]
 fn no_run_builds_nothing_and_verifies_nothing() {
     let scratch = subject("no-run", &[ORDER, TEST, EDIT, SWITCH]);
     let run = |more: &[&str]| scratch.run(&[&["audit", "--no-run"], more].concat());

@@ -141,9 +141,6 @@ fn a_diff_compares_commits_and_records() {
     scratch.package(&buggy()).commit();
     scratch.package(SOURCE).commit();
     let diff = |words: &[&str]| scratch.run(&[&["audit", "diff"], words].concat());
-    diff(&["HEAD~1", "HEAD"])
-        .assert_exit(0, "| `handoff` | REFUTED | VERIFIED | better |")
-        .assert_exit(0, "functions changed: `sample::Monitor::remap`");
     diff(&["HEAD", "HEAD~1", "--no-run"]).assert_exit(3, "| NOT RUN | REFUTED | worse |");
     diff(&["absent", "HEAD"]).assert_exit(2, "neither a file of saved results nor a git revision");
     diff(&["absent.json", "HEAD"]).assert_exit(2, "there are no saved");

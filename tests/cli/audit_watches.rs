@@ -363,7 +363,7 @@ fn changed_code_that_no_check_keeps_in_place_is_listed() {
         scratch.write("Cargo.toml", manifest).commit();
     }
 
-    let (_, FixOutline { unguarded, .. }) = drafted(&scratch, "HEAD", &[]);
+    let (_, FixOutline { unguarded, .. }) = drafted(&scratch, "HEAD", &["--no-run"]);
     for why in edits
         .iter()
         .map(|edit| edit.2)
