@@ -142,6 +142,17 @@ fn a_common_gate_serialises_the_ring() {
 }
 
 #[test]
+fn a_common_read_guard_is_no_gate() {
+    let under = |guard: &str| {
+        [AB, BA]
+            .concat()
+            .replace("{ let", &format!("{{ let c = {guard}; let"))
+    };
+    check_cycles(&under("self.c.write()"), &[]);
+    check_cycles(&under("self.c.read()"), &["a>b"]);
+}
+
+#[test]
 fn readers_alone_do_not_block_each_other() {
     let read = |method: &str| method.replace("write", "read");
     check_cycles(&[read(AB), read(BA)].concat(), &[]);

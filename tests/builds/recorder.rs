@@ -361,3 +361,28 @@ fn a_nesting_against_the_declared_order_is_reported() {
         .write("interlock.toml", "[[lock-order]]\nlocks = ['A', 'B']\n");
     package.run(&["run"]).assert_exit(1, "lock-order-violation");
 }
+
+#[test]
+fn one_nesting_is_recorded_with_each_of_its_objects() {
+    let source = r#"use std::sync::Mutex;
+    fn transfer(from: &Mutex<u8>, to: &Mutex<u8>) {
+        let _from = from.lock();
+        drop(to.lock());
+    }
+    fn main() {
+        let [a, b, c] = &[1, 2, 3].map(Mutex::new);
+        std::thread::scope(|scope| {
+            let first = scope.spawn(|| (transfer(a, b), transfer(a, c)));
+            while !first.is_finished() {}
+            transfer(c, a);
+        });
+    }"#;
+    let package = program("recorded-objects");
+    package.write("src/main.rs", source);
+    package.run(&["run"]).assert_exit(1, "deadlock");
+    package.write(
+        "src/main.rs",
+        source.replace("transfer(c, a)", "transfer(c, b)"),
+    );
+    package.run(&["run"]).assert_exit(0, "");
+}

@@ -593,3 +593,21 @@ fn a_model_follows_the_version_in_the_lock_file() {
     // From 0.13 on, `RwLock` has no `read_recursive` method, so the call is unresolved.
     assert!(with("0.13.0").contains("nothing found"));
 }
+
+#[test]
+fn a_path_selects_the_findings_that_have_a_step_there() {
+    let scratch = Scratch::new("path-of-a-step");
+    scratch
+        .package("mod holder; mod other; mod taker;\nstatic M: std::sync::Mutex<u8> = std::sync::Mutex::new(0);")
+        .write("src/holder.rs", "pub fn hold() { let _guard = crate::M.lock(); crate::taker::take() }")
+        .write("src/taker.rs", "pub fn take() { drop(crate::M.lock()) }")
+        .write("src/other.rs", "pub fn idle() {}");
+    for path in ["src/holder.rs", "src/taker.rs"] {
+        scratch
+            .run(&["check", path])
+            .assert_exit(1, "reentrant-lock");
+    }
+    scratch
+        .run(&["check", "src/other.rs"])
+        .assert_exit(0, "check result: ok");
+}
