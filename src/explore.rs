@@ -20,7 +20,7 @@ use interlock_model_runner::internal::{
     ExploreEvent, ExploreOptions, PairSearch, Reach, SerialRuns, TestLimits, TestResult,
     catch_interrupt, explore, has_faults, is_interrupted, keep_updates,
 };
-use interlock_model_runner::{FoundModel, ModelId};
+use interlock_model_runner::{FoundModel, ModelId, RunOptions};
 use interlock_reports::internal::{
     ExploreReport, ExploredTest, NextCommand, SuiteStatus, TestStatus, counted, visible_line,
 };
@@ -171,13 +171,7 @@ fn search(
     printer.start(&report, selection.tests.len() + selection.unlisted.len());
 
     let options = request.run_options(built);
-    let of_cargo = selection.unsharded.iter().chain(&selection.unaffected);
-    // Nextest gives each test a process of its own.
-    let serial_runs = match request.is_for_nextest {
-        true => SerialRuns::default(),
-        false => SerialRuns::of(of_cargo, request.has_one_thread()?, &options)
-            .context("failed to run the tests one after another")?,
-    };
+    let serial_runs = run_serially(request, selection, &options)?;
 
     let mut failures = Failures::new(built, &request.build, false);
     let mut on_event = |event: ExploreEvent<'_>| match event {
@@ -245,6 +239,21 @@ fn search(
     note_limits_of_a_pass(request, built, &mut report);
     report.elapsed_ms = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
     Ok(report)
+}
+
+/// Runs the tests one after another, in each binary in which `cargo test` would.
+fn run_serially(
+    request: &Request,
+    selection: &Selection<'_>,
+    options: &RunOptions,
+) -> anyhow::Result<SerialRuns> {
+    // Nextest gives each test a process of its own.
+    if request.is_for_nextest {
+        return Ok(SerialRuns::default());
+    }
+    let tests = selection.unsharded.iter().chain(&selection.unaffected);
+    SerialRuns::of(tests, request.has_one_thread()?, options)
+        .context("failed to run the tests one after another")
 }
 
 fn new_report(
