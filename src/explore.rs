@@ -252,7 +252,8 @@ fn run_serially(
         return Ok(SerialRuns::default());
     }
     let tests = selection.unsharded.iter().chain(&selection.unaffected);
-    SerialRuns::of(tests, request.has_one_thread()?, options)
+    let build_ordinary = |test: &FoundModel| request.ordinary_build().build(test);
+    SerialRuns::of(tests, request.has_one_thread()?, options, &build_ordinary)
         .context("failed to run the tests one after another")
 }
 

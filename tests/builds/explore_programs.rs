@@ -174,6 +174,11 @@ fn a_serial_test_meets_what_the_earlier_ones_have_left() {
         #[test] fn crashes() { if path().exists() { std::process::abort() } }
         #[test] fn hangs() { while path().exists() { std::thread::park() } }
         #[test] fn z_passes() {}
+        #[test] #[ignore] fn takes_no_time() {
+            let start = std::time::Instant::now();
+            std::hint::black_box(vec![1_u8; 100_000_000]);
+            assert!(start.elapsed().as_micros() < 500);
+        }
         #[test] #[ignore] fn sleeps() { std::thread::sleep(std::time::Duration::from_secs(3600)) }"#,
     );
     let explore = |options: &str, harness: &str| {
@@ -197,6 +202,12 @@ fn a_serial_test_meets_what_the_earlier_ones_have_left() {
         .assert_exit(4, "finds_nothing ... not explored")
         .assert_exit(4, "sleeps ... ok")
         .assert_exit(4, "`sleeps` fails or takes too long on the real clock");
+
+    explore(
+        "",
+        "--test-threads=1 --include-ignored takes_no_time z_passes",
+    )
+    .assert_exit(4, "fails in the build of `cargo test`");
 
     package.write(".cargo/config.toml", "env.RUST_TEST_THREADS = '1'");
     explore("", "a_saves fails").assert_exit(4, "fails ... not explored");

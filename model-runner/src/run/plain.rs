@@ -206,6 +206,11 @@ impl<'a> PlainRuns<'a> {
         self.run_alone(test, &mut 0) == Plain::Passes
     }
 
+    pub(super) fn fails_in_ordinary_build(&mut self, test: &FoundModel) -> bool {
+        (self.in_ordinary_build(test))
+            .is_some_and(|test| self.run_alone(&test, &mut 0) == Plain::Fails)
+    }
+
     fn of_same_binary(&self, test: &FoundModel) -> impl Iterator<Item = &'a FoundModel> {
         let selected = self.selected.iter().copied();
         selected.filter(move |other| other.executable() == test.executable())

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::plain::{PlainRuns, reported_result};
+use super::plain::{BuildOrdinary, PlainRuns, reported_result};
 use super::{RunOptions, is_wanted};
 use crate::discover::{FoundModel, ModelId};
 use crate::process::child::{Ended, Termination};
@@ -18,6 +18,8 @@ use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 pub struct SerialRuns {
     /// Those that pass by themselves.
     failed_in_order: BTreeSet<ModelId>,
+    /// Those that fail by themselves, in the user's own build too.
+    failed_in_ordinary_build: BTreeSet<ModelId>,
     /// The others. They may only be too slow in an unoptimised build, or on the real clock.
     failed_alone: BTreeSet<ModelId>,
 }
@@ -31,6 +33,7 @@ impl SerialRuns {
         tests: impl Iterator<Item = &'t FoundModel>,
         has_one_thread: bool,
         options: &RunOptions,
+        build_ordinary: BuildOrdinary<'_>,
     ) -> io::Result<SerialRuns> {
         let mut binaries = BTreeMap::<_, Vec<&FoundModel>>::new();
         for test in tests.filter(|test| is_wanted(test) && (has_one_thread || test.runs_alone())) {
@@ -39,12 +42,14 @@ impl SerialRuns {
 
         let mut runs = SerialRuns::default();
         for tests in binaries.into_values().filter(|tests| tests.len() > 1) {
-            let plain = PlainRuns::new(&tests, options, None);
+            let mut plain = PlainRuns::new(&tests, options, Some(build_ordinary));
             for test in failing(&tests, &plain.run_in_order(tests[0])?) {
                 if is_interrupted() {
                     return Ok(runs);
                 } else if plain.passes_alone(test) {
                     runs.failed_in_order.insert(test.id.clone());
+                } else if plain.fails_in_ordinary_build(test) {
+                    runs.failed_in_ordinary_build.insert(test.id.clone());
                 } else {
                     runs.failed_alone.insert(test.id.clone());
                 }
@@ -53,13 +58,20 @@ impl SerialRuns {
         Ok(runs)
     }
 
-    /// Withdraws the pass of a test that fails after the earlier ones.
+    /// Withdraws the pass of a test that `cargo test` would fail.
     pub fn correct(&self, result: &mut TestResult) {
-        if result.has_passed() && self.failed_in_order.contains(&result.run.id) {
-            let reason = "it passes by itself, but not when the selected tests run one after another, \
-                          as with `cargo test -- --test-threads=1`";
-            result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason.to_owned()));
-        }
+        let reason = match &result.run.id {
+            _ if !result.has_passed() => return,
+            id if self.failed_in_order.contains(id) => {
+                "it passes by itself, but not when the selected tests run one after another, \
+                 as with `cargo test -- --test-threads=1`"
+            }
+            id if self.failed_in_ordinary_build.contains(id) => {
+                "it passes under the scheduler, but fails in the build of `cargo test`"
+            }
+            _ => return,
+        };
+        result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason.to_owned()));
     }
 
     /// Returns a note on each test that passes only under the scheduler.
