@@ -39,6 +39,31 @@ fn a_build_script_changes_only_what_it_would_under_cargo() {
 }
 
 #[test]
+fn a_script_changes_the_users_cache_only_in_the_users_build() {
+    let top = Scratch::new("explore-cache-of-script");
+    let script = r#"fn main() {
+        let folder = std::path::Path::new(&std::env::var("XDG_CACHE_HOME").unwrap()).join("app");
+        let _ = std::fs::remove_dir_all(&folder);
+        std::fs::create_dir(&folder).unwrap();
+        std::fs::write(folder.join("download"), "1").unwrap();
+        println!("cargo:rerun-if-changed=build.rs\ncargo:rustc-env=APP={}", folder.display());
+    }"#;
+    let test =
+        r#"#[test] fn includes() { assert_eq!(include!(concat!(env!("APP"), "/download")), 1); }"#;
+    top.write("cache/CACHEDIR.TAG", "")
+        .write("user/Cargo.toml", "package.name = 'user'\nworkspace = {}")
+        .write("user/build.rs", script)
+        .write("user/src/lib.rs", test);
+    let command = r#"XDG_CACHE_HOME=$PWD/../cache "$TOOL" test --explore --executions=4"#;
+    run_in_user(&top, command).assert_exit(0, "includes ... ok");
+
+    top.write("cache/app/results", "mine");
+    fs::remove_dir_all(top.0.join("user/target/interlock")).unwrap();
+    run_in_user(&top, command).assert_exit(0, "includes ... ok");
+    assert_eq!(top.read("cache/app/results"), "mine");
+}
+
+#[test]
 fn the_users_build_is_made_once_as_typed_and_before_every_test() {
     let members = Scratch::new("explore-users-build");
     let script = r#"fn main() {

@@ -81,7 +81,6 @@ impl PrivateCopies {
     pub(crate) fn for_build_steps(build: &Path) -> io::Result<PrivateCopies> {
         let mut request = PrivateFolder::at(build).read_request()?;
         request.keeping = Keeping::OnlyBuild;
-        request.caches.extend(programs_cache(&request));
         request
             .caches
             .extend(temporary_copy_around(&request.project));
@@ -261,13 +260,4 @@ fn temporary_copy_around(path: &Path) -> Option<PathBuf> {
     above
         .find(|folder| folder.join(TEMPORARY_COPY_MARKER).exists())
         .map(Path::to_owned)
-}
-
-/// Returns the directory in which programs such as ccache keep what they can make again, unless the project or
-/// its target directory is in it.
-fn programs_cache(request: &CopyRequest) -> Option<PathBuf> {
-    let chosen = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
-    let cache = chosen.or_else(|| Some(std::env::home_dir()?.join(".cache")))?;
-    (cache.real_path().ok())
-        .filter(|cache| !request.project.starts_with(cache) && !request.target.starts_with(cache))
 }

@@ -334,8 +334,8 @@ impl PrivateCopy {
             || (KERNEL_FOLDERS.iter()).any(|folder| path.as_os_str() == *folder)
     }
 
-    /// Returns `true` for a place that a step of a build shares with later ones. A script may download a
-    /// library to a cache, or generate code beside the sources that cargo has unpacked.
+    /// Returns `true` for a place that a step of a build shares with later ones. A script may generate
+    /// code beside the sources that cargo has unpacked.
     fn is_real_in_build(&self, path: &Path) -> bool {
         let is_cache = self.request.caches.iter().any(|cache| cache == path);
         // The empty files are the locks of those directories.
