@@ -162,6 +162,22 @@ fn two_tests_that_create_one_folder_are_a_pair() {
 }
 
 #[test]
+fn two_tests_whose_programs_share_a_temporary_file_are_a_pair() {
+    let package = Scratch::with_warm_target("explore-one-temporary");
+    package.package(
+        r#"fn work() {
+            let script = "mkdir $TMPDIR/work";
+            assert!(std::process::Command::new("sh").args(["-c", script]).status().unwrap().success());
+        }
+        #[test] fn first() { work() }
+        #[test] fn second() { work() }"#,
+    );
+    package
+        .run(&["test", "--explore", "--executions=4"])
+        .assert_exit(1, "pair first + second");
+}
+
+#[test]
 fn a_serial_test_meets_what_the_earlier_ones_have_left() {
     let package = Scratch::with_warm_target("explore-serial");
     package.package(
@@ -179,7 +195,7 @@ fn a_serial_test_meets_what_the_earlier_ones_have_left() {
             std::hint::black_box(vec![1_u8; 100_000_000]);
             assert!(start.elapsed().as_micros() < 500);
         }
-        #[test] #[ignore] fn sleeps() { std::thread::sleep(std::time::Duration::from_secs(3600)) }"#,
+        #[test] #[ignore] fn c_sleeps() { std::thread::sleep(std::time::Duration::from_secs(3600)) }"#,
     );
     let explore = |options: &str, harness: &str| {
         let line = format!("test --explore {options} -- {harness}");
@@ -197,11 +213,11 @@ fn a_serial_test_meets_what_the_earlier_ones_have_left() {
         )
         .assert_exit(4, "z_passes ... ok");
     }
-    let with_sleep = "--test-threads=1 --include-ignored a_saves finds_nothing sleeps";
+    let with_sleep = "--test-threads=1 --include-ignored a_saves c_sleeps finds_nothing";
     explore("--hang-after=3s", with_sleep)
         .assert_exit(4, "finds_nothing ... not explored")
-        .assert_exit(4, "sleeps ... ok")
-        .assert_exit(4, "`sleeps` fails or takes too long on the real clock");
+        .assert_exit(4, "c_sleeps ... ok")
+        .assert_exit(4, "`c_sleeps` fails or takes too long on the real clock");
 
     explore(
         "",

@@ -41,21 +41,39 @@ impl SerialRuns {
         }
 
         let mut runs = SerialRuns::default();
-        for tests in binaries.into_values().filter(|tests| tests.len() > 1) {
-            let mut plain = PlainRuns::new(&tests, options, Some(build_ordinary));
-            for test in failing(&tests, &plain.run_in_order(tests[0])?) {
-                if is_interrupted() {
-                    return Ok(runs);
-                } else if plain.passes_alone(test) {
-                    runs.failed_in_order.insert(test.id.clone());
-                } else if plain.fails_in_ordinary_build(test) {
-                    runs.failed_in_ordinary_build.insert(test.id.clone());
-                } else {
-                    runs.failed_alone.insert(test.id.clone());
+        for mut tests in binaries.into_values() {
+            // A test that is too slow has kept the later ones from running.
+            while tests.len() > 1 && !is_interrupted() {
+                let n_tests = tests.len();
+                runs.run_once(&tests, options, build_ordinary)?;
+                tests.retain(|test| !runs.failed_alone.contains(&test.id));
+                if tests.len() == n_tests {
+                    break;
                 }
             }
         }
         Ok(runs)
+    }
+
+    fn run_once(
+        &mut self,
+        tests: &[&FoundModel],
+        options: &RunOptions,
+        build_ordinary: BuildOrdinary<'_>,
+    ) -> io::Result<()> {
+        let mut plain = PlainRuns::new(tests, options, Some(build_ordinary));
+        for test in failing(tests, &plain.run_in_order(tests[0])?) {
+            if is_interrupted() {
+                break;
+            } else if plain.passes_alone(test) {
+                self.failed_in_order.insert(test.id.clone());
+            } else if plain.fails_in_ordinary_build(test) {
+                self.failed_in_ordinary_build.insert(test.id.clone());
+            } else {
+                self.failed_alone.insert(test.id.clone());
+            }
+        }
+        Ok(())
     }
 
     /// Withdraws the pass of a test that `cargo test` would fail.
@@ -81,7 +99,7 @@ impl SerialRuns {
         Vec::from_iter(unchecked.map(|result| {
             format!(
                 "`{}` fails or takes too long on the real clock, in an unoptimised build, so the serial order \
-                 is not checked from that test on",
+                 is checked without that test",
                 result.run.id.path
             )
         }))

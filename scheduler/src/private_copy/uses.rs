@@ -6,18 +6,27 @@ use std::ffi::OsString;
 
 use super::lookup::{Found, Node};
 use super::{Intent, PrivateCopy, Scope};
-use crate::uses::Effect;
+use crate::uses::{Effect, ResourceKind};
 
 /// The used paths. One that ends in a slash stands for the entries of a directory.
-pub(crate) type FileUses = BTreeSet<(OsString, Effect)>;
+pub(super) type FileUses = BTreeSet<(OsString, Effect)>;
 
 impl PrivateCopy {
     pub(crate) fn begin_noting_uses(&mut self) {
         self.uses = Some(FileUses::new());
     }
 
-    pub(crate) fn end_noting_uses(&mut self) -> FileUses {
-        self.uses.take().unwrap_or_default()
+    /// Returns the uses. A path in `TMPDIR` is relative to that.
+    pub(crate) fn end_noting_uses(&mut self) -> Vec<(ResourceKind, Vec<u8>, Effect)> {
+        let uses = self.uses.take().unwrap_or_default();
+        let temporary = self.temporary().join("").into_os_string();
+        Vec::from_iter(uses.iter().map(|(path, effect)| {
+            let path = path.as_encoded_bytes();
+            match path.strip_prefix(temporary.as_encoded_bytes()) {
+                Some(rest) => (ResourceKind::TemporaryFile, rest.to_vec(), *effect),
+                None => (ResourceKind::File, path.to_vec(), *effect),
+            }
+        }))
     }
 
     pub(super) fn note_use(&mut self, intent: Intent, found: &Found) {
@@ -25,14 +34,15 @@ impl PrivateCopy {
             return;
         }
         let path = match (&found.name, found.entry.as_ref().map(|entry| &entry.node)) {
-            (Some((Node::Original(directory), name)), _) => directory.join(name),
-            (None, Some(Node::Original(path))) => path.clone(),
+            (Some((directory, name)), _) if self.has_name(directory) => directory.path().join(name),
+            (None, Some(node)) if self.has_name(node) => node.path().to_owned(),
             _ => return,
         };
         let file = found.entry.as_ref().map(|entry| &entry.metadata);
         let is_special = file.is_some_and(|file| !file.is_file() && !file.is_dir());
         // Every program reads dozens of the system's files.
         let is_shared = match self.scope_of(&path) {
+            _ if path.starts_with(self.temporary()) => true,
             Scope::Project => true,
             Scope::Outside => intent.changes(),
             Scope::Repository | Scope::Index | Scope::Cache => false,
@@ -66,5 +76,10 @@ impl PrivateCopy {
             | Intent::Replace => Some((path.into(), Effect::Writes)),
             _ => None,
         });
+    }
+
+    /// Returns `true` if other tests know a file by the same path, or by the same one within their `TMPDIR`.
+    fn has_name(&self, node: &Node) -> bool {
+        matches!(node, Node::Original(_)) || node.path().starts_with(self.temporary())
     }
 }

@@ -57,10 +57,8 @@ impl Search<'_> {
             .with_copy(PrivateCopy::end_noting_uses);
         let shared = self.runs.server.shared();
         shared.uses.is_on = false;
-        for (path, effect) in file_uses {
-            shared
-                .uses
-                .add_named(ResourceKind::File, path.as_encoded_bytes(), effect);
+        for (kind, path, effect) in file_uses {
+            shared.uses.add_named(kind, &path, effect);
         }
         if !settings.search.lists_uses && !settings.search.is_dry_run {
             return;
