@@ -96,9 +96,13 @@ impl TableFile {
         let comments = Comments::of(&read_optional(&self.path)?.unwrap_or_default());
         let date = self.date().filter(|_| self.dating == Dating::Kept);
         write_file(&self.path, &render(self.header, comments, &after))?;
-        if let Some(date) = date {
-            // Some file systems refuse this, and the table is saved all the same.
-            let _ = File::open(&self.path).and_then(|file| file.set_modified(date));
+        if let Some(date) = date
+            && let Err(error) = File::open(&self.path).and_then(|file| file.set_modified(date))
+        {
+            print_stderr(&format!(
+                "warning: {} has a new date, so cargo may run your build scripts again: {error}",
+                self.path.display()
+            ));
         }
         Ok(true)
     }
