@@ -129,12 +129,7 @@ impl Uses {
         let key = name
             .iter()
             .fold(kind as u64, |hash, byte| mix(hash, (*byte).into()));
-        self.add(
-            kind,
-            key,
-            &name[name.len().saturating_sub(NAME_BYTES_MAX)..],
-            effect,
-        );
+        self.add(kind, key, kept_part(name), effect);
     }
 
     fn add(&mut self, kind: ResourceKind, key: u64, name: &[u8], effect: Effect) {
@@ -160,4 +155,13 @@ impl Uses {
             Effect::Unlocks => used.n_unlocks = used.n_unlocks.saturating_add(1),
         }
     }
+}
+
+/// Returns a name as [`Used::name`] would.
+pub(crate) fn name_in_list(name: &[u8]) -> String {
+    String::from_utf8_lossy(kept_part(name)).into_owned()
+}
+
+fn kept_part(name: &[u8]) -> &[u8] {
+    &name[name.len().saturating_sub(NAME_BYTES_MAX)..]
 }

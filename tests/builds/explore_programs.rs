@@ -162,19 +162,34 @@ fn two_tests_that_create_one_folder_are_a_pair() {
 }
 
 #[test]
-fn two_tests_whose_programs_share_a_temporary_file_are_a_pair() {
-    let package = Scratch::with_warm_target("explore-one-temporary");
-    package.package(
-        r#"fn work() {
-            let script = "mkdir $TMPDIR/work";
-            assert!(std::process::Command::new("sh").args(["-c", script]).status().unwrap().success());
-        }
-        #[test] fn first() { work() }
-        #[test] fn second() { work() }"#,
-    );
-    package
-        .run(&["test", "--explore", "--executions=4"])
-        .assert_exit(1, "pair first + second");
+fn two_tests_that_share_a_file_are_a_pair_wherever_it_is() {
+    let package = Scratch::with_warm_target("explore-shared-places");
+    let outside = Scratch::new("explore-outside-of-pair");
+    let shell = |script: &str| format!("run({script:?})");
+    let twice = |code: String| [code.clone(), code];
+    let settings = outside.0.join("settings");
+    let cases = [
+        ("temporary", twice(shell("mkdir $TMPDIR/work"))),
+        ("target", twice(r#"run(concat!("mkdir ", env!("CARGO_TARGET_TMPDIR"), "/work"))"#.to_owned())),
+        ("outside", ["touch", "! cat"].map(|verb| shell(&format!("{verb} {}", settings.display())))),
+        ("absent", ["touch store", "test ! -e store"].map(shell)),
+        ("socket", twice(r#"std::os::unix::net::UnixListener::bind(std::env::temp_dir().join("s")).unwrap()"#.to_owned())),
+    ];
+    package.package("");
+    for (name, [first, second]) in &cases {
+        let tests = format!(
+            r#"#[allow(unused)] fn run(script: &str) {{
+                assert!(std::process::Command::new("sh").args(["-c", script]).status().unwrap().success());
+            }}
+            #[test] fn {name}_1() {{ {first}; }}
+            #[test] fn {name}_2() {{ {second}; }}"#
+        );
+        package.write(&format!("tests/{name}.rs"), tests);
+    }
+    for (name, _) in &cases {
+        let run = package.run(&["test", "--explore", "--executions=20", "--test", name]);
+        run.assert_exit(1, &format!("pair {name}_1 + {name}_2"));
+    }
 }
 
 #[test]

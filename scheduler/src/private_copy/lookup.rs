@@ -80,7 +80,7 @@ impl PrivateCopy {
             Some(entry) if ends_in_slash(access.path) && !entry.metadata.is_dir() => {
                 Err(Refusal::Errno(ENOTDIR))
             }
-            Some(_) => self.name_of_found(found).ok_or(Refusal::Errno(ENOENT)),
+            Some(_) => self.name_of_found(&found).ok_or(Refusal::Errno(ENOENT)),
             None => Err(Refusal::Errno(ENOENT)),
         }
     }
@@ -90,7 +90,7 @@ impl PrivateCopy {
         let name = self
             .walk(process, access)
             .ok()
-            .and_then(|found| self.name_of_found(found));
+            .and_then(|found| self.name_of_found(&found));
         name.unwrap_or_else(|| {
             let base = self
                 .name_of(&self.locate(access.base))
@@ -99,10 +99,10 @@ impl PrivateCopy {
         })
     }
 
-    fn name_of_found(&self, found: Found) -> Option<PathBuf> {
-        match found.name {
-            Some((directory, name)) => Some(self.name_of(&directory)?.join(name)),
-            None => self.name_of(&found.entry?.node),
+    pub(super) fn name_of_found(&self, found: &Found) -> Option<PathBuf> {
+        match &found.name {
+            Some((directory, name)) => Some(self.name_of(directory)?.join(name)),
+            None => self.name_of(&found.entry.as_ref()?.node),
         }
     }
 

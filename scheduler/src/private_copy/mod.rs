@@ -38,6 +38,7 @@ use copies::Copies;
 use originals::Originals;
 use shadows::{Place, Shadows};
 use store::Store;
+pub(crate) use uses::FileUse;
 pub(crate) use write_back::{Obstacle, write_back};
 
 use crate::private_folder::CopyRequest;

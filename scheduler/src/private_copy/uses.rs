@@ -1,31 +1,47 @@
-//! The [uses](crate::uses) of the user's files that the hooks of a test's own calls do not list: those of its
-//! programs, and those of directories. The copies hide them from other tests, so only a pair can show their effect.
+//! The [uses](crate::uses) of files that the hooks of a test's own calls do not list: those of its programs, and
+//! those of directories. The copies hide them from other tests, so only a pair can show their effect.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
+use std::os::unix::fs::FileTypeExt;
+use std::path::Path;
 
-use super::lookup::{Found, Node};
+use super::lookup::Found;
 use super::{Intent, PrivateCopy, Scope};
 use crate::uses::{Effect, ResourceKind};
 
 /// The used paths. One that ends in a slash stands for the entries of a directory.
 pub(super) type FileUses = BTreeSet<(OsString, Effect)>;
 
+/// One use of a file. A path in `TMPDIR` is relative to that.
+pub(crate) struct FileUse {
+    pub(crate) kind: ResourceKind,
+    pub(crate) path: Vec<u8>,
+    pub(crate) effect: Effect,
+}
+
 impl PrivateCopy {
     pub(crate) fn begin_noting_uses(&mut self) {
         self.uses = Some(FileUses::new());
     }
 
-    /// Returns the uses. A path in `TMPDIR` is relative to that.
-    pub(crate) fn end_noting_uses(&mut self) -> Vec<(ResourceKind, Vec<u8>, Effect)> {
-        let uses = self.uses.take().unwrap_or_default();
+    /// Returns the uses, those that are most likely to matter first. Every program reads dozens of the system's files.
+    pub(crate) fn end_noting_uses(&mut self) -> Vec<FileUse> {
+        let mut uses = Vec::from_iter(self.uses.take().unwrap_or_default());
+        uses.sort_by_cached_key(|(path, effect)| {
+            let path = Path::new(path);
+            let is_near = path.starts_with(self.temporary()) || self.originals.is_in_project(path);
+            (*effect == Effect::Reads, !is_near)
+        });
+
         let temporary = self.temporary().join("").into_os_string();
-        Vec::from_iter(uses.iter().map(|(path, effect)| {
+        Vec::from_iter(uses.into_iter().map(|(path, effect)| {
             let path = path.as_encoded_bytes();
-            match path.strip_prefix(temporary.as_encoded_bytes()) {
-                Some(rest) => (ResourceKind::TemporaryFile, rest.to_vec(), *effect),
-                None => (ResourceKind::File, path.to_vec(), *effect),
-            }
+            let (kind, path) = match path.strip_prefix(temporary.as_encoded_bytes()) {
+                Some(rest) => (ResourceKind::TemporaryFile, rest.to_vec()),
+                None => (ResourceKind::File, path.to_vec()),
+            };
+            FileUse { kind, path, effect }
         }))
     }
 
@@ -33,53 +49,45 @@ impl PrivateCopy {
         if self.uses.is_none() {
             return;
         }
-        let path = match (&found.name, found.entry.as_ref().map(|entry| &entry.node)) {
-            (Some((directory, name)), _) if self.has_name(directory) => directory.path().join(name),
-            (None, Some(node)) if self.has_name(node) => node.path().to_owned(),
-            _ => return,
-        };
-        let file = found.entry.as_ref().map(|entry| &entry.metadata);
-        let is_special = file.is_some_and(|file| !file.is_file() && !file.is_dir());
-        // Every program reads dozens of the system's files.
-        let is_shared = match self.scope_of(&path) {
-            _ if path.starts_with(self.temporary()) => true,
-            Scope::Project => true,
-            Scope::Outside => intent.changes(),
-            Scope::Repository | Scope::Index | Scope::Cache => false,
-        };
-        let Some(uses) = self.uses.as_mut().filter(|_| is_shared && !is_special) else {
+        let Some(path) = self.name_of_found(found) else {
             return;
         };
+        let file = found.entry.as_ref().map(|entry| entry.metadata.file_type());
+        let effect = match intent {
+            // Only the first test to create it gets no error.
+            Intent::Create | Intent::CreateSymlink | Intent::Bind if file.is_some() => {
+                Effect::Reads
+            }
+            Intent::Link | Intent::CreateUnnamed => Effect::Reads,
+            _ if intent.changes() || intent == Intent::Lock => Effect::Writes,
+            _ => Effect::Reads,
+        };
+        if file.is_some_and(|file| file.is_char_device())
+            || effect == Effect::Writes && self.is_kept_by_its_tool(&path)
+        {
+            return;
+        }
 
         // Like additions to a counter, new and removed entries disturb only a test that lists them.
         let changes_entries = match file {
             Some(_) => matches!(intent, Intent::Remove | Intent::Move),
-            None => matches!(
-                intent,
-                Intent::Create | Intent::CreateSymlink | Intent::WriteOrCreate | Intent::Replace
-            ),
+            None => match intent {
+                Intent::Remove | Intent::Move => false,
+                _ => intent.concerns_entry() || intent == Intent::WriteOrCreate,
+            },
         };
+        let is_listed = intent == Intent::Read && file.is_some_and(|file| file.is_dir());
+        let uses = self.uses.get_or_insert_default();
         if let Some(directory) = path.parent().filter(|_| changes_entries) {
             uses.insert((directory.join("").into(), Effect::Counts));
         }
-        uses.extend(match intent {
-            Intent::Read if file.is_some_and(|file| file.is_dir()) => {
-                Some((path.join("").into(), Effect::Reads))
-            }
-            Intent::Read => Some((path.into(), Effect::Reads)),
-            // The second test to create it gets an error.
-            Intent::Create if file.is_none() => Some((path.into(), Effect::Writes)),
-            Intent::Write
-            | Intent::WriteOrCreate
-            | Intent::Remove
-            | Intent::Move
-            | Intent::Replace => Some((path.into(), Effect::Writes)),
-            _ => None,
-        });
+        uses.extend(is_listed.then(|| (path.join("").into(), Effect::Reads)));
+        uses.insert((path.into(), effect));
     }
 
-    /// Returns `true` if other tests know a file by the same path, or by the same one within their `TMPDIR`.
-    fn has_name(&self, node: &Node) -> bool {
-        matches!(node, Node::Original(_)) || node.path().starts_with(self.temporary())
+    /// Returns `true` for cargo's caches and git's index. Every call of those programs writes them, under a lock.
+    fn is_kept_by_its_tool(&mut self, path: &Path) -> bool {
+        (self.request.caches.iter()).any(|cache| path.starts_with(cache))
+            || self.scope_of(path) == Scope::Index
     }
 }

@@ -5,10 +5,13 @@ use super::runs::{Ending, Run};
 use super::verdict::TruncationReason;
 use super::{Halt, Search, protocol};
 use crate::json::{Value, json};
-use crate::private_copy::PrivateCopy;
+use crate::private_copy::{FileUse, PrivateCopy};
 use crate::shared::Seen;
 use crate::sys;
-use crate::uses::{ResourceKind, Used};
+use crate::uses::{Effect, ResourceKind, Used, name_in_list};
+
+/// The number of uses that are listed besides those of the test's own calls.
+const N_FILE_USES_MAX: usize = 1_024;
 
 impl Search<'_> {
     /// Runs only the first execution. A failure is left for the test's own search to tell.
@@ -57,47 +60,58 @@ impl Search<'_> {
             .with_copy(PrivateCopy::end_noting_uses);
         let shared = self.runs.server.shared();
         shared.uses.is_on = false;
-        for (kind, path, effect) in file_uses {
-            shared.uses.add_named(kind, &path, effect);
-        }
         if !settings.search.lists_uses && !settings.search.is_dry_run {
             return;
         }
         let uses = &shared.uses;
+        let own = uses.all().iter().map(|used| entry(used, uses.process));
+        let of_files =
+            (file_uses.iter().take(N_FILE_USES_MAX)).map(|it| file_entry(it, uses.process));
         // Only libtest is known to give each test a thread.
-        let used = if first.outcome.test_thread > 0 {
-            uses.all()
-        } else {
-            &[]
-        };
+        let entries = own
+            .chain(of_files)
+            .filter(|_| first.outcome.test_thread > 0);
         let line = json!({
             "line": "survey", "passed": first.ending == Ending::Passed, "work": first.outcome.total_work(),
             "concurrent": first.outcome.seen.has_any(&[Seen::CONCURRENCY, Seen::SCENARIOS]),
             "has_scenarios": first.scenario_run.is_some(),
             "has_processes": first.outcome.seen.has(Seen::PROCESS),
             "entered": shared.changes.entered(), "crates": settings.tested_crates,
-            "uses": Vec::from_iter(used.iter().map(|used| entry(used, uses.process))),
-            "has_more_uses": uses.is_cut,
+            "uses": Vec::from_iter(entries),
+            "has_more_uses": uses.is_cut || file_uses.len() > N_FILE_USES_MAX,
         });
         protocol::write(settings, &line);
     }
 }
 
 fn entry(used: &Used, process: u32) -> Value {
-    // A name that has the id of the process is the same for all tests of one `cargo test`.
-    let path = match process {
-        0 => used.name(),
-        _ => used.name().replace(&process.to_string(), "{pid}"),
-    };
     let resource = match used.kind {
         ResourceKind::Static => json!({"address": used.key}),
         ResourceKind::Variable => json!({"variable": used.name()}),
         ResourceKind::Directory => json!("directory"),
-        ResourceKind::File => json!({"file": path}),
-        ResourceKind::TemporaryFile => json!({"file": format!("$TMPDIR/{path}")}),
+        kind => file(kind, used.name(), process),
     };
     json!({
         "resource": resource, "reads": used.is_read, "counts": used.is_counted,
         "writes": used.is_written, "unlocks": used.n_unlocks,
     })
+}
+
+fn file_entry(used: &FileUse, process: u32) -> Value {
+    json!({
+        "resource": file(used.kind, name_in_list(&used.path), process), "reads": used.effect == Effect::Reads,
+        "counts": used.effect == Effect::Counts, "writes": used.effect == Effect::Writes, "unlocks": 0_u32,
+    })
+}
+
+fn file(kind: ResourceKind, path: String, process: u32) -> Value {
+    // A name that has the id of the process is the same for all tests of one `cargo test`.
+    let path = match process {
+        0 => path,
+        _ => path.replace(&process.to_string(), "{pid}"),
+    };
+    match kind {
+        ResourceKind::TemporaryFile => json!({"file": format!("$TMPDIR/{path}")}),
+        _ => json!({"file": path}),
+    }
 }

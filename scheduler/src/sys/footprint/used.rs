@@ -25,7 +25,7 @@ pub(in crate::sys) unsafe fn note_paths(number: c_long, arguments: Arguments, no
             // Tests with folders of their own all call `create_dir_all` on the common parent.
             (c::SYS_mkdirat | c::SYS_statx, _)
             | (c::SYS_openat, Intent::Read | Intent::Inspect) => Effect::Reads,
-            (c::SYS_linkat, _) | (_, Intent::SetAttributes | Intent::Bind) => continue,
+            (c::SYS_linkat, _) | (_, Intent::SetAttributes) => continue,
             (_, intent) if intent.changes() => Effect::Writes,
             _ => continue,
         };
@@ -35,17 +35,20 @@ pub(in crate::sys) unsafe fn note_paths(number: c_long, arguments: Arguments, no
 }
 
 unsafe fn note_path(operand: Operand, effect: Effect, note_use: NoteUse) {
-    let Text::Path(path) = operand.text else {
+    if !matches!(operand.text, Text::Path(_) | Text::Address(..)) {
         return;
-    };
+    }
     let note = |name: &[u8]| {
         match redirect::within_temporary(name) {
             Some(rest) => note_use(ResourceKind::TemporaryFile, rest, effect),
             None if name.starts_with(b"/proc/") || name.starts_with(b"/sys/") => return,
             None => note_use(ResourceKind::File, name, effect),
         }
-        // SAFETY: the path has just been read.
-        if operand.directory == c::AT_FDCWD && unsafe { *(path as *const u8) } != b'/' {
+        if let Text::Path(path) = operand.text
+            && operand.directory == c::AT_FDCWD
+            // SAFETY: the path has just been read.
+            && unsafe { *(path as *const u8) } != b'/'
+        {
             note_use(ResourceKind::Directory, b"", Effect::Reads);
         }
     };
