@@ -64,6 +64,23 @@ fn a_script_changes_the_users_cache_only_in_the_users_build() {
 }
 
 #[test]
+fn a_script_that_cargo_builds_elsewhere_is_refused() {
+    let top = Scratch::new("explore-script-elsewhere");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        std::fs::write("limit", "1").unwrap();
+    }"#;
+    let settings = format!("build.build-dir = '{}/builds'", top.0.display());
+    top.write("{user}/Cargo.toml", "package.name = 'user'\nworkspace = {}")
+        .write("{user}/.cargo/config.toml", settings)
+        .write("{user}/build.rs", script)
+        .write("{user}/src/lib.rs", "#[test] fn passes() {}");
+    let command = r#"cd '{user}'; unset CARGO_TARGET_DIR; cargo test; echo 21 > limit; "$TOOL" test --explore"#;
+    bash(&top, command).assert_exit(101, "choose a `CARGO_TARGET_DIR` without one");
+    assert_eq!(top.read("{user}/limit"), "21\n");
+}
+
+#[test]
 fn the_users_build_is_made_once_as_typed_and_before_every_test() {
     let members = Scratch::new("explore-users-build");
     let script = r#"fn main() {

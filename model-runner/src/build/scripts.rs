@@ -10,7 +10,7 @@ use interlock_source::internal::RealPath;
 
 use super::files::{digest, replace};
 use super::invocation::Invocation;
-use super::private_step::{self, Step, USERS_BUILD_VARIABLE};
+use super::private_step::{self, SCHEDULER_VARIABLE, Step, USERS_BUILD_VARIABLE};
 use super::{generated_files, mirror};
 
 /// The first argument with which a stub starts this command.
@@ -30,7 +30,13 @@ pub(super) type OrdinaryRuns = Vec<(PathBuf, PathBuf)>;
 pub(super) fn install_stub(folder: &Path, rustc: &Invocation) -> io::Result<()> {
     let output = Path::new(rustc.value_of("--out-dir").unwrap_or_default());
     let is_script = rustc.crate_name().starts_with("build_script_") && rustc.is_program();
-    if !is_script || !output.starts_with(folder) {
+    let is_outside = !output.starts_with(folder);
+    if is_script && is_outside && std::env::var_os(SCHEDULER_VARIABLE).is_some() {
+        return Err(io::Error::other(
+            "cargo builds this script in your `build.build-dir`, where it would change your files; that setting \
+             cannot be replaced by a path with a brace, so choose a `CARGO_TARGET_DIR` without one",
+        ));
+    } else if !is_script || is_outside {
         return Ok(());
     }
     let suffix = rustc.value_of("-Cextra-filename").unwrap_or_default();
