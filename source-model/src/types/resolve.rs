@@ -254,6 +254,10 @@ impl Index {
         }
 
         let meant = krate.externs.get(first).unwrap_or(first);
+        // `extern crate self as name;`
+        if meant == "self" && first != "self" {
+            return self.walk(Def::Module(krate.root), segments, 1, namespace, depth + 1);
+        }
         let mut known =
             krate.externs.contains_key(first) || matches!(first.as_str(), "std" | "core" | "alloc");
         for found in self.crates_named(meant) {

@@ -39,6 +39,13 @@ fn a_select_of_channels_suspends_no_task() {
 }
 
 #[test]
+fn a_crate_may_import_itself_under_a_name() {
+    let aliased =
+        "extern crate self as own; async fn serve() {} mod inner { fn f() { own::serve(); } }";
+    assert_eq!(n_dropped(aliased), 1);
+}
+
+#[test]
 fn a_reexport_leads_to_the_macro() {
     let reexported = "mod channel { pub use crossbeam_channel::{Receiver, select}; }
         mod worker { use crate::channel::select; async fn f(rx: Rx) { select! { recv(rx) -> got => drop(got) } } }";
