@@ -94,7 +94,7 @@ pub mod internal {
     pub use crate::analysis::line_coverage::{type_text, unknown_call_cause};
     pub use crate::analysis::objects::{Sameness, differ_in_type, sameness, written_class};
     pub use crate::analysis::second_pass::SecondPass;
-    pub use crate::analysis::signatures::{PublicSignature, public_signature};
+    pub use crate::analysis::signatures::{PublicFunctions, PublicSignature};
     pub use crate::analysis::suspended_conditions::query_without;
     pub use crate::analysis::threads::{
         activity, are_seen_together, have_own_receivers, share_one_run,

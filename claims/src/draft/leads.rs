@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use interlock_source::internal::{CallGraph, Follow, public_signature};
+use interlock_source::internal::{CallGraph, Follow, PublicFunctions};
 use interlock_source::{Function, Workspace};
 
 use crate::base::nearest::field_name;
@@ -39,8 +39,9 @@ pub(super) fn leads(after: &Workspace, differences: &[FunctionChange<'_>]) -> Le
     users.truncate(N_FUNCTIONS_MAX);
     users.retain(|function| !objects_of(function).is_disjoint(&objects));
 
-    let reaching = public_callers(after, changed, &mut is_cut);
-    let mut sharing = public_callers(after, users, &mut is_cut);
+    let public = PublicFunctions::of(after);
+    let reaching = public_callers(after, &public, changed, &mut is_cut);
+    let mut sharing = public_callers(after, &public, users, &mut is_cut);
     sharing.retain(|function| !reaching.contains(function));
     Leads {
         reaching,
@@ -53,6 +54,7 @@ pub(super) fn leads(after: &Workspace, differences: &[FunctionChange<'_>]) -> Le
 /// Returns the public functions among `starts` and their callers, the nearest first.
 fn public_callers<'w>(
     workspace: &'w Workspace,
+    public: &PublicFunctions<'w>,
     starts: Vec<&'w Function>,
     is_cut: &mut bool,
 ) -> Vec<PublicFunction> {
@@ -74,7 +76,7 @@ fn public_callers<'w>(
         let Some((id, function)) = open.pop_front() else {
             break;
         };
-        if let Some(signature) = public_signature(workspace, function) {
+        if let Some(signature) = public.signature(function) {
             found.push(PublicFunction {
                 path: function.path.to_string(),
                 signature,

@@ -3,6 +3,7 @@
 use crate::analysis::workspace::{Function, Workspace};
 use crate::base::ids::FnId;
 use crate::syntax::ir::{Name, Pat};
+use crate::types::index::exports::Exports;
 
 /// The signature of a function that a test outside its module can call.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,19 +17,44 @@ pub struct PublicSignature {
     pub parameters: Vec<Name>,
 }
 
-/// Returns the signature of a function that is `pub`, or that implements a public trait.
-#[must_use]
-pub fn public_signature(workspace: &Workspace, function: &Function) -> Option<PublicSignature> {
-    let id = function.bodies.first()?.function;
-    let data = workspace.definitions().fn_data(FnId(id));
-    let parameters = data.def.params.iter().map(|parameter| match parameter.pat {
-        Pat::Bind { name, .. } => name,
-        _ => Name::new("_"),
-    });
-    let is_public = data.is_public || workspace.usage.open.contains(&id);
-    (is_public && !function.is_test).then(|| PublicSignature {
-        has_receiver: data.def.self_param.is_some(),
-        is_async: data.is_async,
-        parameters: parameters.collect(),
-    })
+/// The functions that a test can call: those that a library exports, and the `pub` ones of a program.
+pub struct PublicFunctions<'w> {
+    workspace: &'w Workspace,
+    exports: Exports,
+}
+
+impl<'w> PublicFunctions<'w> {
+    /// Follows the exports of every library of the workspace.
+    #[must_use]
+    pub fn of(workspace: &'w Workspace) -> PublicFunctions<'w> {
+        let exports = Exports::of(workspace.definitions(), |_| true);
+        PublicFunctions { workspace, exports }
+    }
+
+    /// Returns the signature of a function, if it is one of these.
+    #[must_use]
+    pub fn signature(&self, function: &Function) -> Option<PublicSignature> {
+        let (index, id) = (
+            self.workspace.definitions(),
+            FnId(function.bodies.first()?.function),
+        );
+        let data = index.fn_data(id);
+        let parameters = data.def.params.iter().map(|parameter| match parameter.pat {
+            Pat::Bind { name, .. } => name,
+            _ => Name::new("_"),
+        });
+        let is_public = match index.crate_of(data.module).is_library {
+            true => {
+                self.exports.has_type_of(index, id)
+                    && (self.exports.has_function(index, id)
+                        || self.exports.has_trait_of(index, id))
+            }
+            false => data.is_public,
+        };
+        (is_public && !function.is_test).then(|| PublicSignature {
+            has_receiver: data.def.self_param.is_some(),
+            is_async: data.is_async,
+            parameters: parameters.collect(),
+        })
+    }
 }

@@ -25,15 +25,15 @@ pub(super) fn section(leads: &Leads, function: &str, revision: &str) -> String {
         );
     }
     let mut sentences = vec![format!(
-        "Write a test `{TEST_NAME}` that reaches {} and fails without the fix.",
+        "Write a test `{TEST_NAME}` that fails without the fix. It must reach changed code, such as {}.",
         code(short_path(function))
     )];
     sentences.extend(named(
-        "Public functions that reach the changed code",
+        "Public functions that may reach the changed code",
         &leads.reaching,
     ));
     sentences.extend(named(
-        "Others that share its locks, atomics or channels",
+        "Others that may use the same shared state",
         &leads.sharing,
     ));
     sentences.extend(

@@ -64,6 +64,14 @@ impl Exports {
             })
     }
 
+    /// Returns `false` for a method of a type that no other crate can name.
+    pub(crate) fn has_type_of(&self, index: &Index, function: FnId) -> bool {
+        let Owner::Impl(id) = index.fn_data(function).owner else {
+            return true;
+        };
+        (index.impls[id as usize].self_type).is_none_or(|ty| self.types.contains(&ty))
+    }
+
     /// Returns `true` if the function belongs to a trait that another crate declares or can name.
     pub(crate) fn has_trait_of(&self, index: &Index, function: FnId) -> bool {
         let is_open = |id: TraitId| {
