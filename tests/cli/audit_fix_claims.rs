@@ -115,9 +115,10 @@ fn a_fix_is_not_said_to_work_while_the_lock_is_still_reached() {
             "while self.shelf.try_lock().is_err() {}",
         ))
         .commit();
-    one_command(&scratch, "HEAD", &[])
-        .assert_exit(0, "**Fix.** `restock` no")
-        .assert_exit(0, " The bug may remain in src/lib.rs:7");
+    one_command(&scratch, "HEAD", &[]).assert_exit(
+        0,
+        "**Fix.** The old path is gone. The bug may remain in src/lib.rs:7",
+    );
 }
 
 #[test]

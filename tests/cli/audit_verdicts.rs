@@ -61,6 +61,111 @@ fn a_denied_step_with_other_arguments_is_an_incomplete_fix() {
 }
 
 #[test]
+fn a_release_that_leaves_the_guard_held_is_an_incomplete_fix() {
+    let source = |body: &str| {
+        format!(
+            "pub struct Shop {{ stock: std::sync::Mutex<Vec<u32>> }}
+            impl Shop {{
+                fn book(&self) {{ self.stock.lock().unwrap().push(1); }}
+                pub fn sell(&self) {{ {body} }}
+            }}"
+        )
+    };
+    let with = |line: &str| format!("let stock = self.stock.lock().unwrap(); {line} self.book();");
+    let by_if = "if let Some(_) = self.stock.lock().unwrap().first() { self.book() }";
+    let by_match =
+        "match self.stock.lock().unwrap().first() { Some(_) => self.book(), None => {} }";
+    let (incomplete, named) = ((3, "the fix is incomplete"), (4, "1 remaining finding"));
+    for (name, before, after, (code, result)) in [
+        ("drop", with(""), with("drop(stock.clone());"), incomplete),
+        (
+            "shadow",
+            with(""),
+            with("let stock = stock.clone();"),
+            incomplete,
+        ),
+        ("wildcard", with(""), with("let _ = stock;"), incomplete),
+        ("match", by_if.to_owned(), by_match.to_owned(), incomplete),
+        (
+            "print",
+            with(""),
+            with("let n = stock.len(); println!(\"{n}\");"),
+            named,
+        ),
+    ] {
+        let scratch = history(name, &source(&before), &source(&after));
+        one_command(&scratch, "HEAD", &["--format=markdown"]).assert_exit(code, result);
+    }
+}
+
+#[test]
+fn a_finding_is_not_fixed_by_reading_its_flag_elsewhere() {
+    let source = |is_open: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicBool, Ordering::SeqCst}};
+            pub struct Latch {{ open: AtomicBool, cached: AtomicBool, bell: tokio::sync::Notify }}
+            impl Latch {{
+                fn is_open(&self) -> bool {{ self.{is_open}.load(SeqCst) }}
+                pub async fn wait(&self) {{ if !self.is_open() {{ self.bell.notified().await; }} }}
+                pub fn open(&self) {{ self.open.store(true, SeqCst); self.bell.notify_waiters(); }}
+                pub fn refresh(&self) {{ self.cached.store(self.open.load(SeqCst), SeqCst); }}
+            }}"
+        )
+    };
+    let scratch = history("cached", &source("open"), &source("cached"));
+    one_command(&scratch, "HEAD", &["--format=markdown"])
+        .assert_exit(0, "the fix could not be verified");
+}
+
+#[test]
+fn a_task_that_moves_into_a_helper_is_still_leaked() {
+    let spawn = "tokio::spawn(async move { loop { port.accept().await; } });";
+    let source = |body: &str, helper: &str| {
+        format!(
+            "macro_rules! done {{ ($value:expr) => {{ return Ok($value) }} }}
+            pub struct Actor;
+            impl Actor {{
+                pub fn act(port: tokio::net::TcpListener, n: u8) -> Result<(), ()> {{ {body} Ok(()) }}
+                {helper}
+            }}"
+        )
+    };
+    let before = source(&format!("if n == 0 {{ done!(()); }} {spawn}"), "");
+    let helper = format!("fn start(port: tokio::net::TcpListener) {{ {spawn} }}");
+    let scratch = history(
+        "moved-task",
+        &before,
+        &source("if n > 1 { done!(Self::start(port)); }", &helper),
+    );
+    one_command(&scratch, "HEAD", &[]).assert_exit(0, "the fix could not be verified");
+}
+
+#[test]
+fn a_method_is_in_place_although_its_namesake_has_its_old_code() {
+    let source = |own: &str, of_trait: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicBool, Ordering::SeqCst}};
+            pub struct Gate(AtomicBool);
+            pub trait Open {{ fn open(&self); }}
+            impl Gate {{\n{own}\n}}
+            impl Open for Gate {{\nfn open(&self) {{\n{of_trait}\n}}\n}}"
+        )
+    };
+    let store = "self.0.store(true, SeqCst);";
+    let moved = source(
+        &format!("pub fn open(&self) {{\n{store}\n}}"),
+        "Gate::open(self);",
+    );
+    let run = one_command(
+        &history("namesake", &source("", store), &moved),
+        "HEAD",
+        &[],
+    );
+    run.assert_exit(0, "`src/lib.rs:11` | it is edited");
+    assert!(!run.out.contains("since"), "{}", run.out);
+}
+
+#[test]
 fn a_fix_that_leaves_a_path_is_refuted_until_that_is_gone() {
     let half = released(SHOP, "first");
     let scratch = history("half", SHOP, &half);
@@ -178,8 +283,12 @@ fn a_removed_line_fails_wherever_it_returns_without_its_replacement() {
 
 #[test]
 fn a_fix_without_a_test_gets_the_outline_of_one() {
-    one_command(&history("leads", STOCK, &atomic(STOCK, "sold")), "HEAD", &[])
-        .assert_exit(0, "reach the changed code: `Stock::sell`. Others that share its locks, atomics or channels: `Stock::n_sold`.")
+    let stock = STOCK.to_owned()
+        + "struct Feed(Stock);
+        impl Feed { pub fn book(&self) { self.0.book(1) } }
+        impl Iterator for Feed { type Item = (); fn next(&mut self) -> Option<()> { Some(self.book()) } }";
+    one_command(&history("leads", &stock, &atomic(&stock, "sold")), "HEAD", &[])
+        .assert_exit(0, "reach the changed code: `Stock::sell`. Others that may use the same shared state: `Stock::n_sold`.")
         .assert_exit(0, r#".op("sell", |it, _call| it.sell(todo!("n")))"#)
         .assert_exit(0, r#".async_op("n_sold", async |it, _call| it.n_sold().await)"#);
 }

@@ -315,7 +315,7 @@ fn the_first_line_leads_to_the_most_changed_function() {
     let after = source("s.a.notify_all();", "s.b.notify_one(); s.b.notify_all();");
     review("ranked", &source("", ""), &after).assert_exit(
         0,
-        "changes in `sample::two` (`src/lib.rs:4`), `sample::one` (`src/lib.rs:2`).",
+        "is edited in `sample::two` (`src/lib.rs:4`), `sample::one` (`src/lib.rs:2`).",
     );
 }
 

@@ -132,6 +132,17 @@ impl Watch {
         if workspace.find_functions(&self.function).is_empty() {
             functions.retain(|function| !self.is_lookalike(function));
         }
+        // A method and that of a trait can have one path, and the fix may have moved code between them.
+        let mut unchanged = workspace.find_functions(&self.function);
+        unchanged.retain(|function| {
+            !functions.contains(function)
+                && self.state_of(workspace, function) == WatchState::InPlace
+        });
+        functions.extend(
+            unchanged
+                .into_iter()
+                .filter(|it| workspace.file(it.span.file).path == self.file),
+        );
         functions
     }
 

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_lints::internal::Finding;
 use interlock_lints::{Certainty, Level};
 use interlock_lockgraph::Witness;
-use interlock_source::{Span, Workspace};
+use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts};
+use interlock_source::{Node, NodeKind, Span, Workspace};
 
 use super::findings::{culprit, overlap};
 use super::nestings::INVERSION;
@@ -68,9 +69,18 @@ pub(super) fn list<'a>(
         sides.entry(id).or_default()[1].push(path);
     }
 
+    let workspaces = (before.workspace, after.workspace);
     let listed = |(id, [mut before, after]): (BugId, [Vec<FoundPath<'a>>; 2])| {
         for old in &mut before {
-            old.record.is_edited |= after.iter().all(|new| new.calls != old.calls);
+            let is_changed =
+                (differences.iter()).any(|it| *it.function().path == *old.record.function);
+            let mut kept = after.iter().filter(|new| new.calls == old.calls);
+            let is_rescoped = |new: &FoundPath<'_>| {
+                is_changed
+                    && new.record.function == old.record.function
+                    && new.scoping(workspaces.1) != old.scoping(workspaces.0)
+            };
+            old.record.is_edited |= kept.all(is_rescoped);
         }
         // Two warnings that name no lock may be about different tasks or files of one function.
         let is_vague =
@@ -162,6 +172,46 @@ impl FoundPath<'_> {
             Place::new(workspace, span, function),
             message,
         )
+    }
+
+    /// Returns the syntax that decides, or seems to decide, how long the path's guard lives: the constructs around
+    /// its steps, and between those each `drop` and each mention of a guard as a whole.
+    fn scoping(&self, workspace: &Workspace) -> Vec<NodeKind> {
+        let holders = workspace.find_functions(&self.record.function);
+        let held = points(workspace, &holders).flat_map(|(_, point)| &point.held);
+        let guards = BTreeSet::from_iter(held.filter_map(|guard| guard.variable.as_deref()));
+        let trees = workspace.trees();
+        let roots = holders
+            .iter()
+            .filter_map(|it| trees.of(*it.bodies.first()?));
+        let nodes = Vec::from_iter(roots.flat_map(Node::descendants));
+        let steps = Vec::from_iter(self.steps.iter().filter_map(|step| {
+            let mut all = nodes.iter().copied();
+            all.find(|node| {
+                node.point().is_some_and(|point| point.span == *step) || node.span() == *step
+            })
+        }));
+        let starts = steps.iter().map(|step| step.span().range.start);
+        let Some((first, last)) = starts.clone().min().zip(starts.max()) else {
+            return Vec::new();
+        };
+
+        let may_release = |node: &Node<'_>| match node.kind() {
+            NodeKind::Binding => guards.contains(node.name()),
+            NodeKind::Variable => {
+                let user = node.parent().map(Node::kind);
+                guards.contains(node.name())
+                    && !node.is_dereferenced()
+                    && matches!(user, Some(NodeKind::Let | NodeKind::Statement))
+            }
+            kind => kind == NodeKind::Call && node.does(Behaviour::Drops),
+        };
+        let between =
+            (nodes.iter().copied()).filter(|node| (first..last).contains(&node.span().range.start));
+        let around = steps.iter().flat_map(|step| step.ancestors());
+        // A block's last expression becomes a statement when a line is added behind it.
+        let kinds = around.chain(between.filter(may_release)).map(Node::kind);
+        kinds.filter(|kind| *kind != NodeKind::Statement).collect()
     }
 }
 

@@ -113,7 +113,7 @@ pub fn unguarded_in_dependencies(name: &str, texts: [String; 2]) -> Option<Ungua
 fn unread(item: &WrittenItem<'_>) -> String {
     match head(item) {
         ("fn", name) => {
-            format!("the fix changes `{name}` in code that the audited build leaves out")
+            format!("the audited build leaves out all or part of the change of `{name}`")
         }
         _ => "this change is in code that the audited build leaves out".to_owned(),
     }
@@ -147,7 +147,7 @@ fn changed_item(
                 !old.contains(own) && old.iter().any(|(_, name)| *name == own.1)
             };
             let (_, name) = imports(item).into_iter().find(is_swapped)?;
-            return Some(format!("the fix imports `{name}` from another crate"));
+            return Some(format!("the fix imports `{name}` by another path"));
         }
         _ => {}
     }

@@ -30,10 +30,8 @@ pub(super) fn told(
     let fix = why_it_works(change, claim.check.unguarded(), found);
     claim.fix = match &trial.remaining {
         Some(Evidence { primary, .. }) => Some(format!(
-            "{} The bug may remain in {}:{}, or in a function that this line calls.",
-            edits(fixed).unwrap_or_else(|| "The old path is gone.".to_owned()),
-            primary.file,
-            primary.range.start.line
+            "The old path is gone. The bug may remain in {}:{}, or in a function that this line calls.",
+            primary.file, primary.range.start.line
         )),
         None => fix.or_else(|| edits(fixed)),
     };
@@ -46,13 +44,13 @@ pub(super) fn told(
 fn edits(functions: &[&FunctionChange<'_>]) -> Option<String> {
     let (mut sentences, mut previous) = (Vec::new(), None);
     for function in functions {
-        let Some(edit) = function.changes.first() else {
+        let Some(predicate) = function.changes.iter().find_map(|it| it.predicate.as_ref()) else {
             continue;
         };
         let name = bare_name(&function.function().path);
-        sentences.push(match previous.replace(&edit.predicate) {
-            Some(same) if *same == edit.predicate => format!("The same goes for `{name}`."),
-            _ => format!("`{name}` {}.", edit.predicate),
+        sentences.push(match previous.replace(predicate) {
+            Some(same) if same == predicate => format!("The same goes for `{name}`."),
+            _ => format!("`{name}` {predicate}."),
         });
     }
     (!sentences.is_empty()).then(|| sentences.join(" "))

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 
 use interlock_lints::internal::Finding;
 use interlock_lints::{Certainty, Level};
+use interlock_source::internal::Behaviour;
 use interlock_source::{Function, Point, Span, Workspace};
 
 use super::bug_list::ListedBug;
@@ -20,8 +21,8 @@ use super::{Draft, effects, findings, nestings};
 use crate::base::analysis::{LintGroup, REENTRIES};
 use crate::base::callee::Callee;
 use crate::base::points::points;
-use crate::events::Role;
-use crate::events::difference::{ChangeKind, FunctionChange};
+use crate::events::difference::{ChangeKind, EventChange, FunctionChange};
+use crate::events::{DROPPED, PASSED_ON, Role};
 use crate::internal::Evidence;
 use crate::{CheckKind, Method, QualifierKey};
 
@@ -270,24 +271,57 @@ impl Change<'_, '_> {
         };
         finding.lint.level == Level::Deny
             || !finding.locks.is_empty()
-            || findings::places(finding).any(is_edited) && !self.only_wraps(finding)
+            || findings::places(finding).any(is_edited)
+                && !self.only_moves(finding)
+                && !self.only_reads_elsewhere(finding)
     }
 
-    /// Returns `true` if a finding is about a lost result, and its functions do the same as before inside
-    /// some wrapper. The lint does not follow the result through that.
-    fn only_wraps(&self, finding: &Finding) -> bool {
-        let is_involved = |it: &&FunctionChange<'_>| {
-            findings::places(finding).any(|place| *it.function().path == *place.item)
-        };
-        let edits = Vec::from_iter(
-            self.differences
+    /// Returns `true` if the only edited steps of a finding are reads, for which other reads stand in. The lint
+    /// may not connect those with the rest.
+    fn only_reads_elsewhere(&self, finding: &Finding) -> bool {
+        let mut n_replaced = 0;
+        for function in &self.differences {
+            let reads = function
+                .changes
                 .iter()
-                .filter(is_involved)
-                .flat_map(|it| &it.changes),
-        );
+                .filter(|edit| matches!(edit.role, Role::Load | Role::Acquire));
+            let has_new_read = reads.clone().any(|edit| edit.kind == ChangeKind::Added);
+            let is_touched = |step: &Span| function.touched.iter().any(|it| overlap(*it, *step));
+            for step in findings::places(finding)
+                .map(|it| it.span)
+                .filter(is_touched)
+            {
+                let mut removed = reads
+                    .clone()
+                    .filter(|edit| edit.kind == ChangeKind::Removed);
+                let is_read = removed.any(|edit| edit.at.place().range.end == step.range.end);
+                if !is_read || !has_new_read || step == finding.primary.span {
+                    return false;
+                }
+                n_replaced += 1;
+            }
+        }
+        n_replaced > 0
+    }
+
+    /// Returns `true` if a finding is about a lost result, and the change keeps its call without doing anything
+    /// about that. The lint does not follow a result into every wrapper or helper.
+    fn only_moves(&self, finding: &Finding) -> bool {
+        let addresses = |edit: &EventChange| match &edit.kind {
+            ChangeKind::Gained(it) => *it == QualifierKey::Result.of(PASSED_ON),
+            ChangeKind::Lost(it) => *it == QualifierKey::Result.of(DROPPED),
+            ChangeKind::Added if Behaviour::LimitsTime.has_name(&edit.event.operation) => false,
+            // The task may now see that it is to stop.
+            ChangeKind::Added => {
+                matches!(edit.role, Role::Exit | Role::Load) || edit.role.is_signal()
+            }
+            _ => false,
+        };
+        let is_deleted = |span: &Span| overlap(*span, finding.primary.span);
         (ABOUT_HANDLES.contains(&finding.lint.id) || finding.lint.id == "swallowed-io-error")
-&& edits.iter().any(|edit| matches!(&edit.kind, ChangeKind::Gained(it) if it.key == QualifierKey::Inside))
-&& !edits.iter().any(|edit| edit.kind == ChangeKind::Added && matches!(edit.role, Role::Join | Role::Abort | Role::Flush))
+            && !self.differences.iter().any(|function| {
+                function.changes.iter().any(addresses) || function.removed.iter().any(is_deleted)
+            })
     }
 
     /// Returns `true` if a finding's call is deleted in a wider rewrite, which then says nothing about

@@ -37,8 +37,8 @@ pub(crate) fn watches(
             let [old, new] = [before, after]
                 .map(|workspace| workspace.functions().iter().find(|it| it.path == *path));
             let change = match new {
-                Some(_) => format!("is new, and runs as a part of `{name}`"),
-                None => format!("is gone, and ran as a part of `{name}`"),
+                Some(_) => format!("is new, and is used by `{name}`"),
+                None => format!("is gone, and was used by `{name}`"),
             };
             all.push(plain(workspaces, (old, new), change));
         }
@@ -49,13 +49,14 @@ pub(crate) fn watches(
 /// Describes the first changes as the rest of a sentence about their function.
 fn described(changes: &[EventChange]) -> String {
     let mut seen = BTreeSet::new();
-    let mut predicates = Vec::from_iter(changes.iter().map(|it| it.predicate.as_str()));
+    let mut predicates = Vec::from_iter(changes.iter().filter_map(|it| it.predicate.as_deref()));
     predicates.retain(|predicate| seen.insert(*predicate));
     let n_more = predicates.len().saturating_sub(N_CHANGES_MAX);
     predicates.truncate(N_CHANGES_MAX);
 
     let text = predicates.join("; it ");
     match n_more {
+        _ if predicates.is_empty() => "is edited".to_owned(),
         0 => text,
         _ => format!("{text} (and {})", counted(n_more, "more change")),
     }
@@ -71,12 +72,15 @@ fn of_function(
         ((None, _), Some(first)) => format!("is new, and {}", first.action),
         ((None, _), None) => "is new".to_owned(),
         ((_, None), _) => "is gone".to_owned(),
-        (_, Some(_)) => described(&difference.changes),
-        (_, None) => "is edited".to_owned(),
+        _ => described(&difference.changes),
     };
     let mut watch = plain(workspaces, versions, change);
     let path = difference.function().path;
-    if let Some(ChangedPlace::New(place)) = difference.changes.first().map(|first| &first.at)
+    let mut told = difference
+        .changes
+        .iter()
+        .filter(|it| it.predicate.is_some());
+    if let Some(ChangedPlace::New(place)) = told.next().map(|first| &first.at)
         && place.item == *path
     {
         watch.code.clone_from(&place.line_text);

@@ -37,6 +37,10 @@ impl<'t> Condition<'t> {
         matches!(self.variant, "Ok" | "Err")
     }
 
+    pub(super) fn is_opposite_of(&self, other: &Condition<'t>) -> bool {
+        self.opposite == other.text
+    }
+
     fn new(node: Node<'t>, text: String, opposite: String) -> Condition<'t> {
         Condition {
             text,

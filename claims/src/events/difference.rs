@@ -47,8 +47,8 @@ pub(crate) struct EventChange {
     pub(crate) at: ChangedPlace,
     /// The event, as the rest of a sentence about its function.
     pub(crate) action: String,
-    /// The change, in the same form.
-    pub(crate) predicate: String,
+    /// The change in the same form, unless the two versions may only be written differently.
+    pub(crate) predicate: Option<String>,
 }
 
 /// The way in which an event has changed.
@@ -109,7 +109,23 @@ pub(crate) fn differences<'w>(
             changes.push(change);
         }
     }
+    leave_moves_untold(&mut changes);
     changes
+}
+
+/// Takes the words from each removal of a step that another function gains. The callers may still get there.
+fn leave_moves_untold(functions: &mut [FunctionChange<'_>]) {
+    let all = functions.iter().flat_map(|function| &function.changes);
+    let added = all.filter(|change| change.kind == ChangeKind::Added);
+    let added = Vec::from_iter(added.map(|change| change.event.clone()));
+    for change in functions
+        .iter_mut()
+        .flat_map(|function| &mut function.changes)
+    {
+        if change.kind == ChangeKind::Removed && added.contains(&change.event) {
+            change.predicate = None;
+        }
+    }
 }
 
 impl ChangedPlace {
@@ -217,10 +233,10 @@ impl EventChange {
             role: Role::Acquire,
             at: ChangedPlace::New(value.write.place()),
             action: action_with_effect(value.write),
-            predicate: format!(
+            predicate: Some(format!(
                 "now reads `{}` (line {read}) and writes it (line {write}) under two separate locks",
                 value.lock
-            ),
+            )),
         }
     }
 
@@ -228,10 +244,10 @@ impl EventChange {
         EventChange {
             kind: ChangeKind::Merged,
             at: ChangedPlace::Old(value.write.place()),
-            predicate: format!(
+            predicate: Some(format!(
                 "no longer reads and writes `{}` under two separate locks",
                 field_name(value.lock)
-            ),
+            )),
             ..EventChange::split(value)
         }
     }

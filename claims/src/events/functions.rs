@@ -19,8 +19,16 @@ pub(super) struct ChangedFunctions<'w> {
 }
 
 /// The properties by which a function is recognised again, the surest first.
-const IDENTITIES: [fn(&Workspace, &Function) -> String; 4] = [
+const IDENTITIES: [fn(&Workspace, &Function) -> String; 5] = [
     |workspace, function| format!("{} {}", function.path, workspace.text(function.span)),
+    // A method and that of a trait can have one path.
+    |workspace, function| {
+        let mut head = function.span;
+        head.range.end = function
+            .body_range
+            .map_or(head.range.end, |body| body.start);
+        format!("{} {}", function.path, workspace.text(head))
+    },
     |_, function| function.path.to_string(),
     |_, function| function_name(&function.path).to_owned(),
     |workspace, function| {

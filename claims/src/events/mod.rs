@@ -11,6 +11,7 @@
 mod alignment;
 pub(crate) mod changed_code;
 mod conditions;
+mod corroboration;
 pub(crate) mod difference;
 mod excuses;
 mod functions;
@@ -28,6 +29,6 @@ mod trace;
 mod wording;
 
 pub(crate) use alignment::statement_of;
-pub(crate) use qualifiers::{LOOP, TASK};
+pub(crate) use qualifiers::{DROPPED, LOOP, PASSED_ON, TASK};
 pub use roles::Role;
 pub(crate) use trace::{Event, Trace};

@@ -277,3 +277,8 @@ fn fixed_value(variable: Node<'_>) -> Option<Node<'_>> {
         .any(|target| target.binding() == Some(binding) && !target.is_dereferenced());
     variable.definition().filter(|_| !is_assigned)
 }
+
+/// Returns `true` for the name of a field or a static.
+pub(super) fn is_declared(object: &str) -> bool {
+    object.contains("::") || !object.contains(char::is_lowercase)
+}

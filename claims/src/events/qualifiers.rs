@@ -16,7 +16,8 @@ use crate::{Bound, EventRule, Qualifier, QualifierKey};
 pub(crate) const TASK: &str = "task";
 pub(crate) const LOOP: &str = "loop";
 pub(super) const SELECT: &str = "select";
-pub(super) const PASSED_ON: &str = "passed on";
+pub(crate) const PASSED_ON: &str = "passed on";
+pub(crate) const DROPPED: &str = "dropped";
 
 /// A qualifier of one event, with the code that causes it.
 #[derive(Clone)]
@@ -195,7 +196,7 @@ impl<'a, 't> Event<'a, 't> {
                 user.kind() == NodeKind::Try || user.does(Behaviour::PanicsOnError)
             };
             result = result.parent().filter(unwraps).unwrap_or(result);
-            return is_dropped(result).then(|| QualifierKey::Result.of("dropped"));
+            return is_dropped(result).then(|| QualifierKey::Result.of(DROPPED));
         }
         (passes_error_on(self.node()) || is_returned(result))
             .then(|| QualifierKey::Result.of(PASSED_ON))

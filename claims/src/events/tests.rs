@@ -73,7 +73,8 @@ fn check_fix(
 ) {
     let (before, after) = (version(bug), version(fix));
     let function = differences(&before, &after).remove(0);
-    assert_eq!(function.changes[0].predicate.replace('`', ""), expected);
+    let predicate = function.changes[0].predicate.as_ref().unwrap();
+    assert_eq!(predicate.replace('`', ""), expected);
 
     let methods = methods(checks);
     let stated = Vec::from_iter(methods.iter().map(ToString::to_string));
@@ -374,8 +375,8 @@ fn a_refactoring_changes_no_synchronisation() {
             .into_iter()
             .flat_map(|function| function.changes);
         assert_eq!(
-            Vec::from_iter(changes.map(|change| change.predicate)),
-            [""; 0],
+            Vec::from_iter(changes.map(|change| change.kind)),
+            [],
             "{body}"
         );
     }
@@ -407,8 +408,121 @@ fn another_spelling_changes_no_synchronisation() {
     ] {
         let (before, after) = (version(old), version(new));
         let changes = differences(&before, &after).remove(0).changes;
-        assert!(changes.is_empty(), "{new}: {}", changes[0].predicate);
+        assert!(changes.is_empty(), "{new}: {:?}", changes[0].predicate);
     }
+}
+
+/// Returns the sentences about a change of `Mill::work`, which must have changed its events.
+#[track_caller]
+fn sentences(old: &str, new: &str) -> String {
+    let (before, after) = (version(old), version(new));
+    let functions = differences(&before, &after).into_iter();
+    let mut changes = functions.filter(|it| it.function().path.ends_with("work"));
+    let changes = changes.next().unwrap().changes;
+    assert!(!changes.is_empty(), "{new}");
+    let mut told = Vec::from_iter(changes.into_iter().filter_map(|change| change.predicate));
+    told.dedup();
+    told.join("; ").replace('`', "")
+}
+
+#[test]
+fn a_form_that_is_not_followed_is_not_called_a_loss_or_a_gain() {
+    let (ring, is_set) = ("self.ring()", "self.quit.load(SeqCst)");
+    let maybe_locked = "@ fn all(&self) -> Option<Unknown> { wrap!(self.sacks.lock().unwrap()); Some(wrap(self.sacks.lock().unwrap())) }";
+    for [one, other] in [
+        [
+            format!("if {is_set} {{ {ring} }}").as_str(),
+            &format!("{is_set}.then(|| {ring});"),
+        ],
+        [
+            "for _ in self.source { self.ring() }",
+            "while let Some(_) = self.source.next() { self.ring() }",
+        ],
+        [
+            &format!("if {is_set} {{ {ring} }}"),
+            &format!("if self.is_set() {{ {ring} }} @ fn is_set(&self) -> bool {{ {is_set} }}"),
+        ],
+        [
+            "self.file.flush()?;",
+            "match self.file.flush() { Ok(()) => {} Err(_) if n > 0 => {} Err(_) => return other() }",
+        ],
+        [
+            "std::thread::spawn(|| self.ring());",
+            "pool::run(|| self.ring());",
+        ],
+        [
+            &format!("{{ let all = self.sacks.lock().unwrap(); {ring}; }} {maybe_locked}"),
+            &format!("self.all().map(|_all| {ring}); {maybe_locked}"),
+        ],
+    ] {
+        for told in [sentences(one, other), sentences(other, one)] {
+            let is_about_closure = told.contains("calls spawn") && !told.contains("ring");
+            assert!(told.is_empty() || is_about_closure, "{other}: {told}");
+        }
+    }
+}
+
+#[test]
+fn an_inverted_or_removed_test_is_quoted() {
+    let when = |test: &str| format!("if {test} {{ self.filled.notify_all() }}");
+    let old = when("self.quit.load(SeqCst)");
+    for (new, expected) in [
+        (
+            when("!self.quit.load(SeqCst)"),
+            "now calls notify_all on filled for another result of self.quit.load(SeqCst)",
+        ),
+        (
+            "self.filled.notify_all();".to_owned(),
+            "no longer tests self.quit.load(SeqCst) before it calls notify_all on filled",
+        ),
+    ] {
+        let told = sentences(&old, &new);
+        assert!(told.contains(expected), "{told}");
+    }
+}
+
+#[test]
+fn a_sentence_does_not_depend_on_which_namesakes_are_paired() {
+    let under = |code: &str| format!("{{ let all = self.sacks.lock().unwrap(); {code} }}");
+    let stop = "self.quit.store(true, SeqCst);";
+    assert_eq!(
+        sentences(&(under(stop) + stop), &under(&stop.repeat(2))),
+        ""
+    );
+    let when = |test: &str| format!("if {test} {{ return Ok(()); }} self.ring();");
+    let told = sentences(
+        &when("self.quit.load(SeqCst) && n > 0"),
+        &when("self.quit.load(SeqCst)"),
+    );
+    assert!(!told.contains("quit"), "{told}");
+}
+
+#[test]
+fn a_step_that_moves_to_another_function_is_not_called_lost() {
+    let (wake, other) = ("self.filled.notify_all();", "@ fn start(&self)");
+    assert_eq!(
+        sentences(
+            &format!("{wake} {other} {{}}"),
+            &format!("{other} {{ {wake} }}")
+        ),
+        ""
+    );
+}
+
+#[test]
+fn a_step_of_a_task_or_a_helper_is_not_given_to_the_function() {
+    let task = |code: &str| format!("std::thread::spawn(|| {{ {code} }});");
+    assert_eq!(
+        sentences(&task(""), &task("self.filled.notify_all();")),
+        "now calls notify_all on filled in a task or thread that it starts"
+    );
+    let helper =
+        "self.look(); @ fn look(&self) { if self.quit.load(SeqCst) { return; } self.plain(0); }";
+    let told = sentences("", helper);
+    assert!(
+        told.contains("Mill::look") && !told.contains("returns"),
+        "{told}"
+    );
 }
 
 #[test]

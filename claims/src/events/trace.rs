@@ -8,7 +8,7 @@ use interlock_source::{Function, Name, Node, NodeId, NodeKind, Trees, Workspace}
 
 use super::conditions::{Condition, EarlyExit, constant, is_jump};
 use super::excuses::containers;
-use super::naming::{Naming, Renames, UNKNOWN};
+use super::naming::{Naming, Renames, UNKNOWN, is_declared};
 use super::parts::Parts;
 use super::qualifiers::Circumstance;
 use super::roles::{Operation, Role, is_dropped, is_logged, operation, stronger};
@@ -267,8 +267,7 @@ impl<'a, 't> Event<'a, 't> {
 
     /// Returns the object if it is a field or static. Any other is named after its type, which unrelated ones share.
     pub(crate) fn declared_object(self) -> Option<&'a str> {
-        self.object()
-            .filter(|object| object.contains("::") || !object.contains(char::is_lowercase))
+        self.object().filter(|object| is_declared(object))
     }
 
     /// Returns the expressions whose whole content the event's object is taken from.

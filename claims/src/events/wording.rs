@@ -3,6 +3,8 @@
 use interlock_source::{Node, NodeKind, Span};
 
 use super::alignment::{Alignment, Edit};
+use super::conditions::Condition;
+use super::corroboration::TestChange;
 use super::naming::UNKNOWN;
 use super::qualifiers::{Circumstance, LOOP, PASSED_ON, SELECT, TASK};
 use super::roles::{DROP, PENDING, UPDATE};
@@ -14,53 +16,65 @@ use crate::base::nearest::field_name;
 const N_TEST_CHARS_MAX: usize = 60;
 
 impl<'a, 't> Alignment<'a, 't> {
-    /// Describes an edit as the rest of a sentence about its function.
-    pub(super) fn predicate(&self, edit: Edit<'a, 't>) -> String {
+    /// Describes an edit as the rest of a sentence about its function, if both versions bear it out.
+    pub(super) fn predicate(&self, edit: Edit<'a, 't>) -> Option<String> {
         let event = edit.event();
         let action = action(event);
-        let is_kept = self.only_counts(edit);
-        match edit {
-            Edit::Added(_) | Edit::Removed(_) if self.is_as_frequent(event) => {
-                format!("now {action} in another place")
+        Some(match edit {
+            _ if !self.is_corroborated(edit) => return None,
+            Edit::Added(_) => self.of_added(event),
+            Edit::Removed(_) => self.of_removed(event)?,
+            Edit::Gained(_, changed) | Edit::Lost(_, changed) if changed.condition.is_some() => {
+                self.of_test(edit, changed.condition.as_ref()?)?
             }
-            Edit::Added(_) if is_kept => format!("now {action} in one more place"),
-            Edit::Added(_) => match event.callers().last() {
-                Some(helper) if !self.before.frames.is_empty() => format!(
-                    "now {}, which {action}{}",
-                    self::action(helper),
-                    if event.depth() > 1 { " indirectly" } else { "" }
-                ),
-                _ => format!("now {}", action_with_effect(event)),
-            },
-            Edit::Removed(_) if is_kept => format!("now {action} in one place fewer"),
-            Edit::Removed(_) => format!("no longer {}", action_with_effect(event)),
-            Edit::Gained(_, changed) | Edit::Lost(_, changed) if self.keeps_test(edit, changed) => {
-                format!(
-                    "now {action} for another result of {}",
-                    self.test(edit, changed)
-                )
-            }
-            Edit::Gained(_, gained) => format!("now {action} {}", self.circumstance(edit, gained)),
-            Edit::Lost(_, lost) if lost.condition.is_some() => {
-                format!(
-                    "no longer tests {} before it {action}",
-                    self.test(edit, lost)
-                )
-            }
+            Edit::Gained(_, gained) => format!("now {action} {}", circumstance(gained)),
             Edit::Lost(_, lost) if lost.qualifier.key == QualifierKey::Result => {
                 match lost.qualifier.value.as_str() {
                     PASSED_ON => format!("no longer passes the error on when it {action}"),
                     _ => format!("now keeps the handle when it {action}"),
                 }
             }
-            Edit::Lost(_, lost) => format!("no longer {action} {}", self.circumstance(edit, lost)),
+            Edit::Lost(_, lost) => format!("no longer {action} {}", circumstance(lost)),
             Edit::Swapped(_, later) => format!("now {action} before it {}", self::action(later)),
+        })
+    }
+
+    fn of_added(&self, event: Event<'a, 't>) -> String {
+        match event.callers().last() {
+            _ if has_like(self.before, event) => format!("now {} in more places", action(event)),
+            Some(helper) if !self.before.frames.is_empty() => {
+                format!("now {}, {}", action_in_task(helper), by_helper(event))
+            }
+            _ => format!("now {}", action_with_effect(event)),
         }
     }
 
-    /// Returns `true` if both versions have an event equally often, with those of their callees.
-    fn is_as_frequent(&self, event: Event<'a, 't>) -> bool {
-        self.before.named(event.name()).len() == self.after.named(event.name()).len()
+    fn of_removed(&self, event: Event<'a, 't>) -> Option<String> {
+        let has_namesake = !self.after.named(event.name()).is_empty();
+        Some(match event.callers().last() {
+            _ if self.only_counts(Edit::Removed(event)) => {
+                format!("now {} in fewer places", action(event))
+            }
+            // The namesake may be about the same object, under another name.
+            _ if has_namesake && self.keeps_variable_of(event) => return None,
+            Some(helper) => format!("no longer {}, {}", action(helper), by_helper(event)),
+            None if has_like(self.after, event) => format!("no longer {} directly", action(event)),
+            None => format!("no longer {}", with_effect(event, action)),
+        })
+    }
+
+    fn of_test(&self, edit: Edit<'a, 't>, test: &Condition<'t>) -> Option<String> {
+        let action = action(edit.event());
+        let version = match edit {
+            Edit::Lost(..) => self.before,
+            _ => self.after,
+        };
+        let test = quoted(version, test).unwrap_or_else(|| "a condition".to_owned());
+        Some(match self.test_change(edit.event())? {
+            TestChange::Added => format!("now {action} depending on {test}"),
+            TestChange::Removed => format!("no longer tests {test} before it {action}"),
+            TestChange::Inverted => format!("now {action} for another result of {test}"),
+        })
     }
 
     /// Returns `true` if an edit adds or removes an event that the function has elsewhere too.
@@ -70,61 +84,58 @@ impl<'a, 't> Alignment<'a, 't> {
                 new.name() == edit.event().name() && object(*new) == object(edit.event())
             })
     }
+}
 
-    /// Returns `true` if both versions of an event depend on the expression that `changed` tests.
-    fn keeps_test(&self, edit: Edit<'a, 't>, changed: &Circumstance<'t>) -> bool {
-        let Some(test) = tested_text(self.version_of(edit), changed) else {
-            return false;
-        };
-        let has_test = |event: Event<'a, 't>| {
-            let mut all = event.circumstances().iter();
-            all.any(|it| tested_text(event.trace, it) == Some(test))
-        };
-        let mut pairs = self.pairs.iter();
-        pairs.any(|(old, new)| *new == edit.event() && has_test(*old) && has_test(*new))
-    }
+/// Describes an event as a clause about the outermost call that leads to it.
+fn by_helper(event: Event<'_, '_>) -> String {
+    let distance = if event.depth() > 1 { " indirectly" } else { "" };
+    format!("which {}{distance}", action_in_task(event))
+}
 
-    /// Returns the version that has the circumstance of an edit.
-    fn version_of(&self, edit: Edit<'a, 't>) -> &'a Trace<'t> {
-        match edit {
-            Edit::Lost(..) => self.before,
-            _ => self.after,
-        }
-    }
+/// Returns `true` if the `other` version has an event with the same words, perhaps in a callee.
+fn has_like<'t>(other: &Trace<'t>, event: Event<'_, 't>) -> bool {
+    let mut namesakes = other.named(event.name()).into_iter();
+    namesakes.any(|it| action(it) == action(event) && it.role() != Role::Exit)
+}
 
-    fn circumstance(&self, edit: Edit<'a, 't>, circumstance: &Circumstance<'t>) -> String {
-        let qualifier = &circumstance.qualifier;
-        match (qualifier.key, qualifier.value.as_str()) {
-            (QualifierKey::When | QualifierKey::OnlyWhen, _) => {
-                format!("depending on {}", self.test(edit, circumstance))
-            }
-            (QualifierKey::Under, lock) => format!("while it holds `{}`", field_name(lock)),
-            (QualifierKey::Inside, TASK) => "in another task or thread".to_owned(),
-            (QualifierKey::Inside, LOOP) => "in a loop".to_owned(),
-            (QualifierKey::Inside, SELECT) => "in a `select!`".to_owned(),
-            (QualifierKey::Result, PASSED_ON) => "and passes the error on".to_owned(),
-            (QualifierKey::Result, _) => "and drops the handle".to_owned(),
-            _ => qualifier.to_string(),
-        }
-    }
-
-    /// Quotes the test behind a condition, as the version that has it spells it.
-    fn test(&self, edit: Edit<'a, 't>, circumstance: &Circumstance<'t>) -> String {
-        match tested_text(self.version_of(edit), circumstance) {
-            Some(text) if is_quotable(text) => {
-                format!("`{text}`")
-            }
-            _ => "a condition".to_owned(),
-        }
+fn circumstance(circumstance: &Circumstance<'_>) -> String {
+    let qualifier = &circumstance.qualifier;
+    match (qualifier.key, qualifier.value.as_str()) {
+        (QualifierKey::Under, lock) => format!("while it holds `{}`", field_name(lock)),
+        (QualifierKey::Inside, TASK) => "in another task or thread".to_owned(),
+        (QualifierKey::Inside, LOOP) => "in a loop".to_owned(),
+        (QualifierKey::Inside, SELECT) => "in a `select!`".to_owned(),
+        (QualifierKey::Result, PASSED_ON) => "and passes the error on".to_owned(),
+        (QualifierKey::Result, _) => "and drops the handle".to_owned(),
+        _ => qualifier.to_string(),
     }
 }
 
 /// Describes an event, and for a call the most telling thing that its callee does.
 pub(super) fn action_with_effect(event: Event<'_, '_>) -> String {
+    with_effect(event, action_in_task)
+}
+
+fn with_effect(event: Event<'_, '_>, words: fn(Event<'_, '_>) -> String) -> String {
     match event.effects().into_iter().find(|effect| *effect != event) {
-        Some(effect) => format!("{}, which {}", action(event), action(effect)),
-        None => action(event),
+        Some(effect) => format!("{}, which {}", words(event), action_in_task(effect)),
+        None => words(event),
     }
+}
+
+/// Describes an event, and says so if its function leaves it to a closure, a task or a thread.
+fn action_in_task(event: Event<'_, '_>) -> String {
+    let is_spawned = (event.circumstances().iter()).any(|it| {
+        it.qualifier == QualifierKey::Inside.of(TASK)
+            && event.callers().take(1).all(|call| !call.has(&it.qualifier))
+    });
+    let mut around = event.node().ancestors();
+    let place = match around.any(|outer| outer.kind() == NodeKind::Closure) {
+        _ if is_spawned => " in a task or thread that it starts",
+        true => " in a closure",
+        false => "",
+    };
+    action(event) + place
 }
 
 fn action(event: Event<'_, '_>) -> String {
@@ -158,6 +169,10 @@ fn action(event: Event<'_, '_>) -> String {
 fn object<'a>(event: Event<'a, '_>) -> Option<&'a str> {
     let declared = event.name().object.as_deref()?;
     match event.data().operation.subject {
+        // The end of a channel may have come out of the declared object, as a part of a message.
+        Some(subject) if subject.kind() == NodeKind::Variable && event.role() == Role::Send => {
+            Some(subject.name())
+        }
         _ if declared.contains("::") => Some(field_name(declared)),
         Some(subject) if subject.kind() == NodeKind::Variable => Some(subject.name()),
         // A handle that is used where it is made has no name.
@@ -166,9 +181,10 @@ fn object<'a>(event: Event<'a, '_>) -> Option<&'a str> {
     }
 }
 
-fn tested_text<'t>(trace: &Trace<'t>, circumstance: &Circumstance<'t>) -> Option<&'t str> {
-    let condition = circumstance.condition.as_ref()?;
-    Some(trace.workspace.text(extent(condition.node)))
+/// Quotes a test as the `version` that has it spells it, if that is short.
+fn quoted<'t>(version: &Trace<'t>, test: &Condition<'t>) -> Option<String> {
+    let text = version.workspace.text(extent(test.node));
+    is_quotable(text).then(|| format!("`{text}`"))
 }
 
 /// Returns the span of an expression with its operands. That of a method call starts at its name.

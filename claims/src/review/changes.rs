@@ -125,11 +125,9 @@ fn of_event<'t>(
     change: &EventChange,
     fixed: &BTreeSet<String>,
 ) -> Option<ReviewItem> {
+    let predicate = change.predicate.as_ref()?;
     if change.kind == ChangeKind::Split {
-        let text = format!(
-            "{}. Another thread can change it in between",
-            change.predicate
-        );
+        let text = format!("{predicate}. Another thread can change it in between");
         return Some(item(&change.at, &text, Risk::Split, None));
     }
     let newest = function.function();
@@ -174,17 +172,7 @@ fn of_event<'t>(
         ChangedPlace::Old(_) => ChangedPlace::Old(place),
         ChangedPlace::New(_) => ChangedPlace::New(place),
     };
-    let predicate = match event.callers().last() {
-        Some(helper) if change.kind == ChangeKind::Removed => {
-            format!(
-                "no longer calls {}, which {}",
-                helper.name().quoted(),
-                change.action
-            )
-        }
-        _ => change.predicate.clone(),
-    };
-    Some(item(&at, &predicate, risk, siblings))
+    Some(item(&at, predicate, risk, siblings))
 }
 
 /// Returns `true` if a helper has a step, and in the other version one has it too, or has the same

@@ -70,12 +70,14 @@ fn head(review: &Review) -> String {
             "no change of findings, lock orders, joins, signals or guards was found".to_owned()
         }
         ReviewVerdict::Changed if review.items.is_empty() => match changed_functions(review) {
-            Some(names) => format!("no known risk, but synchronisation changes in {names}"),
+            Some(names) => {
+                format!("no known risk, but code that synchronises is edited in {names}")
+            }
             None => format!("{} came or went", counted(review.n_notes, "note")),
         },
         ReviewVerdict::Changed | ReviewVerdict::ReadClosely => match changed_functions(review) {
             Some(names) => format!(
-                "{}. Synchronisation also changes in {names}",
+                "{}. Code that synchronises is also edited in {names}",
                 counts(review)
             ),
             None => counts(review),
