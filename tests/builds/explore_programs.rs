@@ -193,6 +193,23 @@ fn two_tests_that_share_a_file_are_a_pair_wherever_it_is() {
 }
 
 #[test]
+fn a_log_that_all_tests_share_does_not_use_up_the_pairs() {
+    let package = Scratch::with_warm_target("explore-common-log");
+    let mut tests = r#"fn run(script: &str) {
+            let script = format!("echo >> app.log; {script}");
+            assert!(std::process::Command::new("sh").args(["-c", &script]).output().unwrap().status.success());
+        }
+        #[test] fn with_folder_1() { run("mkdir work") }
+        #[test] fn with_folder_2() { run("mkdir work") }"#.to_owned();
+    tests.extend((0..6).map(|n| format!("#[test] fn plain_{n}() {{ run(\"\") }}")));
+    package
+        .package(&tests)
+        .run(&["test", "--explore", "--executions=4", "--pairs=1"])
+        .assert_exit(1, "pair with_folder_1 + with_folder_2")
+        .assert_exit(1, "the file `work` and the file `app.log`");
+}
+
+#[test]
 fn a_serial_test_meets_what_the_earlier_ones_have_left() {
     let package = Scratch::with_warm_target("explore-serial");
     package.package(

@@ -134,7 +134,8 @@ impl Resource {
     }
 }
 
-/// Returns the meetings of some tests of one binary, with only the pairs that are wanted.
+/// Returns the meetings of some tests of one binary, with only the pairs that are wanted. The smallest come first:
+/// what all tests use, such as their program's log, is shared on purpose.
 pub(crate) fn meetings(tests: &[Footprint], is_wanted: impl Fn(Pair) -> bool) -> Vec<Meeting> {
     let mut users = BTreeMap::<&Resource, Vec<(usize, &Use)>>::new();
     for (at, test) in tests.iter().enumerate() {
@@ -175,6 +176,7 @@ pub(crate) fn meetings(tests: &[Footprint], is_wanted: impl Fn(Pair) -> bool) ->
             unlikely_pairs,
         });
     }
+    meetings.sort_by_key(|meeting| meeting.pairs.len());
     meetings
 }
 

@@ -259,7 +259,20 @@ impl<'a> BinarySearch<'a> {
             .meetings
             .iter()
             .filter(|it| !matches!(it.resource, Resource::Static(_) | Resource::Address(_)));
-        let pairs = outside.flat_map(|meeting| &meeting.pairs).copied();
+        // No resource gets a second pair before each has had one.
+        let n_tried = |meeting: &Meeting| {
+            meeting
+                .pairs
+                .iter()
+                .filter(|it| self.chosen.contains(*it))
+                .count()
+        };
+        let open = outside.filter(|meeting| n_tried(meeting) < meeting.pairs.len());
+        let pairs = open
+            .min_by_key(|meeting| n_tried(meeting))?
+            .pairs
+            .iter()
+            .copied();
         pairs
             .filter(|pair| !self.chosen.contains(pair))
             .min_by_key(|pair| self.cost(*pair))
@@ -325,7 +338,11 @@ impl<'a> BinarySearch<'a> {
             let has_failed =
                 result.outcome == TestOutcome::Failed && self.pass_alone(*pair, on_event);
             if has_failed {
-                let shared = self.footprints[pair[0]].shared_with(&self.footprints[pair[1]]);
+                let mut shared = self.footprints[pair[0]].shared_with(&self.footprints[pair[1]]);
+                shared.sort_by_cached_key(|resource| {
+                    let meeting = self.meetings.iter().find(|it| it.resource == *resource);
+                    meeting.map_or(usize::MAX, |it| it.pairs.len())
+                });
                 self.meetings
                     .retain(|meeting| !shared.contains(&meeting.resource));
                 result.shared = shared
