@@ -18,6 +18,8 @@ mod new;
 mod next_command;
 mod own_reports;
 mod provenance;
+mod range;
+mod reading;
 mod rename;
 mod test_builds;
 pub(crate) mod tree_copy;

@@ -83,11 +83,13 @@ pub mod internal {
     pub use crate::checks::outcome::Outcome;
     pub use crate::controls::watch::{WatchState, Watched};
     pub use crate::controls::{ControlResult, ControlVerdict};
+    pub use crate::draft::bug_list::Acceptance;
     pub use crate::draft::fix::DraftedFix;
     pub use crate::draft::history::{BlamedLines, Commit, Version};
     pub use crate::draft::other_changes::{
         FixedFile, unguarded_in_dependencies, unguarded_in_file,
     };
+    pub use crate::draft::range::CommitInRange;
     pub use crate::draft::test_choice::{
         FixTests, FoundTest, TestFeatures, TestFile, TestRequest, TestTree,
     };

@@ -1,17 +1,23 @@
 //! The findings that a workspace has accepted, by its baseline or its levels. They refute no fix.
 
-use interlock_lints::internal::Finding;
-use interlock_lints::{Baseline, Level};
-use interlock_source::{Sources, Workspace};
+use std::collections::BTreeSet;
 
+use interlock_lints::internal::{Finding, Report};
+use interlock_lints::{Baseline, Level};
+use interlock_source::internal::SecondPass;
+use interlock_source::{Sources, Span, Workspace};
+
+use super::needed_build::Lines;
 use crate::args::LevelArgs;
-use crate::baseline;
+use crate::config::Settings;
 use crate::levels::Levels;
+use crate::{baseline, second_pass};
 
 /// The baseline and the levels of a workspace.
 pub(super) struct Accepted {
     baseline: Option<Baseline>,
     levels: Levels,
+    settings: Settings,
 }
 
 impl Accepted {
@@ -21,7 +27,32 @@ impl Accepted {
         Ok(Accepted {
             baseline: baseline::read(&root.join(baseline::FILE))?,
             levels: Levels::of(sources, &settings, &LevelArgs::default())?,
+            settings,
         })
+    }
+
+    /// Returns the lines behind features that are off, at which `check` warns of one of these locks.
+    pub(super) fn warnings_behind_features(
+        &self,
+        workspace: &Workspace,
+        locks: &BTreeSet<String>,
+    ) -> Vec<Lines> {
+        let pass = SecondPass::of(workspace, &self.settings.skipped_features);
+        let Some(second) = &pass.workspace else {
+            return Vec::new();
+        };
+        let mut report = Report::default();
+        second_pass::merge(&pass, (&self.settings, &self.levels), second, &mut report);
+        let findings = report.findings.iter().filter(|finding| {
+            finding.level >= Level::Warn && finding.locks.iter().any(|lock| locks.contains(lock))
+        });
+        let line = |span: Span| {
+            (
+                second.file(span.file).absolute.clone(),
+                vec![span.range.start.line],
+            )
+        };
+        findings.flat_map(second_pass::spans).map(line).collect()
     }
 
     /// Tells for each finding whether it is accepted.

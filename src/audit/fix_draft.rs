@@ -12,16 +12,15 @@ use interlock_claims::internal::{
 use interlock_claims::{TestCheck, shell_word};
 use interlock_model_runner::can_instrument;
 use interlock_reports::internal::{NextCommand, warning_lines};
-use interlock_source::internal::{LineState, RealPath, Switches, TestFunction, discover};
+use interlock_source::internal::{LineState, RealPath, TestFunction, discover};
 use interlock_source::{LoadError, LoadOptions, Project, Workspace};
 
-use super::accepted::Accepted;
-use super::blame::blamed_lines;
 use super::change::{Change, ChangedFile};
 use super::decide::{analyse, analysed, load};
 use super::given_build::select_packages;
 use super::later_tests::{LaterTest, files_naming, later_tests};
-use super::needed_build::{Candidate, Lines, needed_build};
+use super::needed_build::needed_build;
+use super::reading::{Reading, adds_features};
 use super::test_builds::checks;
 use super::tree_copy::{Origin, Snapshot, TreeCopy};
 use super::tree_files::{Extent, normalised, relative};
@@ -74,13 +73,13 @@ pub(super) struct FixDraft {
 }
 
 /// The tree of a fix, with its changed files sorted by package.
-struct Tree {
-    root: PathBuf,
-    snapshot: Option<Snapshot>,
+pub(super) struct Tree {
+    pub(super) root: PathBuf,
+    pub(super) snapshot: Option<Snapshot>,
     /// The project at the fix, with every feature.
     project: Project,
     /// The root of the checkout, or its counterpart in the snapshot.
-    top: PathBuf,
+    pub(super) top: PathBuf,
 }
 
 /// The files of a fix in which tests are sought.
@@ -196,7 +195,7 @@ impl Tree {
     }
 
     /// Returns the workspace's directory in the tree of the fix.
-    fn fixed_root(&self) -> PathBuf {
+    pub(super) fn fixed_root(&self) -> PathBuf {
         self.snapshot
             .as_ref()
             .map_or_else(|| self.root.clone(), Snapshot::root)
@@ -217,7 +216,7 @@ impl Tree {
     }
 
     /// Lists the changes that no watch covers. `states` are those of each file's changed lines.
-    fn add_unguarded(
+    pub(super) fn add_unguarded(
         &self,
         change: &Change,
         (after, states): (&Workspace, &[Vec<LineState>]),
@@ -242,7 +241,7 @@ impl Tree {
     }
 
     /// Describes the packages outside the workspace that the change touches.
-    fn outside(&self, change: &Change) -> Vec<String> {
+    pub(super) fn outside(&self, change: &Change) -> Vec<String> {
         let mut folders = BTreeMap::new();
         for file in change
             .files
@@ -273,76 +272,41 @@ impl Tree {
 impl FixDraft {
     pub(super) fn of(request: &Request<'_>, change: Change) -> anyhow::Result<FixDraft> {
         let later = later_tests(&change, request.tests);
-        let (mut tree, id) = (request.tree(&change, &later)?, &change.id);
-        let (root, fixed_root) = (tree.root.clone(), tree.fixed_root());
+        let mut tree = request.tree(&change, &later)?;
         progress(
             request.quiet,
-            &format!("comparing {id:.12} with {:.12}", change.parent),
+            &format!("comparing {:.12} with {:.12}", change.id, change.parent),
         );
-
-        let lines = |file: &ChangedFile| (tree.top.join(&file.name), file.lines.clone());
-        let wanted: Vec<Lines> = change.files.iter().map(lines).collect();
         let mut given = request.build.clone();
-        select_packages(&mut given, request.selection, &fixed_root)?;
-        let needed = needed_build(&given, &wanted, |_| true, |own| load(own, &fixed_root));
-        let needed = needed.with_context(|| format!("in commit {id}"))?;
-        let remarks = [tree.outside(&change), unread(&change, &needed)].concat();
-        let accepted = Accepted::read(&needed.sources, &root)?;
-        let (build, after) = (needed.build, analysed(needed.sources)?);
-        crate::run::note_gaps(&after);
-        if build != given {
-            print_stderr(&format!("note: the changed code is analysed with {build}"));
+        select_packages(&mut given, request.selection, &tree.fixed_root())?;
+        let reading = Reading::of_all_paths(&tree, &change, &given, request.limit)?;
+        crate::run::note_gaps(&reading.after);
+        if reading.build != given {
+            print_stderr(&format!(
+                "note: the changed code is analysed with {}",
+                reading.build
+            ));
         }
-
-        let mut copies = match &tree.snapshot {
-            Some(snapshot) => TreeCopy::of_snapshot(snapshot, &build),
-            None => TreeCopy::of_workspace(&after, &build),
-        };
-        let (mut drafted, mut parent) = (DraftedFix::default(), None);
-        if !change.files.is_empty() && after.coverage().n_bodies > 0 {
-            let object = format!("{}:./Cargo.toml", change.parent);
-            if crate::git::git(&root, &["rev-parse", "--verify", &object]).is_none() {
-                let (parent, root) = (&change.parent, root.display());
-                return Err(
-                    UsageError(format!("commit {parent} has no Cargo.toml in {root}")).into(),
-                );
-            }
-            let before = copies.analysed_at(&change.parent, &[]);
-            let before = before.with_context(|| format!("in commit {}", change.parent))?;
-            let blame = |version, file: &str| {
-                let name = relative(&tree.top, &normalised(&fixed_root.join(file)));
-                blamed_lines(&change, version, &name)
-            };
-            drafted = DraftedFix::of(
-                (&before, &after),
-                &change.commit(),
-                request.limit,
-                &blame,
-                &|findings| accepted.of(&after, findings),
-            );
-            parent = Some(before);
-        }
-
-        tree.add_unguarded(&change, (&after, &needed.states), &mut drafted);
-        drafted.draft.remarks.extend(remarks);
 
         let mut fix = FixDraft {
             given_manifest: request.manifest_path.map(Path::to_owned),
             change,
-            root,
-            build,
-            drafted,
-            after,
+            root: tree.root.clone(),
+            build: reading.build,
+            drafted: reading.drafted,
+            after: reading.after,
             second_build: None,
-            before: parent,
+            before: reading.before,
             snapshot: None,
-            copies,
+            copies: reading.copies,
             tests: FixTests::default(),
             saved: SavedSchedules::new(),
         };
         fix.add_later_tests(&mut tree, &later)?;
         fix.read_doubted_features()?;
-        fix.find_tests(&tree, request, &later)?;
+        if !reading.is_widened {
+            fix.find_tests(&tree, request, &later)?;
+        }
         fix.snapshot = tree.snapshot;
         Ok(fix)
     }
@@ -372,7 +336,6 @@ impl FixDraft {
         if wanted.is_empty() {
             return Ok(());
         }
-        let adds_features = |own: &Switches| own.cfgs.is_empty() && !own.removes();
         let needed = needed_build(&self.build, &wanted, adds_features, |own| load(own, root))?;
         if needed.build != self.build {
             self.second_build = Some(analysed(needed.sources)?);
@@ -586,23 +549,4 @@ fn manifest_above(top: &Path, name: &str) -> Option<PathBuf> {
     folders
         .map(|own| top.join(own).join("Cargo.toml"))
         .find(|own| own.is_file())
-}
-
-/// Describes the first changed line of each file that stays behind a false predicate.
-fn unread(change: &Change, needed: &Candidate) -> Vec<String> {
-    let remark = |(file, states): (&ChangedFile, &Vec<LineState>)| {
-        file.lines.iter().zip(states).find_map(|(line, state)| match state {
-            LineState::Off(predicate, _) => Some(format!(
-                "not read: {}:{line} is behind `cfg({predicate})`; choose that build with --features or --cfg",
-                file.name
-            )),
-            _ => None,
-        })
-    };
-    change
-        .files
-        .iter()
-        .zip(&needed.states)
-        .filter_map(remark)
-        .collect()
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use interlock_claims::TestCheck;
 use interlock_model_runner::TestTarget;
-use interlock_source::internal::test_functions;
+use interlock_source::internal::{test_functions, written_items};
 
 use super::change::Change;
 
@@ -29,7 +29,7 @@ impl LaterTest {
     }
 }
 
-/// Returns the tests of these names that only the working tree has, committed or not.
+/// Returns the tests of these names that only the working tree has, committed or not, or whose edit is not committed.
 pub(super) fn later_tests(change: &Change, names: &[String]) -> Vec<LaterTest> {
     let mut found = Vec::new();
     for name in names.iter().filter_map(|path| path.rsplit("::").next()) {
@@ -38,11 +38,17 @@ pub(super) fn later_tests(change: &Change, names: &[String]) -> Vec<LaterTest> {
                 .iter()
                 .any(|test| test.path.rsplit("::").next() == Some(name))
         };
+        let mut is_edited = false;
         for file in files_naming(&change.repository, None, name) {
             let today = std::fs::read(change.repository.join(&file)).unwrap_or_default();
-            if has_test(&String::from_utf8_lossy(&today))
-                && !has_test(&change.text_at(&change.id, &file))
-            {
+            let (today, committed) = (
+                String::from_utf8_lossy(&today),
+                change.text_at("HEAD", &file),
+            );
+            let is_changed =
+                has_test(&committed) && code_of(&today, name) != code_of(&committed, name);
+            if has_test(&today) && (is_changed || !has_test(&change.text_at(&change.id, &file))) {
+                is_edited |= is_changed;
                 found.push(LaterTest {
                     name: name.to_owned(),
                     file,
@@ -51,11 +57,18 @@ pub(super) fn later_tests(change: &Change, names: &[String]) -> Vec<LaterTest> {
         }
         // The test may only have moved.
         let mut of_fix = files_naming(&change.repository, Some(&change.id), name).into_iter();
-        if of_fix.any(|file| has_test(&change.text_at(&change.id, &file))) {
+        if !is_edited && of_fix.any(|file| has_test(&change.text_at(&change.id, &file))) {
             found.retain(|test| test.name != name);
         }
     }
     found
+}
+
+/// Returns the tokens of the functions of this name.
+fn code_of<'t>(text: &'t str, name: &str) -> Vec<&'t str> {
+    let items = written_items(text).into_iter().map(|item| item.tokens);
+    let named = items.filter(|tokens| tokens.windows(2).any(|pair| pair == ["fn", name]));
+    named.flatten().collect()
 }
 
 /// Returns the Rust files that contain a word, in a commit or else in the working tree.

@@ -234,6 +234,38 @@ fn incidental() {}";
 
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn races_on_two_objects_are_two_bugs_also_for_an_edited_test() {
+    let scratch = Scratch::with_warm_target("fix-two-objects");
+    let buggy = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+#[derive(Default)]
+pub struct Shop { pub sold: AtomicU32, pub paid: AtomicU32 }
+impl Shop { pub fn sell(&self) {
+    self.sold.store(self.sold.load(SeqCst) + 1, SeqCst);
+    self.paid.store(self.paid.load(SeqCst) + 1, SeqCst);
+} }";
+    let tests = "fn race() -> sample::Shop {
+    let shop = sample::Shop::default();
+    std::thread::scope(|scope| { scope.spawn(|| shop.sell()); shop.sell() });
+    shop
+}
+#[test] fn sold() { assert_eq!(race().sold.into_inner(), 2) }
+#[test] fn paid() { race(); }";
+    scratch
+        .package(buggy)
+        .write("tests/race.rs", tests)
+        .commit();
+    scratch
+        .package(&buggy.replace("store(self.sold.load(SeqCst) + ", "fetch_add("))
+        .commit();
+    let sharper = tests.replace("race(); }", "assert_eq!(race().paid.into_inner(), 2) }");
+    scratch.write("tests/race.rs", sharper);
+    one_command(&scratch, "HEAD", &["--test", "sold", "--test", "paid"])
+        .assert_exit(3, "VERIFIED     sold-passes")
+        .assert_exit(3, "REFUTED      paid-passes");
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn each_race_of_a_fix_keeps_a_test_and_the_listed_fix_is_where_the_run_was() {
     let scratch = Scratch::with_warm_target("fix-two-races");
     let buggy = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};

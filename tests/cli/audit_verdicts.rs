@@ -85,6 +85,18 @@ fn a_release_that_leaves_the_guard_held_is_an_incomplete_fix() {
             incomplete,
         ),
         ("wildcard", with(""), with("let _ = stock;"), incomplete),
+        (
+            "copy",
+            with("").replace("self.book()", "let _n = (stock.len(), self.book())"),
+            with("let n = stock.len();").replace("self.book()", "let _n = (n, self.book())"),
+            incomplete,
+        ),
+        (
+            "other",
+            with("let name = String::new();"),
+            with("let name = String::new(); drop(name);"),
+            named,
+        ),
         ("match", by_if.to_owned(), by_match.to_owned(), incomplete),
         (
             "print",
@@ -196,6 +208,68 @@ fn a_fix_that_leaves_a_path_is_refuted_until_that_is_gone() {
     one_command(&scratch, "HEAD~2..HEAD", &[]).assert_exit(0, "audit result: ok\n");
 }
 
+/// A double lock in `sell`, and `more` methods.
+fn selling(more: &str) -> String {
+    format!(
+        "pub struct Shop {{ stock: std::sync::Mutex<u32> }}
+        impl Shop {{
+            fn book(&self) {{ *self.stock.lock().unwrap() += 1; }}
+            pub fn sell(&self) {{ let till = self.stock.lock(); /* first */ self.book(); }}
+            {more}
+        }}"
+    )
+}
+
+const REFUND: &str = "pub fn refund(&self) { let _held = self.stock.lock(); self.book(); }";
+
+#[test]
+fn a_bug_keeps_its_identity_through_a_rename() {
+    let before = selling(REFUND);
+    for (old, new) in [("stock", "shelf"), ("Shop", "Store"), ("book", "note")] {
+        let half = released(&before, "first").replace(old, new);
+        let scratch = history(&format!("half-{new}"), &before, &half);
+        one_command(&scratch, "HEAD", &[]).assert_exit(3, "the fix is incomplete");
+
+        let scratch = history(&format!("only-{new}"), &before, &before.replace(old, new));
+        let run = one_command(&scratch, "HEAD", &[]);
+        assert!(
+            run.code == 4 && !run.err.contains("introduces"),
+            "{new}: {}",
+            run.err
+        );
+    }
+}
+
+#[test]
+fn a_path_behind_a_feature_is_left_too() {
+    let before = selling(&format!("#[cfg(feature = \"refunds\")] {REFUND}"));
+    let scratch = Scratch::new("verdicts-path-of-feature");
+    let manifest = format!("{PACKAGE}\n[features]\nrefunds = []");
+    scratch
+        .write("Cargo.toml", manifest)
+        .write("src/lib.rs", &before)
+        .commit();
+    scratch
+        .write("src/lib.rs", released(&before, "first"))
+        .commit();
+    one_command(&scratch, "HEAD", &[]).assert_exit(3, "a deadlock in `Shop::refund` is left");
+}
+
+#[test]
+fn a_range_has_the_bugs_of_its_commits_as_they_are_at_its_end() {
+    let (buggy, fixed) = (selling(""), released(&selling(""), "first"));
+    let edited = |source: &str| source.replace("+= 1", "+= 2");
+    let scratch = history("fix-undone", &buggy, &fixed);
+    scratch.package(&edited(&buggy)).commit();
+    one_command(&scratch, "HEAD~2..HEAD", &[]).assert_exit(3, "the fix is incomplete");
+
+    scratch.package(&edited(&fixed)).commit();
+    let with_bug = scratch.git(&["rev-parse", "--short=7", "HEAD^"]);
+    one_command(&scratch, "HEAD~2..HEAD", &[])
+        .assert_exit(0, "a deadlock in `Shop::sell` is fixed")
+        .assert_exit(0, &format!("Before, in `{}`", with_bug.trim()));
+}
+
 #[test]
 fn an_accepted_finding_is_named_and_refutes_nothing() {
     let scratch = history("accepted", SHOP, &released(SHOP, "first"));
@@ -247,7 +321,7 @@ fn code_behind_a_feature_is_read() {
         assert!(
             scratch
                 .read("out/audit.toml")
-                .contains("[[target.build]]\nfeatures = [\"log\"]")
+                .contains("\nfeatures = [\"log\"]")
         );
     }
 }
@@ -271,6 +345,21 @@ fn a_removed_line_fails_wherever_it_returns_without_its_replacement() {
             .assert_exit(3, "has a line from before the fix again: `self.cash.store(");
         audit(&after).assert_exit(0, "not verified");
     }
+    let old_line = "self.cash.store(self.cash.load(SeqCst) + n, SeqCst);";
+    let helper = after
+        .replace("self.cash.fetch_add(n, SeqCst);", "self.pay(n);")
+        .replace(
+            "pub fn idle(&self) {}",
+            &format!("fn pay(&self, n: u32) {{ {old_line} }}"),
+        );
+    (scratch.package(&helper).run(&["audit", "out"])).assert_exit(3, "`Stock::pay` has a line");
+    let moved = atomic(STOCK, "sold").replace("book", "note");
+    (scratch
+        .package("mod stock;")
+        .write("src/stock.rs", moved)
+        .run(&["audit", "out"]))
+    .assert_exit(3, "`Stock::note` has a line");
+
     let both = after.replace(
         "let n =",
         "self.cash.store(self.cash.load(SeqCst) + n, SeqCst);\nlet n =",
@@ -312,6 +401,10 @@ fn a_finding_is_called_what_it_is_and_a_wrapper_fixes_none() {
         &[],
     )
     .assert_exit(0, "## 1. Lost update: `total`")
+    .assert_exit(
+        0,
+        "**Cause.** The lock is released between the read and the write.",
+    )
     .assert_exit(
         0,
         "1. `src/lib.rs:3`: in `Meter::add`, the state is read here",

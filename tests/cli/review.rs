@@ -115,6 +115,16 @@ fn a_variant_in_a_plan_is_the_step_that_its_arm_takes() {
 }
 
 #[test]
+fn the_rename_of_a_callee_brings_no_warning() {
+    let before = format!(
+        "{LOCKS}impl S {{ fn get(&self) {{ drop(self.a.lock()); }}
+        pub fn run(&self) {{ let _a = self.a.lock(); self.get(); }} }}"
+    );
+    let run = review("callee", &before, &before.replace("get", "look"));
+    assert!(run.out.starts_with("**UNCHANGED**"), "{}", run.out);
+}
+
+#[test]
 fn a_rename_a_test_and_other_line_endings_get_one_line() {
     let before = stream(HURRIES);
     let after = before

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use interlock_source::{Function, Span, Workspace};
 
+use crate::base::traversal::callees;
 use crate::base::words::words;
 use crate::events::{Role, Trace, statement_of};
 use crate::manifest::diff::{is_code, key};
@@ -60,8 +61,10 @@ pub(crate) fn removed_lines(
         let lines = lines.filter(|(number, line)| numbers.contains(number) && is_code(line));
         let code = Vec::from_iter(lines.map(|(_, line)| line.trim())).join("\n");
 
+        let replacement = most_similar(&added, &code);
         let line = RemovedLine {
-            replacement: most_similar(&added, &code).map(str::to_owned),
+            replacement: replacement.map(str::to_owned),
+            n_replacements: replacement.map_or(1, |line| n_copies(&new_code, line)),
             n_kept: n_copies(&new_code, &code),
             n_in_file: n_in_file(after, new, &code),
             code,
@@ -85,21 +88,82 @@ impl Watch {
     ) -> Option<(&RemovedLine, &'w Function)> {
         let named = self.functions(workspace);
         self.removed_lines.iter().find_map(|line| {
-            let has_it = |function: &&Function| {
-                let code = key(workspace.text(function.span));
-                n_copies(&code, &line.code) > line.n_kept
-                    && line.replacement.iter().all(|new| n_copies(&code, new) == 0)
-            };
+            let has_it = |function: &&Function| line.is_back_in(workspace.text(function.span));
             let has_grown = n_copies_in_file(workspace, &self.file, &line.code) > line.n_in_file;
             let function = match named[..] {
-                [only] if self.lookalikes.is_empty() => Some(only).filter(has_it),
-                _ if !has_grown => None,
-                // The function has been renamed.
-                [] => self.neighbours(workspace).find(has_it),
-                _ => named.iter().copied().find(has_it),
+                [only] if self.lookalikes.is_empty() => Some(only).filter(has_it).or_else(|| {
+                    self.helper_with(workspace, only, line)
+                        .filter(|_| has_grown)
+                }),
+                // The function has been renamed or moved.
+                [] => match self.successor(workspace, line) {
+                    Some(successor) => Some(successor).filter(has_it),
+                    None => self
+                        .neighbours(workspace)
+                        .filter(|_| has_grown)
+                        .find(has_it),
+                },
+                _ => named.iter().copied().filter(|_| has_grown).find(has_it),
             };
             Some((line, function?))
         })
+    }
+
+    /// Returns the function, of any name and file, that has a line or its replacement among most of the lines that
+    /// were around it.
+    fn successor<'w>(&self, workspace: &'w Workspace, line: &RemovedLine) -> Option<&'w Function> {
+        let is_context = |known: &&str| {
+            words(known).count() > 1 && line.replacement.as_deref() != Some(known.trim())
+        };
+        let context = Vec::from_iter(self.diff.as_ref()?.expected_lines().filter(is_context));
+        // A function that always had the line may share a neighbouring one by chance.
+        let n_needed = if line.n_in_file == 0 {
+            1
+        } else {
+            context.len().div_ceil(2).max(1)
+        };
+        let others = workspace
+            .functions()
+            .iter()
+            .filter(|it| !it.is_test && !self.is_lookalike(it));
+        let ranked = others.filter_map(|function| {
+            let text = workspace.text(function.span);
+            let n_present = context
+                .iter()
+                .filter(|known| text.contains(known.trim()))
+                .count();
+            let has = |code: &str| n_present >= n_needed && n_copies(&key(text), code) > 0;
+            let is_fixed = line.replacement.as_deref().is_some_and(has);
+            (is_fixed || has(&line.code)).then_some(((n_present, is_fixed), function))
+        });
+        ranked
+            .max_by_key(|(rank, _)| *rank)
+            .map(|(_, function)| function)
+    }
+
+    /// Returns a function of the same file to which `caller` leaves a line, in place of its replacement.
+    fn helper_with<'w>(
+        &self,
+        workspace: &'w Workspace,
+        caller: &Function,
+        line: &RemovedLine,
+    ) -> Option<&'w Function> {
+        let own = workspace.text(caller.span);
+        let called = callees(workspace, std::iter::once(caller.path.as_str()));
+        self.neighbours(workspace).find(|helper| {
+            helper.path != caller.path
+                && called.contains(&helper.path)
+                && line.is_back_in(&format!("{own}\n{}", workspace.text(helper.span)))
+        })
+    }
+}
+
+impl RemovedLine {
+    /// Returns `true` if a function has the line more often than the fix left it, and its replacement less often.
+    fn is_back_in(&self, function: &str) -> bool {
+        let code = key(function);
+        n_copies(&code, &self.code) > self.n_kept
+            && (self.replacement.iter()).all(|new| n_copies(&code, new) < self.n_replacements)
     }
 }
 

@@ -161,7 +161,7 @@ impl Watch {
         others.iter().map(|other| other.path.to_string()).collect()
     }
 
-    fn is_lookalike(&self, function: &Function) -> bool {
+    pub(super) fn is_lookalike(&self, function: &Function) -> bool {
         self.lookalikes.iter().any(|path| **path == *function.path)
     }
 

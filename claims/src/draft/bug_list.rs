@@ -5,21 +5,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use interlock_lints::internal::Finding;
 use interlock_lints::{Certainty, Level};
 use interlock_lockgraph::Witness;
-use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts};
-use interlock_source::{Node, NodeKind, Span, Workspace};
+use interlock_source::{Span, Workspace};
 
 use super::findings::{culprit, overlap};
 use super::nestings::INVERSION;
-use super::progress::{BugId, BugPath, Edge, Progress, Side, progress};
+use super::progress::{BugId, BugPath, Edge, Progress, Side, progress, progress_of_aim};
+use super::renames::Renames;
+use super::scoping::Scoping;
 use crate::Place;
 use crate::base::analysis::{Analysis, LintGroup, REENTRIES};
+use crate::base::callee::bare_name;
 use crate::base::evidence::Evidence;
 use crate::base::nearest::field_name;
 use crate::base::points::points;
 use crate::events::difference::FunctionChange;
 
 /// A function that tells for each finding of the fixed code whether the user's baseline or levels accept it.
-pub(super) type Acceptance<'a> = &'a (dyn Fn(&[Finding]) -> Vec<bool> + Sync);
+pub type Acceptance<'a> = &'a (dyn Fn(&[Finding]) -> Vec<bool> + Sync);
 
 /// A bug, with what the change has done to it.
 pub(super) struct ListedBug<'a> {
@@ -47,7 +49,10 @@ pub(super) fn list<'a>(
     accepts: Acceptance<'_>,
 ) -> Vec<ListedBug<'a>> {
     let mut sides = BTreeMap::<BugId, [Vec<FoundPath<'a>>; 2]>::new();
+    let renames = Renames::of((before, after), differences);
     for (id, mut path) in paths(before) {
+        let id = id.renamed(&renames);
+        path.rename(&renames);
         let mut touched = differences.iter().flat_map(|function| &function.touched);
         path.record.is_edited = touched.any(|span| {
             (path.steps.iter())
@@ -72,23 +77,9 @@ pub(super) fn list<'a>(
     let workspaces = (before.workspace, after.workspace);
     let listed = |(id, [mut before, after]): (BugId, [Vec<FoundPath<'a>>; 2])| {
         for old in &mut before {
-            let is_changed =
-                (differences.iter()).any(|it| *it.function().path == *old.record.function);
-            let mut kept = after.iter().filter(|new| new.calls == old.calls);
-            let is_rescoped = |new: &FoundPath<'_>| {
-                is_changed
-                    && new.record.function == old.record.function
-                    && new.scoping(workspaces.1) != old.scoping(workspaces.0)
-            };
-            old.record.is_edited |= kept.all(is_rescoped);
+            old.note_edits(&after, workspaces, differences);
         }
-        // Two warnings that name no lock may be about different tasks or files of one function.
-        let is_vague =
-            |path: &FoundPath<'_>| path.finding.locks.is_empty() && path.record.level < Level::Deny;
-        let progress = match progress(&side(&before), &side(&after)) {
-            Progress::Incomplete { .. } if after.iter().all(is_vague) => Progress::Remains,
-            progress => progress,
-        };
+        let progress = unless_vague(progress(&side(&before), &side(&after)), &after);
         ListedBug {
             id,
             before,
@@ -96,7 +87,28 @@ pub(super) fn list<'a>(
             progress,
         }
     };
-    sides.into_iter().map(listed).collect()
+    let mut bugs = Vec::from_iter(sides.into_iter().map(listed));
+    excuse_side_effects(&mut bugs);
+    bugs
+}
+
+/// Withdraws a refutation by assumed warnings, if the lost paths were also those of a bug that is fixed. The change
+/// was then aimed at that one.
+fn excuse_side_effects(bugs: &mut [ListedBug<'_>]) {
+    let fixed = bugs.iter().filter(|bug| bug.progress == Progress::Fixed);
+    let starts = BTreeSet::from_iter(fixed.flat_map(|bug| &bug.before).map(FoundPath::start));
+    for bug in bugs {
+        if let Progress::Incomplete { gone, left } = &bug.progress
+            && !gone.is_empty()
+            && gone
+                .iter()
+                .all(|idx| starts.contains(&bug.before[*idx].start()))
+            && (left.iter().map(|idx| &bug.after[*idx].record))
+                .all(|it| it.is_assumed && it.level < Level::Deny)
+        {
+            bug.progress = Progress::Remains;
+        }
+    }
 }
 
 impl<'a> ListedBug<'a> {
@@ -106,6 +118,18 @@ impl<'a> ListedBug<'a> {
 
     pub(super) fn is_incomplete(&self) -> bool {
         matches!(self.progress, Progress::Incomplete { .. })
+    }
+
+    /// Returns `true` if two lists with the same old version have this bug in common.
+    pub(super) fn has_old_paths_of(&self, other: &ListedBug<'_>) -> bool {
+        let first = self.before.first().zip(other.before.first());
+        first.is_some_and(|(one, other)| std::ptr::eq(one.finding, other.finding))
+    }
+
+    /// Judges the bug anew, as one that a commit within the change has set out to fix.
+    pub(super) fn take_as_aim(&mut self) {
+        let progress = progress_of_aim(&side(&self.before), &side(&self.after));
+        self.progress = unless_vague(progress, &self.after);
     }
 
     /// Returns the old findings of a bug that is fixed, or of the functions that no longer have it.
@@ -135,15 +159,79 @@ impl<'a> ListedBug<'a> {
         } else {
             side.len()
         };
-        side[..n_findings].iter().filter(|path| {
-            other
+        // The methods of a renamed or moved type keep their own names and their code.
+        let is_same = |one: &BugPath, other: &BugPath| {
+            one.function == other.function
+                || one.code == other.code
+                    && bare_name(&one.function) == bare_name(&other.function)
+                    && side.iter().all(|it| it.record.function != other.function)
+        };
+        (side[..n_findings].iter())
+            .filter(move |path| !other.iter().any(|it| is_same(&path.record, &it.record)))
+    }
+}
+
+impl BugId {
+    fn renamed(self, renames: &Renames) -> BugId {
+        let mut objects = Vec::from_iter(self.objects.iter().map(|lock| renames.lock(lock)));
+        // The locks of a finding are sorted.
+        if objects != self.objects {
+            objects.sort();
+        }
+        BugId {
+            objects,
+            edges: self
+                .edges
                 .iter()
-                .all(|it| it.record.function != path.record.function)
-        })
+                .map(|edge| renamed_edge(edge, renames))
+                .collect(),
+            ..self
+        }
     }
 }
 
 impl FoundPath<'_> {
+    /// Returns the first two steps: the acquisition, and the call or the wait under it.
+    fn start(&self) -> Vec<Span> {
+        self.steps.iter().take(2).copied().collect()
+    }
+
+    /// Notes the edits of an old path that only the new paths of its bug show.
+    fn note_edits(
+        &mut self,
+        after: &[FoundPath<'_>],
+        (old, new): (&Workspace, &Workspace),
+        differences: &[FunctionChange<'_>],
+    ) {
+        let kept = Vec::from_iter(after.iter().filter(|it| it.calls == self.calls));
+        let function = &self.record.function;
+        let is_changed = differences
+            .iter()
+            .any(|it| *it.function().path == **function);
+        if kept.is_empty() || !is_changed || kept.iter().all(|it| it.record.function != *function) {
+            self.record.is_edited |= kept.is_empty();
+            return;
+        }
+        let then = Scoping::of(old, function, &self.steps);
+        let now = Vec::from_iter(
+            kept.iter()
+                .filter(|it| it.record.function == *function)
+                .map(|it| Scoping::of(new, function, &it.steps)),
+        );
+        self.record.is_edited |= !now.contains(&then);
+        // Whoever tries to release a guard takes even a warning for true, so the path counts as rewritten.
+        if now.iter().all(|it| it.n_releases > then.n_releases) {
+            self.record.code += "\nwithout the release";
+        }
+    }
+
+    fn rename(&mut self, renames: &Renames) {
+        self.record.edge = (self.record.edge.as_ref()).map(|edge| renamed_edge(edge, renames));
+        for code in self.calls.iter_mut().chain([&mut self.record.code]) {
+            *code = renames.code(code);
+        }
+    }
+
     /// Returns the path as one statement about the line that a developer would edit.
     pub(super) fn summary(&self, workspace: &Workspace) -> Evidence {
         let (function, finding) = (&self.record.function, self.finding);
@@ -173,46 +261,20 @@ impl FoundPath<'_> {
             message,
         )
     }
+}
 
-    /// Returns the syntax that decides, or seems to decide, how long the path's guard lives: the constructs around
-    /// its steps, and between those each `drop` and each mention of a guard as a whole.
-    fn scoping(&self, workspace: &Workspace) -> Vec<NodeKind> {
-        let holders = workspace.find_functions(&self.record.function);
-        let held = points(workspace, &holders).flat_map(|(_, point)| &point.held);
-        let guards = BTreeSet::from_iter(held.filter_map(|guard| guard.variable.as_deref()));
-        let trees = workspace.trees();
-        let roots = holders
-            .iter()
-            .filter_map(|it| trees.of(*it.bodies.first()?));
-        let nodes = Vec::from_iter(roots.flat_map(Node::descendants));
-        let steps = Vec::from_iter(self.steps.iter().filter_map(|step| {
-            let mut all = nodes.iter().copied();
-            all.find(|node| {
-                node.point().is_some_and(|point| point.span == *step) || node.span() == *step
-            })
-        }));
-        let starts = steps.iter().map(|step| step.span().range.start);
-        let Some((first, last)) = starts.clone().min().zip(starts.max()) else {
-            return Vec::new();
-        };
-
-        let may_release = |node: &Node<'_>| match node.kind() {
-            NodeKind::Binding => guards.contains(node.name()),
-            NodeKind::Variable => {
-                let user = node.parent().map(Node::kind);
-                guards.contains(node.name())
-                    && !node.is_dereferenced()
-                    && matches!(user, Some(NodeKind::Let | NodeKind::Statement))
-            }
-            kind => kind == NodeKind::Call && node.does(Behaviour::Drops),
-        };
-        let between =
-            (nodes.iter().copied()).filter(|node| (first..last).contains(&node.span().range.start));
-        let around = steps.iter().flat_map(|step| step.ancestors());
-        // A block's last expression becomes a statement when a line is added behind it.
-        let kinds = around.chain(between.filter(may_release)).map(Node::kind);
-        kinds.filter(|kind| *kind != NodeKind::Statement).collect()
+/// Withdraws a refutation by warnings that name no lock. Two may be about different tasks or files of one function.
+fn unless_vague(progress: Progress, left: &[FoundPath<'_>]) -> Progress {
+    let is_vague =
+        |path: &FoundPath<'_>| path.finding.locks.is_empty() && path.record.level < Level::Deny;
+    match progress {
+        Progress::Incomplete { .. } if left.iter().all(is_vague) => Progress::Remains,
+        progress => progress,
     }
+}
+
+fn renamed_edge((held, wanted): &Edge, renames: &Renames) -> Edge {
+    (renames.lock(held), renames.lock(wanted))
 }
 
 fn side(paths: &[FoundPath<'_>]) -> Side {

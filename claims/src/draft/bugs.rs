@@ -90,8 +90,7 @@ impl Bug {
 
     /// Requires the new join of a task whose handle was dropped: keeping the handle fixes nothing.
     pub(super) fn require_join(&mut self, change: &Change<'_, '_>) {
-        let kind = self.checks[0].claim.check.kind();
-        if !matches!(kind, CheckKind::LintAbsent { lint, .. } if ABOUT_HANDLES.contains(&&*lint)) {
+        if !is_about_handle(&self.checks[0].claim.check.kind()) {
             return;
         }
         let mut joins = Vec::new();
@@ -177,6 +176,10 @@ pub(super) fn challenge(change: &Change<'_, '_>, function: &FunctionChange<'_>, 
             bug.undos.push((undo.clone(), failing));
         }
     }
+}
+
+pub(super) fn is_about_handle(check: &CheckKind) -> bool {
+    matches!(check, CheckKind::LintAbsent { lint, .. } if ABOUT_HANDLES.contains(&&**lint))
 }
 
 fn places(found: &Evidence) -> impl Iterator<Item = &Place> {

@@ -1,8 +1,9 @@
 //! Names the bug behind a finding, and says what it does to a running program.
 
-use interlock_lints::internal::{Finding, StepKind};
+use interlock_lints::internal::Finding;
 use interlock_lints::{Certainty, Level};
 
+use super::findings::is_lost_update;
 use crate::base::callee::bare_name;
 use crate::base::nearest::field_name;
 use crate::manifest::Account;
@@ -15,11 +16,7 @@ pub(super) fn of_finding(finding: &Finding, path: &str) -> Account {
     let subject = finding.locks.first().or(finding.subject.as_ref());
     let object = subject.map_or("the lock".to_owned(), |it| format!("`{}`", field_name(it)));
     let function = format!("`{}`", bare_name(path));
-    if finding
-        .steps
-        .iter()
-        .any(|step| step.kind == StepKind::LostUpdate)
-    {
+    if is_lost_update(finding) {
         let bug = format!("{object} is read and written under two separate locks");
         return account(
             "lost update",

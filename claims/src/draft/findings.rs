@@ -77,7 +77,9 @@ pub(super) fn root_cause(workspace: &Workspace, finding: &Finding) -> String {
             previous.place.item == *item
                 || matches!(&previous.kind, StepKind::Call(callee) if callee == item)
         });
-        let text = if is_known {
+        let text = if matches!(&step.kind, StepKind::Call(callee) if callee == item) {
+            format!("in `{item}`, calls one of its closures, or itself")
+        } else if is_known {
             step.message()
         } else {
             format!("in `{item}`, {}", step.description)
@@ -87,8 +89,15 @@ pub(super) fn root_cause(workspace: &Workspace, finding: &Finding) -> String {
     }
     match steps.is_empty() {
         true => finding.message.clone() + &line(&finding.primary, finding.lint.summary),
+        false if is_lost_update(finding) => {
+            format!("the lock is released between the read and the write{steps}")
+        }
         false => finding.message.clone() + &steps,
     }
+}
+
+pub(super) fn is_lost_update(finding: &Finding) -> bool {
+    (finding.steps.iter()).any(|step| step.kind == StepKind::LostUpdate)
 }
 
 /// Notes a further finding that the candidate's check rules out too.

@@ -16,6 +16,7 @@ use super::bugs::Bug;
 use super::fault_concern::concerns_faults;
 use super::history::{Blame, BlamedLines, History};
 use super::names::Names;
+use super::progress::{BugId, Progress};
 use super::trials::changes_locks;
 use super::{Draft, DraftControl, FixCommit, bugs, leads, prose, suspects, watches};
 use crate::base::analysis::Analysis;
@@ -47,6 +48,8 @@ pub struct DraftedFix {
     pub whole: Option<Undo>,
     /// The files and lines behind a false `cfg` that keep a check from being a proof.
     pub unread: BTreeSet<(String, u32)>,
+    /// The bugs that are fixed, or whose fix is incomplete.
+    pub(super) judged: BTreeSet<BugId>,
 }
 
 /// A workspace before and after a change.
@@ -104,23 +107,32 @@ impl DraftedFix {
         in_pool(|| {
             // The parent has every bug, and is analysed as a control is.
             let analyses = [Analysis::of(before, Some(after)), Analysis::of(after, None)];
-            let differences = differences(before, after);
-            let change = Change {
-                before: &analyses[0],
-                after: &analyses[1],
-                names: Names(&analyses),
-                bugs: bug_list::list((&analyses[0], &analyses[1]), &differences, accepts),
-                differences,
-                history: History::new((before, after), fix, blame),
-                parent: fix.parent,
-                whole: OnceCell::new(),
-            };
-            change.drafted(fix, limit)
+            Change::new(&analyses, fix, blame, accepts).drafted(fix, limit)
         })
     }
 }
 
-impl<'w> Change<'_, 'w> {
+impl<'a, 'w> Change<'a, 'w> {
+    pub(super) fn new(
+        analyses: &'a [Analysis<'w>; 2],
+        fix: &FixCommit<'a>,
+        blame: Blame<'a>,
+        accepts: Acceptance<'_>,
+    ) -> Change<'a, 'w> {
+        let [before, after] = analyses;
+        let differences = differences(before.workspace, after.workspace);
+        Change {
+            before,
+            after,
+            names: Names(analyses),
+            bugs: bug_list::list((before, after), &differences, accepts),
+            differences,
+            history: History::new((before.workspace, after.workspace), fix, blame),
+            parent: fix.parent,
+            whole: OnceCell::new(),
+        }
+    }
+
     /// Returns the functions that both versions have at one path, and that differ.
     pub(super) fn edited(&self) -> impl Iterator<Item = (&'w Function, &'w Function)> {
         let pairs = self
@@ -151,7 +163,7 @@ impl<'w> Change<'_, 'w> {
         Undo::of_piece(self.workspaces(), function, &symbol, self.parent).ok()
     }
 
-    fn drafted(&self, fix: &FixCommit<'_>, limit: usize) -> DraftedFix {
+    pub(super) fn drafted(&self, fix: &FixCommit<'_>, limit: usize) -> DraftedFix {
         let mut draft = Draft {
             claims: self.incomplete_claims(),
             ..Draft::default()
@@ -201,6 +213,10 @@ impl<'w> Change<'_, 'w> {
             concerns_faults: concerns_faults(self.workspaces(), &self.differences),
             objects,
             unread,
+            judged: (self.bugs.iter())
+                .filter(|bug| bug.progress == Progress::Fixed || bug.is_incomplete())
+                .map(|bug| bug.id.clone())
+                .collect(),
             whole: self.whole().cloned(),
         }
     }

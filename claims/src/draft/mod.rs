@@ -1,7 +1,7 @@
 //! Drafts of manifests: the claims that today's code, or a commit that fixes a bug, suggests.
 
 mod added_tests;
-mod bug_list;
+pub(crate) mod bug_list;
 mod bugs;
 mod candidates;
 mod effects;
@@ -17,7 +17,10 @@ mod nestings;
 pub(crate) mod other_changes;
 mod progress;
 mod prose;
+pub(crate) mod range;
 mod reaching_tests;
+mod renames;
+mod scoping;
 mod suspects;
 pub(crate) mod test_choice;
 mod test_claims;

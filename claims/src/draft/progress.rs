@@ -40,8 +40,12 @@ pub(super) struct BugPath {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Symptom {
     Hang,
-    /// A panic, with the words of its message.
-    Panic(String),
+    Panic {
+        /// The words of its message.
+        words: String,
+        /// The assertion or call, if the run shows it.
+        code: Option<String>,
+    },
 }
 
 /// The evidence of a bug in one version.
@@ -68,10 +72,37 @@ pub(super) enum Progress {
 }
 
 impl Symptom {
-    /// Returns the symptom of a panic. Numbers differ between schedules, and lines between versions.
-    pub(super) fn of_panic(message: &str) -> Symptom {
+    /// Returns the symptom of a panic. Numbers differ between schedules, and paths and lines between versions.
+    pub(super) fn of_panic(message: &str, code: Option<&str>) -> Symptom {
         let headline = message.lines().next().unwrap_or_default();
-        Symptom::Panic(headline.replace(|sign: char| !sign.is_alphabetic(), ""))
+        let words = headline
+            .split_whitespace()
+            .filter(|word| !word.contains(['/', '\\']));
+        Symptom::Panic {
+            words: words
+                .flat_map(str::chars)
+                .filter(|sign| sign.is_alphabetic())
+                .collect(),
+            code: code.map(str::to_owned),
+        }
+    }
+
+    /// Returns `true` if two runs fail in the same way. The words of every `assert_eq!` are alike.
+    pub(super) fn is_like(&self, other: &Symptom) -> bool {
+        match (self, other) {
+            (
+                Symptom::Panic {
+                    code: Some(one), ..
+                },
+                Symptom::Panic {
+                    code: Some(other), ..
+                },
+            ) => one == other,
+            (Symptom::Panic { words: one, .. }, Symptom::Panic { words: other, .. }) => {
+                one == other
+            }
+            _ => self == other,
+        }
     }
 }
 
@@ -128,11 +159,26 @@ pub(super) fn progress(before: &Side, after: &Side) -> Progress {
         )
     });
 
-    let fails_as_before = after.failure.is_some() && after.failure == before.failure;
+    let failures = before.failure.as_ref().zip(after.failure.as_ref());
+    let fails_as_before = failures.is_some_and(|(old, new)| old.is_like(new));
     if fails_as_before || !left.is_empty() {
         Progress::Incomplete { gone, left }
     } else {
         Progress::Remains
+    }
+}
+
+/// Like [`progress`], for a bug that a commit within the change has fixed in whole or in part. It may be back.
+pub(super) fn progress_of_aim(before: &Side, after: &Side) -> Progress {
+    let refutes =
+        |idx: &usize| after.paths[*idx].level >= Level::Warn && !after.paths[*idx].is_accepted;
+    let left = Vec::from_iter((0..after.paths.len()).filter(refutes));
+    match progress(before, after) {
+        Progress::Remains if !left.is_empty() => Progress::Incomplete {
+            gone: Vec::new(),
+            left,
+        },
+        progress => progress,
     }
 }
 
@@ -256,6 +302,26 @@ mod tests {
     }
 
     #[test]
+    fn a_bug_that_is_back_at_the_end_of_a_range_is_not_fixed() {
+        let aim = |before, after| progress_of_aim(&side(before), &side(after));
+        assert_eq!(aim("warn sell x", "warn sell x"), incomplete(&[], &[0]));
+        assert_eq!(
+            aim("deny sell x", "deny sell x accepted"),
+            Progress::Remains
+        );
+        assert_eq!(aim("deny sell x", ""), Progress::Fixed);
+    }
+
+    #[test]
+    fn two_assertions_are_told_apart_by_their_code() {
+        let of = |message, code| Symptom::of_panic(message, Some(code));
+        assert!(
+            !of("left: 1", "assert_eq!(sold, 2)").is_like(&of("left: 10", "assert_eq!(paid, 11)"))
+        );
+        assert!(of("lost by Ann", "assert!(done)").is_like(&of("lost by Bob", "assert!(done)")));
+    }
+
+    #[test]
     fn a_test_that_fails_as_before_refutes_although_the_finding_is_gone() {
         let failing = |paths, symptom| Side {
             failure: Some(symptom),
@@ -263,15 +329,15 @@ mod tests {
         };
         let before = failing(
             "deny sell x",
-            Symptom::of_panic("3 sales are lost (lib.rs:9)"),
+            Symptom::of_panic("3 sales are lost (lib.rs:9)", None),
         );
         let after = |symptom| progress(&before, &failing("", symptom));
         assert_eq!(
-            after(Symptom::of_panic("12 sales are lost (lib.rs:11)")),
+            after(Symptom::of_panic("12 sales are lost (lib.rs:11)", None)),
             incomplete(&[0], &[])
         );
         assert_eq!(
-            after(Symptom::of_panic("too slow (lib.rs:9)")),
+            after(Symptom::of_panic("too slow (lib.rs:9)", None)),
             Progress::Remains
         );
         assert_eq!(after(Symptom::Hang), Progress::Remains);

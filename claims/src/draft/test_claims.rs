@@ -1,6 +1,7 @@
 //! Makes claims of the tests of a fix, or adds a test to the static claim about its bug.
 
 use super::added_tests::{make_ids_unique, test_claim};
+use super::bugs::is_about_handle;
 use super::fix::DraftedFix;
 use super::progress::Symptom;
 use super::test_choice::{FixTests, FoundTest, Origin};
@@ -97,6 +98,11 @@ impl Session<'_> {
     pub(super) fn host_of(&mut self, method: &Method, failure: &Observed) -> Option<usize> {
         let is_only_claim = self.fix.draft.claims.len() == 1;
         for idx in self.open_claims.clone() {
+            // A leaked task blocks nobody, so a hang is a second bug of the same code.
+            let kind = self.fix.draft.claims[idx].check.kind();
+            if failure.hangs() && is_about_handle(&kind) {
+                continue;
+            }
             if is_only_claim && self.fix.only_function().is_some() {
                 return Some(idx);
             }
@@ -134,37 +140,53 @@ impl Session<'_> {
         test: &FoundTest,
         method: Method,
         by: &Restoration,
-        symptom: Symptom,
+        (symptom, object): (Symptom, Option<String>),
     ) {
         let claims = &self.fix.draft.claims;
         let same = self
             .left
             .iter()
-            .find(|(known, _)| *known == symptom)
+            .find(|(known, _)| known.is_like(&symptom))
             .map(|(_, idx)| *idx);
         // No build can tell whose bug it is, since the test fails in all of them.
         let is_of_only_claim =
             claims.len() == 1 && (self.fix.only_function().is_some() || symptom == Symptom::Hang);
-        let host = same.or(is_of_only_claim.then_some(0));
+        let host = self.claim_of_race(same.or(is_of_only_claim.then_some(0)), object.as_deref());
         let idx = host.unwrap_or(claims.len());
-        self.claim(test, method, by, host);
+        self.claim(test, method, by, (host, object));
         self.fix.draft.claims[idx].account.is_incomplete = true;
         self.left.push((symptom, idx));
     }
 
-    /// Adds a test that fails under the control `by` to the claim at `host`, or to a new one.
+    /// Returns the claim that a race on `object` belongs to. That is the `likely` one, unless it has a race on another.
+    pub(super) fn claim_of_race(
+        &self,
+        likely: Option<usize>,
+        object: Option<&str>,
+    ) -> Option<usize> {
+        let mut raced = self.raced.iter();
+        let same = raced
+            .find(|(_, known)| Some(known.as_str()) == object)
+            .map(|(idx, _)| *idx);
+        same.or(likely.filter(|idx| object.is_none() || !self.raced.contains_key(idx)))
+    }
+
+    /// Adds a test that fails under the control `by`, in a race on `object`, to the claim at `host` or to a new one.
     pub(super) fn claim(
         &mut self,
         test: &FoundTest,
         method: Method,
         by: &Restoration,
-        host: Option<usize>,
+        (host, object): (Option<usize>, Option<String>),
     ) {
         let commit = (self.means.commit_of)(test);
         let undo = by.undo().map(|undo| self.fix.as_control(undo));
         let claims = &mut self.fix.draft.claims;
-        self.witnessed
-            .insert(commit.id.clone(), host.unwrap_or(claims.len()));
+        let position = host.unwrap_or(claims.len());
+        self.witnessed.insert(commit.id.clone(), position);
+        if let Some(object) = object {
+            self.raced.entry(position).or_insert(object);
+        }
         if let Some(idx) = host {
             claims[idx].further_checks.push(method);
             add_control(&mut claims[idx], undo, self.means.parent);

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_model_runner::internal::FaultKinds;
+use interlock_model_runner::internal::story::Action;
 use interlock_source::{PointKind, Workspace};
 
 use super::added_tests::make_ids_unique;
@@ -61,6 +62,8 @@ pub(super) struct Session<'a> {
     pub(super) witnessed: BTreeMap<String, usize>,
     /// The races of the witnesses.
     races: BTreeSet<Racers>,
+    /// The object of the first race of each claim, by the claim's index.
+    pub(super) raced: BTreeMap<usize, String>,
     /// The numbers of builds of old code that failed, and of those that looked for a test's claim.
     pub(super) n_failed_builds: usize,
     pub(super) n_host_builds: usize,
@@ -135,6 +138,7 @@ impl DraftedFix {
             tests,
             witnessed: BTreeMap::new(),
             races: BTreeSet::new(),
+            raced: BTreeMap::new(),
             n_failed_builds: 0,
             n_host_builds: 0,
             in_vain: BTreeMap::new(),
@@ -331,7 +335,7 @@ impl<'a> Session<'a> {
                 candidate.test,
                 new.demand_on(&candidate.method),
                 by,
-                symptom,
+                (symptom, raced_object(new)),
             );
         }
     }
@@ -453,7 +457,9 @@ impl<'a> Session<'a> {
             return Ok(());
         }
         confirm_in_copy((self.means.runner, self.means.copies), &method, failure)?;
-        self.claim(test, method, by, host.or(witnessed));
+        let object = raced_object(failure);
+        let host = host.or_else(|| self.claim_of_race(witnessed, object.as_deref()));
+        self.claim(test, method, by, (host, object));
         self.races.extend(new_race);
         Ok(())
     }
@@ -527,10 +533,26 @@ pub(super) fn changes_locks(after: &Workspace, change: &FunctionChange<'_>) -> b
 }
 
 fn symptom(run: &Observed) -> Option<Symptom> {
+    let story = run.execution.iter().flat_map(|run| &run.story);
+    let panics = story
+        .flat_map(|story| &story.steps)
+        .filter(|step| step.action == Action::Panic);
+    let site = panics
+        .take(1)
+        .flat_map(|step| &step.calls)
+        .find(|site| !site.dependency);
     (run.status == Status::Fail).then(|| match run.hangs() {
         true => Symptom::Hang,
-        false => Symptom::of_panic(&reason(run)),
+        false => Symptom::of_panic(&reason(run), site.and_then(|it| it.code.as_deref())),
     })
+}
+
+/// Returns the name of the object that the two steps of a run's race are about.
+pub(super) fn raced_object(run: &Observed) -> Option<String> {
+    let story = run.execution.as_ref()?.story.as_ref()?;
+    story.objects[story.steps[story.race?.early].object?]
+        .name
+        .clone()
 }
 
 fn racers(run: &Observed) -> Option<Racers> {

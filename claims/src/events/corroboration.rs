@@ -42,11 +42,17 @@ impl<'a, 't> Alignment<'a, 't> {
             Edit::Gained(_, gained) if has_namesake_with(self.before, event, gained) => false,
             Edit::Lost(_, lost) if has_namesake_with(self.after, event, lost) => false,
             Edit::Gained(_, changed) | Edit::Lost(_, changed) if changed.condition.is_some() => {
-                changed.qualifier.key == QualifierKey::When && self.test_change(event).is_some()
+                changed.qualifier.key == QualifierKey::When
+                    && event.role() != Role::Exit
+                    && self.test_change(event).is_some()
             }
             Edit::Gained(_, gained) => surely_lacks(self.old_version(event), event, gained),
             Edit::Lost(_, lost) => surely_lacks(event, self.old_version(event), lost),
-            Edit::Swapped(..) => true,
+            Edit::Swapped(first, second) => [first, second].iter().all(|event| {
+                [self.before, self.after]
+                    .iter()
+                    .all(|it| it.named(event.name()).len() == 1)
+            }),
         }
     }
 
@@ -91,22 +97,18 @@ impl<'a, 't> Alignment<'a, 't> {
             return n_written(other) == 0;
         }
 
-        // A namesake whose object or callee is known to be another does not hide the event.
+        // A report says "sends" or "locks" of several methods.
         let mut unpaired = self.added.iter().chain(&self.removed);
-        let has_distinct_namesake = unpaired.any(|it| {
-            let identity = |event: Event<'a, 't>| {
-                let callee = event.callee().map(|path| path.as_str());
-                callee.or(event.declared_object())
-            };
-            std::ptr::eq(it.trace, other)
-                && is_written_alike(it.node(), node)
-                && identity(*it)
-                    .zip(identity(event))
-                    .is_some_and(|(one, two)| one != two)
-        });
+        let has_synonym = matches!(event.role(), Role::Send | Role::Join | Role::Acquire)
+            && unpaired.any(|it| {
+                std::ptr::eq(it.trace, other)
+                    && it.role() == event.role()
+                    && it.object() == event.object()
+            });
         let is_call = matches!(node.kind(), NodeKind::Call | NodeKind::MethodCall);
         event.trace.named(event.name()).len() > other.named(event.name()).len()
-            && (!is_call || n_written(event.trace) > n_written(other) || has_distinct_namesake)
+            && (!is_call || n_written(event.trace) > n_written(other))
+            && !has_synonym
     }
 
     /// Returns `true` if the `other` version has the expression of a test, so that it may depend on that too.

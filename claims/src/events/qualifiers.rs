@@ -16,6 +16,7 @@ use crate::{Bound, EventRule, Qualifier, QualifierKey};
 pub(crate) const TASK: &str = "task";
 pub(crate) const LOOP: &str = "loop";
 pub(super) const SELECT: &str = "select";
+pub(super) const BIASED_SELECT: &str = "biased select";
 pub(crate) const PASSED_ON: &str = "passed on";
 pub(crate) const DROPPED: &str = "dropped";
 
@@ -218,7 +219,7 @@ impl<'a, 't> Event<'a, 't> {
                     Some(LOOP)
                 }
                 NodeKind::SelectArm if outer.operand() == Some(inner) => Some(SELECT),
-                NodeKind::Select if outer.is_biased() => Some("biased select"),
+                NodeKind::Select if outer.is_biased() => Some(BIASED_SELECT),
                 _ if is_spawn(outer) && is_argument && is_deferred || is_spawned_later(outer) => {
                     Some(TASK)
                 }

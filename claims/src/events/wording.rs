@@ -6,7 +6,7 @@ use super::alignment::{Alignment, Edit};
 use super::conditions::Condition;
 use super::corroboration::TestChange;
 use super::naming::UNKNOWN;
-use super::qualifiers::{Circumstance, LOOP, PASSED_ON, SELECT, TASK};
+use super::qualifiers::{BIASED_SELECT, Circumstance, LOOP, PASSED_ON, SELECT, TASK};
 use super::roles::{DROP, PENDING, UPDATE};
 use super::{Event, Role, Trace};
 use crate::QualifierKey;
@@ -104,7 +104,9 @@ fn circumstance(circumstance: &Circumstance<'_>) -> String {
         (QualifierKey::Under, lock) => format!("while it holds `{}`", field_name(lock)),
         (QualifierKey::Inside, TASK) => "in another task or thread".to_owned(),
         (QualifierKey::Inside, LOOP) => "in a loop".to_owned(),
+        (QualifierKey::Inside, BIASED_SELECT) => "in a biased `select!`".to_owned(),
         (QualifierKey::Inside, SELECT) => "in a `select!`".to_owned(),
+        (QualifierKey::Inside, callee) => format!("in an argument of `{callee}`"),
         (QualifierKey::Result, PASSED_ON) => "and passes the error on".to_owned(),
         (QualifierKey::Result, _) => "and drops the handle".to_owned(),
         _ => qualifier.to_string(),
@@ -169,8 +171,11 @@ fn action(event: Event<'_, '_>) -> String {
 fn object<'a>(event: Event<'a, '_>) -> Option<&'a str> {
     let declared = event.name().object.as_deref()?;
     match event.data().operation.subject {
-        // The end of a channel may have come out of the declared object, as a part of a message.
-        Some(subject) if subject.kind() == NodeKind::Variable && event.role() == Role::Send => {
+        // The primitive may only have come out of the declared object, as a part of a message or an entry.
+        Some(subject)
+            if subject.kind() == NodeKind::Variable
+                && matches!(event.role(), Role::Send | Role::Wait | Role::Notify) =>
+        {
             Some(subject.name())
         }
         _ if declared.contains("::") => Some(field_name(declared)),

@@ -40,6 +40,8 @@ pub struct Account {
     pub is_incomplete: bool,
     /// The paths to the bug that such a fix has removed, each as `file:line: text` in the commit before.
     pub gone: Vec<String>,
+    /// The commit that had the bug, if that is within a range and not its start.
+    pub found_in: Option<String>,
 }
 
 /// The edit that a fix has made in one function.
@@ -81,6 +83,8 @@ pub struct RemovedLine {
     pub code: String,
     /// The new line that is most like it.
     pub replacement: Option<String>,
+    /// The number of such new lines.
+    pub n_replacements: usize,
     /// The number of equal lines that the fix has left in the function.
     pub n_kept: usize,
     /// The number of those in the whole file.
@@ -224,6 +228,7 @@ fn read_watch(table: &Table<'_>) -> Watch {
         let line = RemovedLine {
             code: entry.required("code").value,
             replacement: entry.optional("replacement"),
+            n_replacements: entry.count("replacements").unwrap_or(1),
             n_kept: entry.count("kept").unwrap_or(0),
             n_in_file: entry.count("in_file").unwrap_or(0),
         };
@@ -283,6 +288,7 @@ pub(super) fn read_account(claim: &Table<'_>) -> Account {
         bug: claim.optional("bug"),
         effect: claim.optional("effect"),
         old_lines,
+        found_in: claim.optional("found_in"),
         is_incomplete: claim.flag("incomplete") == Some(true),
         gone: claim.texts("gone"),
     }

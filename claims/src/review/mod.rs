@@ -220,7 +220,23 @@ impl Review {
         let all = before.findings.iter().chain(after.findings);
         self.n_notes = all.filter(|finding| !warns(finding)).count();
 
-        for finding in before.findings.iter().filter(warns) {
+        let [mut old, mut new] =
+            [before, after].map(|it| Vec::from_iter(it.findings.iter().filter(warns)));
+        // The rename of a callee changes a finding's fingerprint.
+        old.retain(|gone| {
+            let is_renamed = after
+                .workspace
+                .find_functions(&gone.primary.item)
+                .is_empty();
+            let start = |it: &Finding| it.steps.first().map(|step| step.place.item.clone());
+            let same = new.iter().position(|it| {
+                is_renamed
+                    && (it.lint, &it.locks, start(it)) == (gone.lint, &gone.locks, start(gone))
+            });
+            same.map(|idx| new.remove(idx)).is_none()
+        });
+
+        for finding in old {
             // Giving up a guard or a wait is how a deadlock is fixed.
             self.items.retain(|item| {
                 let mut steps = finding.steps.iter();
@@ -229,7 +245,7 @@ impl Review {
             self.items
                 .push(removed_finding(before.workspace, edited, finding));
         }
-        for finding in after.findings.iter().filter(warns) {
+        for finding in new {
             self.items.push(new_finding(after.workspace, finding));
         }
     }

@@ -71,8 +71,12 @@ pub fn audit_watches(watches: &[Watch]) -> String {
         for line in &watch.removed_lines {
             text += &format!("\n[[watch.removed]]\n{}", paragraph("code", &line.code));
             text.extend(line.replacement.as_ref().map(|it| key("replacement", it)));
-            for (name, count) in [("kept", line.n_kept), ("in_file", line.n_in_file)] {
-                text.extend((count > 0).then(|| format!("{name} = {count}\n")));
+            for (name, count, usual) in [
+                ("replacements", line.n_replacements, 1),
+                ("kept", line.n_kept, 0),
+                ("in_file", line.n_in_file, 0),
+            ] {
+                text.extend((count > usual).then(|| format!("{name} = {count}\n")));
             }
         }
         text
@@ -129,6 +133,13 @@ fn claim(claim: &DraftClaim, build: &Build) -> String {
         text += &paragraph(name, value.as_deref().unwrap_or_default());
     }
 
+    text.extend(
+        claim
+            .account
+            .found_in
+            .as_ref()
+            .map(|commit| key("found_in", commit)),
+    );
     text.extend(claim.account.is_incomplete.then_some("incomplete = true\n"));
     text += &list("gone", &claim.account.gone);
     text += &old_lines(&claim.account.old_lines);

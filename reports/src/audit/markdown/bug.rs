@@ -120,7 +120,8 @@ impl<'a> Section<'a> {
 
     /// Returns the commit before the fix.
     pub(super) fn parent(self) -> Option<&'a str> {
-        let stated = self.page.fix.and_then(|fix| fix.outline.parent.as_deref());
+        let stated = (self.result.account.found_in.as_deref())
+            .or(self.page.fix.and_then(|fix| fix.outline.parent.as_deref()));
         let mut undos = self.result.claim.bugs.iter().filter_map(|it| it.by.undo());
         stated
             .or_else(|| undos.find_map(|undo| undo.commit.as_deref()))
@@ -418,7 +419,7 @@ impl<'a> Section<'a> {
         }
 
         let intro = match unfollowed(result).next() {
-            Some(_) => " The check cannot rule the bug out here, so read this code.",
+            Some(_) => " The check assumes the worst of code that it cannot follow, so read this.",
             None => "",
         };
         let mut parts = Vec::new();

@@ -69,7 +69,7 @@ pub(super) fn edits(links: &Links, page: &AuditPage<'_>, fix: &FixCoverage) -> V
             )
         } else {
             format!(
-                "## Other changes\n\nThe fix also changes {places}, for which no bug was established.\n"
+                "## Other changes\n\nThe fix also changes {places}. No further bug was established there.\n"
             )
         };
         let n_shown = if rows.len() > N_ROWS_MAX {

@@ -1,0 +1,97 @@
+//! Reads the single commits of a range, whose ends may not show every bug that they are aimed at.
+
+use std::rc::Rc;
+
+use interlock_claims::FixCommit;
+use interlock_claims::internal::{Acceptance, CommitInRange, DraftedFix};
+use interlock_source::Workspace;
+
+use super::change::Change;
+use super::tree_copy::TreeCopy;
+use crate::git::{commit_of, git};
+
+/// The number of commits of a range that are read singly. Each costs an analysis.
+const N_COMMITS_MAX: usize = 16;
+
+/// The ends of a range, and the source of the versions between them.
+pub(super) struct Range<'a> {
+    pub(super) change: &'a Change,
+    pub(super) start: &'a Workspace,
+    pub(super) end: &'a Workspace,
+    pub(super) copies: TreeCopy,
+}
+
+impl<'a> Range<'a> {
+    /// Adds the further bugs of the newest commits to a draft, and a remark on those that were not read.
+    pub(super) fn add_bugs(
+        mut self,
+        drafted: &mut DraftedFix,
+        limit: usize,
+        accepts: Acceptance<'_>,
+    ) {
+        let commits = &self.change.commits;
+        if commits.len() < 2 {
+            return;
+        }
+        for commit in commits.iter().take(N_COMMITS_MAX).rev() {
+            let parent = commit_of(&self.change.repository, &format!("{}^", commit.id));
+            let parent = parent.unwrap_or_else(|| self.change.parent.clone());
+            let versions =
+                (self.read(&parent)).and_then(|before| Ok((before, self.read(&commit.id)?)));
+            match &versions {
+                Ok((before, after)) => {
+                    let step = CommitInRange {
+                        commit: FixCommit {
+                            id: &commit.id,
+                            parent: &parent,
+                            subject: &commit.message,
+                        },
+                        before: before.workspace(),
+                        after: after.workspace(),
+                        end: self.end,
+                    };
+                    drafted.add_commit(step, limit, accepts);
+                }
+                Err(error) => (drafted.draft.remarks).push(format!(
+                    "commit {:.12} was not read by itself: {error:#}",
+                    commit.id
+                )),
+            }
+        }
+        if commits.len() > N_COMMITS_MAX {
+            drafted.draft.remarks.push(format!(
+                "only the last {N_COMMITS_MAX} of {} commits were read by themselves, besides the ends of the range",
+                commits.len()
+            ));
+        }
+    }
+
+    fn read(&mut self, commit: &str) -> anyhow::Result<Version<'a>> {
+        let has_sources_of = |end: &str| {
+            let query = ["diff-tree", "-r", "--name-only", commit, end, "--", "*.rs"];
+            git(&self.change.repository, &query).is_some_and(|names| names.is_empty())
+        };
+        Ok(if has_sources_of(&self.change.id) {
+            Version::OfAnEnd(self.end)
+        } else if has_sources_of(&self.change.parent) {
+            Version::OfAnEnd(self.start)
+        } else {
+            Version::Between(self.copies.analysed_at(commit, &[])?)
+        })
+    }
+}
+
+/// The analysis of one commit.
+enum Version<'a> {
+    OfAnEnd(&'a Workspace),
+    Between(Rc<Workspace>),
+}
+
+impl Version<'_> {
+    fn workspace(&self) -> &Workspace {
+        match self {
+            Version::OfAnEnd(workspace) => workspace,
+            Version::Between(workspace) => workspace,
+        }
+    }
+}
