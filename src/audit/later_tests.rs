@@ -8,7 +8,7 @@ use interlock_source::internal::{test_functions, written_items};
 
 use super::change::Change;
 
-/// A test that the working tree has, and the fix lacks.
+/// A test that the working tree has, and the fix lacks in that form.
 pub(super) struct LaterTest {
     /// The name of its function.
     pub(super) name: String,
@@ -29,7 +29,7 @@ impl LaterTest {
     }
 }
 
-/// Returns the tests of these names that only the working tree has, committed or not, or whose edit is not committed.
+/// Returns the tests of these names that only the working tree has, or has in another form, committed or not.
 pub(super) fn later_tests(change: &Change, names: &[String]) -> Vec<LaterTest> {
     let mut found = Vec::new();
     for name in names.iter().filter_map(|path| path.rsplit("::").next()) {
@@ -41,13 +41,13 @@ pub(super) fn later_tests(change: &Change, names: &[String]) -> Vec<LaterTest> {
         let mut is_edited = false;
         for file in files_naming(&change.repository, None, name) {
             let today = std::fs::read(change.repository.join(&file)).unwrap_or_default();
-            let (today, committed) = (
-                String::from_utf8_lossy(&today),
-                change.text_at("HEAD", &file),
-            );
-            let is_changed =
-                has_test(&committed) && code_of(&today, name) != code_of(&committed, name);
-            if has_test(&today) && (is_changed || !has_test(&change.text_at(&change.id, &file))) {
+            let today = String::from_utf8_lossy(&today);
+            let [at_fix, committed] = [&*change.id, "HEAD"].map(|id| change.text_at(id, &file));
+            // Helpers that were committed later may need the API of later commits.
+            let is_changed = has_test(&at_fix)
+                && (code_of(&today, name) != code_of(&at_fix, name)
+                    || test_code(&today, &file) != test_code(&committed, &file));
+            if has_test(&today) && (is_changed || !has_test(&at_fix)) {
                 is_edited |= is_changed;
                 found.push(LaterTest {
                     name: name.to_owned(),
@@ -69,6 +69,15 @@ fn code_of<'t>(text: &'t str, name: &str) -> Vec<&'t str> {
     let items = written_items(text).into_iter().map(|item| item.tokens);
     let named = items.filter(|tokens| tokens.windows(2).any(|pair| pair == ["fn", name]));
     named.flatten().collect()
+}
+
+/// Returns the tokens of a file's tests and their helpers.
+fn test_code<'t>(text: &'t str, file: &str) -> Vec<&'t str> {
+    let is_test_file = file.split('/').any(|folder| folder == "tests");
+    let items = written_items(text)
+        .into_iter()
+        .filter(|item| is_test_file || item.is_for_tests);
+    items.flat_map(|item| item.tokens).collect()
 }
 
 /// Returns the Rust files that contain a word, in a commit or else in the working tree.

@@ -18,11 +18,12 @@ pub(super) struct Range<'a> {
     pub(super) change: &'a Change,
     pub(super) start: &'a Workspace,
     pub(super) end: &'a Workspace,
-    pub(super) copies: TreeCopy,
+    /// One for the version before a commit and one for that after, because an analysis needs its copy.
+    pub(super) copies: [TreeCopy; 2],
 }
 
 impl<'a> Range<'a> {
-    /// Adds the further bugs of the newest commits to a draft, and a remark on those that were not read.
+    /// Adds the further bugs of the newest commits to a draft, and counts the commits that were not read.
     pub(super) fn add_bugs(
         mut self,
         drafted: &mut DraftedFix,
@@ -33,11 +34,14 @@ impl<'a> Range<'a> {
         if commits.len() < 2 {
             return;
         }
+        let mut n_unread = commits.len().saturating_sub(N_COMMITS_MAX);
         for commit in commits.iter().take(N_COMMITS_MAX).rev() {
             let parent = commit_of(&self.change.repository, &format!("{}^", commit.id));
             let parent = parent.unwrap_or_else(|| self.change.parent.clone());
+            // The version after one commit is usually that before the next.
+            self.copies.swap(0, 1);
             let versions =
-                (self.read(&parent)).and_then(|before| Ok((before, self.read(&commit.id)?)));
+                (self.read(0, &parent)).and_then(|before| Ok((before, self.read(1, &commit.id)?)));
             match &versions {
                 Ok((before, after)) => {
                     let step = CommitInRange {
@@ -52,21 +56,18 @@ impl<'a> Range<'a> {
                     };
                     drafted.add_commit(step, limit, accepts);
                 }
-                Err(error) => (drafted.draft.remarks).push(format!(
-                    "commit {:.12} was not read by itself: {error:#}",
-                    commit.id
-                )),
+                Err(error) => {
+                    n_unread += 1;
+                    let remark =
+                        format!("commit {:.12} was not read by itself: {error:#}", commit.id);
+                    drafted.draft.remarks.push(remark);
+                }
             }
         }
-        if commits.len() > N_COMMITS_MAX {
-            drafted.draft.remarks.push(format!(
-                "only the last {N_COMMITS_MAX} of {} commits were read by themselves, besides the ends of the range",
-                commits.len()
-            ));
-        }
+        drafted.draft.fix.get_or_insert_default().n_unread_commits = n_unread;
     }
 
-    fn read(&mut self, commit: &str) -> anyhow::Result<Version<'a>> {
+    fn read(&mut self, copy_idx: usize, commit: &str) -> anyhow::Result<Version<'a>> {
         let has_sources_of = |end: &str| {
             let query = ["diff-tree", "-r", "--name-only", commit, end, "--", "*.rs"];
             git(&self.change.repository, &query).is_some_and(|names| names.is_empty())
@@ -76,7 +77,7 @@ impl<'a> Range<'a> {
         } else if has_sources_of(&self.change.parent) {
             Version::OfAnEnd(self.start)
         } else {
-            Version::Between(self.copies.analysed_at(commit, &[])?)
+            Version::Between(self.copies[copy_idx].analysed_at(commit, &[])?)
         })
     }
 }

@@ -1,5 +1,6 @@
 //! Analyses the versions of a change, and drafts the claims that need no run.
 
+use std::path::Path;
 use std::rc::Rc;
 
 use anyhow::Context;
@@ -78,30 +79,25 @@ impl Reading {
             None => TreeCopy::of_workspace(&after, &build),
         };
         let (mut copies, mut drafted, mut parent) = (new_copies(), DraftedFix::default(), None);
-        if !change.files.is_empty() && after.coverage().n_bodies > 0 {
-            let object = format!("{}:./Cargo.toml", change.parent);
-            if crate::git::git(root, &["rev-parse", "--verify", &object]).is_none() {
-                let (parent, root) = (&change.parent, root.display());
-                return Err(
-                    UsageError(format!("commit {parent} has no Cargo.toml in {root}")).into(),
-                );
+        // The commits of a range may cancel out.
+        if (!change.files.is_empty() || change.commits.len() > 1) && after.coverage().n_bodies > 0 {
+            if !change.files.is_empty() {
+                parent = Some(analysed_parent(&mut copies, change, root)?);
             }
-            let before = copies.analysed_at(&change.parent, &[]);
-            let before = before.with_context(|| format!("in commit {}", change.parent))?;
+            let before = parent.as_deref().unwrap_or(&after);
             let blame = |version, file: &str| {
                 let name = relative(top, &normalised(&fixed_root.join(file)));
                 blamed_lines(change, version, &name)
             };
             let accepts = |findings: &[Finding]| accepted.of(&after, findings);
-            drafted = DraftedFix::of((&before, &after), &change.commit(), limit, &blame, &accepts);
+            drafted = DraftedFix::of((before, &after), &change.commit(), limit, &blame, &accepts);
             let range = Range {
                 change,
-                start: &before,
+                start: before,
                 end: &after,
-                copies: new_copies(),
+                copies: [new_copies(), new_copies()],
             };
             range.add_bugs(&mut drafted, limit, &accepts);
-            parent = Some(before);
         }
 
         tree.add_unguarded(change, (&after, &needed.states), &mut drafted);
@@ -116,6 +112,20 @@ impl Reading {
             accepted,
         })
     }
+}
+
+fn analysed_parent(
+    copies: &mut TreeCopy,
+    change: &Change,
+    root: &Path,
+) -> anyhow::Result<Rc<Workspace>> {
+    let object = format!("{}:./Cargo.toml", change.parent);
+    if crate::git::git(root, &["rev-parse", "--verify", &object]).is_none() {
+        let (parent, root) = (&change.parent, root.display());
+        return Err(UsageError(format!("commit {parent} has no Cargo.toml in {root}")).into());
+    }
+    let before = copies.analysed_at(&change.parent, &[]);
+    before.with_context(|| format!("in commit {}", change.parent))
 }
 
 pub(super) fn adds_features(switches: &Switches) -> bool {

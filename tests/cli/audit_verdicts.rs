@@ -241,6 +241,56 @@ fn a_bug_keeps_its_identity_through_a_rename() {
 }
 
 #[test]
+fn a_renamed_lock_is_told_from_a_new_one() {
+    let before = selling(REFUND);
+    let half = released(
+        &selling(&format!(
+            "{REFUND} pub fn log(&self) {{ drop(self.log.lock()); }}"
+        )),
+        "first",
+    )
+    .replace("stock: ", "log: std::sync::Mutex<u32>, stock: ")
+    .replace("stock", "shelf");
+    one_command(&history("new-lock", &before, &half), "HEAD", &[])
+        .assert_exit(3, "the fix is incomplete");
+}
+
+#[test]
+fn a_commit_in_the_middle_of_a_range_is_aimed_only_at_what_it_edits() {
+    let numbered = |n: u32| {
+        selling(&format!(
+            "pub fn tick(&self) {{ *self.stock.lock().unwrap() = {n}; }}"
+        ))
+    };
+    let scratch = history("middle", &numbered(0), &numbered(1));
+    for n in 2..=18 {
+        scratch.package(&numbered(n)).commit();
+    }
+    one_command(&scratch, "HEAD~18..HEAD", &[]).assert_exit(4, "2 commits not read singly");
+}
+
+#[test]
+fn a_function_that_always_had_a_removed_line_is_not_blamed() {
+    let lock = "let mut items = self.items.lock().unwrap();";
+    let queue = |more: &str| {
+        format!(
+            "pub struct Queue {{ items: std::sync::Mutex<Vec<u8>>, filled: std::sync::Condvar }}
+            impl Queue {{\npub fn push(&self) {{\n{lock}\nitems.push(1);\nself.filled.notify_one();\n}}\n{more}\n}}"
+        )
+    };
+    let fill =
+        |wake: &str| format!("pub fn fill(&self) {{\n{lock}\nitems.extend([1, 2]);\n{wake}\n}}");
+    let [one, all] = ["self.filled.notify_one();", "self.filled.notify_all();"];
+    let scratch = history("also-in", &queue(&fill(one)), &queue(&fill(all)));
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "not verified");
+    let audit = |source: &str| scratch.package(source).run(&["audit", "out"]);
+    audit(&queue("")).assert_exit(0, "has been removed or renamed");
+    let shared = queue(&fill(one)).replace(one, "self.wake();")
+        + &format!("impl Queue {{ fn wake(&self) {{ {one} }} }}");
+    audit(&shared).assert_exit(3, "`Queue::wake` has a line");
+}
+
+#[test]
 fn a_path_behind_a_feature_is_left_too() {
     let before = selling(&format!("#[cfg(feature = \"refunds\")] {REFUND}"));
     let scratch = Scratch::new("verdicts-path-of-feature");
@@ -263,7 +313,7 @@ fn a_range_has_the_bugs_of_its_commits_as_they_are_at_its_end() {
     scratch.package(&edited(&buggy)).commit();
     one_command(&scratch, "HEAD~2..HEAD", &[]).assert_exit(3, "the fix is incomplete");
 
-    scratch.package(&edited(&fixed)).commit();
+    scratch.package(&fixed).commit();
     let with_bug = scratch.git(&["rev-parse", "--short=7", "HEAD^"]);
     one_command(&scratch, "HEAD~2..HEAD", &[])
         .assert_exit(0, "a deadlock in `Shop::sell` is fixed")

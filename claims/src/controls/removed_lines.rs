@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use interlock_source::{Function, Span, Workspace};
 
+use crate::base::callee::bare_name;
 use crate::base::traversal::callees;
 use crate::base::words::words;
 use crate::events::{Role, Trace, statement_of};
@@ -67,6 +68,11 @@ pub(crate) fn removed_lines(
             n_replacements: replacement.map_or(1, |line| n_copies(&new_code, line)),
             n_kept: n_copies(&new_code, &code),
             n_in_file: n_in_file(after, new, &code),
+            also_in: (after.functions().iter())
+                .filter(|it| !it.is_test && it.span.file == new.span.file && *it != new)
+                .filter(|it| n_copies(&key(after.text(it.span)), &code) > 0)
+                .map(|it| bare_name(&it.path).to_owned())
+                .collect(),
             code,
         };
         // A line that has moved to a helper may be inlined again.
@@ -91,16 +97,15 @@ impl Watch {
             let has_it = |function: &&Function| line.is_back_in(workspace.text(function.span));
             let has_grown = n_copies_in_file(workspace, &self.file, &line.code) > line.n_in_file;
             let function = match named[..] {
-                [only] if self.lookalikes.is_empty() => Some(only).filter(has_it).or_else(|| {
-                    self.helper_with(workspace, only, line)
-                        .filter(|_| has_grown)
-                }),
+                [only] if self.lookalikes.is_empty() => Some(only)
+                    .filter(has_it)
+                    .or_else(|| self.helper_with(workspace, only, line)),
                 // The function has been renamed or moved.
                 [] => match self.successor(workspace, line) {
                     Some(successor) => Some(successor).filter(has_it),
                     None => self
                         .neighbours(workspace)
-                        .filter(|_| has_grown)
+                        .filter(|it| has_grown && !line.was_in(it))
                         .find(has_it),
                 },
                 _ => named.iter().copied().filter(|_| has_grown).find(has_it),
@@ -125,7 +130,7 @@ impl Watch {
         let others = workspace
             .functions()
             .iter()
-            .filter(|it| !it.is_test && !self.is_lookalike(it));
+            .filter(|it| !it.is_test && !self.is_lookalike(it) && !line.was_in(it));
         let ranked = others.filter_map(|function| {
             let text = workspace.text(function.span);
             let n_present = context
@@ -152,6 +157,7 @@ impl Watch {
         let called = callees(workspace, std::iter::once(caller.path.as_str()));
         self.neighbours(workspace).find(|helper| {
             helper.path != caller.path
+                && !line.was_in(helper)
                 && called.contains(&helper.path)
                 && line.is_back_in(&format!("{own}\n{}", workspace.text(helper.span)))
         })
@@ -159,6 +165,12 @@ impl Watch {
 }
 
 impl RemovedLine {
+    fn was_in(&self, function: &Function) -> bool {
+        self.also_in
+            .iter()
+            .any(|name| name == bare_name(&function.path))
+    }
+
     /// Returns `true` if a function has the line more often than the fix left it, and its replacement less often.
     fn is_back_in(&self, function: &str) -> bool {
         let code = key(function);

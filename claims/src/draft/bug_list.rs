@@ -123,7 +123,10 @@ impl<'a> ListedBug<'a> {
     /// Returns `true` if two lists with the same old version have this bug in common.
     pub(super) fn has_old_paths_of(&self, other: &ListedBug<'_>) -> bool {
         let first = self.before.first().zip(other.before.first());
-        first.is_some_and(|(one, other)| std::ptr::eq(one.finding, other.finding))
+        first.is_some_and(|(one, other)| {
+            (one.finding.lint, &one.finding.locks, &one.steps)
+                == (other.finding.lint, &other.finding.locks, &other.steps)
+        })
     }
 
     /// Judges the bug anew, as one that a commit within the change has set out to fix.

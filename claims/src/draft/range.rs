@@ -4,7 +4,7 @@
 use interlock_lints::Level;
 use interlock_source::{Workspace, in_pool};
 
-use super::bug_list::{self, Acceptance, ListedBug};
+use super::bug_list::{Acceptance, ListedBug};
 use super::fix::{Change, DraftedFix};
 use super::history::BlamedLines;
 use super::progress::Progress;
@@ -36,21 +36,28 @@ impl DraftedFix {
             {
                 return;
             }
-            let analyses = [
-                Analysis::of(step.before, Some(step.end)),
-                Analysis::of(step.end, None),
-            ];
-            let at_commit = Analysis::of(step.after, None);
-            let mut aims = bug_list::list((&analyses[0], &at_commit), &edits, &|all| {
+            let blame = |_, _: &str| BlamedLines::new();
+            let analyses = |after| {
+                [
+                    Analysis::of(step.before, Some(after)),
+                    Analysis::of(after, None),
+                ]
+            };
+            let (to_commit, to_end) = (analyses(step.after), analyses(step.end));
+            // The user's baseline is about the end.
+            let own = Change::new(&to_commit, &step.commit, &blame, &|all| {
                 vec![false; all.len()]
             });
-            aims.retain(|bug| is_aim(bug) && !self.judged.contains(&bug.id));
+            let aims = Vec::from_iter(
+                own.bugs
+                    .iter()
+                    .filter(|bug| own.is_aimed_at(bug) && !self.judged.contains(&bug.id)),
+            );
             if aims.is_empty() {
                 return;
             }
 
-            let blame = |_, _: &str| BlamedLines::new();
-            let mut change = Change::new(&analyses, &step.commit, &blame, accepts);
+            let mut change = Change::new(&to_end, &step.commit, &blame, accepts);
             change
                 .bugs
                 .retain(|bug| aims.iter().any(|aim| aim.has_old_paths_of(bug)));
@@ -82,7 +89,15 @@ impl DraftedFix {
     }
 }
 
-fn is_aim(bug: &ListedBug<'_>) -> bool {
-    (bug.progress == Progress::Fixed || bug.is_incomplete())
-        && (bug.before.iter()).any(|path| path.record.level >= Level::Warn)
+impl Change<'_, '_> {
+    /// Returns `true` if the change fixes a bug of which a lint warns, in whole or in part.
+    fn is_aimed_at(&self, bug: &ListedBug<'_>) -> bool {
+        let mut warned = bug
+            .before
+            .iter()
+            .filter(|path| path.record.level >= Level::Warn);
+        warned.any(|path| {
+            bug.is_incomplete() || bug.progress == Progress::Fixed && self.fixes(path.finding)
+        })
+    }
 }

@@ -1,16 +1,20 @@
 //! The new names of locks and functions, so that a bug keeps its identity through a rename or a move.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_source::PointKind;
 
 use crate::base::analysis::Analysis;
 use crate::base::callee::bare_name;
 use crate::base::nearest::last_two_segments;
 use crate::events::difference::FunctionChange;
 
-/// The parts of a lock's path that a move of its type, a rename of its field, or one of its type leave alone.
-const KEPT_PARTS: [fn(&str) -> &str; 3] = [last_two_segments, owner, bare_name];
+/// The acquisitions of a lock: each the name of a function, with its position among those of that function.
+type Sites = BTreeSet<(String, usize)>;
 
 /// The renames of one change.
+#[derive(Default)]
 pub(super) struct Renames {
     /// The new path of each lock that has lost its old one.
     locks: BTreeMap<String, String>,
@@ -23,31 +27,31 @@ impl Renames {
         (before, after): (&Analysis<'_>, &Analysis<'_>),
         differences: &[FunctionChange<'_>],
     ) -> Renames {
-        let [old, new] = [before.locks(), after.locks()]
-            .map(|locks| BTreeSet::from_iter(locks.keys().map(ToString::to_string)));
-        let (mut gone, mut fresh) = (&old - &new, &new - &old);
-        let mut locks = BTreeMap::new();
-        for part in KEPT_PARTS {
-            for lock in gone.clone() {
-                let alike = |all: &BTreeSet<String>| {
-                    Vec::from_iter(all.iter().filter(|it| part(it) == part(&lock)).cloned())
-                };
-                if let ([_], [successor]) = (&alike(&gone)[..], &alike(&fresh)[..]) {
-                    gone.remove(&lock);
-                    fresh.remove(successor);
-                    locks.insert(lock, successor.clone());
-                }
+        let functions = differences.iter().filter_map(|it| it.before.zip(it.after));
+        let mut renames = Renames::default();
+        functions.for_each(|(old, new)| renames.add_word(&old.path, &new.path));
+
+        let (old, new) = (sites(before, &renames), sites(after, &Renames::default()));
+        let mut candidates = Vec::new();
+        for gone in old.iter().filter(|(lock, _)| !new.contains_key(*lock)) {
+            let fresh = new.iter().filter(|(lock, _)| !old.contains_key(*lock));
+            candidates
+                .extend(fresh.filter_map(|it| Some((Reverse(likeness(gone, it)?), gone.0, it.0))));
+        }
+        candidates.sort_unstable();
+        let mut taken = BTreeSet::new();
+        for (_, gone, fresh) in candidates {
+            if !renames.locks.contains_key(gone) && taken.insert(fresh) {
+                renames.locks.insert(gone.clone(), fresh.clone());
+                renames.add_word(gone, fresh);
             }
         }
+        renames
+    }
 
-        let functions = differences.iter().filter_map(|it| it.before.zip(it.after));
-        let paths = (functions.map(|(old, new)| (old.path.as_str(), new.path.as_str())))
-            .chain(locks.iter().map(|(old, new)| (old.as_str(), new.as_str())));
-        let names = paths.map(|(old, new)| (bare_name(old).to_owned(), bare_name(new).to_owned()));
-        Renames {
-            words: names.filter(|(old, new)| old != new).collect(),
-            locks,
-        }
+    fn add_word(&mut self, old: &str, new: &str) {
+        let [old, new] = [old, new].map(|path| bare_name(path).to_owned());
+        self.words.extend((old != new).then_some((old, new)));
     }
 
     pub(super) fn lock(&self, old: &str) -> String {
@@ -65,6 +69,30 @@ impl Renames {
     }
 }
 
-fn owner(lock: &str) -> &str {
-    lock.rsplit_once("::").map_or(lock, |(owner, _)| owner)
+/// Returns the places at which each lock is acquired.
+fn sites(analysis: &Analysis<'_>, renames: &Renames) -> BTreeMap<String, Sites> {
+    let mut all = BTreeMap::<String, Sites>::new();
+    for body in analysis.workspace.bodies() {
+        let acquired = body.points.iter().filter_map(|point| match &point.kind {
+            PointKind::Acquire(acquisition) => Some(&acquisition.lock.class),
+            _ => None,
+        });
+        for (position, lock) in acquired.enumerate() {
+            let site = (renames.code(bare_name(&body.item)), position);
+            all.entry(lock.to_string()).or_default().insert(site);
+        }
+    }
+    all
+}
+
+/// Ranks the signs that a new lock is an old one: its type and field, the functions that acquire it, and its field.
+/// A lock that nothing acquires as before has none.
+fn likeness(
+    (old, then): (&String, &Sites),
+    (new, now): (&String, &Sites),
+) -> Option<(bool, usize, bool)> {
+    let is_moved = last_two_segments(old) == last_two_segments(new);
+    let is_kept = |(function, _): &&(String, usize)| now.iter().any(|(other, _)| other == function);
+    let n_shared = then.iter().filter(is_kept).count() + then.intersection(now).count();
+    (is_moved || n_shared > 0).then_some((is_moved, n_shared, bare_name(old) == bare_name(new)))
 }

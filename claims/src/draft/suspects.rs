@@ -261,7 +261,7 @@ impl Change<'_, '_> {
 
     /// Returns `false` if a finding's code does what it did, so that the lint has only lost sight of
     /// it. The lints that deny, and those about locks, go by more than the shape of the code.
-    fn fixes(&self, finding: &Finding) -> bool {
+    pub(super) fn fixes(&self, finding: &Finding) -> bool {
         let is_edited = |place: &interlock_lints::Place| {
             self.differences.iter().any(|own| {
                 let is_piece = own.before.is_some_and(|old| *old.path == *place.item)

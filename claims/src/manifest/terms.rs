@@ -89,6 +89,8 @@ pub struct RemovedLine {
     pub n_kept: usize,
     /// The number of those in the whole file.
     pub n_in_file: usize,
+    /// The names of the file's other functions that have the line.
+    pub also_in: Vec<String>,
 }
 
 /// The public functions from which a test of a fix could be written, the nearest first.
@@ -149,6 +151,8 @@ pub struct FixOutline {
     pub failing_tests: Vec<String>,
     /// The reasons why the tried tests show no bug, if none does. A manifest does not keep them.
     pub vain_tests: Vec<String>,
+    /// The number of a range's commits that were not read by themselves. A manifest does not keep it.
+    pub n_unread_commits: usize,
 }
 
 /// Changed code that no check keeps in place.
@@ -229,6 +233,7 @@ fn read_watch(table: &Table<'_>) -> Watch {
             code: entry.required("code").value,
             replacement: entry.optional("replacement"),
             n_replacements: entry.count("replacements").unwrap_or(1),
+            also_in: entry.texts("also_in"),
             n_kept: entry.count("kept").unwrap_or(0),
             n_in_file: entry.count("in_file").unwrap_or(0),
         };

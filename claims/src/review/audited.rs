@@ -8,6 +8,7 @@ use interlock_source::{Function, Workspace};
 
 use super::{ReviewItem, ReviewTopic};
 use crate::Place;
+use crate::base::analysis::LintGroup;
 use crate::base::nearest::last_two_segments;
 use crate::controls::watch::WatchState;
 use crate::events::difference::{ChangedPlace, FunctionChange};
@@ -58,10 +59,10 @@ pub(super) fn fixed_functions(
     audits: &[SavedAudit],
 ) -> BTreeSet<String> {
     let mut paths = BTreeSet::new();
-    for finding in removed
-        .iter()
-        .filter(|finding| finding.level >= Level::Warn)
-    {
+    // A guard that was held too long is not fixed by a step that siblings could lack.
+    let needs_step =
+        |it: &&Finding| it.level >= Level::Warn && LintGroup::of(it.lint) != LintGroup::Guards;
+    for finding in removed.iter().filter(needs_step) {
         let steps = finding.steps.iter().map(|step| &step.place);
         paths.extend(
             steps

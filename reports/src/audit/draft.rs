@@ -71,6 +71,7 @@ pub fn audit_watches(watches: &[Watch]) -> String {
         for line in &watch.removed_lines {
             text += &format!("\n[[watch.removed]]\n{}", paragraph("code", &line.code));
             text.extend(line.replacement.as_ref().map(|it| key("replacement", it)));
+            text += &list("also_in", &line.also_in);
             for (name, count, usual) in [
                 ("replacements", line.n_replacements, 1),
                 ("kept", line.n_kept, 0),

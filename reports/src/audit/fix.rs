@@ -72,6 +72,9 @@ pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
         ] {
             parts.extend((!warnings.is_empty()).then(|| counted(warnings.len(), noun)));
         }
+        if let n_commits @ 1.. = fix.outline.n_unread_commits {
+            parts.push(format!("{} not read singly", counted(n_commits, "commit")));
+        }
     }
     match parts.is_empty() {
         true => word.to_owned(),

@@ -68,6 +68,12 @@ pub(super) fn summary(page: &AuditPage<'_>, links: &Links, sections: &[Section<'
             "The change also brings [{warnings}](#new-warnings)."
         ));
     }
+    if let Some(n_commits @ 1..) = page.fix.map(|fix| fix.outline.n_unread_commits) {
+        let commits = counted(n_commits, "commit");
+        sentences.push(format!(
+            "For {commits}, only the ends of the range were compared."
+        ));
+    }
     paragraphs.push(sentences.join(" "));
     if let Some(fix) = page.fix {
         paragraphs.extend(tests("**Look at this first:**", &fix.outline.failing_tests));
