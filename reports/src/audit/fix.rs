@@ -72,9 +72,6 @@ pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
         ] {
             parts.extend((!warnings.is_empty()).then(|| counted(warnings.len(), noun)));
         }
-        if let n_commits @ 1.. = fix.outline.n_unread_commits {
-            parts.push(format!("{} not read singly", counted(n_commits, "commit")));
-        }
     }
     match parts.is_empty() {
         true => word.to_owned(),
@@ -114,6 +111,9 @@ fn unverified_parts(pages: &[AuditPage<'_>]) -> Vec<String> {
         .sum()
     {
         parts.push(format!("{} failed with the fix", counted(n_tests, "test")));
+    }
+    if let n_commits @ 1.. = fixes().map(|(_, fix)| fix.outline.n_unread_commits).sum() {
+        parts.push(format!("{} not read singly", counted(n_commits, "commit")));
     }
     parts
 }
