@@ -75,7 +75,7 @@ const ALLOWED_SEARCHES: &[(&str, &str)] = &[
     ("claims/src/events/marking.rs", "object.contains"),
     ("claims/src/events/marking.rs", "object.starts_with"),
     ("claims/src/events/trace.rs", "object =="),
-    ("claims/src/events/trace.rs", "object.contains"),
+    ("claims/src/events/naming.rs", "object.contains"),
     // These shorten paths, wherever they stand.
     ("claims/src/execution/mod.rs", "message.split_once"),
     ("model-runner/src/protocol/failure.rs", "held_by.replace"),

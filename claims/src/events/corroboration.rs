@@ -98,12 +98,11 @@ impl<'a, 't> Alignment<'a, 't> {
         }
 
         // A report says "sends" or "locks" of several methods.
-        let mut unpaired = self.added.iter().chain(&self.removed);
         let has_synonym = matches!(event.role(), Role::Send | Role::Join | Role::Acquire)
-            && unpaired.any(|it| {
-                std::ptr::eq(it.trace, other)
-                    && it.role() == event.role()
+            && other.events().any(|it| {
+                (it.role() == event.role() || event.role() == Role::Send)
                     && it.object() == event.object()
+                    && it.name().operation != event.name().operation
             });
         let is_call = matches!(node.kind(), NodeKind::Call | NodeKind::MethodCall);
         event.trace.named(event.name()).len() > other.named(event.name()).len()

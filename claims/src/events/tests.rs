@@ -498,6 +498,15 @@ fn a_sentence_does_not_depend_on_which_namesakes_are_paired() {
 }
 
 #[test]
+fn another_way_to_send_is_no_new_send() {
+    let sending = |call: &str| {
+        format!("let (tx, _rx) = tokio::sync::mpsc::channel(1); let _ = tx.{call}.await;")
+    };
+    let told = sentences(&sending("send_timeout(n, LIMIT)"), &sending("send(n)"));
+    assert!(!told.contains("now sends"), "{told}");
+}
+
+#[test]
 fn a_step_that_moves_to_another_function_is_not_called_lost() {
     let (wake, other) = ("self.filled.notify_all();", "@ fn start(&self)");
     assert_eq!(

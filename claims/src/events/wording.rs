@@ -88,8 +88,8 @@ impl<'a, 't> Alignment<'a, 't> {
 
 /// Describes an event as a clause about the outermost call that leads to it.
 fn by_helper(event: Event<'_, '_>) -> String {
-    let distance = if event.depth() > 1 { " indirectly" } else { "" };
-    format!("which {}{distance}", action_in_task(event))
+    let distance = if event.depth() > 1 { "indirectly " } else { "" };
+    format!("which {distance}{}", action_in_task(event))
 }
 
 /// Returns `true` if the `other` version has an event with the same words, perhaps in a callee.

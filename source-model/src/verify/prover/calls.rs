@@ -335,7 +335,7 @@ impl Cursor<'_> {
                 Effect::Stored(None)
             } else {
                 Effect::Unread(
-                    "is declared nowhere in the code that was read".into(),
+                    "was not resolved to any function that was read".into(),
                     Gap::Undeclared(self.name()),
                 )
             });
