@@ -69,7 +69,7 @@ impl<'a, 't> Alignment<'a, 't> {
             Edit::Lost(..) => self.before,
             _ => self.after,
         };
-        let test = quoted(version, test).unwrap_or_else(|| "a condition".to_owned());
+        let test = quoted(version, test)?;
         Some(match self.test_change(edit.event())? {
             TestChange::Added => format!("now {action} depending on {test}"),
             TestChange::Removed => format!("no longer tests {test} before it {action}"),
@@ -105,7 +105,7 @@ fn circumstance(circumstance: &Circumstance<'_>) -> String {
         (QualifierKey::Inside, TASK) => "in another task or thread".to_owned(),
         (QualifierKey::Inside, LOOP) => "in a loop".to_owned(),
         (QualifierKey::Inside, BIASED_SELECT) => "in a biased `select!`".to_owned(),
-        (QualifierKey::Inside, SELECT) => "in a `select!`".to_owned(),
+        (QualifierKey::Inside, SELECT) => "in a future that a `select!` races".to_owned(),
         (QualifierKey::Inside, callee) => format!("in an argument of `{callee}`"),
         (QualifierKey::Result, PASSED_ON) => "and passes the error on".to_owned(),
         (QualifierKey::Result, _) => "and drops the handle".to_owned(),
