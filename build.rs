@@ -26,6 +26,7 @@ fn main() -> io::Result<()> {
         "scheduler",
         "model-runner/src/process/private_folder.rs",
         "model-runner/src/protocol/explore_request.rs",
+        "model-runner/src/protocol/explore_result.rs",
         "recorder/src",
         "scenarios",
         "waits/src",

@@ -55,6 +55,9 @@ mod execution;
 #[path = "../../model-runner/src/protocol/explore_request.rs"]
 mod explore_request;
 #[forbid(unsafe_code)]
+#[path = "../../model-runner/src/protocol/explore_result.rs"]
+mod explore_result;
+#[forbid(unsafe_code)]
 mod faults;
 #[forbid(unsafe_code)]
 mod json;

@@ -28,6 +28,9 @@ const LAYERS: [(&str, &str); 5] = [
     ),
 ];
 
+/// The layers of `scheduler/src/search`.
+const SEARCH_LAYERS: &str = "base executor trace oracles explain triage strategies";
+
 const ROOT_EXPORT: &str = "\npub use ";
 const INTERNAL_EXPORT: &str = "\n    pub use crate::";
 
@@ -140,6 +143,29 @@ fn the_scheduler_has_its_search_above_its_execution_and_the_system_below() {
         let found = upward(&code, "crate::", &BTreeMap::new(), higher);
         assert!(found.is_empty(), "{} imports {found:?}", file.display());
     }
+}
+
+#[test]
+fn each_folder_of_the_search_is_a_layer_that_imports_only_lower_ones() {
+    let search = Path::new(env!("CARGO_MANIFEST_DIR")).join("scheduler/src/search");
+    let layers = Vec::from_iter(words(SEARCH_LAYERS));
+    let mut seen = BTreeSet::new();
+    for file in rust_files(&search) {
+        if file == search.join("mod.rs") {
+            continue;
+        }
+        let rank = layers
+            .iter()
+            .position(|layer| file.starts_with(search.join(layer)));
+        let rank = rank.unwrap_or_else(|| panic!("{} is in no layer", file.display()));
+        let code = std::fs::read_to_string(&file).unwrap();
+        for prefix in ["search::", "super::"] {
+            let found = upward(&code, prefix, &BTreeMap::new(), &layers[rank + 1..]);
+            assert!(found.is_empty(), "{} imports {found:?}", file.display());
+        }
+        seen.insert(rank);
+    }
+    assert_eq!(seen.len(), layers.len(), "the search lacks a layer");
 }
 
 #[test]

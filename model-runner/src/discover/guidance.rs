@@ -1,4 +1,4 @@
-//! The knowledge that guides an overlay's search: the analyser's (`scheduler/src/search/hints.rs`), and
+//! The knowledge that guides an overlay's search: the analyser's (`scheduler/src/search/base/hints.rs`), and
 //! the configuration's.
 
 use std::path::Path;

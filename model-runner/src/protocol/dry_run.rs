@@ -1,4 +1,4 @@
-//! The line `dry_run`, with the facts of a test's first execution (`scheduler/src/search/dry_run.rs`).
+//! The line `dry_run`, with the facts of a test's first execution (`scheduler/src/search/strategies/dry_run.rs`).
 
 use serde::Deserialize;
 

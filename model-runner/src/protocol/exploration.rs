@@ -10,13 +10,16 @@
 //! | `survey` | those of [`DryRun`] | after the first execution, if the request asks for it |
 //! | `control` | `token tried` | after the `end` of a failure: a schedule that passed, or null |
 //!
-//! The `end` of a counted search has the field `explore`, which is a [`CountedSearch`].
+//! The `end` of a counted search has the field `explore`, which is an [`ExploreResult`] as text, and
+//! after a search with faults `fault_search`, which is a [`FaultSearch`].
 
 use std::path::PathBuf;
 
-use serde::Deserialize;
+use serde::de::Error;
+use serde::{Deserialize, Deserializer};
 
 use crate::protocol::dry_run::DryRun;
+use crate::protocol::explore_result::ExploreResult;
 use crate::protocol::faults::FaultSearch;
 
 /// The result of writing a passing run's changes to the user's files.
@@ -37,7 +40,8 @@ pub(crate) enum WriteBack {
 /// The facts about one process of an overlaid test. The results of a shard do not keep them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Exploration {
-    pub(crate) counted: Option<CountedSearch>,
+    pub(crate) result: Option<ExploreResult>,
+    pub(crate) faults: Option<FaultSearch>,
     /// The call that the scheduler cannot emulate.
     pub(crate) unsupported: Option<String>,
     /// The port at which the search stopped, because another test was using it.
@@ -60,46 +64,6 @@ pub struct Exploration {
     pub(crate) created: Vec<PathBuf>,
 }
 
-/// The account of a search whose budget is in executions and steps.
-#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
-#[serde(default)]
-pub(crate) struct CountedSearch {
-    pub(crate) whole: u64,
-    pub(crate) cut: u64,
-    pub(crate) scenarios: u64,
-    pub(crate) steps: u64,
-    /// The cost of all executions, with the parts that are not counted.
-    pub(crate) work: u64,
-    pub(crate) concurrent: Option<bool>,
-    /// The number of whole executions from which a test counts as explored.
-    pub(crate) least: u64,
-    /// The budget that these would take.
-    pub(crate) needs_steps: Option<u64>,
-    /// `true` if the failing schedule is one that had failed before.
-    pub(crate) from_first: bool,
-    /// `true` if a larger budget would go to sites or orders that were not tried.
-    pub(crate) wants_more: bool,
-    pub(crate) ended: SearchEnd,
-    pub(crate) faults: Option<FaultSearch>,
-}
-
-/// The reason why a counted search ended.
-#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum SearchEnd {
-    Sequential,
-    Complete,
-    Sampled,
-    Steps,
-    Executions,
-    TimeLimit,
-    Threads,
-    /// The verdict has the reason.
-    #[default]
-    #[serde(other)]
-    Other,
-}
-
 /// The result of looking for a schedule under which a failing test passes.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]
@@ -107,4 +71,10 @@ pub(crate) struct Control {
     pub(crate) token: Option<String>,
     /// The number of schedules that were tried, if none passed.
     pub(crate) tried: u64,
+}
+
+impl<'de> Deserialize<'de> for ExploreResult {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<ExploreResult, D::Error> {
+        String::deserialize(from)?.parse().map_err(D::Error::custom)
+    }
 }

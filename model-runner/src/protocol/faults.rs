@@ -162,7 +162,7 @@ impl FaultCount {
 }
 
 /// Returns `true` if a token of the scheduler has faults, which are its fifth field
-/// (`scheduler/src/search/token.rs`).
+/// (`scheduler/src/search/base/token.rs`).
 #[must_use]
 pub fn has_faults(token: &str) -> bool {
     token.split(':').nth(4).is_some()

@@ -112,7 +112,7 @@
 //! fails again, the replay writes `failure` and ends as `failed`, with any differences in `notes`.
 //! Otherwise it ends as `not-deterministic`.
 //!
-//! An overlay's token is `is1:<mode>:<seed>:<deviations>` (`scheduler/src/search/token.rs`). It
+//! An overlay's token is `is1:<mode>:<seed>:<deviations>` (`scheduler/src/search/base/token.rs`). It
 //! names no source, so it can be replayed after a fix. A `~` and the signature of its failure may follow.
 //!
 //! # `end`
@@ -137,6 +137,7 @@ pub(crate) mod bound;
 pub(crate) mod dry_run;
 pub(crate) mod exploration;
 pub(crate) mod explore_request;
+pub(crate) mod explore_result;
 pub(crate) mod failure;
 pub(crate) mod faults;
 pub(crate) mod note;
@@ -153,8 +154,10 @@ use serde::{Deserialize, Deserializer};
 use serde_json::json;
 
 use crate::protocol::bound::{Bound, BoundDone, Counted};
-use crate::protocol::exploration::{Control, CountedSearch};
+use crate::protocol::exploration::Control;
+use crate::protocol::explore_result::ExploreResult;
 use crate::protocol::failure::{Diagnosis, Failure};
+use crate::protocol::faults::FaultSearch;
 use crate::protocol::note::{Note, NoteKind};
 use crate::protocol::shard::Shard;
 use crate::protocol::verdict::{CutReason, Verdict};
@@ -337,7 +340,8 @@ pub(crate) struct End {
     pub(crate) executions: u64,
     #[serde(default)]
     pub(crate) prefixes: u64,
-    pub(crate) explore: Option<CountedSearch>,
+    pub(crate) explore: Option<ExploreResult>,
+    pub(crate) fault_search: Option<FaultSearch>,
     /// Caveats on the verdict.
     #[serde(flatten)]
     pub(crate) notes: NotesObject,

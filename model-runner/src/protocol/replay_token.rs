@@ -17,7 +17,7 @@ pub struct ReplayToken {
 }
 
 /// Returns `true` if a token of the scheduler comes from a build with optimised libraries
-/// (`scheduler/src/search/token.rs`).
+/// (`scheduler/src/search/base/token.rs`).
 #[must_use]
 pub fn has_optimised_build(token: &str) -> bool {
     token

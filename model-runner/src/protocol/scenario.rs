@@ -1,4 +1,4 @@
-//! The scenario in which a test of `interlock-scenarios` has failed (`scheduler/src/search/scenarios/report.rs`).
+//! The scenario in which a test of `interlock-scenarios` has failed (`scheduler/src/search/triage/scenario.rs`).
 
 use serde::Deserialize;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::protocol::exploration::SearchEnd;
+use crate::protocol::explore_result::SearchEnd;
 use crate::protocol::faults::{FaultKinds, FaultSearch};
 use crate::protocol::subject::Subject;
 use crate::protocol::verdict::{CutReason, Verdict};
@@ -94,16 +94,16 @@ impl TestResult {
     /// Creates a result with the counts of `run`.
     #[must_use]
     pub fn new(run: ModelRun, outcome: TestOutcome) -> TestResult {
-        let counted = run.exploration.counted.clone().unwrap_or_default();
+        let search = run.exploration.result.unwrap_or_default();
         TestResult {
             outcome,
-            is_concurrent: counted.concurrent,
-            n_complete: counted.whole,
-            n_cut: counted.cut,
-            n_steps: counted.steps,
+            is_concurrent: (run.exploration.result).map(|it| it.end != SearchEnd::Sequential),
+            n_complete: search.n_complete,
+            n_cut: search.n_truncated,
+            n_steps: search.counted_steps,
             cpu_ms: run.exploration.cpu_ms,
             ran_in_turn: run.exploration.ran_in_turn,
-            faults: counted.faults,
+            faults: run.exploration.faults.clone(),
             shared: Vec::new(),
             run,
         }
@@ -129,13 +129,13 @@ impl TestResult {
     /// Returns the number of scenarios that have run, if the test has a list of operations.
     #[must_use]
     pub fn n_scenarios(&self) -> Option<u64> {
-        Some(self.run.exploration.counted.as_ref()?.scenarios).filter(|n| *n > 0)
+        Some(self.run.exploration.result?.n_scenarios).filter(|n| *n > 0)
     }
 
     /// Returns the budget that a test needs, if it was too long to be explored.
     #[must_use]
     pub fn needed_steps(&self) -> Option<u64> {
-        self.run.exploration.counted.as_ref()?.needs_steps
+        self.run.exploration.result?.end.needed_steps()
     }
 
     /// Returns the kinds of the faults that the test's failure needs.
@@ -149,7 +149,7 @@ impl TestResult {
     /// was killed has not said how far it came.
     #[must_use]
     pub fn has_ended_before_faults(&self) -> bool {
-        self.run.exploration.counted.is_some()
+        self.run.exploration.result.is_some()
             && self.faults.is_none()
             && self.failing_faults().is_empty()
     }
@@ -211,8 +211,8 @@ fn outcome(run: &ModelRun, time_limit: Duration) -> TestOutcome {
     }
 
     // The verdict comes first, because the runner may have overruled the search.
-    let counted = run.exploration.counted.clone().unwrap_or_default();
-    let reason = match (&run.verdict, counted.ended) {
+    let search = run.exploration.result.unwrap_or_default();
+    let reason = match (&run.verdict, search.end) {
         (Verdict::Failed, _) => return TestOutcome::Failed,
         (verdict, SearchEnd::Sequential) if verdict.claims_completion() => {
             return TestOutcome::NotConcurrent;
@@ -224,8 +224,8 @@ fn outcome(run: &ModelRun, time_limit: Duration) -> TestOutcome {
             _ if *reason == CutReason::Interrupted => Unexplored::Interrupted,
             _ if run.exploration.is_overdue => Unexplored::TimeLimit(time_limit),
             SearchEnd::TimeLimit => Unexplored::TimeLimit(time_limit),
-            SearchEnd::Steps if counted.whole == 0 => Unexplored::NoCompleteExecution,
-            SearchEnd::Steps | SearchEnd::Executions => Unexplored::TooFewExecutions,
+            SearchEnd::Steps { .. } if search.n_complete == 0 => Unexplored::NoCompleteExecution,
+            SearchEnd::Steps { .. } | SearchEnd::Executions => Unexplored::TooFewExecutions,
             SearchEnd::Threads if run.subject == Subject::Program => {
                 Unexplored::NoCompleteExecution
             }
@@ -245,19 +245,19 @@ fn outcome(run: &ModelRun, time_limit: Duration) -> TestOutcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::exploration::CountedSearch;
+    use crate::protocol::explore_result::ExploreResult;
 
     const LIMIT: Duration = Duration::from_secs(9);
 
-    fn run(verdict: Verdict, ended: SearchEnd) -> ModelRun {
+    fn run(verdict: Verdict, end: SearchEnd) -> ModelRun {
         let mut run = ModelRun {
             verdict,
             ..ModelRun::default()
         };
-        run.exploration.counted = Some(CountedSearch {
-            whole: 500,
-            ended,
-            ..CountedSearch::default()
+        run.exploration.result = Some(ExploreResult {
+            n_complete: 500,
+            end,
+            ..ExploreResult::default()
         });
         run
     }

@@ -100,7 +100,8 @@ impl Transcript {
             ..self.exploration.clone()
         };
         if let Some(end) = &self.end {
-            run.exploration.counted.clone_from(&end.explore);
+            run.exploration.result = end.explore;
+            run.exploration.faults.clone_from(&end.fault_search);
             run.exploration.unsupported = end.verdict.unsupported.clone();
             run.notes.extend(end.notes.notes(&end.verdict));
             run.diagnosis = end.diagnosis.clone();

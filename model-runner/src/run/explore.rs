@@ -9,6 +9,7 @@ use super::plain::{BuildOrdinary, PlainRuns, n_tried_in_vain};
 use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job, updates};
 use crate::discover::{FoundModel, ModelId};
 use crate::protocol::explore_request::ExploreRequest;
+use crate::protocol::explore_result::N_COMPLETE_MIN;
 use crate::protocol::faults::FaultKinds;
 use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
@@ -254,17 +255,17 @@ impl ExploreOptions {
 
 /// Returns the note that says how a result came about, or which option would change it.
 fn advice(result: &TestResult) -> Option<Note> {
-    let counted = result.run.exploration.counted.clone().unwrap_or_default();
+    let search = result.run.exploration.result.unwrap_or_default();
     let reason = match &result.outcome {
-        TestOutcome::Failed if counted.from_first => {
+        TestOutcome::Failed if search.is_regression => {
             let text = "this schedule had failed before, so it was tried first";
             return Some(Note::about("regression", text));
         }
         TestOutcome::NotExplored(reason) => reason,
         _ => return None,
     };
-    let (least, noun) = (counted.least, result.run.subject.noun());
-    let text = match (reason, counted.needs_steps) {
+    let (least, noun) = (N_COMPLETE_MIN, result.run.subject.noun());
+    let text = match (reason, search.end.needed_steps()) {
         (Unexplored::TimeLimit(_), _) => {
             "this result depends on the machine's speed; raise --time-limit".to_owned()
         }
@@ -289,7 +290,7 @@ fn advice(result: &TestResult) -> Option<Note> {
         }
         _ => return None,
     };
-    let setting = match (counted.needs_steps, result.run.subject) {
+    let setting = match (search.end.needed_steps(), result.run.subject) {
         (Some(n_steps), Subject::Test) if !matches!(reason, Unexplored::TimeLimit(_)) => format!(
             " (for this test alone: `steps = {n_steps}` under `[test.{:?}]` in interlock.toml)",
             result.run.name

@@ -174,7 +174,7 @@ impl<'a> BinarySearch<'a> {
         let is_explored = Vec::from_iter(tests.iter().map(|test| results.contains_key(&test.id)));
         let searches = tests
             .iter()
-            .filter_map(|test| results.get(&test.id)?.run.exploration.counted.as_ref());
+            .filter_map(|test| results.get(&test.id)?.run.exploration.result);
         let work: u64 = searches.map(|search| START_WORK + search.work).sum();
         let work_left = (work / SHARE_DIVISOR).max(WORK_MIN);
         let meetings = meetings(&footprints, |[a, b]| is_explored[a] || is_explored[b]);

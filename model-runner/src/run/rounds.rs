@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use super::{Job, RunEvent, RunOptions, isolation};
 use crate::process::interrupt::is_interrupted;
-use crate::protocol::exploration::SearchEnd;
 use crate::protocol::verdict::{CutReason, Verdict};
 use crate::results::model_run::ModelRun;
 
@@ -67,26 +66,26 @@ pub(super) fn perform(
 
 /// Returns `false` if more time or a larger budget could change a result.
 fn is_final(run: &ModelRun) -> bool {
-    let counted = run.exploration.counted.clone().unwrap_or_default();
+    let result = run.exploration.result.unwrap_or_default();
     match run.verdict {
-        Verdict::Sampled(_) => !counted.wants_more,
+        Verdict::Sampled(_) => !result.wants_more,
         Verdict::CutOff {
             reason: CutReason::Budget | CutReason::Interrupted,
             ..
         } => false,
-        Verdict::CutOff { .. } => counted.ended != SearchEnd::Steps || !counted.wants_more,
+        Verdict::CutOff { .. } => result.end.needed_steps().is_none() || !result.wants_more,
         _ => true,
     }
 }
 
 fn double_budget(job: &mut Job<'_>, run: &ModelRun) {
-    let counted = run.exploration.counted.clone().unwrap_or_default();
+    let result = run.exploration.result.unwrap_or_default();
     let search = &mut job.search;
     search.seed += 1;
     if let Verdict::Sampled(n_executions) = run.verdict {
         search.executions = Some(2 * n_executions);
         search.steps = search.steps.map(|steps| steps.saturating_mul(2));
     } else {
-        search.steps = counted.needs_steps.or(search.steps);
+        search.steps = result.end.needed_steps().or(search.steps);
     }
 }

@@ -104,7 +104,7 @@ impl Execution {
         });
     }
 
-    /// Logs a panic. An execution without faults does so too, for `search/story/panics.rs`.
+    /// Logs a panic. An execution without faults does so too, for `search/executor/panics.rs`.
     pub(super) fn log_panic(&mut self, me: usize) {
         let kind = match self.shared.faults.cancel.drain {
             _ if self.shared.faults.facts.is_cut => return,

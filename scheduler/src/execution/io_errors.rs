@@ -1,5 +1,5 @@
 //! The fault points of system calls, and the facts about an injected error: who formats it, and who drops
-//! it. `search/faults/io.rs` judges them.
+//! it. `search/oracles/faults/io.rs` judges them.
 
 use std::collections::BTreeSet;
 

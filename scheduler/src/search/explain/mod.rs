@@ -1,0 +1,14 @@
+//! The explanation of a failure: its race or its waits, and the steps that lead there.
+
+pub(super) mod all_steps;
+pub(super) mod cause;
+pub(super) mod divergence;
+mod ending;
+mod focus;
+pub(super) mod hang;
+pub(super) mod probe;
+pub(super) mod probe_budget;
+mod race;
+mod slice;
+pub(super) mod table;
+mod writer;

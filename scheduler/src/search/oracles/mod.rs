@@ -1,0 +1,109 @@
+//! The judgement of executions whose exit code does not say whether they are right: those with a fault,
+//! with a scenario, or with tasks that have left their thread.
+
+pub(super) mod faults;
+mod numbers;
+pub(super) mod scenarios;
+
+use self::scenarios::Knowledge;
+use crate::search::base::token::Schedule;
+use crate::search::executor::panics::Outline;
+use crate::search::executor::run::{Ending, Run};
+use crate::search::executor::runs::Runs;
+use crate::shared::{Recording, Seen};
+
+/// A source of judged executions, with all that earlier ones have shown about the test.
+pub(crate) struct Oracle<'a> {
+    pub(crate) runs: Runs<'a>,
+    /// The first execution that passed without a delay. A delay also helps a test whose only trouble is
+    /// the virtual clock.
+    pub(crate) control: Option<Run>,
+    /// `true` once the test has failed in another way when it got the same random numbers again.
+    has_lasting_names: bool,
+    /// `true` if the default schedule of a failed test does not end.
+    pub(crate) seems_endless: bool,
+    /// The way in which the test fails merely because its tasks run on other threads.
+    pub(crate) moved_failure: Option<Outline>,
+    pub(crate) scenarios: Knowledge,
+}
+
+impl<'a> Oracle<'a> {
+    pub(crate) fn new(runs: Runs<'a>) -> Oracle<'a> {
+        Oracle {
+            runs,
+            control: None,
+            has_lasting_names: false,
+            seems_endless: false,
+            moved_failure: None,
+            scenarios: Knowledge::default(),
+        }
+    }
+
+    /// Runs a schedule. Returns `None` if the budget is spent.
+    pub(crate) fn run(&mut self, schedule: &Schedule) -> Option<Run> {
+        let run = self.execute(schedule, Recording::Off)?;
+        let mut run = self.fix_numbers(run)?;
+        if !run.injected_faults.is_empty() {
+            run.verdict = Some(faults::judge(self, &run)?);
+        } else if run.ending == Ending::Passed
+            && run.outcome.delay_ns == 0
+            && self.control.is_none()
+        {
+            self.control = Some(run.clone());
+        }
+        Some(run)
+    }
+
+    /// Runs a schedule to count its events, and again to record the last ones and those around its
+    /// focus. The steps after a cycle has closed are left out.
+    pub(crate) fn record(&mut self, schedule: &Schedule) -> Option<Run> {
+        let whole = self.execute(schedule, Recording::Counts)?;
+        let mut schedule = schedule.clone();
+        if whole.goes_on_beside_cycle() {
+            let shared = self.runs.server.shared();
+            shared.whole = shared.tally;
+            schedule.plan.steps_max = whole.outcome.cycle_step;
+            self.execute(&schedule, Recording::Counts)?;
+        }
+        let shared = self.runs.server.shared();
+        shared.totals = shared.tally;
+        shared.focus = whole.outcome.focus;
+        let recorded = self.execute(&schedule, Recording::Records)?;
+        Some(if whole.goes_on_beside_cycle() {
+            whole
+        } else {
+            recorded
+        })
+    }
+
+    /// Runs a schedule, and records only its events around the focus of the last recording.
+    pub(crate) fn record_focus(&mut self, schedule: &Schedule) -> Option<Run> {
+        let totals = &mut self.runs.server.shared().totals;
+        totals.all = usize::MAX;
+        totals.each.fill(usize::MAX);
+        self.execute(schedule, Recording::Records)
+    }
+
+    /// Runs a schedule, and has it write the trace of a hang.
+    pub(crate) fn trace(&mut self, schedule: &Schedule) -> Option<Run> {
+        self.execute(schedule, Recording::Traces)
+    }
+
+    /// Runs a schedule, and judges only its scenario.
+    pub(crate) fn execute(&mut self, schedule: &Schedule, recording: Recording) -> Option<Run> {
+        let run = self.runs.execute(schedule, recording)?;
+        self.judge_scenario(run, recording)
+    }
+
+    /// Returns `true` if the last execution has failed as the test does whenever its tasks move.
+    pub(crate) fn has_only_moved(&mut self, run: &Run) -> bool {
+        may_have_moved(run)
+            && self.moved_failure.is_some()
+            && Some(Outline::of_last_execution(&mut self.runs, run)) == self.moved_failure
+    }
+}
+
+/// Returns `true` if an execution may have failed only because its tasks ran on other threads.
+pub(crate) fn may_have_moved(run: &Run) -> bool {
+    run.outcome.seen.has(Seen::MADE_PARALLEL) && !run.has_cycle()
+}

@@ -1,0 +1,176 @@
+//! The running of a search's executions within their limits, and the effect of their judgement.
+
+use super::verdict::TruncationReason;
+use super::{Halt, Search};
+use crate::execution::CHOICES_MAX;
+use crate::search::base::token::Schedule;
+use crate::search::executor::budget::{N_COMPLETE_MIN, Spent};
+use crate::search::executor::judge::{Judgement, LIVELOCK_FACTOR, Record, judge};
+use crate::search::executor::run::{Ending, Run};
+use crate::search::triage::{failure, one_thread};
+use crate::shared::{Plan, Rest, Seen, Strategy};
+
+/// The part of the budget that a sample may take which holds threads back while timers fire.
+const HOLDING_DIVISOR: u64 = N_COMPLETE_MIN;
+
+impl Search<'_> {
+    /// Runs a schedule, and halts the search if it shows a failure or a limit.
+    pub(super) fn run_and_check(&mut self, schedule: &Schedule) -> Result<Run, Halt> {
+        if let Some(stage) = self.stage
+            && self.budget.is_spent(stage, self.spent(), self.novel)
+        {
+            return Err(Halt::Saturated);
+        }
+        let mut schedule = schedule.clone();
+        schedule.plan.work_max = self.work_max;
+        if is_holding(&schedule.plan) {
+            let work_max = self.budget.steps.div_ceil(HOLDING_DIVISOR);
+            schedule.plan.work_max = self.work_max.min(work_max);
+        }
+        let run = self.oracle.run(&schedule).ok_or(Halt::OutOfTime)?;
+        let run = self.retry_with_steady_clock(run, &schedule.plan)?;
+        self.learn(&run);
+        match self.act_on(&schedule.plan, run) {
+            Err(Halt::Failed(run)) if self.is_due_to_fork(&run)? => self.run_and_check(&schedule),
+            Err(Halt::Failed(run)) => match self.real_failure((*run).clone())? {
+                Some(real) => Err(Halt::Failed(Box::new(real))),
+                None => Ok(Run {
+                    ending: Ending::NeedsCurrentThread,
+                    ..*run
+                }),
+            },
+            result => result,
+        }
+    }
+
+    /// Returns the failure to report, or `None` if the tasks must stay on one thread, as they do from now on.
+    pub(super) fn real_failure(&mut self, failed: Run) -> Result<Option<Run>, Halt> {
+        let real =
+            one_thread::real_failure(&mut self.oracle, failed).map_err(|_| Halt::OutOfTime)?;
+        if real.is_none() {
+            self.coverage.needs_one_thread = true;
+            self.is_parallel = false;
+        }
+        Ok(real)
+    }
+
+    /// Returns `true` if an execution needed a longer delay than is allowed.
+    pub(super) fn is_late(&self, run: &Run) -> bool {
+        run.outcome.delay_ns > self.settings.max_delay_ns
+    }
+
+    /// Replaces a failure by a pass if it is only due to the speeding up of time. Busy threads that
+    /// often read the clock look as if they waited for it.
+    pub(super) fn retry_with_steady_clock(&mut self, run: Run, limits: &Plan) -> Result<Run, Halt> {
+        let is_suspect =
+            matches!(run.ending, Ending::Failed(_)) && run.outcome.seen.has(Seen::SPED_UP);
+        if !is_suspect || self.is_late(&run) {
+            return Ok(run);
+        }
+        let mut steady = run.schedule.clone();
+        steady.plan.has_steady_clock = true;
+        steady.plan.is_unlimited = true;
+        steady.plan.work_max = limits.work_max;
+        steady.plan.counted_steps_max = limits.counted_steps_max;
+        let was_working = run.outcome.seen.has(Seen::CLOCK_SKEW);
+        if !(was_working && run.schedule.plan.is_unlimited) {
+            steady.plan.steps_max = LIVELOCK_FACTOR * run.outcome.n_steps;
+        }
+        let steady = self.oracle.run(&steady).ok_or(Halt::OutOfTime)?;
+        self.needs_steady_clock |= steady.ending == Ending::Passed;
+        let is_out_of_work = (1..=steady.outcome.work()).contains(&limits.work_max)
+            || (1..=steady.outcome.counted_steps()).contains(&limits.counted_steps_max);
+        Ok(match steady.ending {
+            Ending::Passed => Run {
+                schedule: run.schedule,
+                decisions: run.decisions,
+                ..steady
+            },
+            Ending::Failed(_) if was_working => steady,
+            Ending::Steps if is_out_of_work => steady,
+            _ => run,
+        })
+    }
+
+    pub(super) fn spent(&self) -> Spent {
+        Spent {
+            n_complete: self.totals.n_complete,
+            counted_steps: self.oracle.runs.counted_steps,
+            work: self.oracle.runs.work,
+        }
+    }
+
+    /// Notes what an execution shows about the test, however it ended.
+    fn learn(&mut self, run: &Run) {
+        self.oracle.runs.n_executions += 1;
+        if run.outcome.has_new_order {
+            self.novel = self.spent();
+        }
+        let coverage = &mut self.coverage;
+        coverage.seen.add(run.outcome.seen);
+        coverage.starts_paused |= run.outcome.starts_paused;
+        coverage.has_rested |= run.outcome.rest != Rest::None;
+        coverage.foreign_start = coverage.foreign_start.max(run.outcome.foreign_start);
+        coverage.copes_with_taken_port |=
+            run.ending == Ending::Passed && run.outcome.seen.has(Seen::TAKEN_PORT);
+        // The order of idle workers is no choice of the test.
+        coverage.has_varied |= (run.outcome.n_choices > 0 && run.outcome.seen.has(Seen::THREADS))
+            || run
+                .outcome
+                .seen
+                .has_any(&[Seen::TASK_CHOICE, Seen::RANDOM, Seen::CLOCK_SEED])
+            || (run.outcome.delay_ns > 0 && run.outcome.seen.has(Seen::TIME));
+    }
+
+    fn act_on(&mut self, plan: &Plan, run: Run) -> Result<Run, Halt> {
+        let record = Record {
+            ending: run.ending,
+            seen: run.outcome.seen,
+            n_steps: run.outcome.n_steps,
+            is_cut: run.outcome.is_cut,
+            is_impossible: run.outcome.is_impossible,
+            has_cycle: run.has_cycle(),
+            is_late: self.is_late(&run),
+            seeks_cycle: is_holding(plan),
+            is_long: plan.limit_shift > 0,
+            longest: self.longest,
+            copes_with_taken_port: self.coverage.copes_with_taken_port,
+        };
+        match judge(&record) {
+            Judgement::Complete => {
+                self.totals.n_complete += 1;
+                self.longest = self.longest.max(Some(run.outcome.n_steps));
+            }
+            Judgement::Truncated => self.totals.n_truncated += 1,
+            Judgement::Failed => return Err(Halt::Failed(Box::new(run))),
+            Judgement::Late => {
+                self.coverage.late_failure = Some(failure::late(&mut self.oracle, &run));
+            }
+            Judgement::Void => {}
+            Judgement::NeedsCurrentThread => {
+                self.is_parallel = false;
+                self.coverage.needs_own_clock = true;
+            }
+            Judgement::Unsupported => {
+                let call = run.outcome.unsupported.name();
+                return Err(Halt::CutOff(TruncationReason::Unsupported(call)));
+            }
+            Judgement::WaitsOutside => return Err(Halt::CutOff(TruncationReason::Outside)),
+        }
+        Ok(run)
+    }
+}
+
+/// Returns the `limit_shift` that only a livelock reaches, in a test that ends after `n_steps`. A finer
+/// granularity doubles the steps.
+pub(super) fn limit_shift_for(n_steps: u64) -> u8 {
+    let n_limits = (2 * LIVELOCK_FACTOR * n_steps).div_ceil(CHOICES_MAX);
+    n_limits.next_power_of_two().ilog2() as u8
+}
+
+fn is_holding(plan: &Plan) -> bool {
+    matches!(
+        plan.strategy,
+        Strategy::Aimed | Strategy::Nested | Strategy::Lurking
+    )
+}

@@ -1,0 +1,185 @@
+//! The search of a test that is too long to run to its end, and of a loop that a timer ends. Both get
+//! *partial runs*: executions that are cut short.
+
+use super::stages::NO_LIMIT_SHIFT;
+use super::verdict::TruncationReason;
+use super::{Halt, Search};
+use crate::search::base::notes::Listing;
+use crate::search::base::token::Schedule;
+use crate::search::executor::budget::N_COMPLETE_MIN;
+use crate::search::executor::run::{Ending, Run};
+use crate::search::executor::symptom::Symptom;
+use crate::shared::{Plan, Rest, Seen};
+use crate::subject::Subject;
+
+/// The part of the budget that the shortest partial run takes.
+const SHORTEST_DIVISOR: u64 = 3_000;
+/// The factor by which a timed loop runs longer under a steady clock, the least work of such an
+/// execution, and their number.
+const TIMED_FACTOR: u64 = 4;
+const TIMED_WORK_MIN: u64 = 200_000;
+const N_TIMED: u64 = 4;
+/// The factor for a test that can afford only one such execution.
+const EXPENSIVE_TIMED_FACTOR: u64 = 2;
+/// The number of executions of a program that comes to rest.
+const N_RESTS_MAX: u64 = 300;
+/// The number of lines that a note names.
+const N_LINES: usize = 3;
+
+impl Search<'_> {
+    /// Spends the budget on partial runs, and returns the reason why that is no pass.
+    pub(super) fn search_partial_runs(&mut self, first: &Run) -> Result<TruncationReason, Halt> {
+        let rest = first.outcome.rest;
+        self.coverage.long_loop = self.busy_lines(first).filter(|_| rest == Rest::None);
+        self.totals.wants_more = !first.outcome.was_waiting;
+        // A test may compute for a long time between two steps.
+        let work_per_step = (first.outcome.work() / first.outcome.counted_steps()).max(1);
+        let shortest = self
+            .budget
+            .steps
+            .div_ceil(SHORTEST_DIVISOR)
+            .saturating_mul(work_per_step);
+        // The attempt to reach the end was a partial run too.
+        let until = self
+            .oracle
+            .runs
+            .work
+            .saturating_add(self.budget.steps / 2)
+            .max(self.budget.steps);
+        let mut n = 0;
+        self.follow_panic(first)?;
+        // A single thread that polls for ever has only one order.
+        let is_concurrent = first
+            .outcome
+            .seen
+            .has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]);
+        while is_concurrent && self.wants_partial_run(n, until, rest) {
+            n += 1;
+            // Each length gets an equal part of the budget, since the bug may be at any depth.
+            self.work_max = shortest
+                .saturating_mul(1 << n.trailing_zeros().min(8))
+                .min(self.budget.steps.div_ceil(N_COMPLETE_MIN));
+            if rest != Rest::None {
+                self.work_max = self.budget.work_per_execution(first.outcome.work());
+            }
+            let sweep = self
+                .sweep
+                .next()
+                .filter(|_| self.is_past_opening() && self.random.one_in(2));
+            let mut plan = match sweep {
+                Some((sites, policy)) => self.draw_sweep(first, sites, policy),
+                None => self.draw_plan(first),
+            };
+            if n.is_multiple_of(3) {
+                plan.has_steady_clock = true;
+            }
+            let run = self.run_sample(plan)?;
+            // A program that can end is no server, so its rest was a hang.
+            if rest != Rest::None && run.ending == Ending::Passed && run.outcome.delay_ns == 0 {
+                let mut hanging = first.schedule.clone();
+                hanging.plan.may_rest = false;
+                self.run_and_check(&hanging)?;
+            }
+            if run.outcome.n_panics > first.outcome.n_panics {
+                self.follow_panic(&run)?;
+            }
+        }
+        Ok(match first.ending {
+            _ if rest != Rest::None => TruncationReason::Rest(rest, self.totals.n_truncated),
+            Ending::Threads => TruncationReason::Threads,
+            _ => TruncationReason::Work(self.budget.needed_for(first.outcome.counted_steps())),
+        })
+    }
+
+    /// Returns `true` if another partial run follows the first `n`. By default, they end at the work `until`.
+    fn wants_partial_run(&self, n: u64, until: u64, rest: Rest) -> bool {
+        match self
+            .budget
+            .n_executions
+            .filter(|_| self.settings.subject == Subject::Program)
+        {
+            Some(n_executions) => self.oracle.runs.n_executions < n_executions,
+            None if rest != Rest::None && self.oracle.runs.n_executions >= N_RESTS_MAX => false,
+            None => n < N_COMPLETE_MIN || self.oracle.runs.work < until,
+        }
+    }
+
+    /// Lets a partial run in which a thread has panicked run on. The test fails only once it has joined that
+    /// thread, and may expect the panic.
+    fn follow_panic(&mut self, run: &Run) -> Result<(), Halt> {
+        if run.outcome.n_panics == 0
+            || !run.outcome.is_cut
+            || self.is_late(run)
+            || self.coverage.open_panic.is_some()
+        {
+            return Ok(());
+        }
+        let mut schedule = run.schedule.clone();
+        schedule.plan.limit_shift = NO_LIMIT_SHIFT;
+        self.work_max = self.budget.steps;
+        if self.run_and_check(&schedule)?.outcome.is_cut {
+            let output = self.oracle.runs.server.output();
+            let symptom = Symptom::of(Ending::Failed(1), &output, &self.settings.test);
+            self.coverage.open_panic = Some(symptom.first_cause());
+        }
+        Ok(())
+    }
+
+    /// Gives more rounds to a loop that has only ended because time was sped up.
+    pub(super) fn prolong_timed_loop(&mut self, first: &Run) -> Result<(), Halt> {
+        let outcome = &first.outcome;
+        if !outcome.seen.has(Seen::SPED_UP) || outcome.was_waiting {
+            return Ok(());
+        }
+        let is_expensive = TIMED_FACTOR * outcome.work() > self.budget.steps / N_COMPLETE_MIN;
+        let (factor, n_executions) = if is_expensive {
+            (EXPENSIVE_TIMED_FACTOR, 1)
+        } else {
+            (TIMED_FACTOR, N_TIMED)
+        };
+        let work_max = (factor * outcome.work()).max(TIMED_WORK_MIN);
+        let usual_work_max = std::mem::replace(&mut self.work_max, work_max);
+        let totals = self.totals;
+        let mut plan = first.schedule.plan;
+        for _ in 0..n_executions {
+            let run = self.run_and_check(&Schedule::of(Plan {
+                has_steady_clock: true,
+                limit_shift: NO_LIMIT_SHIFT,
+                ..plan
+            }))?;
+            if run.outcome.n_panics > outcome.n_panics {
+                self.follow_panic(&run)?;
+                self.work_max = work_max;
+            }
+            if !run.outcome.is_cut || run.outcome.was_waiting {
+                break;
+            }
+            if self.coverage.timed_loop.is_none() {
+                let n_steps = [outcome.n_steps, run.outcome.n_steps];
+                self.coverage.timed_loop = self.busy_lines(&run).map(|lines| (lines, n_steps));
+            }
+            plan = self.draw_plan(first);
+        }
+        // These executions come on top of the number that the user has asked for.
+        self.totals.n_complete = totals.n_complete;
+        self.totals.n_truncated = totals.n_truncated;
+        self.work_max = usual_work_max;
+        Ok(())
+    }
+
+    /// Returns the lines of test code below which an execution has taken most of its steps.
+    fn busy_lines(&mut self, run: &Run) -> Option<Listing> {
+        let mut places = Vec::new();
+        for call in run.outcome.busy_calls.busiest() {
+            let place = self.oracle.runs.places.place(call);
+            places.extend(place.filter(|place| !places.contains(place)));
+        }
+        places.truncate(N_LINES);
+        places.sort();
+        let names = Vec::from_iter(places.iter().map(|(file, line)| format!("{file}:{line}")));
+        (!names.is_empty()).then_some(Listing {
+            names,
+            is_cut: false,
+        })
+    }
+}

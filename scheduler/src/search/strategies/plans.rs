@@ -1,0 +1,288 @@
+//! The plans of sampled executions, and their order.
+
+use super::{Search, sweep};
+use crate::execution::{DEVIATIONS_MAX, LONG_CHOICES};
+use crate::search::executor::budget::N_COMPLETE_MIN;
+use crate::search::executor::run::Run;
+use crate::shared::{Granularity, Plan, Policy, Seen, Sites, StallPlan, Strategy};
+
+/// The time for which threads are held back in the executions that probe beyond `--max-delay`.
+pub(super) const PROBED_DELAYS_NS: [u64; 3] = [50_000_000, 2_000_000_000, 100_000_000_000];
+/// The time for which threads may be held back before a second lock: a day.
+const HELD_NS: u64 = 86_400_000_000_000;
+/// The policies that put the threads into an extreme order.
+const EXTREME_POLICIES: [Policy; 3] = [Policy::Newest, Policy::Eager, Policy::Oldest];
+
+/// The first samples of a search, which may be all that an expensive test gets. Each aims at a kind
+/// of race that those before it miss.
+const OPENING: [Sample; 8] = [
+    // Work that nobody waits for.
+    Sample::Extreme(Policy::Newest),
+    // A signal that is given before the work is done.
+    Sample::Extreme(Policy::Eager),
+    // Two threads that check and then act.
+    Sample::Alternating,
+    // A wait for the earlier of two threads only.
+    Sample::Extreme(Policy::Oldest),
+    // A whole operation within the gap of another.
+    Sample::Exclusive(Policy::Eager, 1),
+    Sample::Exclusive(Policy::Oldest, 1),
+    // Locks in two orders.
+    Sample::Holding,
+    Sample::Extreme(Policy::Shuffled),
+];
+pub(super) const N_OPENING: u64 = OPENING.len() as u64;
+/// The part of the budget beyond which a test's first samples keep its runtime. Workers make an
+/// execution about three times as expensive, and the test would not get enough whole ones.
+const PARALLEL_DIVISOR: u64 = 3 * N_COMPLETE_MIN;
+
+/// A kind of sample.
+#[derive(Clone, Copy)]
+enum Sample {
+    /// The order of a policy, for tasks too.
+    Extreme(Policy),
+    /// Threads stall at every site where they meet.
+    Alternating,
+    /// One thread at a time stalls, at one in so many of the sites where threads meet.
+    Exclusive(Policy, u64),
+    /// Threads stall at sites that are drawn in any way.
+    Stalls,
+    /// Threads are held back before a second lock or a join under a lock, if the test has one.
+    Holding,
+    /// The same at the lines of a finding.
+    Aimed,
+    /// An execution of the sweep, for a test with this work.
+    Sweep(Sites, Policy, u64),
+    /// A random walk, or random priorities.
+    Portfolio,
+}
+
+impl Search<'_> {
+    /// Draws the plan of the first execution.
+    pub(super) fn default_plan(&mut self) -> Plan {
+        let seed = self.random.next();
+        Plan {
+            seed,
+            set_up_seed: Some(seed),
+            granularity: Granularity::Operations,
+            keeps_order: self.oracle.runs.keeps_order(),
+            ..Plan::default()
+        }
+    }
+
+    /// Returns `true` while delays beyond `--max-delay` are worth trying. They only give a note.
+    pub(super) fn probes(&self) -> bool {
+        self.coverage.seen.has(Seen::TIME)
+            && self.coverage.late_failure.is_none()
+            && self.settings.search.probes_delays
+    }
+
+    pub(super) fn is_past_opening(&self) -> bool {
+        self.coverage.n_sampled >= N_OPENING
+    }
+
+    /// Marks the calls that have taken a lock in a line of a finding. Returns `true` if there may be one.
+    pub(super) fn aim(&mut self) -> bool {
+        if !self.oracle.runs.places.hints.has_aims() {
+            return false;
+        }
+        self.has_missed_aims = self.oracle.runs.server.shared().acquisitions.is_full();
+        let calls = self.oracle.runs.server.shared().acquisitions.all();
+        for call in calls.iter_mut().filter(|call| !call.is_located) {
+            call.is_located = true;
+            call.is_aimed = self.oracle.runs.places.is_aimed(call.address);
+        }
+        self.has_missed_aims || calls.iter().any(|call| call.is_aimed)
+    }
+
+    fn draw_holding_strategy(&mut self) -> Strategy {
+        let joins_under_lock = !self
+            .oracle
+            .runs
+            .server
+            .shared()
+            .guards_across_joins
+            .is_empty();
+        if joins_under_lock && self.is_past_opening() && self.random.one_in(2) {
+            Strategy::Lurking
+        } else if self.aim() && self.random.one_in(2) {
+            Strategy::Aimed
+        } else {
+            Strategy::Nested
+        }
+    }
+
+    /// Draws a plan, and its strategy unless one that holds threads back is given.
+    fn draw_plan_with(&mut self, holding: Option<Strategy>) -> Plan {
+        use Granularity::{Around, Inside, Operations, Reduced};
+        use Strategy::{Pct, Pos};
+        let probes = self.probes();
+        let random = &mut self.random;
+        let granularity = random.among(&[Reduced, Operations, Operations, Around, Around, Inside]);
+        let allowed_ns = self.settings.max_delay_ns;
+        let max_delay_ns = match random.below(8) {
+            _ if holding.is_some() => HELD_NS,
+            0 if probes => random.among(&PROBED_DELAYS_NS).max(allowed_ns),
+            0..5 => allowed_ns,
+            _ => 0,
+        };
+        Plan {
+            seed: random.next(),
+            strategy: holding
+                .unwrap_or_else(|| random.among(&[Strategy::Random, Pct, Pos, Strategy::Sites])),
+            keeps_order: self.oracle.runs.keeps_order(),
+            granularity,
+            is_parallel: self.is_parallel && !random.one_in(3),
+            max_delay_ns,
+            n_choices: self.n_choices[granularity as usize],
+            ..Plan::default()
+        }
+    }
+
+    /// Draws the next sample: one of the opening, or else one at random.
+    pub(super) fn draw_plan(&mut self, first: &Run) -> Plan {
+        let opening = OPENING.get(self.coverage.n_sampled as usize).copied();
+        let is_long = self.is_long(first);
+        let sample = opening.unwrap_or_else(|| match self.coverage.n_sampled % 8 {
+            0 => Sample::Holding,
+            1 if self.random.one_in(2) => Sample::Extreme(self.draw_policy()),
+            3 => Sample::Exclusive(Policy::Eager, self.random.among(&[1, 2, 4])),
+            7 => Sample::Exclusive(Policy::Oldest, self.random.among(&[1, 2, 4])),
+            1 | 5 => Sample::Stalls,
+            2 if is_long => Sample::Stalls,
+            _ => Sample::Portfolio,
+        });
+        self.draw_fitted(first, sample)
+    }
+
+    pub(super) fn draw_sweep(&mut self, first: &Run, sites: Sites, policy: Policy) -> Plan {
+        self.draw_fitted(first, Sample::Sweep(sites, policy, first.outcome.work()))
+    }
+
+    pub(super) fn draw_aimed(&mut self, first: &Run) -> Plan {
+        self.draw_fitted(first, Sample::Aimed)
+    }
+
+    /// Draws a sample for a scenario, whose few steps make a random choice a likely hit.
+    pub(super) fn draw_for_few_calls(&mut self, n_earlier: u64) -> Plan {
+        let sample = match n_earlier % 6 {
+            0 if n_earlier == 0 => Sample::Alternating,
+            1 => Sample::Exclusive(Policy::Eager, self.random.among(&[2, 4, 8])),
+            3 => Sample::Exclusive(Policy::Oldest, self.random.among(&[2, 4, 8])),
+            _ => Sample::Portfolio,
+        };
+        let plan = self.draw_sample(sample);
+        match sample {
+            Sample::Portfolio => plan,
+            _ => Plan {
+                granularity: Granularity::Reduced,
+                ..plan
+            },
+        }
+    }
+
+    fn is_long(&self, first: &Run) -> bool {
+        self.n_choices[Granularity::Operations as usize].max(first.outcome.n_choices)
+            > LONG_CHOICES / 2
+    }
+
+    /// Draws a sample, with the limits and the pace of the first execution.
+    fn draw_fitted(&mut self, first: &Run, sample: Sample) -> Plan {
+        let is_long = self.is_long(first);
+        let mut plan = self.draw_sample(sample);
+        plan.set_up_seed = self.draw_set_up_seed(first);
+        if !self.is_past_opening() || matches!(sample, Sample::Sweep(..)) {
+            let is_expensive = self.stage.is_some()
+                && first.outcome.counted_steps() > self.budget.steps / PARALLEL_DIVISOR;
+            plan.is_parallel =
+                self.is_parallel && (!is_expensive || self.totals.n_complete >= N_COMPLETE_MIN);
+            plan.granularity = Granularity::Operations;
+        }
+        // A stall before an unlock only makes the others wait.
+        if matches!(
+            sample,
+            Sample::Alternating | Sample::Exclusive(..) | Sample::Sweep(Sites::Gaps, ..)
+        ) {
+            plan.granularity = Granularity::Reduced;
+        }
+        if is_long && plan.granularity == Granularity::Inside {
+            plan.granularity = Granularity::Operations;
+        }
+        // These samplers decide so often that a token can hold only a stretch of a long execution.
+        let n_decided = first.outcome.n_decided;
+        match sample {
+            Sample::Extreme(_) => plan.n_fixed = n_decided.saturating_sub(DEVIATIONS_MAX as u64),
+            Sample::Portfolio if is_long => {
+                plan.policy = Policy::Shuffled;
+                plan.strategy = self.random.among(&[Strategy::Random, Strategy::Pos]);
+                plan.n_fixed = self.random.below(n_decided as usize) as u64;
+            }
+            _ => {}
+        }
+        Plan {
+            may_rest: first.schedule.plan.may_rest,
+            // A shared set-up has one date.
+            varies_date: first.outcome.seen.has(Seen::CLOCK_SEED) && plan.set_up_seed.is_none(),
+            is_unlimited: first.schedule.plan.is_unlimited,
+            has_steady_clock: first.schedule.plan.has_steady_clock,
+            limit_shift: first.schedule.plan.limit_shift,
+            ..plan
+        }
+    }
+
+    fn draw_sample(&mut self, sample: Sample) -> Plan {
+        let stalls = match sample {
+            Sample::Portfolio => return self.draw_plan_with(None),
+            Sample::Aimed => return self.draw_plan_with(Some(Strategy::Aimed)),
+            Sample::Sweep(sites, _, work) => sweep::stalls(sites, work),
+            Sample::Holding if self.coverage.seen.has(Seen::NESTING) => {
+                let strategy = self.draw_holding_strategy();
+                return self.draw_plan_with(Some(strategy));
+            }
+            Sample::Extreme(policy) => {
+                return Plan {
+                    policy,
+                    strategy: Strategy::Extreme,
+                    max_delay_ns: self.settings.max_delay_ns,
+                    ..self.draw_plan_with(None)
+                };
+            }
+            Sample::Alternating => StallPlan {
+                period: 1,
+                needs_meeting: true,
+                ..StallPlan::default()
+            },
+            Sample::Exclusive(_, period) => StallPlan {
+                period,
+                needs_meeting: true,
+                is_exclusive: true,
+                ..StallPlan::default()
+            },
+            Sample::Stalls | Sample::Holding => StallPlan {
+                period: self.random.among(&[1, 2, 3, 4, 6, 8, 16, 32]),
+                needs_meeting: !self.random.one_in(4),
+                is_exclusive: self.random.one_in(2),
+                ..StallPlan::default()
+            },
+        };
+        let policy = match sample {
+            Sample::Alternating => Policy::Oldest,
+            Sample::Exclusive(policy, _) | Sample::Sweep(_, policy, _) => policy,
+            _ => self.draw_policy(),
+        };
+        Plan {
+            policy,
+            strategy: Strategy::Stalls,
+            stalls,
+            ..self.draw_plan_with(None)
+        }
+    }
+
+    fn draw_policy(&mut self) -> Policy {
+        if self.random.one_in(3) {
+            Policy::Shuffled
+        } else {
+            self.random.among(&EXTREME_POLICIES)
+        }
+    }
+}

@@ -1,0 +1,414 @@
+//! The verdict of a search without a failure, and the notes on what it left out.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::Search;
+use super::systematic::Searched;
+use crate::explore_result::{ExploreResult, SearchEnd};
+use crate::json::json;
+use crate::search::base::notes::{Listing, NONDETERMINISM, Note};
+use crate::search::base::places;
+use crate::search::base::protocol::{self, Conclusion};
+use crate::search::executor::runs::Runs;
+use crate::shared::{CodeAddresses, Rest, Seen};
+
+/// The things that a systematic search does not vary.
+const NOT_VARIED: [Seen; 12] = [
+    Seen::LOCAL_TASKS,
+    Seen::TOKIO,
+    Seen::OUTPUT_LOCK,
+    Seen::OUTSIDE,
+    Seen::BLOCKING_TASKS,
+    Seen::TIME,
+    Seen::RANDOM,
+    Seen::HASHER,
+    Seen::QUEUED_TASKS,
+    Seen::SOCKET,
+    Seen::PROCESS,
+    Seen::FOREIGN_THREAD,
+];
+
+/// The part of a test's behaviour that a search has covered.
+#[derive(Debug, Default)]
+pub(super) struct Coverage {
+    pub(super) seen: Seen,
+    pub(super) has_native_code: bool,
+    pub(super) has_choice: bool,
+    /// `true` if the test fails whenever its tasks run on other threads.
+    pub(super) needs_one_thread: bool,
+    /// `true` if the test's runtime has `start_paused`.
+    pub(super) starts_paused: bool,
+    /// `true` if the test uses a paused clock in a way that rules out workers.
+    pub(super) needs_own_clock: bool,
+    /// `true` if an execution has passed although another process had one of its ports.
+    pub(super) copes_with_taken_port: bool,
+    /// `true` if a program has come to rest.
+    pub(super) has_rested: bool,
+    pub(super) n_sampled: u64,
+    /// `true` if any execution had a choice of threads, tasks or futures, random numbers or a delay.
+    pub(super) has_varied: bool,
+    /// `true` if the budget has ended the sweep of the workspace's call sites.
+    pub(super) has_unswept_sites: bool,
+    /// The lines at which a test that is too long spends its steps.
+    pub(super) long_loop: Option<Listing>,
+    /// The same for a loop that a timer ends, with the steps of a usual execution and of a prolonged one.
+    pub(super) timed_loop: Option<(Listing, [u64; 2])>,
+    /// The message of a panic after which the test has not ended within the budget.
+    pub(super) open_panic: Option<String>,
+    /// The number of shared set-ups after the first, and whether more were too expensive.
+    pub(super) n_further_set_ups: u64,
+    pub(super) lacks_set_ups: bool,
+    pub(super) searched: Searched,
+    /// `true` if the systematic search was not offered every choice.
+    pub(super) is_pruned: bool,
+    /// `true` if one schedule gave two different executions.
+    pub(super) is_nondeterministic: bool,
+    /// The note on a failure that needs a longer delay than is allowed.
+    pub(super) late_failure: Option<String>,
+    /// The start function of a thread that foreign code started, or 0.
+    pub(super) foreign_start: usize,
+}
+
+/// The sums of a search, without the executions that examine a failure.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Totals {
+    /// The number of executions that reached the test's end and passed.
+    pub(super) n_complete: u64,
+    /// The number of executions that a limit ended.
+    pub(super) n_truncated: u64,
+    pub(super) counted_steps: u64,
+    /// `true` if the budget has ended a search that still had sites or new orders to try.
+    pub(super) wants_more: bool,
+    pub(super) end: SearchEnd,
+}
+
+/// The reason why a search did less than was asked.
+#[derive(Debug)]
+pub(super) enum TruncationReason {
+    Time,
+    Executions,
+    /// An execution reached the limit on steps.
+    Steps,
+    /// The search needs this value of `--steps`.
+    Work(u64),
+    Threads,
+    /// Another process or a foreign thread wakes the test's threads.
+    Outside,
+    TaskOrder,
+    NotInstrumented,
+    /// The file of changed functions cannot be read.
+    LostChanges,
+    /// A program has come to rest, in this many executions.
+    Rest(Rest, u64),
+    /// The default schedule does not pass while its fault points are listed.
+    NoDryRun,
+    /// The scheduler cannot emulate this call.
+    Unsupported(String),
+    /// The canary did not enter these known functions.
+    Unrecognised(Vec<&'static str>),
+    /// This many pairs of a list's operations have had no scenario.
+    UntriedPairs(usize),
+    /// No call of this operation has returned.
+    NeverReturns(String),
+    /// The oracle has no verdict on most executions.
+    UndecidedScenarios,
+}
+
+impl TruncationReason {
+    /// Returns the protocol's `reason`.
+    fn reason(&self, coverage: &Coverage) -> String {
+        match self {
+            TruncationReason::Time => "budget".into(),
+            TruncationReason::Executions => "executions".into(),
+            TruncationReason::Steps | TruncationReason::Work(_) => "steps".into(),
+            TruncationReason::Threads => "threads".into(),
+            TruncationReason::Outside => gap(coverage),
+            TruncationReason::TaskOrder => {
+                "the order of tasks on one thread was not explored".into()
+            }
+            TruncationReason::NotInstrumented => {
+                "the test was built without instrumentation".into()
+            }
+            TruncationReason::LostChanges => {
+                "the list of changed functions could not be read".into()
+            }
+            TruncationReason::Rest(rest, n_executions) => {
+                let state = match rest {
+                    Rest::Clients => "only waits for clients",
+                    Rest::Signal => "only waits for a signal",
+                    Rest::Timers | Rest::None => "only runs its timers",
+                };
+                let plural = if *n_executions == 1 { "" } else { "s" };
+                format!("no failure in {n_executions} start{plural}, after which it {state}")
+            }
+            TruncationReason::UntriedPairs(n_pairs) => format!(
+                "the budget left {n_pairs} of the pairs of operations untried; raise --steps or --executions"
+            ),
+            TruncationReason::NeverReturns(name) => {
+                format!("`{name}` has not returned in any scenario")
+            }
+            TruncationReason::UndecidedScenarios => {
+                "the same calls give other results each time, so most waits could not be judged"
+                    .into()
+            }
+            TruncationReason::NoDryRun => "no fault was tried: the test did not pass again".into(),
+            TruncationReason::Unsupported(call) => format!("not supported: {call}"),
+            TruncationReason::Unrecognised(names) => {
+                format!("no function is recognised as `{}`", names.join("`, `"))
+            }
+        }
+    }
+
+    fn end(&self) -> SearchEnd {
+        match self {
+            TruncationReason::Time => SearchEnd::TimeLimit,
+            TruncationReason::Executions => SearchEnd::Executions,
+            TruncationReason::Work(needed) => SearchEnd::Steps { needed: *needed },
+            TruncationReason::Threads => SearchEnd::Threads,
+            _ => SearchEnd::Other,
+        }
+    }
+}
+
+impl Coverage {
+    pub(super) fn is_complete(&self) -> bool {
+        self.searched == Searched::All
+            && !self.has_native_code
+            && !self.is_pruned
+            && !self.is_nondeterministic
+            && !self.seen.has_any(&NOT_VARIED)
+    }
+}
+
+/// Describes the source of wake-ups that the scheduler does not control.
+fn gap(coverage: &Coverage) -> String {
+    let source = match coverage.foreign_start {
+        0 => "another process".to_owned(),
+        start => format!("the foreign thread `{}`", places::function_at(start)),
+    };
+    format!("wake-ups through {source} were not explored")
+}
+
+impl Search<'_> {
+    /// Writes the line that ends the search.
+    pub(super) fn conclude(&self, conclusion: &Conclusion) {
+        let runs = &self.oracle.runs;
+        let result = ExploreResult {
+            end: self.totals.end,
+            n_complete: self.totals.n_complete,
+            n_truncated: self.totals.n_truncated,
+            n_scenarios: self.oracle.scenarios.n_scenarios,
+            counted_steps: self.totals.counted_steps,
+            work: runs.work,
+            is_regression: self.is_regression,
+            wants_more: self.totals.wants_more,
+        };
+        let mut line =
+            protocol::end_line(self.settings, runs.n_executions, runs.started, conclusion);
+        line["explore"] = json!(result.to_string());
+        if !self.faults.kinds.is_empty() {
+            line["fault_search"] = self.faults.to_json();
+        }
+        protocol::write(self.settings, &line);
+    }
+
+    /// Returns the verdict of a search that did all that was asked.
+    pub(super) fn passed(&mut self) -> Conclusion {
+        let seen = self.coverage.seen;
+        if seen.has(Seen::FOREIGN_THREAD) {
+            return self.cut_off(&TruncationReason::Outside);
+        }
+        if self.coverage.open_panic.is_some() {
+            return self.cut_off(&TruncationReason::Steps);
+        }
+        if seen.has(Seen::LOCAL_TASKS)
+            && !seen.has(Seen::RUN_QUEUE)
+            && !self.oracle.runs.keeps_order()
+        {
+            return self.cut_off(&TruncationReason::TaskOrder);
+        }
+        self.totals.end = if self.coverage.is_complete() {
+            SearchEnd::Complete
+        } else {
+            SearchEnd::Sampled
+        };
+        let mut notes = self.notes();
+        notes.extend(
+            (self.coverage.has_choice && !self.coverage.has_varied).then_some(Note::OneOrder),
+        );
+        let verdict = match (self.settings.search.preemptions, self.coverage.searched) {
+            _ if !self.coverage.has_choice => {
+                notes.push(Note::NoChoice);
+                json!({"kind": "nothing-explored"})
+            }
+            _ if self.coverage.is_complete() => json!({"kind": "complete"}),
+            (None, _) => json!({"kind": "sampled", "schedules": self.totals.n_complete}),
+            (Some(_), _) if self.coverage.is_nondeterministic => {
+                json!({"kind": "not-deterministic", "cause": NONDETERMINISM})
+            }
+            (Some(bound), Searched::All) => json!({"kind": "complete-up-to", "preemptions": bound}),
+            (Some(bound), Searched::UpTo(done)) if done >= bound => {
+                json!({"kind": "complete-up-to", "preemptions": bound})
+            }
+            (Some(_), _) => return self.cut_off(&TruncationReason::Executions),
+        };
+        Conclusion::new(verdict, notes)
+    }
+
+    /// Returns the verdict of a search that the test does not need, for a reason.
+    pub(super) fn passed_once(&mut self, reason: &'static str) -> Conclusion {
+        let mut notes = vec![Note::PassedOnce(reason)];
+        notes.extend(lock_notes(&mut self.oracle.runs));
+        notes.extend(self.coverage.late_failure.clone().map(Note::LateFailure));
+        self.totals.end = SearchEnd::Sequential;
+        protocol::describe(self.settings, 1);
+        Conclusion::new(
+            json!({"kind": "sampled", "schedules": self.totals.n_complete}),
+            notes,
+        )
+    }
+
+    /// Returns the verdict of a search that did less than was asked.
+    pub(super) fn cut_off(&mut self, cut: &TruncationReason) -> Conclusion {
+        let done = match self.coverage.searched {
+            Searched::UpTo(done)
+                if self.settings.search.preemptions.is_some()
+                    && !self.coverage.is_nondeterministic =>
+            {
+                Some(done)
+            }
+            _ => None,
+        };
+        let reason = cut.reason(&self.coverage);
+        let mut verdict = json!({"kind": "cut-off", "reason": reason, "preemptions_done": done});
+        if let TruncationReason::Unsupported(call) = cut {
+            verdict["unsupported"] = json!(call);
+        }
+        self.totals.end = cut.end();
+        let notes = self.notes();
+        Conclusion::new(verdict, notes)
+    }
+
+    fn notes(&mut self) -> Vec<Note> {
+        let seen = self.coverage.seen;
+        let is_bounded = self.settings.search.preemptions.is_some();
+        let max_delay = Duration::from_nanos(self.settings.max_delay_ns);
+        let cut = Note::CutExecutions {
+            n_truncated: self.totals.n_truncated,
+            n_executions: self.oracle.runs.n_executions,
+        };
+        let candidates = [
+            (seen.has(Seen::TOKIO) && is_bounded, Note::AtomicTokio),
+            (
+                seen.has(Seen::OUTPUT_LOCK) && self.coverage.has_choice,
+                Note::OutputLock,
+            ),
+            (seen.has(Seen::SETTLED), Note::SettledYield),
+            (
+                seen.has(Seen::TIME) && !is_bounded && self.coverage.late_failure.is_none(),
+                Note::MaxDelay(max_delay),
+            ),
+            (seen.has(Seen::TIME) && is_bounded, Note::NoDelay),
+            (
+                seen.has_any(&[Seen::RANDOM, Seen::HASHER]) && is_bounded,
+                Note::FixedRandom,
+            ),
+            (seen.has(Seen::QUEUED_TASKS), Note::QueuedTasks),
+            (self.coverage.is_pruned && is_bounded, Note::Pruned),
+            (seen.has(Seen::SOCKET), Note::RealSockets),
+            (seen.has(Seen::PROCESS), Note::OtherProcesses),
+            (self.coverage.is_nondeterministic, Note::Nondeterministic),
+            (self.oracle.runs.places.hints.are_lost, Note::LostHints),
+            (self.has_missed_aims, Note::MissedAims),
+            (
+                seen.has(Seen::LOCAL_TASKS) && self.oracle.runs.keeps_order(),
+                Note::KeptOrder,
+            ),
+            (self.coverage.needs_one_thread, Note::OneThread),
+            (
+                self.coverage.needs_own_clock && seen.has(Seen::TASKS),
+                Note::PausedClock,
+            ),
+            (
+                self.coverage.lacks_set_ups,
+                Note::FewSetUps(1 + self.coverage.n_further_set_ups),
+            ),
+            (
+                self.coverage.has_rested && seen.has(Seen::SOCKET),
+                Note::NoClients,
+            ),
+            (
+                self.oracle.scenarios.n_undecided > 0,
+                Note::UndecidedScenarios(self.oracle.scenarios.n_undecided),
+            ),
+            (self.coverage.has_unswept_sites, Note::UnsweptSites),
+            (
+                self.totals.n_truncated > 0
+                    && self.coverage.long_loop.is_none()
+                    && !self.coverage.has_rested,
+                cut,
+            ),
+        ];
+        let mut notes = Vec::new();
+        for (applies, note) in candidates {
+            if applies {
+                notes.push(note);
+            }
+        }
+        notes.extend(lock_notes(&mut self.oracle.runs));
+        notes.extend(
+            self.oracle
+                .runs
+                .places
+                .symbolizer
+                .problem()
+                .map(Note::NoLines),
+        );
+        notes.extend(self.coverage.open_panic.clone().map(Note::OpenPanic));
+        notes.extend(self.coverage.long_loop.clone().map(Note::LongLoop));
+        notes.extend(
+            self.coverage
+                .timed_loop
+                .clone()
+                .map(|(lines, n_steps)| Note::TimedLoop(lines, n_steps)),
+        );
+        notes.extend(self.coverage.late_failure.clone().map(Note::LateFailure));
+        notes
+    }
+}
+
+/// Returns the verdict of a search whose first schedule passed, and then failed.
+pub(super) fn not_repeatable(failure: &str) -> Conclusion {
+    let cause = format!(
+        "the test passed, and then failed under the same schedule, perhaps over something that it had left \
+         in another program; its hash keys and its clock repeat, and so do names that are made from them: {failure}"
+    );
+    Conclusion::new(
+        json!({"kind": "not-deterministic", "cause": cause}),
+        Vec::new(),
+    )
+}
+
+/// Returns the notes on the cycles that the wait-for graph could not judge.
+fn lock_notes(runs: &mut Runs<'_>) -> Vec<Note> {
+    let shared = runs.server.shared();
+    let places = &mut runs.places;
+    let methods = listing(&shared.unknown_methods, |address| places.function(address));
+    let lines = listing(&shared.left_waits, |call| match places.place(call) {
+        Some((file, line)) => format!("{file}:{line}"),
+        None => places.function(call),
+    });
+    let mut notes = Vec::from_iter(methods.map(Note::UnknownMethods));
+    notes.extend(lines.map(Note::LeftCycle));
+    notes
+}
+
+fn listing(addresses: &CodeAddresses, name: impl FnMut(usize) -> String) -> Option<Listing> {
+    // The instances of a generic function share a name.
+    let names = BTreeSet::from_iter(addresses.all().iter().copied().map(name));
+    (!names.is_empty()).then(|| Listing {
+        names: Vec::from_iter(names),
+        is_cut: addresses.is_cut,
+    })
+}

@@ -1,0 +1,8 @@
+//! The reading of an execution's logs into steps that have places in the source.
+
+pub(super) mod frames;
+pub(super) mod history;
+pub(super) mod reader;
+pub(super) mod resolved;
+pub(super) mod signature;
+pub(super) mod steps;

@@ -1,0 +1,598 @@
+//! The reading of a trace with details into a [`ExecutionTrace`].
+//!
+//! An operation has several entries: its beginning, and then what the scheduler has learnt of it, such
+//! as the lock that it got. They become one step.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use super::frames::{Frames, Stack};
+use super::resolved::{Action, ExecutionTrace, Participant, Step, Touch, Turn};
+use crate::random::mix;
+use crate::search::base::places::{Effect, ObjectKind, Places};
+use crate::shared::Actor;
+use crate::trace::{Access, Awaited, Detail, Entry, EntryKind, Io, IoVerb, Object, Trace};
+use crate::trace_roles::{End, TraceRole, Use};
+
+/// The number of locations that are kept of one operation.
+const TOUCHES_MAX: usize = 64;
+
+/// An execution, and the step of each entry of its trace.
+pub(crate) struct Reading {
+    pub(crate) execution: ExecutionTrace,
+    pub(crate) step_of_entry: Vec<Option<usize>>,
+}
+
+/// The participants to which the steps of joined futures belong.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Branches {
+    WithTask,
+    Apart,
+}
+
+struct Reader<'a, 'p> {
+    execution: ExecutionTrace,
+    step_of_entry: Vec<Option<usize>>,
+    places: &'a mut Places<'p>,
+    frames: &'a mut Frames,
+    start_of_code: usize,
+    progress: Vec<Progress>,
+    by_actor: BTreeMap<Actor, usize>,
+    by_header: BTreeMap<usize, usize>,
+    /// The blocking task that each thread runs, and the participant for which it has run last.
+    blocking: BTreeMap<usize, usize>,
+    running: BTreeMap<usize, usize>,
+    branches: Branches,
+    /// The participants of the joined futures by their addresses, and the futures that each task is polling.
+    by_branch: BTreeMap<usize, usize>,
+    polled: BTreeMap<usize, Vec<(usize, usize)>>,
+    /// The step in which a participant has acquired a lock.
+    guards: BTreeMap<(usize, usize), usize>,
+}
+
+/// The state of a participant.
+#[derive(Default)]
+struct Progress {
+    last_step: Option<usize>,
+    /// The step of the running operation, while an entry may still say more about it.
+    open_step: Option<usize>,
+    /// The numbers of the threads and of the tasks that it has spawned.
+    n_children: [u64; 2],
+}
+
+/// Returns `None` if the trace had no room for everything.
+pub(crate) fn read(
+    places: &mut Places<'_>,
+    frames: &mut Frames,
+    trace: &Trace,
+    test_thread: usize,
+    branches: Branches,
+) -> Option<Reading> {
+    let (entries, accesses) = (trace.entries()?, trace.accesses.all()?);
+    let turns = trace.turns.all()?;
+    let mut reader = Reader {
+        execution: ExecutionTrace::default(),
+        step_of_entry: Vec::with_capacity(entries.len()),
+        places,
+        frames,
+        start_of_code: trace.start_of_code,
+        progress: Vec::new(),
+        by_actor: BTreeMap::new(),
+        by_header: BTreeMap::new(),
+        blocking: BTreeMap::new(),
+        running: BTreeMap::new(),
+        branches,
+        by_branch: BTreeMap::new(),
+        polled: BTreeMap::new(),
+        guards: BTreeMap::new(),
+    };
+
+    let starts = turns.iter().map(|turn| (turn.n_entries, turn.n_accesses));
+    let ends = starts.chain([(entries.len(), accesses.len())]);
+    let mut start = (0, 0);
+    let whose = [(0, 0)].into_iter();
+    let whose = whose.chain(turns.iter().map(|turn| (turn.thread, turn.n_decided)));
+    for ((thread, n_decided), end) in whose.zip(ends) {
+        let steps = reader.add_turn(thread, entries, start.0..end.0, &accesses[start.1..end.1]);
+        reader.execution.turns.push(Turn {
+            thread,
+            n_decided,
+            steps,
+        });
+        start = end;
+    }
+    reader.execution.test = reader.participant_of(Actor::Thread(test_thread));
+    Some(Reading {
+        execution: reader.execution,
+        step_of_entry: reader.step_of_entry,
+    })
+}
+
+impl Reader<'_, '_> {
+    /// Returns the thread's steps in a turn. The threads that it starts run there too, up to their first.
+    fn add_turn(
+        &mut self,
+        thread: usize,
+        entries: &[Entry],
+        range: Range<usize>,
+        accesses: &[Access],
+    ) -> Vec<usize> {
+        for entry in &entries[range.clone()] {
+            let step = self.add_entry(entry);
+            self.step_of_entry.push(step);
+        }
+        accesses.iter().for_each(|access| self.add_access(access));
+
+        let continued = accesses.iter().map(|access| access.operation as usize);
+        let own = continued.chain(range).filter(|at| {
+            entries[*at].thread == thread
+                && !matches!(entries[*at].kind, EntryKind::Detail(Detail::Delay { .. }))
+        });
+        let mut steps = Vec::from_iter(own.filter_map(|at| self.step_of_entry[at]));
+        steps.sort_unstable();
+        steps.dedup();
+        // Code without a step can race too, on plain memory.
+        if steps.is_empty() {
+            let participant = self.participant_of(Actor::Thread(thread));
+            let participant = *self.running.get(&thread).unwrap_or(&participant);
+            // A worker marks its task as finished some turns after that has returned.
+            if let Some(last) = self.progress[participant].last_step
+                && self.execution.ends_task(last)
+            {
+                return vec![last];
+            }
+            steps.push(self.execution.steps.len());
+            self.execution.steps.push(self.resumption(participant));
+        }
+        steps
+    }
+
+    fn add_access(&mut self, access: &Access) {
+        let Some(step) = self.step_of_entry[access.operation as usize] else {
+            return;
+        };
+        let step = &mut self.execution.steps[step];
+        let Access { before, after, .. } = *access;
+        // A `Once` changes its state in precompiled code.
+        let initialises = matches!(step.action, Action::Lock(_))
+            && step.callee.object_kind == Some(ObjectKind::Once);
+        let changes = initialises || (access.writes && before != after);
+        if let (Action::Call, Some(ty)) = (step.action, step.callee.atomic) {
+            step.action = Action::Atomic { ty, before, after };
+        }
+        // A library may read a global before it changes its object.
+        let is_first_change = changes && !step.touches.iter().any(|touch| touch.changes);
+        if step.callee.object_kind == Some(ObjectKind::Channel) && access.object.made.is_some() {
+            step.object.get_or_insert(Object {
+                address: 0,
+                ..access.object
+            });
+        } else if step.object.is_none() || (step.action == Action::Call && is_first_change) {
+            step.object = Some(access.object);
+        }
+        if step.touches.len() < TOUCHES_MAX {
+            step.touch(exact(access.object, changes));
+        }
+    }
+
+    fn add_entry(&mut self, entry: &Entry) -> Option<usize> {
+        if let EntryKind::Detail(Detail::Poll(header)) = entry.kind {
+            self.begin_poll(entry, header)?;
+        }
+        let participant = match self.blocking.get(&entry.thread) {
+            Some(participant) if entry.task == 0 => *participant,
+            _ => self.participant_of(Actor::of(entry.thread, entry.task)),
+        };
+        let participant = self.follow_branches(entry, participant)?;
+        self.running.insert(entry.thread, participant);
+        if entry.kind == EntryKind::Step {
+            return None;
+        }
+
+        let step = Step {
+            participant,
+            stack: (self.frames).stack(self.places, self.start_of_code, &entry.calls),
+            ..Step::default()
+        };
+        let plain = |action: Action| Step {
+            action,
+            ..step.clone()
+        };
+        Some(match entry.kind {
+            EntryKind::Detail(detail) => self.add_detail(entry, detail, step),
+            EntryKind::Spawn { thread, .. } => {
+                let child = self.add_child(&step, false);
+                self.name(child, Actor::Thread(thread));
+                self.refine(step, Action::Spawn(child), None)
+            }
+            EntryKind::Used { usage, object, .. } => {
+                let at = self.refine(step, Action::Use(usage), Some(object));
+                let changes = matches!(usage, Use::Drop(_) | Use::Transfer(End::Sender));
+                self.execution.steps[at].touch(rough(object, changes));
+                at
+            }
+            EntryKind::Wait(awaited) => self.add_wait(step, awaited),
+            EntryKind::Release(_) if self.is_in_condvar(&step) => {
+                self.progress[participant].last_step?
+            }
+            EntryKind::Acquire(lock, _) if self.is_in_condvar(&step) => {
+                self.relock(participant, lock)?
+            }
+            EntryKind::Acquire(lock, mode) | EntryKind::Convert(lock, mode) => {
+                let at = self.refine(step, Action::Lock(mode), Some(Object::at(lock)));
+                self.guards.insert((participant, lock), at);
+                at
+            }
+            EntryKind::Release(lock) => self.add_unlock(step, lock),
+            EntryKind::FailedCall(errno) => self.add_aside(plain(Action::FailedCall(errno))),
+            EntryKind::PassedError => self.add_aside(plain(Action::PassError)),
+            EntryKind::Elapsed => self.add(plain(Action::TimeOut)),
+            EntryKind::Panic => self.add(plain(Action::Panic)),
+            EntryKind::Cancel => self.add(Step {
+                action: Action::Cancel,
+                ..self.resumption(participant)
+            }),
+            EntryKind::End => self.add_end(participant),
+            _ => return None,
+        })
+    }
+
+    /// Returns the participant of a task's entry, or `None` if the entry only says which future is polled.
+    fn follow_branches(&mut self, entry: &Entry, task: usize) -> Option<usize> {
+        let polled = self.polled.entry(task).or_default();
+        let participant = polled.last().map_or(task, |(_, participant)| *participant);
+        match entry.kind {
+            EntryKind::Detail(Detail::EnterBranch(address)) => {
+                if self.branches == Branches::Apart {
+                    let branch = self.branch_at(entry, participant, address);
+                    self.polled.entry(task).or_default().push((address, branch));
+                }
+            }
+            EntryKind::Detail(Detail::LeaveBranch { is_pending }) => {
+                if let Some((address, _)) = polled.pop().filter(|_| !is_pending) {
+                    self.by_branch.remove(&address);
+                }
+            }
+            // A panic unwinds through the polls.
+            EntryKind::Panic => {
+                polled.clear();
+                return Some(participant);
+            }
+            _ => return Some(participant),
+        }
+        None
+    }
+
+    fn branch_at(&mut self, entry: &Entry, parent: usize, address: usize) -> usize {
+        if let Some(known) = self.by_branch.get(&address) {
+            return *known;
+        }
+        let join = Step {
+            participant: parent,
+            stack: (self.frames).stack(self.places, self.start_of_code, &entry.calls),
+            ..Step::default()
+        };
+        let branch = self.add_child(&join, true);
+        self.execution.participants[branch].is_branch = true;
+        self.by_branch.insert(address, branch);
+        branch
+    }
+
+    fn add_detail(&mut self, entry: &Entry, detail: Detail, mut step: Step) -> usize {
+        let participant = step.participant;
+        match detail {
+            Detail::Operation { callee } => {
+                step.callee = self.frames.callee(self.places, callee);
+                // The failure may come before the call returns.
+                if let TraceRole::Uses(usage @ Use::Drop(_)) = step.callee.role {
+                    step.action = Action::Use(usage);
+                }
+                self.open(step)
+            }
+            Detail::KeepWaker { callee } => {
+                step.callee = self.frames.callee(self.places, callee);
+                step.action = Action::KeepWaker;
+                self.open(step)
+            }
+            Detail::Resume | Detail::TimeOut => self.add_end_of_wait(step, detail),
+            Detail::Suspend { callee } => match self.progress[participant].last_step {
+                Some(last) if matches!(self.execution.steps[last].action, Action::Wait(_)) => last,
+                _ => {
+                    step.callee = self.frames.callee(self.places, callee);
+                    step.action = Action::Wait(Awaited::Unknown);
+                    self.place_at_spawn(&mut step);
+                    self.add(step)
+                }
+            },
+            Detail::SpawnTask(header) => {
+                let child = self.add_child(&step, true);
+                self.by_header.insert(header.address, child);
+                self.execution.participants[child].header = Some(header);
+                self.refine(step, Action::Spawn(child), None)
+            }
+            Detail::Poll(_) => {
+                let mut step = self.resumption(participant);
+                step.touch(exact(self.life_of(participant), false));
+                self.add(step)
+            }
+            Detail::EndBlockingTask => {
+                self.blocking.remove(&entry.thread);
+                self.add_end(participant)
+            }
+            Detail::Joined(thread) => {
+                let joined = self.participant_of(Actor::Thread(thread));
+                step.action = Action::Join(joined);
+                step.touch(rough(self.life_of(joined), false));
+                self.add(step)
+            }
+            Detail::Delay { ns } => {
+                step.action = Action::Delay { ns };
+                self.add_aside(step)
+            }
+            Detail::Fault(injected_fault) => {
+                step.action = Action::Fault(injected_fault);
+                self.add_aside(step)
+            }
+            Detail::EnterBranch(_) | Detail::LeaveBranch { .. } => {
+                unreachable!("these are no steps")
+            }
+            Detail::Io(io) => self.add_io(step, io),
+        }
+    }
+
+    fn add_wait(&mut self, step: Step, awaited: Awaited) -> usize {
+        let open = &mut self.progress[step.participant].open_step;
+        if let Some(kept) = open.take_if(|at| self.execution.steps[*at].action == Action::KeepWaker)
+        {
+            self.execution.steps[kept].stack = step.stack;
+            return kept;
+        }
+        let object = match awaited {
+            Awaited::Lock(lock, _) => Some(Object::at(lock)),
+            Awaited::Signal(_, object) => Some(object),
+            _ => None,
+        };
+        self.refine(step, Action::Wait(awaited), object)
+    }
+
+    /// Makes the end of the wait on a condition variable an acquisition, which it is in precompiled code.
+    fn relock(&mut self, participant: usize, lock: usize) -> Option<usize> {
+        let last = self.progress[participant].last_step?;
+        let steps = &mut self.execution.steps;
+        let own = (0..=last)
+            .rev()
+            .filter(|at| steps[*at].participant == participant);
+        let mut in_wait = own.take_while(|at| steps[*at].stack == steps[last].stack);
+        let end = in_wait.find(|at| steps[*at].action != Action::Call);
+        let resumed = end.filter(|at| {
+            matches!(
+                steps[*at].action,
+                Action::Resume | Action::Use(Use::AwaitCondvar)
+            )
+        });
+        let Some((resumed, first)) = resumed.zip(self.guards.get(&(participant, lock))) else {
+            return Some(last);
+        };
+        let first = steps[*first].clone();
+        let step = &mut steps[resumed];
+        (step.action, step.object) = (first.action, first.object);
+        first
+            .touches
+            .into_iter()
+            .for_each(|touch| step.touch(touch));
+        self.progress[participant].open_step = None;
+        Some(resumed)
+    }
+
+    /// Adds a release. If a dependency's helper has returned the guard, its caller counts as the taker.
+    fn add_unlock(&mut self, step: Step, lock: usize) -> usize {
+        if let Some(taken) = self.guards.remove(&(step.participant, lock)) {
+            let stack = &mut self.execution.steps[taken].stack;
+            if let [helper, caller, ..] = &stack[..]
+                && helper
+                    .package()
+                    .is_some_and(|it| Some(it) == caller.package())
+                && step
+                    .stack
+                    .first()
+                    .is_some_and(|it| it.is_in_function_of(caller))
+            {
+                *stack = stack[1..].into();
+            }
+        }
+        self.refine(step, Action::Unlock, Some(Object::at(lock)))
+    }
+
+    /// Adds the end of a blocking wait, which depends on whoever has changed the awaited object.
+    fn add_end_of_wait(&mut self, mut step: Step, detail: Detail) -> usize {
+        if let Some(wait) = self.progress[step.participant].last_step {
+            let wait = &self.execution.steps[wait];
+            step.callee = wait.callee.clone();
+            step.object = wait.object;
+            step.touches = Vec::from_iter(wait.touches.iter().map(|touch| Touch {
+                changes: false,
+                ..*touch
+            }));
+            if detail == Detail::TimeOut && wait.action != Action::Wait(Awaited::Timer) {
+                step.action = Action::TimeOut;
+                return self.add(step);
+            }
+        }
+        step.action = Action::Resume;
+        self.open(step)
+    }
+
+    fn add_io(&mut self, mut step: Step, io: Io) -> usize {
+        self.place_at_spawn(&mut step);
+        let location = Object::at(io.identity as usize);
+        let is_file = io.file_name().is_some();
+        let at = self.refine(step, Action::Io(io), is_file.then_some(location));
+        self.execution.steps[at].touch(Touch {
+            location,
+            changes: !matches!(io.verb, IoVerb::Inspect | IoVerb::Open | IoVerb::Read),
+            is_rough: !is_file,
+        });
+        at
+    }
+
+    /// Gives a step without source the call that has spawned its participant, as for the work of `tokio::fs`.
+    fn place_at_spawn(&self, step: &mut Step) {
+        if step.stack.is_empty() {
+            step.stack = self.execution.participants[step.participant]
+                .spawned_at
+                .clone();
+        }
+    }
+
+    fn add_end(&mut self, participant: usize) -> usize {
+        self.add(Step {
+            participant,
+            action: Action::End,
+            stack: self.execution.participants[participant].spawned_at.clone(),
+            touches: vec![exact(self.life_of(participant), true)],
+            ..Step::default()
+        })
+    }
+
+    /// Returns the step with which a participant starts, or goes on from its last one.
+    fn resumption(&self, participant: usize) -> Step {
+        let (action, stack) = match self.progress[participant].last_step {
+            Some(last) => (Action::Resume, &self.execution.steps[last].stack),
+            None => (
+                Action::Start,
+                &self.execution.participants[participant].spawned_at,
+            ),
+        };
+        Step {
+            participant,
+            action,
+            stack: stack.clone(),
+            ..Step::default()
+        }
+    }
+
+    /// Returns the location that says whether a participant has ended. No memory has a participant's number.
+    fn life_of(&self, participant: usize) -> Object {
+        (self.execution.participants[participant].header).unwrap_or(Object::at(participant + 1))
+    }
+
+    /// Returns `true` in the wait on a condition variable, whose guard lives on.
+    fn is_in_condvar(&self, step: &Step) -> bool {
+        self.progress[step.participant]
+            .last_step
+            .is_some_and(|last| {
+                let last = &self.execution.steps[last];
+                last.callee.effect == Effect::Waits && last.stack == step.stack
+            })
+    }
+
+    /// Says what the running operation does, or adds a step if that is known already.
+    fn refine(&mut self, step: Step, action: Action, object: Option<Object>) -> usize {
+        let open = self.progress[step.participant].open_step.take();
+        let open = open.filter(|open| {
+            let open = &self.execution.steps[*open];
+            open.stack == step.stack && open.callee.atomic.is_none()
+        });
+        let at = open.unwrap_or_else(|| self.add(step));
+        let step = &mut self.execution.steps[at];
+        step.action = action;
+        step.object = object.or(step.object);
+        // The user's code holds the guard of a map's shard, so the lock goes by the map.
+        if matches!(
+            action,
+            Action::Lock(_) | Action::Unlock | Action::Wait(Awaited::Lock(..))
+        ) && let Some(caller @ 1..) = step.stack.iter().position(|it| !it.is_in_sharded_map())
+        {
+            step.stack = step.stack[caller..].into();
+        }
+        at
+    }
+
+    fn open(&mut self, step: Step) -> usize {
+        let participant = step.participant;
+        let at = self.add(step);
+        self.progress[participant].open_step = Some(at);
+        at
+    }
+
+    fn add(&mut self, step: Step) -> usize {
+        let progress = &mut self.progress[step.participant];
+        progress.last_step = Some(self.execution.steps.len());
+        progress.open_step = None;
+        self.add_aside(step)
+    }
+
+    /// Adds a step that leaves the running operation open.
+    fn add_aside(&mut self, step: Step) -> usize {
+        self.execution.steps.push(step);
+        self.execution.steps.len() - 1
+    }
+
+    /// Returns `None` for a task whose spawn was not traced, such as a runtime's worker.
+    fn begin_poll(&mut self, entry: &Entry, header: usize) -> Option<()> {
+        let participant = *self.by_header.get(&header)?;
+        if entry.task == 0 {
+            self.blocking.insert(entry.thread, participant);
+            self.execution.participants[participant].actor = Some(Actor::Thread(entry.thread));
+        } else {
+            self.name(participant, Actor::Task(entry.task));
+        }
+        Some(())
+    }
+
+    fn participant_of(&mut self, actor: Actor) -> usize {
+        if let Some(participant) = self.by_actor.get(&actor) {
+            return *participant;
+        }
+        let lineage = self.execution.participants.len() as u64;
+        let participant =
+            self.add_participant(lineage, matches!(actor, Actor::Task(_)), Stack::default());
+        self.name(participant, actor);
+        participant
+    }
+
+    fn name(&mut self, participant: usize, actor: Actor) {
+        self.by_actor.insert(actor, participant);
+        self.execution.participants[participant].actor = Some(actor);
+    }
+
+    /// Counts threads and tasks apart, because a pool starts a thread only if none is idle.
+    fn add_child(&mut self, spawn: &Step, is_task: bool) -> usize {
+        let n_children = &mut self.progress[spawn.participant].n_children[usize::from(is_task)];
+        *n_children += 1;
+        let position = 2 * *n_children + u64::from(is_task);
+        let lineage = mix(
+            self.execution.participants[spawn.participant].lineage,
+            position,
+        );
+        self.add_participant(lineage, is_task, spawn.stack.clone())
+    }
+
+    fn add_participant(&mut self, lineage: u64, is_task: bool, spawned_at: Stack) -> usize {
+        self.execution.participants.push(Participant {
+            lineage,
+            is_task,
+            is_branch: false,
+            actor: None,
+            header: None,
+            spawned_at,
+        });
+        self.progress.push(Progress::default());
+        self.progress.len() - 1
+    }
+}
+
+fn exact(location: Object, changes: bool) -> Touch {
+    Touch {
+        location,
+        changes,
+        is_rough: false,
+    }
+}
+
+fn rough(location: Object, changes: bool) -> Touch {
+    Touch {
+        is_rough: true,
+        ..exact(location, changes)
+    }
+}

@@ -1,0 +1,398 @@
+//! A failing execution: its simplification and its report.
+
+use std::time::{Duration, Instant};
+
+use super::{nearby, one_thread, scenario, task_order};
+use crate::faults::FAULTS_MAX;
+use crate::json::json;
+use crate::search::base::notes::{LimitReached, Note};
+use crate::search::base::output;
+use crate::search::base::protocol::{self, Conclusion};
+use crate::search::base::token::Schedule;
+use crate::search::executor::budget::{self, N_COMPLETE_MIN};
+use crate::search::executor::run::{Ending, Run};
+use crate::search::executor::symptom::{self, Symptom};
+use crate::search::explain::cause::Cause;
+use crate::search::explain::probe_budget::ProbeBudget;
+use crate::search::explain::table::{self, Names, Table};
+use crate::search::explain::{all_steps, divergence, hang, probe};
+use crate::search::oracles::{Oracle, faults};
+use crate::search::trace::signature::Signature;
+use crate::search::trace::steps::{Row, Rows, StepKind};
+use crate::shared::{Actor, Choice, Plan, Policy, Seen};
+
+/// The budget for removing the deviations of a failure, and that for shortening its delays.
+const SIMPLIFY_EXECUTIONS: u64 = 300;
+const SIMPLIFY_WORK: u64 = 3_000_000;
+const DELAY_EXECUTIONS: u64 = 100;
+const DELAY_WORK: u64 = 500_000;
+/// The number of executions that are spent on a failure which is only a note.
+const LATE_EXECUTIONS: u64 = 12;
+/// The range of the time that is left for a failure after the search. It is only an outer limit.
+const REPORT_TIME_MIN: Duration = Duration::from_secs(20);
+const REPORT_TIME_MAX: Duration = Duration::from_secs(60);
+
+/// The source of a failing schedule.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Origin {
+    Search,
+    /// The schedule has failed in an earlier run, so it keeps its token.
+    SavedSchedule,
+}
+
+/// Reports the failure of the last execution. `n_truncated` executions before it have reached a limit.
+pub(crate) fn report(
+    oracle: &mut Oracle<'_>,
+    mut run: Run,
+    origin: Origin,
+    n_truncated: u64,
+) -> Conclusion {
+    let first_output = oracle.runs.server.output();
+    begin_report(oracle, &run, n_truncated);
+    let cut = match origin {
+        Origin::Search => simplify(oracle, &mut run, None).err(),
+        Origin::SavedSchedule => None,
+    };
+    let settings = oracle.runs.settings;
+    let (output, mut table) = match examine(oracle, &run) {
+        Ok(examined) => examined,
+        Err(Note::NotRepeated) if settings.token.is_none() => {
+            let message = symptom::message(&run, &first_output, &settings.test);
+            let cause =
+                format!("an execution failed, but not when its schedule was repeated: {message}");
+            let verdict = json!({"kind": "not-deterministic", "cause": cause});
+            return Conclusion::new(verdict, Vec::new());
+        }
+        // A lack of time says nothing about the failure.
+        Err(reason) => (first_output, Table::without_steps(reason)),
+    };
+    table.notes.extend(cut.map(Note::NotSimplified));
+    if origin == Origin::Search && oracle.runs.n_executions == 1 {
+        table.notes.push(Note::FirstExecution);
+    }
+    write(oracle, &run, &output, table)
+}
+
+/// Leaves time and work to examine a failure, even if the search has used all of its own.
+pub(crate) fn begin_report(oracle: &mut Oracle<'_>, run: &Run, n_truncated: u64) {
+    let time = oracle
+        .runs
+        .settings
+        .budget
+        .clamp(REPORT_TIME_MIN, REPORT_TIME_MAX);
+    oracle.runs.deadline = oracle.runs.deadline.max(Instant::now() + time);
+    let work = budget::work_of(oracle.runs.settings);
+    oracle.runs.report_work_max = oracle.runs.work.saturating_add(work);
+
+    if oracle.runs.settings.token.is_some() && run.harm().is_none() {
+        one_thread::learn_for_replay(oracle, run);
+    }
+    if oracle.control.is_some() || run.harm().is_some() || run.ending == Ending::Steps {
+        return;
+    }
+    let default = Schedule::of(Plan {
+        policy: Policy::RoundRobin,
+        work_max: (work / N_COMPLETE_MIN).max(2 * run.outcome.work()),
+        ..run.schedule.plan
+    });
+    oracle.seems_endless = n_truncated > 0
+        || oracle
+            .run(&default)
+            .is_some_and(|it| matches!(it.ending, Ending::Steps | Ending::Threads));
+}
+
+/// Returns the note on a failure that needs a longer delay than is allowed.
+pub(crate) fn late(oracle: &mut Oracle<'_>, run: &Run) -> String {
+    let message = symptom::message(
+        run,
+        &oracle.runs.server.output(),
+        &oracle.runs.settings.test,
+    );
+    let mut simple = run.clone();
+    let probe_budget = ProbeBudget::new(oracle, LATE_EXECUTIONS, DELAY_WORK);
+    // After a cut the delay is longer than it needs to be, but it still shows the failure.
+    let _ = remove_deviations(oracle, probe_budget, &mut simple, None);
+    let delay_ms = simple.outcome.delay_ns.div_ceil(1_000_000);
+    let summary = message.lines().next().unwrap_or_default();
+    format!(
+        "a failure that needs a long delay is not counted: {summary} (--max-delay {delay_ms}ms counts it)"
+    )
+}
+
+/// Replaces a failing execution by a simpler one, which keeps the signature if one is given.
+pub(crate) fn simplify(
+    oracle: &mut Oracle<'_>,
+    run: &mut Run,
+    signature: Option<Signature>,
+) -> Result<(), LimitReached> {
+    // Each check of a hang's signature records the execution.
+    let share = if signature.is_some_and(|signature| signature.kind.needs_steps()) {
+        4
+    } else {
+        1
+    };
+    let probe_budget = ProbeBudget::new(oracle, FAULTS_MAX as u64, SIMPLIFY_WORK);
+    let reduced = remove_faults(oracle, probe_budget, run, signature);
+    let probe_budget = ProbeBudget::new(oracle, SIMPLIFY_EXECUTIONS / share, SIMPLIFY_WORK / share);
+    let removed = remove_deviations(oracle, probe_budget, run, signature);
+    let probe_budget = ProbeBudget::new(oracle, DELAY_EXECUTIONS / share, DELAY_WORK / share);
+    reduced
+        .and(removed)
+        .and(shorten_delays(oracle, probe_budget, run, signature))
+}
+
+/// Removes each fault without which a schedule fails alike.
+fn remove_faults(
+    oracle: &mut Oracle<'_>,
+    mut probe_budget: ProbeBudget,
+    run: &mut Run,
+    signature: Option<Signature>,
+) -> Result<(), LimitReached> {
+    let all = run.schedule.plan.faults.given;
+    for fault in all.iter() {
+        let mut schedule = run.schedule.clone();
+        let given = &mut schedule.plan.faults.given;
+        *given = given
+            .iter()
+            .copied()
+            .filter(|other| other.point != fault.point)
+            .collect();
+        if given.is_empty() {
+            continue;
+        }
+        let again = probe_budget.run(oracle, &schedule)?;
+        if fails_alike(oracle, run, &again, signature) {
+            *run = again;
+        }
+    }
+    Ok(())
+}
+
+/// Removes deviations from a failing schedule, in ever smaller chunks, while it fails alike. This is
+/// delta debugging: Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input" (2002).
+fn remove_deviations(
+    oracle: &mut Oracle<'_>,
+    mut probe_budget: ProbeBudget,
+    run: &mut Run,
+    signature: Option<Signature>,
+) -> Result<(), LimitReached> {
+    let mut size = run.schedule.deviations.len();
+    let mut end = size;
+    loop {
+        let mut schedule = run.schedule.clone();
+        let n = schedule.deviations.len();
+        if end == 0 {
+            size = if size > 1 { size.div_ceil(2) } else { 0 };
+            end = n;
+        }
+        if size == 0 || n == 0 {
+            return Ok(());
+        }
+        let stop = end.min(n);
+        end = stop.saturating_sub(size);
+        schedule.deviations.drain(end..stop);
+        limit_steps(oracle, run, &mut schedule);
+        let again = probe_budget.run(oracle, &schedule)?;
+        if fails_alike(oracle, run, &again, signature) {
+            *run = again;
+        }
+    }
+}
+
+/// Halves the longest delay of a failing schedule while it fails alike.
+fn shorten_delays(
+    oracle: &mut Oracle<'_>,
+    mut probe_budget: ProbeBudget,
+    run: &mut Run,
+    signature: Option<Signature>,
+) -> Result<(), LimitReached> {
+    loop {
+        let mut schedule = run.schedule.clone();
+        let delays = schedule
+            .deviations
+            .iter_mut()
+            .filter(|deviation| deviation.key.kind == Choice::Delay);
+        let Some(longest) = delays.max_by_key(|delay| delay.value) else {
+            return Ok(());
+        };
+        longest.value /= 2;
+        limit_steps(oracle, run, &mut schedule);
+        let again = probe_budget.run(oracle, &schedule)?;
+        if !fails_alike(oracle, run, &again, signature) {
+            return Ok(());
+        }
+        *run = again;
+    }
+}
+
+/// Ends an execution of a test that never ends once it is well past the failure.
+fn limit_steps(oracle: &Oracle<'_>, failed: &Run, schedule: &mut Schedule) {
+    if oracle.seems_endless {
+        schedule.plan.steps_max = probe::well_past(failed);
+    }
+}
+
+/// Returns `true` if the last execution, `again`, fails as `run` does, without a longer delay.
+fn fails_alike(
+    oracle: &mut Oracle<'_>,
+    run: &Run,
+    again: &Run,
+    signature: Option<Signature>,
+) -> bool {
+    again.ending == run.ending
+        && !oracle.has_only_moved(again)
+        && again.harm() == run.harm()
+        && again.has_cycle() == run.has_cycle()
+        && again.outcome.seen.has(Seen::CLOCK_SKEW) == run.outcome.seen.has(Seen::CLOCK_SKEW)
+        && again.outcome.delay_ns <= run.outcome.delay_ns
+        && signature.is_none_or(|wanted| nearby::has_signature(oracle, again, wanted))
+}
+
+/// Records a failure, and returns its output and its table, or the reason why it has none.
+pub(crate) fn examine(oracle: &mut Oracle<'_>, run: &Run) -> Result<(String, Table), Note> {
+    // The holders of a cycle need no passing schedule to explain them, and neither does a fault.
+    let cause = (!run.has_cycle() && run.harm().is_none()).then(|| Cause::find(oracle, run));
+    let nearest = cause.as_ref().and_then(|cause| cause.nearest.as_ref());
+    let mut schedule = run.schedule.clone();
+    schedule.plan.focus = nearest.map_or(0, |nearest| nearest.decision);
+    let mut again = oracle.record(&schedule).ok_or(Note::NoTimeToRecord)?;
+    if again.ending != run.ending {
+        return Err(Note::NotRepeated);
+    }
+    again.verdict.clone_from(&run.verdict);
+    let run = &again;
+    let output = oracle.runs.server.output();
+    let rows = Rows::of_last_execution(&mut oracle.runs, faults::describe)
+        .ending_in(oracle.runs.server.shared(), run);
+    let shared = oracle.runs.server.shared();
+    let is_partial = shared.outcome.n_events < shared.tally.all;
+    let threads = table::thread_names(shared, run, &oracle.runs.settings.test);
+
+    let divergence = nearest.and_then(|nearest| divergence::compare(oracle, nearest, &rows));
+    let names = Names::new(&threads, &rows, divergence.as_ref());
+    let mut table = table::render(&names, &rows, divergence.as_ref());
+    let symptom = Symptom::of(run.ending, &output, &oracle.runs.settings.test);
+    table.signature = Signature::of(&oracle.runs.places, run, &symptom, &rows);
+    let cause = cause.unwrap_or_else(|| Cause::without_race(oracle, run, &in_cycle(run, &rows)));
+    table.story = cause.story(oracle, run, &names);
+    table.notes.extend(cause.note());
+    if let Some(note) = task_order::change(run).and_then(|change| cause.note_on_order(change)) {
+        match task_order::settles(oracle, run) {
+            Ok(is_settled) => table.notes.extend(is_settled.then_some(note)),
+            Err(cut) => table.notes.push(Note::OrderUndecided(cut)),
+        }
+    }
+    if run.ending.is_hang() && !run.has_cycle() {
+        table.explanation = hang::explain(oracle, run, names.clone());
+    }
+    table
+        .notes
+        .extend(all_steps::write(oracle, run, Some(names)));
+
+    if let Some(problem) = oracle.runs.places.symbolizer.problem() {
+        table.notes.push(Note::NoLines(problem));
+    } else if rows.is_empty() {
+        table.notes.push(Note::NoStepInSource);
+    }
+    if is_partial {
+        table.notes.push(Note::PartialSteps);
+    }
+    Ok((output, table))
+}
+
+/// Returns the actors from whose waits a cycle is told.
+fn in_cycle(run: &Run, rows: &[Row]) -> Vec<Actor> {
+    let mut stuck = Vec::from_iter(
+        rows.iter()
+            .filter(|row| run.has_cycle() && row.kind == StepKind::Stuck),
+    );
+    let holders = Vec::from_iter(
+        stuck
+            .iter()
+            .flat_map(|row| &row.holders)
+            .map(|hold| hold.holder),
+    );
+    // Bystanders only queue behind the holders.
+    if stuck
+        .iter()
+        .any(|row| holders.contains(&row.actor) && row.lock.is_some())
+    {
+        stuck.retain(|row| holders.contains(&row.actor));
+    } else if !holders.is_empty() {
+        stuck.retain(|row| row.lock.is_some());
+    }
+    stuck.iter().map(|row| row.actor).collect()
+}
+
+/// Writes a failure, and returns the verdict.
+pub(crate) fn write(oracle: &mut Oracle<'_>, run: &Run, output: &str, table: Table) -> Conclusion {
+    let symptom = Symptom::of_run(run, output, &oracle.runs.settings.test);
+    // The table of a scenario's calls says who waits.
+    let stuck = if run.scenario_run.is_some() {
+        &[]
+    } else {
+        &table.stuck[..]
+    };
+    let message = symptom.message(stuck)
+        + &faults::message_lines(&mut oracle.runs.places, &run.injected_faults);
+    let token = match table.signature {
+        Some(signature) => format!("{}~{signature}", run.schedule.token()),
+        None => run.schedule.token(),
+    };
+    let mut line = json!({
+        "line": "failure", "kind": symptom.id(), "message": message,
+        "execution": oracle.runs.n_executions, "scheduler": "overlay",
+        "preemptions": run.outcome.n_preemptions, "token": token,
+        "steps_total": table.steps.len(), "steps": table.steps, "classes": table.classes,
+    });
+    if run.ending.is_hang() {
+        line["explanation"] = json!(table.explanation);
+    }
+    if let Some(story) = table.story {
+        line["story"] = story;
+    }
+    if run.scenario_run.is_some() {
+        line["scenario"] = json!(scenario::describe(oracle, run));
+        line["further"] = json!(oracle.scenarios.further_failures);
+    }
+    if let Some(harm) = run.harm() {
+        line["harm"] = json!(harm.id());
+        line["faults"] =
+            faults::injected_faults_to_json(&mut oracle.runs.places, &run.injected_faults);
+    }
+    if let Some(end) = output::end(output, &oracle.runs.settings.test) {
+        line["output"] = json!(end);
+        line["repeats_message"] =
+            json!(output::repeats_message(output, &oracle.runs.settings.test));
+    }
+    protocol::write(oracle.runs.settings, &line);
+
+    let mut notes = table.notes;
+    let seen = run.outcome.seen;
+    if run.schedule.plan.varies_date
+        && !seen.has(Seen::CONCURRENCY)
+        && run.injected_faults.is_empty()
+    {
+        notes.push(Note::ClockSeed);
+    }
+    notes.extend(oracle.scenarios.shrinking_cut.map(Note::NotShrunk));
+    notes.extend(
+        oracle
+            .scenarios
+            .may_have_further_failures
+            .then_some(Note::NotAllFailures),
+    );
+    notes.extend(run.outcome.has_stray_panic.then_some(Note::StrayPanic));
+    notes.extend(seen.has(Seen::INPUT).then_some(Note::EmptyInput));
+    notes.extend(task_order::change(run).map(Note::ChangedOrder));
+    if run.outcome.delay_ns > 0 {
+        notes.push(Note::Delay {
+            delay: Duration::from_nanos(run.outcome.delay_ns),
+            is_limited: !run.has_cycle(),
+        });
+    }
+    if seen.has(Seen::TIME) && seen.has_any(&[Seen::SOCKET, Seen::PROCESS]) {
+        notes.push(Note::VirtualClock);
+    }
+    Conclusion::new(json!({"kind": "failed"}), notes)
+}

@@ -1,0 +1,9 @@
+//! The handling of a failure: its simplification, its report and its replay.
+
+pub(super) mod failure;
+mod nearby;
+pub(super) mod one_thread;
+mod pasted_test;
+pub(super) mod replay;
+pub(super) mod scenario;
+mod task_order;

@@ -1,0 +1,139 @@
+//! The tests that fail as soon as their tasks leave their one thread, as one that reads a thread-local
+//! does. That failure is the scheduler's doing, but a race that comes before it is real.
+
+use crate::random::mix;
+use crate::search::base::notes::LimitReached;
+use crate::search::base::token::Schedule;
+use crate::search::executor::judge::LIVELOCK_FACTOR;
+use crate::search::executor::panics::Outline;
+use crate::search::executor::run::{Ending, Run};
+use crate::search::explain::cause::{self, Cause};
+use crate::search::explain::probe::well_past;
+use crate::search::explain::probe_budget::ProbeBudget;
+use crate::search::oracles::{Oracle, may_have_moved};
+use crate::shared::{Granularity, Plan, Policy, Ranking, Seen, Strategy};
+
+/// The budget of the search with workers that such a test still gets.
+const EXECUTIONS: u64 = 300;
+const WORK: u64 = 6_000_000;
+
+/// Returns the failure to report, which is then the last execution. There is none if `failed` only shows
+/// that the tasks must stay on one thread.
+pub(crate) fn real_failure(
+    oracle: &mut Oracle<'_>,
+    failed: Run,
+) -> Result<Option<Run>, LimitReached> {
+    if !may_have_moved(&failed) {
+        return Ok(Some(failed));
+    }
+    let work = oracle.runs.work;
+    let real = match learn_moved_failure(oracle, &failed) {
+        Some(moved) => other_failure(oracle, &failed, &moved)?,
+        None => Some(failed),
+    };
+    if let Some(real) = &real {
+        oracle.run(&real.schedule);
+    }
+    oracle.runs.work = work;
+    Ok(real)
+}
+
+/// Finds out what a replay does not know from a search: whether the test needs its thread, and `failed`
+/// is another failure.
+pub(crate) fn learn_for_replay(oracle: &mut Oracle<'_>, failed: &Run) {
+    if may_have_moved(failed)
+        && learn_moved_failure(oracle, failed).is_some()
+        && (oracle.run(&failed.schedule)).is_none_or(|again| oracle.has_only_moved(&again))
+    {
+        oracle.moved_failure = None;
+    }
+}
+
+/// Runs the tasks on other threads, in their default order and never overlapping. Returns that execution
+/// if it fails without a race, although the test passes on its own thread.
+fn learn_moved_failure(oracle: &mut Oracle<'_>, failed: &Run) -> Option<Run> {
+    let mut plan = Plan {
+        strategy: Strategy::Given,
+        policy: Policy::RoundRobin,
+        is_parallel: false,
+        n_fixed: 0,
+        steps_max: well_past(failed),
+        ..failed.schedule.plan
+    };
+    let kept = oracle.run(&Schedule::of(plan))?;
+    let is_livelock = failed.ending == Ending::Steps;
+    if kept.ending != Ending::Passed && (is_livelock || !kept.outcome.is_cut) {
+        return None;
+    }
+
+    plan.strategy = Strategy::Ranked(Ranking::Serial);
+    plan.is_parallel = true;
+    if is_livelock {
+        plan.steps_max = well_past(&kept) + LIVELOCK_FACTOR * kept.outcome.n_steps;
+    }
+    let mut moved = oracle.run(&Schedule::of(plan))?;
+    // Two tasks that share a thread-local may have had the luck to get one worker.
+    if moved.ending == Ending::Passed
+        && matches!(failed.ending, Ending::Failed(_))
+        && failed.outcome.delay_ns == 0
+        && cause::is_in_order_of(oracle, failed, &moved)
+    {
+        moved = oracle.run(&failed.schedule)?;
+    }
+    let outline = Outline::of_last_execution(&mut oracle.runs, &moved);
+    let fails = has_failed(&moved) || (is_livelock && moved.ending == Ending::Steps);
+    if !fails || moved.has_cycle() || Cause::find(oracle, &moved).may_be_race() {
+        return None;
+    }
+    oracle.moved_failure = Some(outline);
+    Some(moved)
+}
+
+/// Looks for a cycle of locks or a race in the executions with workers, starting with `failed`.
+fn other_failure(
+    oracle: &mut Oracle<'_>,
+    failed: &Run,
+    moved: &Run,
+) -> Result<Option<Run>, LimitReached> {
+    let strategies = [Strategy::Pos, Strategy::Pct, Strategy::Random];
+    let samples = (0..).zip(strategies.into_iter().cycle());
+    let samples = samples.map(|(variant, strategy)| {
+        Schedule::of(Plan {
+            seed: mix(failed.schedule.plan.seed, variant),
+            strategy,
+            granularity: Granularity::Operations,
+            n_choices: moved.outcome.n_choices,
+            max_delay_ns: 0,
+            steps_max: well_past(moved),
+            ..failed.schedule.plan
+        })
+    });
+    let first = has_failed(failed).then(|| failed.schedule.clone());
+
+    let mut probe_budget = ProbeBudget::new(oracle, EXECUTIONS, WORK);
+    let mut examined = Vec::new();
+    for schedule in first.into_iter().chain(samples) {
+        let run = match probe_budget.run(oracle, &schedule) {
+            Ok(run) => run,
+            Err(LimitReached::Budget) => break,
+            Err(limit) => return Err(limit),
+        };
+        if run.has_cycle() {
+            return Ok(Some(run));
+        }
+        let outline = Outline::of_last_execution(&mut oracle.runs, &run);
+        if has_failed(&run) && !oracle.has_only_moved(&run) && !examined.contains(&outline) {
+            if Cause::find(oracle, &run).may_be_race() {
+                return Ok(Some(run));
+            }
+            examined.push(outline);
+        }
+    }
+    Ok(None)
+}
+
+fn has_failed(run: &Run) -> bool {
+    use Ending::{Deadlock, Failed, Killed, OnlyTimers};
+    matches!(run.ending, Failed(_) | Killed(_) | Deadlock | OnlyTimers)
+        && !run.outcome.seen.has(Seen::CLOCK_SKEW)
+}
