@@ -266,7 +266,7 @@ impl Shop { pub fn sell(&self) {
 
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
-fn each_race_of_a_fix_keeps_a_test_and_the_listed_fix_is_where_the_run_was() {
+fn each_race_of_a_fix_keeps_a_test_and_the_edit_that_it_needs() {
     let scratch = Scratch::with_warm_target("fix-two-races");
     let buggy = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 pub fn aside(n: &AtomicU32, m: &AtomicU32) { n.load(SeqCst); m.load(SeqCst); }
@@ -300,6 +300,44 @@ pub fn raise(n: &AtomicU32) { n.store(n.load(SeqCst) + 1, SeqCst); }";
         .run(&["audit", "out", "--format=markdown"])
         .assert_exit(3, "the test `raises` fails")
         .assert_exit(3, "lib.rs:4` | **REFUTED**");
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn the_fix_is_the_edit_that_the_test_needs_and_not_the_last_that_ran() {
+    let scratch = Scratch::with_warm_target("fix-beside-a-rename");
+    let buggy = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+pub fn bump(n: &AtomicU32) { n.store(read(n) + 1, SeqCst); }
+fn read(n: &AtomicU32) -> u32 { n.load(SeqCst) }
+pub fn total(n: &AtomicU32) -> u32 { n.load(SeqCst) }
+#[test]
+fn bumps() {
+    let n = Default::default();
+    std::thread::scope(|scope| { scope.spawn(|| bump(&n)); bump(&n) });
+    assert_eq!(total(&n), 2);
+}";
+    scratch.package(buggy).commit();
+    let fixed = buggy
+        .replace("n.store(read(n) + 1", "n.fetch_add(1")
+        .replace(
+            "total(n: &AtomicU32) -> u32 { n.load(SeqCst)",
+            "total(n: &AtomicU32) -> u32 { read(n)",
+        );
+    scratch.package(&fixed).commit();
+
+    one_command(&scratch, "HEAD", &["--test", "bumps", "--out", "out"]).assert_exit(0, "VERIFIED ");
+    let report = scratch.read("out/report.md");
+    assert!(report.contains("is fixed in `sample::bump`"), "{report}");
+    assert!(report.contains("**Fix.** `sample::bump` "), "{report}");
+
+    let manifest = scratch.read("out/audit.toml");
+    let lines = manifest
+        .lines()
+        .filter(|line| !line.starts_with("fixed_in"));
+    scratch.write("out/audit.toml", Vec::from_iter(lines).join("\n"));
+    scratch
+        .run(&["audit", "out", "--format=markdown"])
+        .assert_exit(0, "It is not known which one it needs");
 }
 
 #[test]

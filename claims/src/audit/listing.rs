@@ -116,6 +116,25 @@ impl BestListing {
         }
     }
 
+    /// Returns the listing of the function that fixes a drafted claim's test. Of several edits, none is singled out
+    /// unless that has been confirmed.
+    pub(crate) fn take_of_draft(&self, fixed_in: Option<&str>) -> Option<Listing> {
+        let offer = self.0.take()?;
+        let is_fixed = |listing: &&Listing| {
+            let item = listing.after.first().map(|line| format!("::{}", line.item));
+            item.zip(fixed_in)
+                .is_some_and(|(item, symbol)| item.ends_with(&format!("::{symbol}")))
+        };
+        match offer.of_functions.iter().find(is_fixed) {
+            Some(listing) => Some(listing.clone()),
+            None if offer.of_functions.len() > 1 => Some(Listing {
+                control: offer.likeliest.control,
+                ..Listing::default()
+            }),
+            None => Some(offer.likeliest),
+        }
+    }
+
     /// Returns the listing of the changed function that a control's run was in last, or else the likeliest.
     pub(crate) fn take(&self, runs: &[Execution]) -> Option<Listing> {
         let offer = self.0.take()?;

@@ -158,7 +158,7 @@ pub fn run_with_listings(
         true => Policy::Lenient,
         false => Policy::Strict,
     };
-    let (mut audit, mut listings) = decide(manifest, builds, (means, policy), progress);
+    let (mut audit, mut listings) = decide((manifest, terms), builds, (means, policy), progress);
     for result in &mut audit.claims {
         if let Some(account) = terms.accounts.get(&result.claim.id) {
             result.account = account.clone();
@@ -178,7 +178,7 @@ pub fn run_with_listings(
 }
 
 pub(crate) fn decide(
-    manifest: &Manifest,
+    (manifest, terms): (&Manifest, &Terms),
     builds: &[&Workspace],
     (mut means, policy): (Means<'_>, Policy),
     progress: &mut dyn FnMut(Progress<'_>),
@@ -233,7 +233,15 @@ pub(crate) fn decide(
     };
 
     let finish = |claim: Checked<'_>| {
-        let listing = claim.listing.take(&claim.executions);
+        let listing = match terms.fix {
+            Some(_) => {
+                let account = terms.accounts.get(&claim.claim.id);
+                claim
+                    .listing
+                    .take_of_draft(account.and_then(|it| it.fixed_in.as_deref()))
+            }
+            None => claim.listing.take(&claim.executions),
+        };
         let mut result = claim.result(&analyses, &manifest.builds);
         if let Some(recall) = &recall {
             recall.age(&mut result, builds, means.copies.as_deref());

@@ -7,6 +7,7 @@ use interlock_source::{Coverage, Workspace};
 use super::{old_wording, released};
 use crate::audit::checked::Policy;
 use crate::audit::decide;
+use crate::manifest::Terms;
 use crate::{
     Assume, CheckResult, Claim, Confidence, ControlMode, ControlResult, Environment, Execution,
     Grounds, Manifest, Means, NotRunPolicy, Preface, Progress, Reading, SymbolDigest, SymbolRecord,
@@ -213,7 +214,7 @@ pub fn run(
     };
     let policy = Policy::MentionNearbyBugs;
     let (audit, _) = decide(
-        &manifest.to_internal(),
+        (&manifest.to_internal(), &Terms::default()),
         &[workspace],
         (means, policy),
         progress,
@@ -253,7 +254,7 @@ pub fn run_with(
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> Audit {
     let (audit, _) = decide(
-        &manifest.to_internal(),
+        (&manifest.to_internal(), &Terms::default()),
         builds,
         (means, Policy::Strict),
         progress,

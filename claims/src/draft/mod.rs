@@ -4,6 +4,7 @@ mod added_tests;
 pub(crate) mod bug_list;
 mod bugs;
 mod candidates;
+mod deciding_edit;
 mod effects;
 mod fault_concern;
 mod findings;

@@ -54,7 +54,7 @@ impl DraftedFix {
     }
 
     /// Returns the symbol of the changed function, if the fix otherwise only adds functions.
-    fn only_function(&self) -> Option<&String> {
+    pub(super) fn only_function(&self) -> Option<&String> {
         let outline = self.draft.fix.as_ref()?;
         let watches = outline.watches.iter();
         let edits = Vec::from_iter(watches.filter(|it| it.old_digest.is_some() || it.fails));

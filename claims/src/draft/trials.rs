@@ -459,7 +459,11 @@ impl<'a> Session<'a> {
         confirm_in_copy((self.means.runner, self.means.copies), &method, failure)?;
         let object = raced_object(failure);
         let host = host.or_else(|| self.claim_of_race(witnessed, object.as_deref()));
+        let fixed_in = host.is_none().then(|| self.deciding_edit(&method, failure));
         self.claim(test, method, by, (host, object));
+        if let Some((claim, fixed_in)) = self.fix.draft.claims.last_mut().zip(fixed_in) {
+            claim.account.fixed_in = fixed_in;
+        }
         self.races.extend(new_race);
         Ok(())
     }

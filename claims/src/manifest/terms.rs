@@ -42,6 +42,8 @@ pub struct Account {
     pub gone: Vec<String>,
     /// The commit that had the bug, if that is within a range and not its start.
     pub found_in: Option<String>,
+    /// The symbol of the function whose old code alone fails the claim's test.
+    pub fixed_in: Option<String>,
 }
 
 /// The edit that a fix has made in one function.
@@ -294,6 +296,7 @@ pub(super) fn read_account(claim: &Table<'_>) -> Account {
         effect: claim.optional("effect"),
         old_lines,
         found_in: claim.optional("found_in"),
+        fixed_in: claim.optional("fixed_in"),
         is_incomplete: claim.flag("incomplete") == Some(true),
         gone: claim.texts("gone"),
     }

@@ -141,6 +141,7 @@ fn claim(claim: &DraftClaim, build: &Build) -> String {
             .as_ref()
             .map(|commit| key("found_in", commit)),
     );
+    text.extend((claim.account.fixed_in.as_ref()).map(|symbol| key("fixed_in", symbol)));
     text.extend(claim.account.is_incomplete.then_some("incomplete = true\n"));
     text += &list("gone", &claim.account.gone);
     text += &old_lines(&claim.account.old_lines);

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use interlock_claims::internal::{
-    ClaimResult, ControlVerdict, Evidence, Execution, ExecutionResult, ListedLine, Listing, Verdict,
+    ClaimResult, ControlVerdict, Evidence, Execution, ExecutionResult, ListedLine, Listing,
+    Verdict, Watch,
 };
 use interlock_claims::{CheckKind, Method, Restoration, Status};
 use interlock_model_runner::internal::story::Site;
@@ -21,6 +22,9 @@ use crate::text::plural::counted;
 /// The numbers of steps and of open points that are not folded away.
 const N_STEPS_MAX: usize = 8;
 const N_POINTS_MAX: usize = 2;
+
+/// The number of edits that a section lists.
+const N_EDITS_MAX: usize = 8;
 
 /// A claim, with what its section refers to.
 #[derive(Clone, Copy)]
@@ -254,13 +258,24 @@ impl<'a> Section<'a> {
         Some(story_of_fix(story, &|site| self.is_edited(site)))
     }
 
-    /// Returns the changed function that the failing run was in last.
-    pub(super) fn function_of_run(self) -> Option<&'a str> {
-        let steps = self.failed_run()?.story.as_ref()?.steps.iter().rev();
-        let site = steps
-            .flat_map(|step| &step.calls)
-            .find(|site| self.is_edited(site))?;
-        Some(&site.function)
+    /// Returns the edits that may have made the claim's test pass: the confirmed one, or else all.
+    fn fixing_edits(self) -> Vec<&'a Watch> {
+        let all = self.page.report.audit.watched.iter().map(|it| &it.watch);
+        let mut edits =
+            Vec::from_iter(all.filter(|watch| watch.old_digest.is_some() || watch.fails));
+        if let Some(symbol) = &self.result.account.fixed_in {
+            edits.retain(|watch| watch.function == *symbol);
+        }
+        edits
+    }
+
+    /// Returns the function whose edit has made the claim's test pass, if that is known.
+    pub(super) fn fixed_function(self) -> Option<String> {
+        self.failed_run()?;
+        match self.fixing_edits()[..] {
+            [only] => Some(short_path(&only.function).to_string()),
+            _ => None,
+        }
     }
 
     /// Returns the file and line of the race or the last step of a run that fails in today's code.
@@ -275,10 +290,9 @@ impl<'a> Section<'a> {
         Some((&site.file, site.line))
     }
 
-    /// Returns `true` if a call is in a function that the fix has changed.
+    /// Returns `true` if a call is in the function that is known to be the fix.
     fn is_edited(self, site: &Site) -> bool {
-        let mut edits = self.page.report.audit.watched.iter();
-        edits.any(|edit| edit.watch.has_site(site))
+        matches!(self.fixing_edits()[..], [only] if only.has_site(site))
     }
 
     /// Renders the manifest's cause. If it has no steps, those of a control are added.
@@ -387,9 +401,38 @@ impl<'a> Section<'a> {
         (!blocks.is_empty()).then(|| format!("**Fix.** {}", blocks.join("\n")))
     }
 
+    /// Lists the edits of a fix, of which no run has singled one out.
+    fn all_edits(self) -> Option<String> {
+        self.failed_run()?;
+        let edits = self.fixing_edits();
+        let rows = edits.iter().take(N_EDITS_MAX).map(|watch| {
+            format!(
+                "\n- {}",
+                one_line(&format!(
+                    "`{}` {}",
+                    short_path(&watch.function),
+                    watch.change
+                ))
+            )
+        });
+        let more = edits
+            .len()
+            .checked_sub(N_EDITS_MAX)
+            .filter(|n_more| *n_more > 0);
+        let list =
+            String::from_iter(rows.chain(more.map(|n_more| format!("\n- and {n_more} more"))));
+        (!edits.is_empty()).then(|| {
+            format!(
+                "The test passes after these edits. It is not known which one it needs.\n{list}"
+            )
+        })
+    }
+
     /// Says what the fix has done to the listed function.
     fn edit(self) -> Option<String> {
-        let item = &self.main_line()?.item;
+        let Some(ListedLine { item, .. }) = self.main_line() else {
+            return self.all_edits();
+        };
         let mut edits = self.page.report.audit.watched.iter();
         let edit = edits.find(|it| it.place.as_ref().is_some_and(|at| at.item == *item))?;
         Some(paragraph(&format!(

@@ -64,9 +64,13 @@ pub(super) fn edits(links: &Links, page: &AuditPage<'_>, fix: &FixCoverage) -> V
         let intro = if audit.claims.iter().any(|it| it.account.is_incomplete) {
             format!("## Changes\n\nThe fix changes {places}.\n")
         } else if edits.len() == audit.watched.len() && methods.all(Method::is_executed) {
-            format!(
-                "## All changes\n\nThe fix changes {places}. It is not known which of them a test needs.\n"
-            )
+            let is_confirmed = audit.claims.iter().all(|it| it.account.fixed_in.is_some());
+            let doubt = if is_confirmed {
+                ""
+            } else {
+                " It is not known which of them a test needs."
+            };
+            format!("## All changes\n\nThe fix changes {places}.{doubt}\n")
         } else {
             format!(
                 "## Other changes\n\nThe fix also changes {places}. No further bug was established there.\n"

@@ -220,7 +220,7 @@ fn fixed(sections: &[Section<'_>]) -> String {
     let subject = format!("{} {}", bugs(sections), is(sections));
     let n_guarded = with_verdict(sections, |kind| kind == VerdictKind::Guarded).len();
     let place = match sections {
-        [only] if only.result.symbols.is_empty() => only.function_of_run(),
+        [only] if only.result.symbols.is_empty() => only.fixed_function(),
         _ => None,
     };
     match (n_guarded, place) {
