@@ -31,7 +31,8 @@ pub(crate) use self::hang::HangArgs;
 pub(crate) use self::help::command;
 pub(crate) use self::levels::LevelArgs;
 pub(crate) use self::model::{
-    ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs, delay, duration,
+    CopyBuild, ModelArgs, ModelBuildArgs, ModelCommand, ModelLimitArgs, ModelListArgs, delay,
+    duration,
 };
 pub(crate) use self::model::{ModelOutputArgs, ModelReplayArgs, ModelRunArgs, OverlaySearchArgs};
 pub(crate) use self::prove::ProveArgs;

@@ -120,14 +120,8 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
         with_twins: args.verbose,
         ..Documents::of(&args.output)?
     };
-    if args.ends_with_input {
-        crate::process::end_with_input();
-    }
     let mut built = build(&args.build)?;
-    built.discovery.models = match chosen(&built.discovery, &args.names) {
-        Err(_) if args.may_be_missing => return Ok(Outcome::NothingAnalysed),
-        models => models?,
-    };
+    built.discovery.models = chosen(&built.discovery, &args.names)?;
     let is_skipped = |model: &FoundModel| args.skip.iter().any(|text| model.name.contains(text));
     if !built.discovery.models.is_empty() && built.discovery.models.iter().all(is_skipped) {
         return Err(UsageError("--skip leaves no model".to_owned()).into());
@@ -190,7 +184,10 @@ fn suite_budget(args: &ModelRunArgs) -> Option<Duration> {
 }
 
 /// Returns the models that `names` select, or all models if `names` is empty.
-fn chosen(discovery: &Discovery, names: &[String]) -> Result<Vec<FoundModel>, UsageError> {
+pub(crate) fn chosen(
+    discovery: &Discovery,
+    names: &[String],
+) -> Result<Vec<FoundModel>, UsageError> {
     if names.is_empty() || discovery.models.is_empty() {
         return Ok(discovery.models.clone());
     }

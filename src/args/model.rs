@@ -1,5 +1,6 @@
 //! The command-line arguments of the `model` subcommand.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -71,9 +72,9 @@ pub(crate) struct ModelBuildArgs {
     /// The first filter before `--`, with which cargo leaves out the examples and doctests.
     #[arg(skip)]
     pub(crate) test_name: Option<String>,
-    /// The workspace is a temporary copy, whose files a build script may change.
-    #[arg(long, hide = true)]
-    pub(crate) in_copy: bool,
+    /// The setting of the builds of `prove`, whose workspace is a temporary copy.
+    #[arg(skip)]
+    pub(crate) copy: Option<CopyBuild>,
     /// Treat every test as a model of loom, shuttle or another library, which sets its own bound
     #[arg(long)]
     pub(crate) own_tests: bool,
@@ -86,11 +87,11 @@ pub(crate) struct ModelBuildArgs {
     /// With --overlay: treat a dependency, NAME or NAME@VERSION, as code under test, and show its steps
     #[arg(long, value_name = "PACKAGE", requires = "overlay")]
     pub(crate) also: Vec<String>,
-    /// For `prove`: aim the search at these lines, and do not analyse the workspace
+    /// Aim the search at these lines, as `prove` does, and do not analyse the workspace
     #[arg(long, hide = true)]
     pub(crate) aim: Vec<SourceLines>,
-    /// For `prove`: run a test only once if it takes no lock in those lines
-    #[arg(long, hide = true, requires = "aim")]
+    /// `true` if a test runs only once unless it takes a lock in those lines.
+    #[arg(skip)]
     pub(crate) only_aimed: bool,
     #[command(flatten)]
     pub(crate) search: OverlaySearchArgs,
@@ -107,6 +108,14 @@ pub(crate) struct ModelBuildArgs {
     /// Do not print progress to stderr
     #[arg(long, short)]
     pub(crate) quiet: bool,
+}
+
+/// The environment in which a temporary copy of a workspace is built and tested.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct CopyBuild {
+    pub(crate) variables: BTreeMap<String, String>,
+    /// The file that gets cargo's diagnostics.
+    pub(crate) log: PathBuf,
 }
 
 /// The options that bound the search of an overlay. A replay token makes them unnecessary.
@@ -173,7 +182,9 @@ impl ModelBuildArgs {
             typed: self.typed.clone(),
             follows_working_folder: self.overlay || self.typed.is_some(),
             test_name: self.test_name.clone(),
-            is_copy: self.in_copy,
+            is_copy: self.copy.is_some(),
+            log: self.copy.as_ref().map(|copy| copy.log.clone()),
+            variables: self.copy.clone().unwrap_or_default().variables,
             ..CargoFlags::default()
         }
     }
@@ -301,12 +312,6 @@ pub(crate) struct ModelRunArgs {
     /// The models to run: those with these names, or else all whose names contain one of them
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
-    /// For `prove`: an unknown name means that there is nothing to run, and is no usage error
-    #[arg(long, hide = true)]
-    pub(crate) may_be_missing: bool,
-    /// For `prove`: end when the standard input does, as it will when `prove` is killed
-    #[arg(long, hide = true)]
-    pub(crate) ends_with_input: bool,
     /// Run all models (the default if no name is given)
     #[arg(long, conflicts_with = "names")]
     pub(crate) all: bool,

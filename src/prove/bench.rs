@@ -1,33 +1,34 @@
 //! A copy of the workspace in which tests are appended to one file, and run under the overlay.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use anyhow::{Context, anyhow, bail};
 use interlock_claims::internal::Build;
 use interlock_claims::{Copies, TreeChange};
 use interlock_lints::internal::SourceLines;
-use interlock_model_runner::internal::{ModelRun, merge};
-use interlock_model_runner::{ShardResults, can_instrument};
+use interlock_model_runner::internal::{ModelRun, RunEvent, run_all, run_in_rounds};
+use interlock_model_runner::{Shard, can_instrument};
 use interlock_source::{FileId, Membership, Sources, Workspace};
 
 use super::compile_errors::errors_in;
 use super::steps::move_lines;
-use crate::args::ProveArgs;
+use crate::args::{
+    CargoArgs, CopyBuild, ModelBuildArgs, ModelLimitArgs, OverlaySearchArgs, PackageArgs, ProveArgs,
+};
 use crate::audit::tree_copy::TreeCopy;
 use crate::exit_code::UsageError;
+use crate::model;
+use crate::model_failures::Failures;
 use crate::output::{print_stderr, print_stderr_lines};
 use crate::temp_folder::TempFolder;
 
 /// The name of the appended module.
 const MODULE: &str = "interlock_proof";
 
-/// The exit code of `model run` for a build without any test.
-const NO_MODEL: i32 = 5;
-
 /// The factor by which the budget of all the package's own tests exceeds that of one written test.
-const SUITE_BUDGET_FACTOR: u128 = 12;
+const SUITE_BUDGET_FACTOR: u32 = 12;
 
 /// A copy of a workspace, and the options with which it is built.
 pub(super) struct Bench<'a> {
@@ -47,6 +48,15 @@ pub(super) struct Bench<'a> {
     target: PathBuf,
     /// Keeps other proofs out of `target`.
     _lock: File,
+}
+
+/// The tests of one run.
+#[derive(Clone, Copy)]
+enum Selection<'a> {
+    /// The package's own tests, which share one budget.
+    Package,
+    /// The appended tests whose paths begin like one of these.
+    Appended(&'a [String]),
 }
 
 /// The result of building and running tests.
@@ -95,14 +105,7 @@ impl<'a> Bench<'a> {
     /// lines are explored.
     pub(super) fn run_package_tests(&mut self) -> anyhow::Result<Result<Vec<ModelRun>, String>> {
         let root = self.copy_with(&[])?;
-        let budget_ms = SUITE_BUDGET_FACTOR * self.args.budget.as_millis();
-        let runs = self.run_overlay(
-            &root,
-            &[
-                "--only-aimed".to_owned(),
-                format!("--suite-budget={budget_ms}ms"),
-            ],
-        )?;
+        let runs = self.explore(&root, Selection::Package)?;
         Ok(runs.map(|runs| runs.into_iter().filter(ModelRun::is_failure).collect()))
     }
 
@@ -126,14 +129,11 @@ impl<'a> Bench<'a> {
         };
         self.made = Some((root.clone(), tests.to_owned()));
 
-        let mut selection = vec![format!("--budget={}ms", self.args.budget.as_millis())];
-        selection
-            .extend((self.workspace.owner_of(self.file).kind == "lib").then(|| "--lib".to_owned()));
-        selection.extend(names.iter().map(|name| format!("{MODULE}::{name}")));
-        selection.extend(names.is_empty().then(|| format!("{MODULE}::")));
+        let mut paths = Vec::from_iter(names.iter().map(|name| format!("{MODULE}::{name}")));
+        paths.extend(names.is_empty().then(|| format!("{MODULE}::")));
 
         let n_above = above.lines().count();
-        let diagnostics = match self.run_overlay(&root, &selection)? {
+        let diagnostics = match self.explore(&root, Selection::Appended(&paths))? {
             Ok(mut runs) if !runs.is_empty() => {
                 runs.iter_mut()
                     .for_each(|run| move_lines(run, (&file.path, n_above)));
@@ -163,69 +163,100 @@ impl<'a> Bench<'a> {
         }
     }
 
-    /// Runs `model run --overlay` on the copy. Returns its runs, or else its diagnostics.
-    ///
-    /// It is a process of its own, because the compiler's errors must be read, and the tests need
-    /// their own temporary directory.
-    fn run_overlay(
+    /// Builds the copy and explores some of its tests. Returns their runs, or else the build's diagnostics.
+    fn explore(
         &self,
         root: &Path,
-        selection: &[String],
+        selection: Selection<'_>,
     ) -> anyhow::Result<Result<Vec<ModelRun>, String>> {
-        let mut command = Command::new(std::env::current_exe()?);
-        command.args([
-            "model",
-            "run",
-            "--overlay",
-            "--in-copy",
-            "--may-be-missing",
-            "--ends-with-input",
-            "--quiet",
-            "--message-format",
-            "json",
-        ]);
-        command
-            .arg("--manifest-path")
-            .arg(root.join(self.manifest()));
-        command.args(self.build_options());
-        // Tasks that share one thread must not run in parallel, or the hang could be the overlay's.
-        command.args(can_instrument(root).then_some("--keep-runtime"));
-        command.args(self.aims.iter().map(|lines| format!("--aim={lines}")));
-        command.args(selection);
+        let log = self.scratch.path().join("cargo.log");
+        File::create(&log).with_context(|| format!("failed to write {}", log.display()))?;
+        let args = self.build_args(root, selection, &log);
+        let built = match model::build(&args) {
+            Ok(built) => built,
+            Err(error) => {
+                let printed = std::fs::read(&log).unwrap_or_default();
+                let printed = String::from_utf8_lossy(&printed);
+                return Ok(Err(format!("{printed}error: {error:#}")));
+            }
+        };
 
-        let (input, _open_until_the_end) = std::io::pipe().context("failed to create a pipe")?;
-        command.current_dir(root).stdin(input);
-        command.env("CARGO_TARGET_DIR", &self.target);
-        let jobs = self.args.workspace.build.n_threads;
-        command.envs(jobs.map(|n_jobs| ("CARGO_BUILD_JOBS", n_jobs.to_string())));
-        command.env("CARGO_TERM_COLOR", "never");
-        command.envs(["TMPDIR", "TMP", "TEMP"].map(|name| (name, self.scratch.path())));
-        if !self.args.workspace.cfgs.is_empty() {
-            let cfgs = self
-                .args
-                .workspace
-                .cfgs
-                .iter()
-                .map(|cfg| format!("--cfg={cfg}"));
-            let flags = Vec::from_iter(self.sources.project.rustflags.iter().cloned().chain(cfgs));
-            command.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
-        }
-
-        let output = command
-            .output()
-            .context("failed to start the process that explores the tests")?;
-        let results = ShardResults::read("", &String::from_utf8_lossy(&output.stdout));
-        let mut runs = results
-            .map(|shard| merge(&[shard]).runs)
-            .unwrap_or_default();
+        let mut options = model::options(&built, &ModelLimitArgs::default(), None, Shard::WHOLE);
+        let mut failures = Failures::new(&built, &args, false);
+        let mut on_event = |event: RunEvent<'_>| {
+            if let RunEvent::Finished(run) = event {
+                failures.post_process(run);
+            }
+        };
+        let mut runs = match selection {
+            Selection::Package => {
+                options.budget = self.args.budget.saturating_mul(SUITE_BUDGET_FACTOR);
+                run_in_rounds(&built.discovery.models, &options, &mut on_event).runs
+            }
+            Selection::Appended(paths) => {
+                options.budget = self.args.budget;
+                let mut tests = model::chosen(&built.discovery, paths).unwrap_or_default();
+                for test in &mut tests {
+                    if paths.iter().any(|path| test.is_called(path)) {
+                        test.include_ignored();
+                    }
+                }
+                run_all(&tests, &options, &mut on_event).runs
+            }
+        };
+        failures.error.map_or(Ok(()), Err)?;
         runs.sort_by(|a, b| a.name.cmp(&b.name));
-        let diagnostics = String::from_utf8_lossy(&output.stderr);
-        let has_no_test = output.status.code() == Some(NO_MODEL);
-        Ok(if runs.is_empty() && !has_no_test {
-            Err(diagnostics.into_owned())
-        } else {
-            Ok(runs)
-        })
+        Ok(Ok(runs))
+    }
+
+    fn build_args(&self, root: &Path, selection: Selection<'_>, log: &Path) -> ModelBuildArgs {
+        let owner = self.workspace.owner_of(self.file);
+        let is_appended = matches!(selection, Selection::Appended(_));
+        let has_scheduler = can_instrument(root);
+        ModelBuildArgs {
+            manifest_path: Some(root.join(self.manifest())),
+            cargo: self.cargo_args(),
+            selection: PackageArgs {
+                packages: vec![owner.package.to_string()],
+                ..PackageArgs::default()
+            },
+            lib: is_appended && owner.kind == "lib",
+            copy: Some(CopyBuild {
+                variables: self.variables(),
+                log: log.to_owned(),
+            }),
+            overlay: true,
+            stand_ins: !has_scheduler,
+            aim: self.aims.clone(),
+            only_aimed: !is_appended,
+            search: OverlaySearchArgs {
+                // Tasks that share one thread must not run in parallel, or the hang could be the overlay's.
+                keep_runtime: has_scheduler,
+                ..OverlaySearchArgs::default()
+            },
+            quiet: true,
+            ..ModelBuildArgs::default()
+        }
+    }
+
+    /// Returns the variables of cargo and of the tests.
+    fn variables(&self) -> BTreeMap<String, String> {
+        let scratch = self.scratch.path().display().to_string();
+        let mut variables = vec![
+            ("CARGO_TARGET_DIR", self.target.display().to_string()),
+            ("CARGO_TERM_COLOR", "never".to_owned()),
+        ];
+        variables.extend(["TMPDIR", "TMP", "TEMP"].map(|name| (name, scratch.clone())));
+        let jobs = self.args.workspace.build.n_threads;
+        variables.extend(jobs.map(|n_jobs| ("CARGO_BUILD_JOBS", n_jobs.to_string())));
+
+        let cfgs = &self.args.workspace.cfgs;
+        if !cfgs.is_empty() {
+            let mut flags = self.sources.project.rustflags.clone();
+            flags.extend(cfgs.iter().map(|cfg| format!("--cfg={cfg}")));
+            variables.push(("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")));
+        }
+        BTreeMap::from_iter((variables.into_iter()).map(|(name, value)| (name.to_owned(), value)))
     }
 
     /// Returns the manifest of the file's package, below the root. Cargo's resolver 1 applies
@@ -242,7 +273,7 @@ impl<'a> Bench<'a> {
     }
 
     /// Returns the options that build the file's target with the features that were analysed.
-    fn build_options(&self) -> Vec<String> {
+    fn cargo_args(&self) -> CargoArgs {
         let owner = self.workspace.owner_of(self.file);
         let given = &self.args.workspace;
         let mut cargo = given.cargo.clone();
@@ -276,7 +307,7 @@ impl<'a> Bench<'a> {
                     .extend(added.map(|feature| format!("{}?/{feature}", package.name)));
             }
         }
-        [vec![format!("--package={}", owner.package)], cargo.flags()].concat()
+        cargo
     }
 }
 

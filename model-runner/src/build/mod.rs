@@ -33,7 +33,7 @@ use interlock_source::internal::configured_environment;
 
 use crate::build::instrument::environment::{self, Environment};
 use crate::process::private_copy::{PrivateCopies, PrivateCopy};
-use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
 use crate::suite::instrumented::UsersBuild;
 use crate::suite::target_filter::TargetKind;
 use crate::suite::{ModelWorkspace, Suite, SuiteError, configuration_at};
@@ -258,6 +258,8 @@ fn run_cargo(
         .stdout(Stdio::piped())
         .spawn()?;
 
+    let mut variables = workspace.flags.variables.clone();
+    variables.extend(env_table(&workspace.configured_folder()));
     let mut binaries = Vec::new();
     let (mut libraries, mut programs) = (Vec::new(), Vec::new());
     let mut is_optimised = false;
@@ -283,7 +285,7 @@ fn run_cargo(
                         name: artifact.target.name,
                         executable: path.into(),
                         program: program.clone(),
-                        environment: env_table(&workspace.configured_folder()),
+                        environment: variables.clone(),
                         ..TestBinary::default()
                     }));
                 }
@@ -363,7 +365,9 @@ pub(crate) fn build_in(cargo: &mut Command, folder: &Path) {
 /// no other build would renew that.
 fn redirect_target_variable(cargo: &mut Command, folder: &Path) {
     const VARIABLE: &str = "CARGO_TARGET_DIR";
-    cargo.envs(std::env::var_os(VARIABLE).map(|_| (VARIABLE, folder)));
+    if std::env::var_os(VARIABLE).is_some() || cargo.get_envs().any(|(name, _)| name == VARIABLE) {
+        cargo.env(VARIABLE, folder);
+    }
 }
 
 /// Returns the variables of cargo's table `env`. The files are read directly: asking cargo would
@@ -394,6 +398,7 @@ fn command(
 ) -> Command {
     let mut command = workspace.launched(cargo(&workspace.configured_folder()));
     command.args(words).stderr(workspace.flags.stderr());
+    command.envs(&workspace.flags.variables);
     if workspace.flags.program.is_some() {
         // The canary is a test, which cannot link libraries that abort. A panic fails the program anyway.
         let profile = workspace.flags.profile.as_deref().unwrap_or("dev");
@@ -466,7 +471,10 @@ fn select_model_build(command: &mut Command, workspace: &ModelWorkspace, suite: 
     command.env(BUILD_VARIABLE, "1");
     if !suite.cfgs.is_empty() || suite.overlaid.is_some() {
         command
-            .env("CARGO_ENCODED_RUSTFLAGS", rust_flags(suite))
+            .env(
+                "CARGO_ENCODED_RUSTFLAGS",
+                rust_flags(&workspace.flags, suite),
+            )
             .env_remove("RUSTFLAGS");
     }
 }
@@ -504,9 +512,11 @@ fn target_directory(workspace: &ModelWorkspace, suite: &Suite) -> PathBuf {
 /// Returns the flags from the environment plus the suite's `--cfg` flags, encoded for
 /// `CARGO_ENCODED_RUSTFLAGS`. If the crate is built with replaced dependencies, lints are capped at
 /// `warn`, because the replacements may trigger lints that the crate denies.
-fn rust_flags(suite: &Suite) -> String {
-    let encoded = std::env::var("CARGO_ENCODED_RUSTFLAGS").unwrap_or_default();
-    let plain = std::env::var("RUSTFLAGS").unwrap_or_default();
+fn rust_flags(cargo: &CargoFlags, suite: &Suite) -> String {
+    let [encoded, plain] = ["CARGO_ENCODED_RUSTFLAGS", "RUSTFLAGS"].map(|name| {
+        let value = cargo.variable(name).unwrap_or_default();
+        value.into_string().unwrap_or_default()
+    });
     let mut flags = if encoded.is_empty() {
         plain.split_whitespace().collect()
     } else {

@@ -254,7 +254,7 @@ fn build(subject: &Subject<'_>, canary: &Canary, tokio: Option<&Tokio<'_>>) -> i
         ..
     } = subject;
     let mut cargo = cargo(&workspace.root);
-    cargo.args([
+    cargo.envs(&workspace.flags.variables).args([
         "rustc",
         "--profile=test",
         "--message-format=json-render-diagnostics",

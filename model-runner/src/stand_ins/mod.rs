@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use cargo_metadata::{Metadata, MetadataCommand, Package, PackageId, Target, TargetKind};
+use cargo_metadata::{Metadata, Package, PackageId, Target, TargetKind};
 use interlock_source::internal::RealPath;
 
 pub use library::OverlayLibrary;
@@ -284,10 +284,7 @@ fn metadata(
     (request, flags): (&OverlayRequest, &CargoFlags),
     options: BuildOptions,
 ) -> Result<Metadata, OverlayError> {
-    let mut command = MetadataCommand::new();
-    if let Some(manifest) = manifest {
-        command.manifest_path(manifest);
-    }
+    let mut command = flags.metadata_command(manifest);
     let flags = [
         (options.locked, "--locked"),
         (options.offline, "--offline"),

@@ -3,11 +3,13 @@
 //! Cargo applies features to all selected members at once, whereas each member's tests are built
 //! alone here. So a member gets its own features, and `MEMBER?/FEATURE` for those that it depends on.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::fs::File;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use cargo_metadata::Package;
+use cargo_metadata::{MetadataCommand, Package};
 use interlock_source::internal::RealPath;
 
 use crate::suite::features::enabled;
@@ -64,6 +66,10 @@ pub struct CargoFlags {
     pub is_copy: bool,
     /// `true` if not even cargo's errors are shown.
     pub is_silent: bool,
+    /// The file to which cargo's progress and errors are appended instead of being shown.
+    pub log: Option<PathBuf>,
+    /// Variables that cargo and the tests get on top of this process's environment.
+    pub variables: BTreeMap<String, String>,
 }
 
 /// The members and features of the user's own build. One member alone may get other features, and run its build
@@ -87,11 +93,30 @@ impl CargoFlags {
 
     /// Returns the place for cargo's progress and errors.
     pub(crate) fn stderr(&self) -> Stdio {
-        if self.is_silent {
-            Stdio::null()
-        } else {
-            Stdio::inherit()
+        let open = |path: &PathBuf| File::options().append(true).open(path).ok();
+        match self.log.as_ref().and_then(open) {
+            Some(log) => log.into(),
+            None if self.is_silent => Stdio::null(),
+            None => Stdio::inherit(),
         }
+    }
+
+    /// Returns the value of a variable in cargo's environment.
+    pub(crate) fn variable(&self, name: &str) -> Option<OsString> {
+        let own = self.variables.get(name).map(OsString::from);
+        own.or_else(|| std::env::var_os(name))
+    }
+
+    /// Returns `cargo metadata` in the environment of the builds.
+    pub(crate) fn metadata_command(&self, manifest: Option<&Path>) -> MetadataCommand {
+        let mut command = MetadataCommand::new();
+        if let Some(manifest) = manifest {
+            command.manifest_path(manifest);
+        }
+        for (name, value) in &self.variables {
+            command.env(name, value);
+        }
+        command
     }
 
     /// Returns the argument of cargo that selects the profile.

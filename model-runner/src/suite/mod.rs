@@ -12,7 +12,7 @@ pub(crate) mod test_target;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use cargo_metadata::{Dependency, DependencyKind, Metadata, MetadataCommand, Package, TargetKind};
+use cargo_metadata::{Dependency, DependencyKind, Metadata, Package, TargetKind};
 use interlock_source::LoadOptions;
 
 use crate::suite::cargo_flags::CargoFlags;
@@ -156,11 +156,14 @@ impl ModelWorkspace {
     /// # Errors
     /// Cargo cannot read the manifest.
     pub fn load(manifest: Option<&Path>) -> Result<ModelWorkspace, SuiteError> {
-        let mut command = MetadataCommand::new();
-        if let Some(manifest) = manifest {
-            command.manifest_path(manifest);
-        }
-        let metadata: Metadata = command.no_deps().exec()?;
+        ModelWorkspace::load_with(manifest, CargoFlags::default())
+    }
+
+    pub(crate) fn load_with(
+        manifest: Option<&Path>,
+        flags: CargoFlags,
+    ) -> Result<ModelWorkspace, SuiteError> {
+        let metadata: Metadata = flags.metadata_command(manifest).no_deps().exec()?;
         let target = metadata.target_directory.as_std_path().join("interlock");
         let mut default_members = Vec::new();
         if metadata.workspace_default_members.is_available() {
@@ -177,7 +180,7 @@ impl ModelWorkspace {
                 .to_owned(),
             root: metadata.workspace_root.into(),
             target,
-            flags: CargoFlags::default(),
+            flags,
             packages: metadata.packages,
             overlaid: BTreeMap::new(),
             instrumented: None,

@@ -15,7 +15,7 @@ use std::io;
 use std::path::Path;
 use std::process::Command;
 
-use cargo_metadata::{Metadata, MetadataCommand, Package, PackageId};
+use cargo_metadata::{Metadata, Package, PackageId};
 use interlock_source::internal::{RealPath, configured_program};
 use serde_json::json;
 
@@ -82,8 +82,8 @@ pub fn instrument_in(
     options: BuildOptions,
     waits: &dyn Fn(),
 ) -> Result<Overlay, InstrumentError> {
-    let mut workspace = ModelWorkspace::load(manifest).map_err(OverlayError::from)?;
-    workspace.flags = flags.clone();
+    let mut workspace =
+        ModelWorkspace::load_with(manifest, flags.clone()).map_err(OverlayError::from)?;
     let platform = platform_for(&workspace)?;
     let resolve = |manifest: Option<&Path>, options| {
         metadata(manifest, (request, flags), &tools, &platform, options)
@@ -385,7 +385,7 @@ fn metadata(
     platform: &Platform,
     options: BuildOptions,
 ) -> Result<Metadata, SuiteError> {
-    let mut command = MetadataCommand::new();
+    let mut command = flags.metadata_command(None);
     if let Some(manifest) = manifest {
         // Cargo finds vendored sources through the configuration of its working directory.
         let manifest = std::path::absolute(manifest).map_err(cargo_metadata::Error::Io)?;
