@@ -161,8 +161,15 @@ fn of_step(record: &Record, number: u64, step: &recorder::Step) -> Step {
     }
 }
 
+/// Returns a task's name. The tasks of one spawn site share one, so each after the first gets a number.
 fn task(record: &Record, task: usize) -> String {
-    record.tasks.get(task).cloned().unwrap_or_default()
+    let Some(name) = record.tasks.get(task) else {
+        return String::new();
+    };
+    match record.tasks[..task].iter().filter(|it| *it == name).count() {
+        0 => name.clone(),
+        n_earlier => format!("{name} #{}", n_earlier + 1),
+    }
 }
 
 fn name(object: &Object) -> String {
@@ -198,6 +205,18 @@ fn step_kind(event: &recorder::Event) -> StepKind {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn two_tasks_of_one_spawn_site_have_two_names() {
+        let record = Record {
+            tasks: ["a.rs:9", "main", "a.rs:9"].map(str::to_owned).to_vec(),
+            ..Record::default()
+        };
+        assert_eq!(
+            [0, 1, 2].map(|at| task(&record, at)),
+            ["a.rs:9", "main", "a.rs:9 #2"]
+        );
+    }
 
     fn step(task: usize, is_quiet: bool, is_stuck: bool) -> recorder::Step {
         let place = recorder::SourceLocation::default();

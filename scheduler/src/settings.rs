@@ -15,10 +15,13 @@ const OPTIONS: &str = "INTERLOCK_OVERLAY";
 const HINTS: &str = "INTERLOCK_OVERLAY_HINTS";
 const KEEP_ORDER: &str = "INTERLOCK_OVERLAY_KEEP_ORDER";
 const REPLAY: &str = "INTERLOCK_OVERLAY_REPLAY";
+/// The variable with which this repository's tests ask for the traces of failures.
+const SAVED_TRACES: &str = "INTERLOCK_SAVED_TRACES";
 
 /// The variables of the environment that every request sets, and all that one may set.
 pub(crate) const REQUIRED_VARIABLES: [&str; 3] = [OUT, REQUEST, OPTIONS];
-pub(crate) const VARIABLES: [&str; 8] = [
+pub(crate) const VARIABLES: [&str; 9] = [
+    SAVED_TRACES,
     PROGRAM_VARIABLE,
     REPLAY,
     OUT,
@@ -64,6 +67,8 @@ pub(crate) struct Settings {
     pub(crate) roll_call: Vec<String>,
     /// The file with the analyser's hints.
     pub(crate) hints: Option<PathBuf>,
+    /// The folder that gets the trace of a failure.
+    pub(crate) saved_traces: Option<PathBuf>,
     pub(crate) search: ExploreRequest,
     /// The kinds of fault that the search asks for, and whether the test tolerates them.
     pub(crate) faults: FaultPlan,
@@ -111,6 +116,7 @@ impl Settings {
                 || options["keep_runtime"] == true
                 || std::env::var_os(KEEP_ORDER).is_some(),
             hints: std::env::var_os(HINTS).map(PathBuf::from),
+            saved_traces: std::env::var_os(SAVED_TRACES).map(PathBuf::from),
             faults: fault_plan(&search)?,
             search,
             tested_crates: options["crates"]

@@ -16,7 +16,7 @@ use crate::faults::{FaultLog, FaultPlan};
 use crate::known_functions::RollCall;
 use crate::subject::Subject;
 use crate::sys::Ports;
-use crate::trace::Trace;
+use crate::trace::RawTrace;
 use crate::uses::Uses;
 use crate::work::{SetUp, Usage};
 
@@ -81,7 +81,7 @@ pub(crate) struct Shared {
     pub(crate) left_waits: CodeAddresses,
     /// The hashes of the calls whose guards some execution has held while it joined a thread or task.
     pub(crate) guards_across_joins: HashBits,
-    pub(crate) trace: Trace,
+    pub(crate) trace: RawTrace,
     pub(crate) faults: FaultLog,
     pub(crate) subject: Subject,
     pub(crate) uses: Uses,
@@ -234,6 +234,12 @@ pub(crate) struct Plan {
     pub(crate) variant: u64,
     /// The thread that runs first after those decisions, and first again if it has had to wait.
     pub(crate) first_free: Option<u16>,
+    /// The thread that [`Ranking::Others`] runs last, if not the one that ran before the first free choice.
+    pub(crate) held_back: Option<u16>,
+    /// The virtual time after which a wait of the test counts as a hang, if that is sooner than usual.
+    pub(crate) hang_after_ns: Option<u64>,
+    /// `true` if a sleep gives the test's child processes no time.
+    pub(crate) has_slow_children: bool,
     /// `true` if the other threads come to rest after the test's function has returned.
     pub(crate) lingers: bool,
     /// The number of the decision around which events are recorded too.
@@ -288,7 +294,7 @@ pub(crate) enum Recording {
     Off,
     Counts,
     Records,
-    /// The execution writes the [`Trace`] of a hang instead.
+    /// The execution writes the [`RawTrace`] of a hang instead.
     Traces,
     /// The same, with every turn, operation and access.
     Details,
@@ -473,6 +479,10 @@ pub(crate) struct Outcome {
     pub(crate) digest: u64,
     /// The time for which runnable threads were held back.
     pub(crate) delay_ns: u64,
+    /// The virtual time of the longest wait after which the test's function has gone on.
+    pub(crate) longest_wait_ns: u64,
+    /// `true` if the test has slept while it had a child process.
+    pub(crate) sleeps_beside_child: bool,
     /// The thread that runs the test's function.
     pub(crate) test_thread: usize,
     /// The threads of a pair's tests, in the order of their names, or zeros.

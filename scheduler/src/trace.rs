@@ -24,8 +24,8 @@ const BLOCKS_MAX: usize = 1 << 14;
 /// ones are 0.
 pub(crate) type Calls = [u32; CALLS_MAX];
 
-/// A whole trace.
-pub(crate) struct Trace {
+/// A whole trace, with addresses for places. `search/trace` resolves it.
+pub(crate) struct RawTrace {
     /// The address of the first byte of code.
     pub(crate) start_of_code: usize,
     /// The number of entries, including those that found no room.
@@ -151,6 +151,18 @@ pub(crate) enum Detail {
     /// The fault with this index among the injected faults.
     Fault(usize),
     Io(Io),
+    StartChild,
+    /// A child process is running during the system call that follows.
+    ChildRuns,
+    /// The code under test reaches the data behind one of its guards.
+    Borrow(Borrow),
+}
+
+/// The access to the data behind a guard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Borrow {
+    Shared,
+    Mutable,
 }
 
 /// A system call on a file, or on a pipe or socket, which has no name.
@@ -160,7 +172,7 @@ pub(crate) struct Io {
     /// A hash of the file's path.
     pub(crate) identity: u64,
     /// The end of the file's name, padded with null bytes.
-    name: [u8; NAME_BYTES_MAX],
+    pub(crate) name: [u8; NAME_BYTES_MAX],
 }
 
 /// The effect of an [`Io`].
@@ -185,6 +197,7 @@ pub(crate) enum Awaited {
     Signal(Use, Object),
     Timer,
     Descriptor,
+    Child,
     /// The return of the library's function that contains this address.
     Function(usize),
     Unknown,
@@ -263,7 +276,7 @@ impl<T> Log<T> {
     }
 }
 
-impl Trace {
+impl RawTrace {
     pub(crate) fn begin(&mut self, start_of_code: usize) {
         self.start_of_code = start_of_code;
         self.n_entries = 0;

@@ -2,6 +2,7 @@
 
 use crate::class::Name;
 use crate::error_roles::ErrorRole;
+use crate::trace::Borrow;
 
 /// The modules of channels. They all call their ends `..Sender` and `..Receiver`.
 const CHANNELS: [&str; 10] = [
@@ -46,6 +47,8 @@ pub(crate) enum TraceRole {
     PassesError,
     Error(ErrorRole),
     CancelsTask,
+    /// The dereferencing of a lock's guard.
+    Borrows(Borrow),
 }
 
 /// A call that uses a channel, `Notify` or condition variable.
@@ -84,6 +87,12 @@ impl Name {
             ("core", "Waker", "clone" | "clone_from" | "will_wake") => TraceRole::KeepsWaker,
             ("core", "Waker", "wake" | "wake_by_ref") => TraceRole::Wakes,
             ("core", _, "fetch_update" | "try_update") => TraceRole::UpdatesAtomic,
+            ("std" | "lock_api" | "tokio", guard, "deref") if guard.ends_with("Guard") => {
+                TraceRole::Borrows(Borrow::Shared)
+            }
+            ("std" | "lock_api" | "tokio", guard, "deref_mut") if guard.ends_with("Guard") => {
+                TraceRole::Borrows(Borrow::Mutable)
+            }
             ("__rustc" | "panic_unwind", ..) => TraceRole::Unwinds,
             ("core", "Result" | "Poll", "from_residual") => TraceRole::PassesError,
             ("alloc", "Arc", "new" | "default") | ("tokio", _, "new_task") => TraceRole::Allocates,

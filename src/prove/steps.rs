@@ -47,8 +47,9 @@ fn stuck_task(step: &FailureStep) -> Option<StuckTask> {
 /// Attributes the lines of `file` that follow its first `n_lines` to the test.
 pub(super) fn move_lines(run: &mut ModelRun, (file, n_lines): (&str, usize)) {
     let n_lines = u32::try_from(n_lines).unwrap_or(u32::MAX);
-    let story = run.failure.as_mut().and_then(|it| it.story.as_mut());
-    for site in story.into_iter().flat_map(Story::sites_mut) {
+    let stories =
+        (run.failure.iter_mut()).flat_map(|it| it.story.iter_mut().chain(&mut it.long_story));
+    for site in stories.flat_map(Story::sites_mut) {
         if site.file == file && site.line > n_lines {
             site.file = TEST.to_owned();
             site.line -= n_lines;

@@ -275,7 +275,7 @@ impl Subject {
             .assert_exit(1, "the last line")
             .assert_exit(1, "plain `cargo test` should show it");
         self.explore("fails_in_a_race")
-            .assert_exit(1, "The test read the file `a`");
+            .assert_exit(1, "the file `a` in `text` before `writer` wrote to it");
         self.explore("--replay always_fails_after_a_raw_call")
             .assert_exit(1, "the last line");
         self.explore("--replay always_fails_after_a_raw_call --gdb")

@@ -201,9 +201,10 @@ fn a_gap_is_marked_and_a_trace_has_every_step() {
     let steps = subject.failure("long")["steps"].as_array().unwrap();
     assert_eq!(steps.iter().filter(|step| step["kind"] == "gap").count(), 1);
 
-    subject
-        .replay("long", &["--trace", "steps.tsv"], &[])
-        .assert_exit(1, "GAP");
+    let run = subject.replay("long", &["--trace", "steps.tsv"], &[]);
+    run.assert_exit(1, "only some of the steps were recorded");
+    // Each of the two loops shows four rounds.
+    assert_eq!(run.out.matches("tick: locks B").count(), 8, "{}", run.out);
     let trace = subject.read("steps.tsv");
     assert_eq!(trace.matches("\ttakes\t").count(), 6_001);
     assert!(trace.contains("\n6001\tmain\tsrc/lib.rs:22\ttakes\t"));

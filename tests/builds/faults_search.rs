@@ -268,13 +268,13 @@ fn a_saved_fault_is_tried_first_and_only_with_its_kind() {
 fn a_replay_shows_the_fault_in_its_steps_and_under_gdb() {
     let subject = subject(SOURCE);
     let token = subject.token("dies");
-    subject
-        .explore(&["--replay", token, "--trace", "steps.tsv"])
-        .assert_exit(
-            1,
-            "a background thread died, and nobody noticed (src/lib.rs:5)",
-        )
-        .assert_exit(1, "FAULT");
+    let run = subject.explore(&["--replay", token, "--trace", "steps.tsv"]);
+    run.assert_exit(
+        1,
+        "a background thread died, and nobody noticed (src/lib.rs:5)",
+    )
+    .assert_exit(1, "a write fails with EIO  <- the fault");
+    assert!(!run.out.contains("writes to data"), "{}", run.out);
     assert!(
         subject
             .read("steps.tsv")

@@ -1,4 +1,6 @@
-//! Tests the stories of the failures in `fixtures/stories`, in each rendering.
+//! Tests the stories of the failures in `fixtures/stories`, for each kind of event and in each rendering.
+//!
+//! Whole reports are tested on the traces in `fixtures/stories/saved`, without a build.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
@@ -13,7 +15,8 @@ use super::model_command::scratch;
 use super::validation::{closed, validate};
 
 /// The tests that fail under every schedule. A search would go on to run them without the scheduler.
-const HOPELESS: [&str; 6] = [
+const HOPELESS: [&str; 7] = [
+    "causes::looks_before_its_child",
     "hangs::moved_permit",
     "hangs::forgotten_permit",
     "hangs::listens",
@@ -36,7 +39,7 @@ static SEARCH: LazyLock<Run> = LazyLock::new(|| {
     explore(
         &[
             &formats[..],
-            &["--executions=200", "--"],
+            &["--executions=200", "--", "--skip=for_its_child"],
             skipped.as_flattened(),
         ]
         .concat(),
@@ -86,28 +89,65 @@ fn check(name: &str, facts: &[&str]) -> String {
 }
 
 #[test]
-fn the_hand_off_of_a_monitor_is_told_with_threads_and_without() {
-    for name in ["monitor::remap_keeps_a_monitor", "monitor::on_one_thread"] {
-        let report = check(
-            name,
-            &[
-                "`monitor #2` read `true` from `Stream::in_monitor` before `monitor #1` set it to \
-                 `false`. In the other order, the test passes.",
-                "in_monitor: false -> true",
-                "remap > start_monitor: spawns monitor #2",
-                "in_monitor is true <- too early",
-                "21 │ if self.in_monitor.swap(true, SeqCst) {",
-                "27 │ self.in_monitor.store(false, SeqCst);",
-            ],
-        );
-        assert!(!report.contains("note:"), "{report}");
-    }
+fn the_hand_off_of_a_monitor_is_one_cause_with_threads_and_without() {
+    let report = check(
+        "monitor::on_one_thread",
+        &[
+            "`monitor #2` read `true` from `Stream::in_monitor` before `monitor #1` set it to \
+             `false`. In the other order, the test passes.",
+            "remap > start_monitor: spawns monitor #2",
+            "21 │ if self.in_monitor.swap(true, SeqCst) {",
+        ],
+    );
+    assert!(!report.contains("note:"), "{report}");
+
+    let other = "monitor::remap_keeps_a_monitor";
+    SEARCH
+        .assert_exit(1, &format!("and 1 more test fails by this race: {other}"))
+        .assert_exit(1, &format!("test {other} ... FAILED"));
+    assert!(!SEARCH.out.contains(&format!("{other} ----")));
+    assert!(document("all.json").contains(&format!("stories/lib::{other}=is1:")));
+}
+
+#[test]
+fn the_cause_is_the_first_mistake_in_the_users_operations() {
+    check(
+        "causes::relayed",
+        &["`reaper` called `send` on the channel of `relayed::control` before `printer`"],
+    );
+    check(
+        "causes::in_a_map",
+        &["called `get` on `count_hit::hits`", "called `insert` on it"],
+    );
+    check(
+        "causes::beside_a_ticker",
+        &[
+            "`cook` read `Shop::is_listed` before the test changed it in `Shop::open`, and then ended",
+            "`cook` ends this wait with `order.send(())`",
+        ],
+    );
+}
+
+#[test]
+fn a_sleep_is_no_wait_for_a_child() {
+    check(
+        "causes::looks_before_its_child",
+        &[
+            "while a child process was still running",
+            "waits for a child process",
+        ],
+    );
+    let run = explore(&["for_its_child"]);
+    run.assert_exit(0, "sleeps_for_its_child: a slower child process fails it")
+        .assert_exit(0, "sleeps_for_its_child ... ok (1 execution")
+        .assert_exit(0, "waits_for_its_child ... ok (not concurrent)");
+    assert_eq!(run.out.matches("a slower child").count(), 1, "{}", run.out);
 }
 
 #[test]
 fn one_failure_fits_a_screen_and_is_replayed_by_its_name() {
     let name = "monitor::remap_keeps_a_monitor";
-    check(name, &[]);
+    check("races::late", &[]);
     let run = explore(&[name]);
     let lines = Vec::from_iter(run.out.lines().skip_while(|line| !line.ends_with("FAILED")));
     assert!(lines.len() <= 40, "{}", run.out);
@@ -120,7 +160,7 @@ fn one_failure_fits_a_screen_and_is_replayed_by_its_name() {
 
     explore(&["--replay", "remap_keeps_a_monitor"])
         .assert_exit(1, "<- too early")
-        .assert_exit(1, "swap Stream::in_monitor");
+        .assert_exit(1, "the output:");
     explore(&["--replay", "races::lste"]).assert_exit(2, "`races::late`");
 }
 
@@ -133,7 +173,7 @@ fn the_race_is_on_the_object_whose_order_decides() {
     check(
         "races::late",
         &[
-            "The test acquired `late::n` before",
+            "The test read `late::n` before `thread` changed it",
             "done: false -> true",
             "races.rs:17 panics",
         ],
@@ -153,17 +193,9 @@ fn the_race_is_on_the_object_whose_order_decides() {
     check(
         "races::lost_wake_up",
         &[
-            "`open` called `notify_all` on `Gate::opened` before the test began to wait for it",
+            "That interrupts the test in `Gate::pass`, between `self.is_open.lock()` (step 2) and",
             "`open` notified it earlier",
         ],
-    );
-}
-
-#[test]
-fn a_step_that_waits_for_its_lock_has_not_changed_places_yet() {
-    check(
-        "races::late_wipe",
-        &["before the test acquired it in `count`."],
     );
 }
 
@@ -194,27 +226,18 @@ fn the_end_of_a_task_races_with_a_look_at_its_handle() {
 #[test]
 fn a_lock_keeps_its_name_while_its_holder_unwinds() {
     check("races::late", &[]);
-    let run = explore(&["--replay", "races::late"]);
-    run.assert_exit(1, "store late::done");
-    let mut after_panic = run
-        .out
-        .lines()
-        .skip_while(|line| !line.contains("src/races.rs:17  panics"));
+    let run = explore(&["--replay", "races::late", "--format=json"]);
+    let failure = run.out.lines().find_map(|line| {
+        let result: serde_json::Value = serde_json::from_str(line).ok()?;
+        result["failure"]["steps"].as_array().cloned()
+    });
+    let steps = failure.expect(&run.out);
+    let mut after_panic = steps.iter().skip_while(|step| step["kind"] != "panic");
     assert!(
-        after_panic.any(|line| line.ends_with(" late::n (#1)")),
-        "{}",
-        run.out
+        after_panic.any(|step| step["object_name"] == "#1"),
+        "{steps:?}"
     );
-    assert!(!run.out.contains("#2"), "{}", run.out);
-}
-
-#[test]
-fn no_race_is_named_if_no_order_passes() {
-    let report = check("races::wrong_sum", &["total: 1 -> 2", "total is 2"]);
-    assert!(
-        !report.contains("other order") && !report.contains("too early"),
-        "{report}"
-    );
+    assert!(steps.iter().all(|step| step["object_name"] != "#2"));
 }
 
 #[test]
@@ -232,7 +255,7 @@ fn a_hang_shows_each_wait_and_why_it_never_ends() {
         &[
             "The test waits for `listener` to end.",
             "waits for a wake-up at std::future::pending::<()>().await <- for ever",
-            "STUCK somewhere after this line",
+            "releases seen",
         ],
     );
     check(
@@ -295,8 +318,8 @@ fn a_bug_in_a_dependency_is_shown_there() {
             "`producer` is in `numbers.send(0u8).wait()`",
             "╭─[futures-0.1.6/src/sync/mpsc/mod.rs:",
             "called from `Sender::",
-            "lib.rs:15 main: spawns producer",
-            "lib.rs:21 main: waits for producer to end",
+            "lib.rs:16 main: spawns producer",
+            "lib.rs:22 main: waits for producer to end",
         ],
     );
 }
@@ -358,33 +381,6 @@ fn a_thread_local_hides_no_race_that_comes_before_it() {
     let race = "read `0` from `N_SERVED` before";
     check(name, &[race, "gets well past this point"]);
     explore(&["--replay", name]).assert_exit(1, race);
-}
-
-#[test]
-fn the_late_step_of_a_loop_is_the_stale_one() {
-    check(
-        "races::many_rounds",
-        &["read `0` from `n`", "set it to `1`."],
-    );
-}
-
-#[test]
-fn a_step_that_has_not_happened_has_no_values() {
-    check(
-        "races::wide_letters",
-        &[
-            "set `N` to `110`",
-            "(N.fetch_add(1, SeqCst)) <- has not happened",
-        ],
-    );
-}
-
-#[test]
-fn a_sender_is_not_called_by_its_receivers_name() {
-    check(
-        "tasks::late_subscriber",
-        &["called `send` on the channel of `inbox`"],
-    );
 }
 
 #[test]

@@ -48,6 +48,9 @@ pub struct Failure {
     /// The race or the waits, with the steps that lead there.
     #[serde(deserialize_with = "read_story")]
     pub story: Option<Story>,
+    /// The same story with more of the steps. The results of a shard do not keep it.
+    #[serde(deserialize_with = "read_story")]
+    pub long_story: Option<Story>,
     /// The calls, if the test has a list of operations.
     pub scenario: Option<Scenario>,
     /// The other failures of that list.

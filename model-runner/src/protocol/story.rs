@@ -47,6 +47,8 @@ pub struct Story {
     pub race: Option<Race>,
     /// The last steps of the actors that never end.
     pub stuck: Vec<Stuck>,
+    /// The last look at a file before the failure, if a child process was still running then.
+    pub beside_child: Option<usize>,
 }
 
 /// A thread or task.
@@ -103,7 +105,7 @@ pub struct Step {
     pub method: String,
     /// The calls that lead here, from the innermost.
     pub calls: Vec<Site>,
-    /// `true` for the late step of a race, if the failing execution does not have it.
+    /// `true` if only a passing execution has the step: the late one of a race, or the one that ends a wait.
     pub missing: bool,
 }
 
@@ -162,6 +164,8 @@ pub enum Action {
     Fault { text: String },
     /// The clock runs ahead by this time.
     Delay { text: String },
+    /// The actor starts a child process.
+    StartChild,
     /// Any other call.
     #[default]
     #[serde(other)]
@@ -187,6 +191,8 @@ words! {
         Timer = "timer",
         /// A socket or pipe is ready.
         Io = "io",
+        /// A child process ends.
+        Child = "child",
         /// Anything else.
         WakeUp = "wake-up",
     }
@@ -217,7 +223,7 @@ words! {
 /// Two steps whose other order has been run.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 pub struct Race {
-    /// The step after which no schedule was found to pass.
+    /// The step that comes too early.
     pub early: usize,
     /// The step that comes first when the test passes.
     pub late: usize,
@@ -225,6 +231,10 @@ pub struct Race {
     pub object: Option<usize>,
     /// `true` if the other order was run only until it was well past the failure.
     pub endless: bool,
+    /// The step with which the late actor has begun an update that the early step interrupts.
+    pub first_end: Option<usize>,
+    /// The one of two acquisitions that only reads the lock's data, if the other changes that.
+    pub reader: Option<usize>,
 }
 
 /// A wait that never ends, or the last step of an actor that keeps running.
@@ -281,6 +291,8 @@ pub struct Site {
     pub column: u32,
     /// `true` if the file belongs to a dependency.
     pub dependency: bool,
+    /// `true` if the function is a test, or a helper of tests.
+    pub test: bool,
     /// The file on this machine, until it has been quoted.
     pub path: Option<PathBuf>,
     /// The call on one line.
@@ -317,6 +329,28 @@ impl Story {
             })
     }
 
+    /// Returns the two steps of the race, or else the waits for a lock whose holder cannot go on.
+    #[must_use]
+    pub fn decisive_steps(&self) -> Vec<&Step> {
+        if let Some(race) = self.race {
+            return vec![&self.steps[race.late], &self.steps[race.early]];
+        }
+        let is_blocked = |peer: &Peer| matches!(peer.fate, Fate::Waits | Fate::NeedsThread);
+        let blocked = self
+            .stuck
+            .iter()
+            .filter(|it| it.peers.iter().any(is_blocked));
+        let waits = blocked.map(|stuck| &self.steps[stuck.step]);
+        waits
+            .filter(|step| {
+                step.action
+                    == Action::Wait {
+                        until: Awaited::Lock,
+                    }
+            })
+            .collect()
+    }
+
     /// Returns the sites of the steps and of the spawns.
     pub fn sites_mut(&mut self) -> impl Iterator<Item = &mut Site> {
         let of_steps = self.steps.iter_mut().flat_map(|step| &mut step.calls);
@@ -338,8 +372,15 @@ impl Story {
             && self.stuck.iter().all(|stuck| is_step(stuck.step))
             && peers.all(|peer| is_actor(peer.actor) && peer.step.is_none_or(is_step))
             && self.race.is_none_or(|race| {
-                is_step(race.early) && is_step(race.late) && race.object.is_none_or(is_object)
+                let steps = [
+                    Some(race.early),
+                    Some(race.late),
+                    race.first_end,
+                    race.reader,
+                ];
+                steps.into_iter().flatten().all(is_step) && race.object.is_none_or(is_object)
             })
+            && self.beside_child.is_none_or(is_step)
     }
 }
 

@@ -23,6 +23,7 @@ struct Source<'a> {
 impl Failure {
     /// Completes the story, and gives the atomics in the table of steps the names that it has found.
     pub(crate) fn read_source(&mut self) {
+        self.long_story.iter_mut().for_each(Story::read_source);
         let Some(story) = &mut self.story else { return };
         let uses = Vec::from_iter(story.objects.iter().map(|object| object.uses.clone()));
         story.read_source();
@@ -45,7 +46,7 @@ impl Failure {
 
 impl Story {
     /// Names the actors and the objects, and quotes each site.
-    pub(crate) fn read_source(&mut self) {
+    pub fn read_source(&mut self) {
         let mut texts = BTreeMap::<PathBuf, String>::new();
         let mut paths = Vec::from_iter(self.sites_mut().filter_map(|site| site.path.clone()));
         let uses = self.objects.iter().flat_map(|object| &object.uses);

@@ -1,25 +1,31 @@
 //! The results of `test --explore` as annotations of GitHub Actions.
 
+use crate::explore::causes::causes;
 use crate::explore::faults::line_notes;
-use crate::explore::report::ExploreReport;
+use crate::explore::report::{ExploreReport, TestStatus};
 use crate::explore::words::{details, summary, unreached, verdict};
+use crate::model::failure::place_of_failure;
 use crate::text::annotation::{Annotation, RepositoryPath, annotations, first_place};
 
-/// Renders an annotation for each test that fails the run and each note on a fault, and the summary.
+/// Renders an annotation for each cause that fails the run and each note on a fault, and the summary.
 #[must_use]
 pub fn explore_github(report: &ExploreReport, path: RepositoryPath<'_>) -> String {
     let mut errors = Vec::new();
-    for test in report.tests.iter().filter(|test| test.needs_attention()) {
-        let run = &test.result.run;
-        // The place is that of the last fault, whose handling is at stake, or else of the last step.
-        let places = run.failure.iter().flat_map(|failure| {
-            let steps = failure.steps.iter().map(|step| (&step.file, step.line));
-            steps.chain(failure.faults.iter().map(|fault| (&fault.file, fault.line)))
-        });
+    let statuses = [
+        TestStatus::Failed,
+        TestStatus::NotExplored,
+        TestStatus::NotSupported,
+    ];
+    for cause in statuses
+        .into_iter()
+        .flat_map(|status| causes(report, status))
+    {
+        let (test, run) = (cause.first, &cause.first.result.run);
+        let others = String::from_iter(cause.others_sentence().map(|it| format!("\n\n{it}")));
         errors.push(Annotation {
-            place: first_place(places.rev(), path),
+            place: place_of_failure(run.failure.as_ref(), path),
             title: run.name.clone(),
-            message: format!("{}\n{}", verdict(test), details(test)),
+            message: format!("{}\n{}{others}", verdict(test), details(test)),
             brief: format!("{}: {}", run.name, verdict(test)),
         });
     }

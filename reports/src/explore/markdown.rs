@@ -1,5 +1,6 @@
 //! The results of `test --explore` as Markdown: the summary, the failures, and a folded table of all tests.
 
+use crate::explore::causes::causes;
 use crate::explore::faults::{LineNote, line_notes};
 use crate::explore::report::{ExploreReport, TestStatus};
 use crate::explore::words::{Extent, account, notes, order_help, summary, verdict};
@@ -32,7 +33,8 @@ pub fn explore_markdown(report: &ExploreReport, version: &str) -> String {
         TestStatus::NotExplored,
         TestStatus::NotSupported,
     ] {
-        for test in report.with_status(status) {
+        for cause in causes(report, status) {
+            let test = cause.first;
             text += &format!(
                 "\n## {}: {}\n",
                 code(&test.result.run.name),
@@ -46,6 +48,11 @@ pub fn explore_markdown(report: &ExploreReport, version: &str) -> String {
             if !details.is_empty() {
                 text += &format!("\n{}", fenced("text", &details));
             }
+            text.extend(
+                cause
+                    .others_sentence()
+                    .map(|it| format!("\n{}\n", prose(&it))),
+            );
         }
     }
 

@@ -1,5 +1,6 @@
 //! The formats of `test --explore`.
 
+pub(crate) mod causes;
 pub(crate) mod faults;
 pub(crate) mod github;
 pub(crate) mod json;

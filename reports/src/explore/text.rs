@@ -1,6 +1,7 @@
 //! The results of `test --explore` in the layout of `cargo test`. Its three parts are rendered one by
 //! one, so that a test's line can be printed when the test ends.
 
+use crate::explore::causes::{Cause, causes};
 use crate::explore::faults::note_paragraphs;
 use crate::explore::report::{ExploreReport, ExploredTest, SuiteStatus, TestStatus};
 use crate::explore::words::{
@@ -141,10 +142,18 @@ fn push_details(
 ) {
     let next = report.next.as_ref().map(|next| &next.command);
     let mut body = String::new();
-    for test in report
-        .with_status(status)
-        .filter(|test| !test.is_interrupted())
-    {
+    let mut causes = causes(report, status);
+    if style.verbose {
+        causes = report
+            .with_status(status)
+            .map(|first| Cause {
+                first,
+                others: Vec::new(),
+            })
+            .collect();
+    }
+    for cause in causes.iter().filter(|it| !it.first.is_interrupted()) {
+        let test = cause.first;
         let details = if style.verbose {
             account(test, Extent::All, test.replay.as_ref())
         } else {
@@ -160,6 +169,7 @@ fn push_details(
                 "\n---- {} ----\n{details}\n",
                 visible_line(&test.result.run.name)
             );
+            body.extend(cause.others_sentence().map(|it| format!("\n{it}\n")));
         }
     }
     if !body.is_empty() {

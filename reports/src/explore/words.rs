@@ -2,6 +2,7 @@
 
 use interlock_model_runner::internal::{ModelRun, NoteKind, Subject, TestOutcome, Unexplored};
 
+use crate::explore::causes::causes;
 use crate::explore::faults::{test_notes, totals};
 use crate::explore::report::{
     ExploreReport, ExploredTest, SuiteStatus, TestStatus, UnreachedFunction,
@@ -33,7 +34,7 @@ pub(super) enum Extent {
     Story,
     /// The same without the first two.
     AfterStory,
-    /// The table of steps and every note too.
+    /// More rows of the story, and every note.
     All,
 }
 
@@ -140,13 +141,18 @@ pub(super) fn account(test: &ExploredTest, extent: Extent, replay: Option<&Strin
     let run = &test.result.run;
     let mut paragraphs = Vec::new();
     if let Some(failure) = &run.failure {
+        let long_story = failure
+            .long_story
+            .as_ref()
+            .filter(|_| extent == Extent::All);
         let calls = failure.scenario.as_ref().map(call_lines);
         if extent == Extent::AfterStory {
             paragraphs.extend(calls);
         } else {
             paragraphs.push(vec![headline(failure)]);
             paragraphs.extend(calls);
-            paragraphs.push(Vec::from_iter(failure.story.as_ref().map(story_text)));
+            let story = long_story.or(failure.story.as_ref());
+            paragraphs.push(Vec::from_iter(story.map(story_text)));
         }
         if !test.result.shared.is_empty() {
             let shared = first_few(test.result.shared.iter());
@@ -155,7 +161,7 @@ pub(super) fn account(test: &ExploredTest, extent: Extent, replay: Option<&Strin
                 vec![format!("Each test passes alone. They share {shared}.")],
             );
         }
-        if extent == Extent::All || failure.story.is_none() {
+        if (extent == Extent::All && long_story.is_none()) || failure.story.is_none() {
             paragraphs.push(table_lines(failure));
         }
         paragraphs.push(output_lines(failure));
@@ -328,7 +334,12 @@ pub(super) fn counts(report: &ExploreReport) -> String {
     if n_sequential > 0 {
         text += &format!(" ({n_sequential} not concurrent)");
     }
-    text += &format!("; {} failed", report.count(TestStatus::Failed));
+    let n_failed = report.count(TestStatus::Failed);
+    text += &format!("; {n_failed} failed");
+    let n_causes = causes(report, TestStatus::Failed).len();
+    if n_causes < n_failed {
+        text += &format!(" ({})", counted(n_causes, "cause"));
+    }
 
     for (n_tests, heading) in [
         (report.count(TestStatus::NotExplored), "not explored"),

@@ -6,9 +6,10 @@ use interlock_model_runner::internal::ModelReport;
 
 use crate::findings::coverage_text::{LEVELS, verdict};
 use crate::findings::explanation::plain_explanation;
+use crate::model::failure::place_of_failure;
 use crate::model::junit::details;
 use crate::model::words::{shown, summary};
-use crate::text::annotation::{Annotation, RepositoryPath, annotations, first_place, property};
+use crate::text::annotation::{Annotation, RepositoryPath, annotations, property};
 use crate::text::place::{Files, format_location};
 use crate::text::visible::visible_line;
 
@@ -27,14 +28,13 @@ pub fn github(report: &Report, files: &dyn Files) -> String {
 }
 
 /// Renders an error annotation for each model-checker test with an unexpected result. The
-/// annotation points to the failure's last step in the repository.
+/// annotation points to a line of the failure in the repository.
 #[must_use]
 pub fn model_github(report: &ModelReport, path: RepositoryPath<'_>) -> String {
     let mut all = Vec::new();
     for run in report.runs.iter().filter(|run| run.needs_attention()) {
-        let steps = run.failure.iter().flat_map(|failure| &failure.steps);
         all.push(Annotation {
-            place: first_place(steps.rev().map(|step| (&step.file, step.line)), path),
+            place: place_of_failure(run.failure.as_ref(), path),
             title: run.full_name(),
             message: format!("{}\n{}", shown(run), details(run)),
             brief: format!("{}: {}", run.full_name(), shown(run)),

@@ -1,14 +1,17 @@
 //! The parts of a failure's report around its story, which models and explored tests share.
 
+use interlock_model_runner::internal::story::Story;
 use interlock_model_runner::internal::{Diagnosis, Failure, FailureKind, ModelRun, Note, NoteKind};
 
 use crate::model::text::{is_overlaid, table};
 use crate::model::words::{
     STEP_HEADER, causes, diagnosis_lines, left_out, message, shown_notes, step_rows,
 };
+use crate::text::annotation::{RepositoryPath, first_place};
 
 /// The notes on how a failure was found. They do not help to understand it.
-const TOPICS_OF_THE_SEARCH: [&str; 4] = [
+const TOPICS_OF_THE_SEARCH: [&str; 5] = [
+    "no-first-mistake",
     "not-simplified",
     "order-undecided",
     "partial-steps",
@@ -28,6 +31,42 @@ pub(crate) fn headline(failure: &Failure) -> String {
         return whole;
     }
     Vec::from_iter(["deadlock!"].into_iter().chain(whole.lines().skip(1))).join("\n")
+}
+
+/// Returns the place of a failure's annotation: that of its last fault, whose handling is at stake, or else a line of its
+/// race or cycle, or else its last step.
+pub(crate) fn place_of_failure(failure: Option<&Failure>, path: RepositoryPath<'_>) -> String {
+    let Some(failure) = failure else {
+        return String::new();
+    };
+    let decisive = failure.story.iter().flat_map(Story::decisive_steps);
+    let mut sites = Vec::from_iter(
+        decisive
+            .flat_map(|step| &step.calls)
+            .filter(|site| !site.dependency),
+    );
+    sites.sort_by_key(|site| site.test);
+
+    let mut places = Vec::from_iter(
+        failure
+            .faults
+            .iter()
+            .rev()
+            .map(|it| (it.file.clone(), it.line)),
+    );
+    places.extend(
+        sites
+            .iter()
+            .map(|site| (Some(site.file.clone()), Some(site.line))),
+    );
+    places.extend(
+        failure
+            .steps
+            .iter()
+            .rev()
+            .map(|it| (it.file.clone(), it.line)),
+    );
+    first_place(places.iter().map(|(file, line)| (file, *line)), path)
 }
 
 /// Returns the causes of a run's result, and the notes that help with its failure.

@@ -248,9 +248,11 @@ fn push_failure(text: &mut String, run: &ModelRun, style: ModelTextStyle) {
         text.push_str(&format!("  lint:     {line}\n"));
     }
 
-    push_paragraph(text, failure.story.as_ref().map(story_text).as_slice());
+    let long_story = failure.long_story.as_ref().filter(|_| style.with_twins);
+    let story = long_story.or(failure.story.as_ref());
+    push_paragraph(text, story.map(story_text).as_slice());
     push_paragraph(text, &output_lines(failure));
-    if style.with_twins || failure.story.is_none() {
+    if (style.with_twins && long_story.is_none()) || story.is_none() {
         push_paragraph(text, &table_lines(failure));
     } else {
         push_paragraph(text, untold_steps(run).as_slice());

@@ -16,6 +16,7 @@ use crate::graph::drawing::markup::escaped;
 use crate::model::failure::{headline, helpful_remarks, output_lines, table_lines};
 use crate::model::result::model_result;
 use crate::model::words::{self as modelled, diagnosis_lines, lint_lines};
+use crate::story::text::story_text;
 use crate::story::words::{RenderedStory, Row};
 use crate::text::place::Files;
 
@@ -140,7 +141,8 @@ fn card(entry: &Entry<'_>) -> String {
         markup += &preformatted(&[headline(failure)]);
         markup.extend(failure.story.as_ref().map(story));
         markup += &fold("The output", &output_lines(failure));
-        markup += &fold("More steps", &table_lines(failure));
+        let more = failure.long_story.as_ref().map(|it| vec![story_text(it)]);
+        markup += &fold("More steps", &more.unwrap_or_else(|| table_lines(failure)));
         remarks.extend(lint_lines(failure));
     }
     markup += &fold("Details", &diagnosis_lines(&run.diagnosis));

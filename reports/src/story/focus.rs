@@ -60,14 +60,16 @@ fn involved(story: &Story, is_of_interest: &dyn Fn(&Step) -> bool) -> BTreeSet<u
 
 /// Returns every index by which a story refers to a step.
 fn references(story: &mut Story) -> impl Iterator<Item = &mut usize> {
-    let racing = story
-        .race
-        .iter_mut()
-        .flat_map(|race| [&mut race.early, &mut race.late]);
-    racing.chain(story.stuck.iter_mut().flat_map(|stuck| {
-        let peers = stuck.peers.iter_mut().filter_map(|peer| peer.step.as_mut());
-        peers.chain([&mut stuck.step])
-    }))
+    let racing = story.race.iter_mut().flat_map(|race| {
+        let further = race.first_end.iter_mut().chain(&mut race.reader);
+        further.chain([&mut race.early, &mut race.late])
+    });
+    racing
+        .chain(&mut story.beside_child)
+        .chain(story.stuck.iter_mut().flat_map(|stuck| {
+            let peers = stuck.peers.iter_mut().filter_map(|peer| peer.step.as_mut());
+            peers.chain([&mut stuck.step])
+        }))
 }
 
 #[cfg(test)]

@@ -22,7 +22,10 @@ pub(crate) fn story_json(story: &Story) -> Value {
         })
     });
     let race = story.race.map(|race| {
-        json!({"early": race.early, "late": race.late, "object": race.object, "endless": race.endless})
+        json!({
+            "early": race.early, "late": race.late, "object": race.object, "endless": race.endless,
+            "first_end": race.first_end, "reader": race.reader,
+        })
     });
     let stuck = story.stuck.iter().map(|stuck| {
         let peers = stuck.peers.iter();
@@ -37,6 +40,7 @@ pub(crate) fn story_json(story: &Story) -> Value {
         "steps": Value::from_iter(steps),
         "race": race,
         "stuck": Value::from_iter(stuck),
+        "beside_child": story.beside_child,
     })
 }
 
@@ -81,6 +85,7 @@ fn action(action: &Action) -> Value {
         Action::Error { text } => json!({"kind": "error", "text": text}),
         Action::Fault { text } => json!({"kind": "fault", "text": text}),
         Action::Delay { text } => json!({"kind": "delay", "text": text}),
+        Action::StartChild => json!({"kind": "start-child"}),
         Action::Call => json!({"kind": "call"}),
     }
 }
@@ -107,7 +112,8 @@ mod tests {
         .map(|action| json!({"actor": 0, "action": action, "object": 0, "calls": [site]}));
         json!({
             "actors": [{"name": "f", "kind": "task"}], "objects": [{"kind": "atomic", "name": "n"}],
-            "steps": steps, "race": {"early": 0, "late": 1, "object": 0, "endless": false},
+            "steps": steps, "race": {"early": 0, "late": 1, "object": 0, "endless": false, "first_end": 2, "reader": 0},
+            "beside_child": 3,
             "stuck": [{"step": 5, "peers": [{"actor": 0, "step": 2, "fate": "waits"}]}],
         })
     }

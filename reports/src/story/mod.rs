@@ -3,6 +3,8 @@
 mod focus;
 pub(crate) mod json;
 pub(crate) mod markdown;
+#[cfg(test)]
+mod saved_reports;
 pub(crate) mod scenario;
 pub(crate) mod sentences;
 pub(crate) mod text;

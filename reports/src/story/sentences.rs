@@ -2,7 +2,7 @@
 
 use interlock_model_runner::internal::Subject;
 use interlock_model_runner::internal::story::{
-    Action, ActorKind, Awaited, Fate, Peer, Race, Site, Story, Stuck,
+    Action, ActorKind, Awaited, Fate, Peer, Race, Site, Step, Story, Stuck,
 };
 
 use super::words::{
@@ -12,6 +12,8 @@ use super::words::{
 
 pub(super) fn sentences(story: &Story) -> Vec<String> {
     let mut sentences = Vec::from_iter(story.race.map(|it| race(story, it)));
+    sentences.extend(story.race.and_then(|it| interruption(story, it)));
+    sentences.extend(story.beside_child.map(|at| look_beside_child(story, at)));
     sentences.extend(story.stuck.iter().map(|stuck| wait(story, stuck)));
     sentences.dedup();
     sentences
@@ -71,9 +73,14 @@ fn race(story: &Story, race: Race) -> String {
         None => (object(story, early.object), object(story, late.object)),
     };
     let mut text = format!(
-        "{} before {}.",
+        "{} before {}{}.",
         deed(story, race.early, &first, race),
-        deed(story, race.late, &second, race)
+        deed(story, race.late, &second, race),
+        if has_quit(story, race.early) {
+            ", and then ended"
+        } else {
+            ""
+        }
     );
     let noun = story.subject.noun();
     text += &match story.subject {
@@ -87,6 +94,66 @@ fn race(story: &Story, race: Race) -> String {
         text += " The object on which they meet is not known.";
     }
     capitalised(&text)
+}
+
+/// Returns `true` if an actor that could have ended a wait does nothing but end after a step.
+fn has_quit(story: &Story, at: usize) -> bool {
+    let actor = story.steps[at].actor;
+    let later = story.steps[at + 1..]
+        .iter()
+        .filter(|step| step.actor == actor && !step.missing);
+    let mut peers = story.stuck.iter().flat_map(|stuck| &stuck.peers);
+    let is_due = |peer: &Peer| peer.step.is_some_and(|at| story.steps[at].missing);
+    peers.any(|peer| peer.actor == actor && is_due(peer))
+        && later
+            .map(|step| &step.action)
+            .find(|it| **it != Action::Unlock)
+            == Some(&Action::End)
+}
+
+/// Names both ends of the update that a race interrupts.
+fn interruption(story: &Story, race: Race) -> Option<String> {
+    let ends = [race.first_end?, race.late];
+    let [first, second] = ends.map(|at| story.steps[at].calls.iter().rev());
+    let (first, second) = first
+        .zip(second)
+        .find(|(a, b)| (a.line, a.column) != (b.line, b.column))?;
+    let end = |at: usize, site: &Site| {
+        let step = match story.steps[at].missing {
+            true => format!("line {}", site.line),
+            false => format!("step {}", number(story, at)),
+        };
+        site.code
+            .as_ref()
+            .map_or(step.clone(), |call| format!("{} ({step})", code(call)))
+    };
+    let late = &story.steps[race.late];
+    let is_outermost = late.calls.last() == Some(second) || is_own_function(story, late, second);
+    let within = if is_outermost {
+        String::new()
+    } else {
+        format!(" in {}", code(&second.function))
+    };
+    Some(format!(
+        "That interrupts {}{within}, between {} and {}.",
+        actor(story, late.actor),
+        end(ends[0], first),
+        end(ends[1], second)
+    ))
+}
+
+fn look_beside_child(story: &Story, at: usize) -> String {
+    let step = &story.steps[at];
+    let verb = match step.action {
+        Action::Io { verb } => io_verb(verb).1,
+        _ => "used",
+    };
+    capitalised(&format!(
+        "{} {verb} {} (step {}) while a child process was still running.",
+        actor(story, step.actor),
+        object(story, step.object),
+        number(story, at)
+    ))
 }
 
 /// Says what an actor did in a racing step, and in which function.
@@ -106,6 +173,8 @@ fn deed(story: &Story, at: usize, object: &str, race: Race) -> String {
         }
         Action::Read { value } => format!("read {} from {object}", code(value)),
         Action::Write { after, .. } => format!("set {object} to {}", code(after)),
+        Action::Lock { .. } if race.reader == Some(at) => format!("read {object}"),
+        Action::Lock { .. } if race.reader.is_some() => format!("changed {object}"),
         Action::Lock { .. } => format!("acquired {object}"),
         Action::Unlock => format!("released {object}"),
         Action::DropSender => format!("dropped a sender of {object}"),
@@ -208,7 +277,11 @@ fn wait(story: &Story, stuck: &Stuck) -> String {
     }
     let is_gone = |peer: &Peer| matches!(peer.fate, Fate::Ended | Fate::Panicked | Fate::Cancelled);
     // Only the channel of a trusted library, whose call is one step, is sure to wake its receiver.
-    if until == Awaited::Message && !step.method.is_empty() && stuck.peers.iter().all(is_gone) {
+    let is_due = |peer: &Peer| peer.step.is_some_and(|at| story.steps[at].missing);
+    if until == Awaited::Message
+        && !step.method.is_empty()
+        && stuck.peers.iter().all(|it| is_gone(it) && !is_due(it))
+    {
         text += " The channel stays open, because a sender is still kept.";
     }
     capitalised(&text)
@@ -222,6 +295,9 @@ fn reason(story: &Story, stuck: &Stuck, until: Awaited, peer: &Peer) -> String {
     } else {
         actor(story, peer.actor)
     };
+    if let Some(due) = peer.step.filter(|at| story.steps[*at].missing) {
+        return missing_wake(story, due, peer.fate);
+    }
     let at = peer.step.map(|at| format!(" (step {})", number(story, at)));
     let at = at.unwrap_or_default();
     let is_queued =
@@ -252,6 +328,33 @@ fn reason(story: &Story, stuck: &Stuck, until: Awaited, peer: &Peer) -> String {
     format!("{who} {role}{at}{fate}")
 }
 
+/// Says which step ends a wait when the test passes, and why its actor does not get there.
+fn missing_wake(story: &Story, due: usize, fate: Fate) -> String {
+    let step = &story.steps[due];
+    let is_taken = |other: &Step| {
+        other.actor == step.actor
+            && !other.missing
+            && !matches!(other.action, Action::End | Action::Unlock)
+    };
+    let last = story.steps.iter().rposition(is_taken);
+    let after = String::from_iter(last.map(|at| format!(" after step {}", number(story, at))));
+    let fate = match fate {
+        Fate::Ended => format!("has ended{after}"),
+        Fate::Panicked => "has panicked".to_owned(),
+        Fate::Cancelled => "was cancelled".to_owned(),
+        Fate::Waits => "waits too".to_owned(),
+        _ if last.is_none() => "never starts".to_owned(),
+        _ => "never gets there".to_owned(),
+    };
+    let with = String::from_iter(call(step).map(|call| format!(" with {call}")));
+    format!(
+        "when the {} passes, {} ends this wait{with}{}; here it {fate}",
+        story.subject.noun(),
+        actor(story, step.actor),
+        within(story, due)
+    )
+}
+
 pub(crate) fn capitalised(text: &str) -> String {
     let mut chars = text.chars();
     let first = chars.next().map(|char| char.to_ascii_uppercase());
@@ -260,8 +363,6 @@ pub(crate) fn capitalised(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use interlock_model_runner::internal::story::Step;
-
     use super::*;
 
     /// Names the hang of an actor that polls a future of its own, and then parks in a dependency.

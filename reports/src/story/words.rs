@@ -60,7 +60,7 @@ impl<'a> RenderedStory<'a> {
             number: number(story, at),
             column: actors.partition_point(|actor| *actor < step.actor),
             actor: actor(story, step.actor),
-            place: place(step),
+            place: place(story, step),
             text: match step.missing {
                 true => format!("({}{})", callers(story, step), action(story, at)),
                 false => callers(story, step) + &action(story, at),
@@ -220,18 +220,44 @@ pub(super) fn number(story: &Story, at: usize) -> String {
     String::from_iter((!story.steps[at].missing).then(|| n_taken.to_string()))
 }
 
-fn place(step: &Step) -> String {
-    let site = step.calls.first().filter(|_| step.action != Action::End);
-    String::from_iter(site.map(|site| {
-        let (folder, name) = site.file.rsplit_once('/').unwrap_or(("", &site.file));
-        let owner = match name {
-            "mod.rs" => folder.rsplit('/').next(),
-            "lib.rs" if site.dependency => folder.split(['/', '.']).next().map(without_version),
-            _ => None,
-        };
-        let owner = String::from_iter(owner.map(|owner| format!("{owner}/")));
-        format!("{}:{}", plain(&(owner + name)), site.line)
-    }))
+/// Returns the file and line of a step. If another file of the story has the same name, it gets its crate, or else its
+/// folder.
+fn place(story: &Story, step: &Step) -> String {
+    let Some(site) = step.calls.first().filter(|_| step.action != Action::End) else {
+        return String::new();
+    };
+    let name = file_name(site);
+    let others = story.steps.iter().filter_map(|step| step.calls.first());
+    let namesakes =
+        Vec::from_iter(others.filter(|it| it.file != site.file && file_name(it) == name));
+    let name = match crate_of(&site.file) {
+        _ if namesakes.is_empty() => name,
+        Some(owner) if namesakes.iter().all(|it| crate_of(&it.file) != Some(owner)) => {
+            format!("{owner}/{name}")
+        }
+        _ => site.file.clone(),
+    };
+    format!("{}:{}", plain(&name), site.line)
+}
+
+/// Returns a file's name, with its folder or crate if the name alone says nothing.
+fn file_name(site: &Site) -> String {
+    let (folder, name) = site.file.rsplit_once('/').unwrap_or(("", &site.file));
+    let owner = match name {
+        "mod.rs" => folder.rsplit('/').next(),
+        "lib.rs" if site.dependency => crate_of(&site.file),
+        _ => None,
+    };
+    String::from_iter(owner.map(|owner| format!("{owner}/"))) + name
+}
+
+/// Returns the folder of a file's package, unless that is the workspace's root.
+fn crate_of(file: &str) -> Option<&str> {
+    let (package, _) = ["/src/", "/tests/"]
+        .iter()
+        .find_map(|folder| file.split_once(folder))?;
+    let name = package.rsplit('/').next()?.split('.').next()?;
+    Some(without_version(name))
 }
 
 fn without_version(package: &str) -> &str {
@@ -319,6 +345,7 @@ pub(super) fn awaited(story: &Story, at: usize, until: Awaited, object: &str) ->
         (Awaited::Room, _) => format!("for room in {}", as_used(story, step, object)),
         (Awaited::Notification, _) => format!("for a notification on {object}"),
         (Awaited::Timer, _) => "for a timer".to_owned(),
+        (Awaited::Child, _) => "for a child process".to_owned(),
         (Awaited::Io, _) => "for a socket or pipe".to_owned(),
         (Awaited::End, _) if !peers.is_empty() => format!("for {} to end", peers.join(" and ")),
         (Awaited::End, Some(call)) => format!("in {call}"),
@@ -408,6 +435,7 @@ fn action(story: &Story, at: usize) -> String {
         Action::Error { text } => format!("a call fails: {}", plain_line(text)),
         Action::Fault { text } => plain_line(text),
         Action::Delay { text } => format!("time passes: {}", plain(text)),
+        Action::StartChild => "starts a child process".to_owned(),
         Action::Call if is_bare(story, step) => format!("{} on {object}", at_call("calls")),
         Action::Call => call(step).unwrap_or_else(|| "runs this line".to_owned()),
     }
@@ -425,6 +453,8 @@ fn mark(story: &Story, at: usize) -> Option<&'static str> {
         _ if early == Some(at) => "too early",
         _ if late == Some(at) && waits => "too late, and for ever",
         _ if late == Some(at) => "too late",
+        _ if story.race.is_some_and(|race| race.first_end == Some(at)) => "before the gap",
+        _ if story.beside_child == Some(at) => "the child still runs",
         _ if waits => "for ever",
         _ if is_stuck => "and never ends",
         Action::Fault { .. } => "the fault",
@@ -440,6 +470,7 @@ fn label(story: &Story, at: usize) -> String {
         (Some(race), Action::Read { value }) if race.early == at => {
             format!("{who} reads {} here ..", code(value))
         }
+        (Some(race), _) if race.first_end == Some(at) => format!("{who} begins here"),
         (Some(race), _) if race.early == at => format!("{who} gets here .."),
         (_, Action::Wait { .. }) => format!("{who} waits here"),
         (_, Action::Lock { .. }) => {
@@ -458,7 +489,23 @@ fn label(story: &Story, at: usize) -> String {
 fn excerpts(story: &Story) -> Vec<usize> {
     let steps = &story.steps;
     let all = || 0..steps.len();
-    let mut wanted = Vec::from_iter(story.race.iter().flat_map(|race| [race.early, race.late]));
+    let racing = story
+        .race
+        .iter()
+        .flat_map(|race| race.first_end.into_iter().chain([race.early, race.late]));
+    let mut wanted = Vec::from_iter(racing.chain(story.beside_child));
+    // A step whose line is shown for another needs no label of its own.
+    let position = |at: usize| {
+        steps[at]
+            .calls
+            .first()
+            .map(|it| (&it.file, it.line, it.column))
+    };
+    if let [first_end, early, _] = wanted[..]
+        && position(first_end) == position(early)
+    {
+        wanted.remove(0);
+    }
     wanted.extend(all().filter(|at| matches!(steps[*at].action, Action::Fault { .. })));
     for stuck in &story.stuck {
         let is_join = steps[stuck.step].action
@@ -473,14 +520,7 @@ fn excerpts(story: &Story) -> Vec<usize> {
     }
     if story.race.is_none() {
         let mut lines = BTreeSet::new();
-        wanted.retain(|at| {
-            lines.insert(
-                steps[*at]
-                    .calls
-                    .first()
-                    .map(|it| (&it.file, it.line, it.column)),
-            )
-        });
+        wanted.retain(|at| lines.insert(position(*at)));
         wanted.truncate(EXCERPTS_MAX);
         wanted.sort_unstable();
     }
@@ -499,4 +539,37 @@ fn excerpts(story: &Story) -> Vec<usize> {
     wanted.extend(panic.filter(|at| wanted.is_empty() || is_needed(at)));
     wanted.dedup();
     wanted
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn places<const N: usize>(files: [&str; N]) -> Vec<String> {
+        let steps = files.map(|file| Step {
+            calls: vec![Site {
+                file: file.to_owned(),
+                line: 1,
+                ..Site::default()
+            }],
+            ..Step::default()
+        });
+        let story = Story {
+            steps: steps.to_vec(),
+            ..Story::default()
+        };
+        story.steps.iter().map(|step| place(&story, step)).collect()
+    }
+
+    #[test]
+    fn files_of_one_name_get_their_crates_or_else_their_folders() {
+        assert_eq!(
+            places(["crates/wal/src/lib.rs", "api/src/lib.rs", "api/src/pool.rs"]),
+            ["wal/lib.rs:1", "api/lib.rs:1", "pool.rs:1"]
+        );
+        assert_eq!(
+            places(["src/pool.rs", "tests/pool.rs"]),
+            ["src/pool.rs:1", "tests/pool.rs:1"]
+        );
+    }
 }

@@ -114,6 +114,11 @@ impl Execution {
         if trace == TraceRole::Wakes {
             details.wake.get_or_insert(stack);
         }
+        if let TraceRole::Borrows(borrow) = trace
+            && parent.is_user
+        {
+            self.detail(me, Detail::Borrow(borrow));
+        }
         // An executor may poll such a future directly.
         let is_outermost = owner == Owner::User
             && !parent.touches
@@ -231,6 +236,9 @@ impl Execution {
     pub(crate) fn detail_io(&mut self, me: usize, io: Io) {
         let frame = self.top(me);
         if frame.touches || (self.runs_blocking_task(me) && !frame.is_in_worker) {
+            if self.is_detailed() && self.has_running_child() {
+                self.detail(me, Detail::ChildRuns);
+            }
             self.detail(me, Detail::Io(io));
         }
     }

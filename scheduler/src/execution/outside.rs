@@ -9,6 +9,7 @@ use super::Execution;
 use super::threads::{State, Wait};
 use crate::shared::{Emulation, Seen, Stop};
 use crate::sys::{self, Ports};
+use crate::trace::Detail;
 
 const MILLISECOND_NS: u64 = 1_000_000;
 /// The processor time of the test's children for which virtual time stands still. Beyond it, a child
@@ -36,6 +37,8 @@ pub(crate) struct Outside {
     pub(crate) bound_ports: Vec<u16>,
     /// The threads that sleep between two attempts of a call.
     pub(super) retrying: Vec<usize>,
+    /// Those of them that wait for the end of a child.
+    pub(crate) awaiting_children: Vec<usize>,
     /// The number of timers in a row that only those threads waited for.
     pub(super) n_futile_retries: usize,
     /// `true` if the test has waited for a process that slept.
@@ -123,7 +126,8 @@ impl Execution {
         is_allowed
     }
 
-    pub(crate) fn start_child(&mut self) {
+    pub(crate) fn start_child(&mut self, me: usize) {
+        self.detail(me, Detail::StartChild);
         self.outside.may_have_children = true;
         self.meet_other_process();
     }
@@ -138,6 +142,18 @@ impl Execution {
     pub(crate) fn has_children(&mut self) -> bool {
         self.settle_children();
         self.outside.may_have_children
+    }
+
+    pub(super) fn has_running_child(&self) -> bool {
+        self.outside.may_have_children && sys::descendants().are_alive
+    }
+
+    /// Returns `true` if the test only sleeps while it has a child, and so does not wait for that.
+    pub(super) fn sleeps_beside_child(&self) -> bool {
+        self.outside.may_have_children
+            && self.outside.retrying.is_empty()
+            && self.next_deadline_ns().is_some()
+            && (self.roster.n_timed > 0 || self.has_seen(Seen::TOKIO))
     }
 
     /// Returns `true` if something that keeps real time may end a wait.

@@ -52,7 +52,10 @@ impl Execution {
 
     fn first_in_rank(&mut self, ranking: Ranking, threads: &[usize]) -> Option<usize> {
         let ranks = &mut self.ranks;
-        let interrupted = *ranks.interrupted.get_or_insert(self.last);
+        let held_back = self.shared.plan.held_back.map(usize::from);
+        let interrupted = *ranks
+            .interrupted
+            .get_or_insert(held_back.unwrap_or(self.last));
         ranks.streak += 1;
         // A streak of a fixed length could always end while a loop holds its lock.
         let n_decided = self.shared.outcome.n_decided;

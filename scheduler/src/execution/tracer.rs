@@ -174,7 +174,10 @@ impl Execution {
             Role::Elapses => self.trace(me, EntryKind::Elapsed),
             _ => {}
         }
-        if matches!(class.trace, TraceRole::None | TraceRole::Wakes) {
+        if matches!(
+            class.trace,
+            TraceRole::None | TraceRole::Wakes | TraceRole::Borrows(_)
+        ) {
             return;
         }
 
@@ -329,6 +332,7 @@ impl Execution {
             self.trace_at(me, EntryKind::Wait(call.awaited()), call.calls);
         } else if self.top(me).touches {
             let awaited = match wait {
+                Wait::Time if self.outside.awaiting_children.contains(&me) => Awaited::Child,
                 Wait::Time => Awaited::Timer,
                 Wait::Descriptors(_) => Awaited::Descriptor,
                 Wait::Futex(_) | Wait::Thread(_) | Wait::Others | Wait::Call(_) => {

@@ -93,6 +93,8 @@ impl Execution {
     }
 
     pub(super) fn reset_watchdog(&mut self) {
+        let longest_ns = &mut self.shared.outcome.longest_wait_ns;
+        *longest_ns = (*longest_ns).max(self.clock.now_ns - self.watchdog.since_ns);
         self.watchdog = Watchdog {
             since_ns: self.clock.now_ns,
             n_timers: 0,
@@ -205,12 +207,17 @@ impl Execution {
         if self.wake_settled() {
             return;
         }
-        self.settle_children();
+        let sleeps_beside_child = self.sleeps_beside_child();
+        self.shared.outcome.sleeps_beside_child |= sleeps_beside_child;
+        let outruns_child = sleeps_beside_child && self.shared.plan.has_slow_children;
+        if !outruns_child {
+            self.settle_children();
+        }
         let is_sending = self.settle_network();
         if self.has_ready_descriptor() {
             return;
         }
-        let has_peers = self.has_real_time_peers();
+        let has_peers = !outruns_child && self.has_real_time_peers();
         let is_open = has_peers || self.has_seen(Seen::FOREIGN_THREAD);
         let is_futile = !is_open && self.count_futile_retry();
 
@@ -230,9 +237,7 @@ impl Execution {
         {
             return;
         }
-        let waited_ns = now_ns - self.watchdog.since_ns;
-        let is_stalled = (self.watchdog.n_timers >= TIMERS_MAX && waited_ns >= WAIT_MAX_NS)
-            || waited_ns > 7 * NEVER_NS;
+        let is_stalled = self.is_stalled();
 
         let cycle = self.shared.outcome.cycle;
         if cycle != Certainty::None && (deadline_ns.is_some() || is_open) {
@@ -285,6 +290,14 @@ impl Execution {
             None if is_stalled => self.stop(Stop::OnlyTimers),
             None => self.stop(Stop::Deadlock),
         }
+    }
+
+    /// Returns `true` if the test has waited for so long, while timers fired, that it counts as hanging.
+    fn is_stalled(&self) -> bool {
+        let waited_ns = self.clock.now_ns - self.watchdog.since_ns;
+        (self.watchdog.n_timers >= TIMERS_MAX && waited_ns >= WAIT_MAX_NS)
+            || waited_ns > 7 * NEVER_NS
+            || (self.shared.plan.hang_after_ns).is_some_and(|limit_ns| waited_ns > limit_ns)
     }
 
     /// Returns `true` if threads have long repeated a call that no other thread can make succeed.

@@ -58,6 +58,7 @@ pub(crate) enum Note {
     NotRepeated,
     NotSimplified(LimitReached),
     NoLastChance(LimitReached),
+    NoFirstMistake(LimitReached),
     NoPair,
     OrderUndecided(LimitReached),
     /// A replay has left its token's schedule. Only a token with a signature names its failure.
@@ -156,6 +157,7 @@ impl Note {
             Note::NotRepeated => ("not-repeated", "there are no steps, because the schedule ended in another way when it was repeated".into()),
             Note::NotSimplified(cut) => ("not-simplified", format!("the schedule may have needless switches: its simplification {cut}")),
             Note::NoLastChance(cut) => ("no-last-chance", format!("no race is named, because the search for it {cut}; shorten the {noun}'s loops, or {} gives it more", cut.option())),
+            Note::NoFirstMistake(cut) => ("no-first-mistake", format!("an earlier race may lead to this one: the search for that {cut}, and {} gives it more", cut.option())),
             Note::NoPair => ("no-pair", format!("the {noun} passes in another order, but no two steps were confirmed as the cause")),
             Note::OrderUndecided(cut) => ("order-undecided", format!("the test may or may not fail in tokio's own order of tasks: that search {cut}")),
             Note::FoundNearby { is_same: true } => ("found-nearby", "the token no longer fits, as after logging or an edit; a schedule nearby has the same failure, and the replay command has its new token".into()),

@@ -94,6 +94,8 @@ impl Run {
             faults,
             strategy: Strategy::Given,
             first_free: None,
+            held_back: None,
+            hang_after_ns: None,
             may_pause_clock: shared.outcome.is_clock_paused,
             max_delay_ns: 0,
             n_choices: 0,

@@ -5,12 +5,13 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
-use super::table::{self, Names};
+use super::table::Names;
 use crate::search::base::notes::Note;
 use crate::search::base::places::Places;
 use crate::search::executor::run::Run;
 use crate::search::oracles::{Oracle, faults};
 use crate::search::trace::steps::{Row, Rows};
+use crate::search::trace::thread_names::thread_names;
 use crate::shared::{Event, Recording};
 
 /// Repeats an execution and writes its steps, if the request asks for that. `names` are those of the
@@ -21,7 +22,7 @@ pub(crate) fn write(oracle: &mut Oracle<'_>, run: &Run, names: Option<Names<'_>>
         Ok(rows) => rows,
         Err(reason) => return Some(Note::NoTrace(reason.to_owned())),
     };
-    let threads = table::thread_names(oracle.runs.server.shared(), run, &oracle.runs.settings.test);
+    let threads = thread_names(oracle.runs.server.shared(), run, &oracle.runs.settings.test);
     let mut names = names.unwrap_or_else(|| Names::new(&threads, &[], None));
     for row in &rows {
         names.add_actor(row.actor);

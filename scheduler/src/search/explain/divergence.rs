@@ -1,8 +1,12 @@
 //! A failure's last chance to pass: the decision at which it departs from the nearest passing schedule.
+//!
+//! If some continuation passes after the first 40 of a failure's 100 decisions, that pass may well agree with the
+//! failure up to decision 55. The search goes on from there in growing strides, and then bisects. It ends at a
+//! decision after which no continuation passes any more.
 
 use std::collections::BTreeMap;
 
-use super::probe::{Prefix, Probes, Tried};
+use super::reruns::Tried;
 use crate::search::base::notes::LimitReached;
 use crate::search::executor::run::Run;
 use crate::search::oracles::{Oracle, faults};
@@ -18,6 +22,7 @@ pub(crate) struct Divergence {
 }
 
 /// The passing execution that agrees longest with a failing one.
+#[derive(Clone)]
 pub(crate) struct Nearest {
     pub(crate) run: Run,
     /// The number and the kind of the first decision that differs.
@@ -26,19 +31,14 @@ pub(crate) struct Nearest {
 }
 
 /// Looks for a failure's last chance to pass, by bisection. It is not before the `known` one.
-pub(crate) fn nearest(
-    oracle: &mut Oracle<'_>,
-    probes: &mut Probes,
+/// `pass` returns a pass that follows a number of the failure's decisions.
+pub(super) fn nearest(
     failed: &Run,
     known: Option<Nearest>,
+    mut pass: impl FnMut(u64, Tried) -> Result<Option<Run>, LimitReached>,
 ) -> Result<Option<Nearest>, LimitReached> {
     let mut pass_after = |n_decisions: u64, tried: Tried| {
-        let prefix = Prefix {
-            of: failed,
-            n_decisions,
-            then: None,
-        };
-        let passing = probes.pass(oracle, prefix, tried)?;
+        let passing = pass(n_decisions, tried)?;
         let nearest = passing.and_then(|run| Nearest::new(run, failed));
         // An earlier difference means that the test depends on more than its schedule.
         Ok(nearest.filter(|nearest| nearest.decision > n_decisions))

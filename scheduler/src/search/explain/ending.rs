@@ -1,411 +1,245 @@
-//! The steps in which an execution fails: its panics, or its waits that never end and those who could
-//! have ended them.
+//! The steps in which a failure shows: its panics, or its waits that never end and those who could have ended them.
+//!
+//! A hang is followed from the test's own wait to its peers, and from their waits to theirs. If the test joins
+//! `clerk`, which waits for a message whose sender the test still has, that gives both waits, and no other
+//! participant appears. Only a wait without a peer makes *suspects* of those that have failed or wait too, since
+//! one that fails before its first use of a channel is nobody's peer.
 
 use std::collections::BTreeSet;
 
-use crate::search::base::places::Place;
-use crate::search::executor::run::{Ending, Run};
 use crate::search::trace::frames::Code;
-use crate::search::trace::history::History;
-use crate::search::trace::reader::Reading;
-use crate::search::trace::resolved::{Action, ExecutionTrace, Peer, Step, Stuck};
-use crate::shared::{Actor, Seen};
-use crate::trace::{Awaited, Object};
-use crate::trace_roles::{End, Use};
-use crate::waits::internal::{self as waits, ActorStatus, Signal, Target, Wait};
+use crate::search::trace::resolved::{Action, FinalWait, Peer, Step, TestResult, Trace};
+use crate::trace::{Awaited, IoVerb};
+use crate::waits::internal::ActorStatus;
 
-/// The number of participants whose waits are followed, and of those that are added on suspicion.
+/// The number of participants whose waits are followed.
 const FOLLOWED_MAX: usize = 8;
+/// The number of participants that are added on suspicion.
 const SUSPECTS_MAX: usize = 3;
-/// The number of waits of one participant, and of peers of one wait.
-const ALIKE_MAX: usize = 3;
-
-/// The actors whose waits are told beside the test's.
-#[derive(Clone, Copy)]
-pub(crate) enum Involved<'a> {
-    /// Any that may be why a wait has no peer.
-    Suspects,
-    Racing(&'a [Actor]),
-    /// These are in a cycle, to which the test may be a bystander.
-    Cycle(&'a [Actor]),
-}
 
 /// The end of a failing execution.
 #[derive(Default)]
-pub(crate) struct FinalState {
+pub(super) struct FinalState {
     /// The steps in which the failure shows.
-    pub(crate) steps: BTreeSet<usize>,
+    pub(super) steps: BTreeSet<usize>,
     /// The steps that a reader needs as well, but not their causes.
-    pub(crate) context: BTreeSet<usize>,
-    pub(crate) stuck: Vec<Stuck>,
-    /// The place of the first panic, unless that is the failure itself or in test code.
-    pub(crate) earlier_panic: Option<Place>,
+    pub(super) context: BTreeSet<usize>,
+    pub(super) stuck: Vec<Stuck>,
+    /// The last look at a file before the failure, if a child process was still running then.
+    pub(super) look_beside_child: Option<usize>,
 }
 
-struct Follower<'a> {
-    reading: &'a Reading,
-    history: &'a History<'a>,
-    has_local_tasks: bool,
-    /// `true` in a scenario, whose table of calls says what the others have done.
-    follows_only_holders: bool,
-    final_state: FinalState,
+/// The last step of a participant that never ends.
+pub(super) struct Stuck {
+    pub(super) step: usize,
+    pub(super) peers: Vec<Peer>,
 }
 
-/// Removes the steps that follow the failure from an execution, and returns its end. `panicked_at` is the
-/// place in the failure's message.
-pub(crate) fn read(
-    reading: &mut Reading,
-    history: &History<'_>,
-    run: &Run,
-    involved: Involved<'_>,
-    panicked_at: Option<&Place>,
-) -> FinalState {
-    let mut follower = Follower {
-        reading,
-        history,
-        has_local_tasks: run.outcome.seen.has(Seen::LOCAL_TASKS),
-        follows_only_holders: run.scenario_run.is_some(),
-        final_state: FinalState::default(),
-    };
-    let test = run.main_waiter();
-    match (run.victim(), involved) {
-        (Some(victim), _) => follower.follow(vec![victim.actor], follower.suspects()),
-        _ if !run.ending.is_hang() => {}
-        (_, Involved::Cycle(actors @ [_, ..])) => {
-            follower.follow(actors.to_vec(), follower.suspects())
+impl FinalState {
+    /// Reads the end of a trace. The waits of the `racing` participants replace those of any suspects.
+    pub(super) fn of(trace: &mut Trace, racing: &[usize]) -> FinalState {
+        let mut state = FinalState::default();
+        match trace.result.clone() {
+            TestResult::Hang(waiter) if !racing.is_empty() => {
+                let waits =
+                    |it: &usize| *it != waiter && status(trace, *it) == Some(ActorStatus::Waiting);
+                let chain = [waiter]
+                    .into_iter()
+                    .chain(racing.iter().copied().filter(waits))
+                    .collect();
+                state.follow(trace, chain, Vec::new());
+            }
+            TestResult::Hang(first) | TestResult::Victim(first) => {
+                state.follow(trace, vec![first], suspects(trace))
+            }
+            TestResult::Cycle(waiters) => state.follow(trace, waiters, suspects(trace)),
+            TestResult::Failed | TestResult::Killed => state.add_last_step(trace, racing),
+            TestResult::Passed | TestResult::WrongResult => {}
         }
-        (_, Involved::Racing(actors)) => {
-            let waits =
-                |it: &Actor| *it != test && history.graph.status(*it) == ActorStatus::Waiting;
-            let waiting = actors.iter().copied().filter(waits);
-            follower.follow([test].into_iter().chain(waiting).collect(), Vec::new());
-        }
-        _ => follower.follow(vec![test], follower.suspects()),
-    }
-    let mut final_state = follower.final_state;
 
-    let execution = &mut reading.execution;
-    for stuck in &final_state.stuck {
-        let step = &mut execution.steps[stuck.step];
-        step.object = stuck.object.or(step.object);
-    }
-    if run.victim().is_none() && run.violation().is_none() && !run.ending.is_hang() {
-        final_state
+        let mut steps = trace.steps.iter();
+        state
             .steps
-            .extend(cut_at_failure(execution, run.ending, panicked_at));
+            .extend(steps.position(|step| step.action == Action::Panic && !step.is_missing));
+        let mut faults = BTreeSet::new();
+        for (at, step) in trace.steps.iter().enumerate() {
+            if matches!(step.action, Action::Fault(fault) if faults.insert(fault)) {
+                state.steps.insert(at);
+            }
+        }
+        state
     }
-    if let Some(last) = execution
-        .steps
-        .last()
-        .filter(|it| it.action == Action::Fail && matches!(run.ending, Ending::Failed(_)))
-    {
-        final_state
-            .context
-            .extend(execution.last_step(last.participant, |it| it.action == Action::PassError));
-    }
-    let all = || (0..).zip(&execution.steps);
-    let first_panic = all().find(|(_, step)| step.action == Action::Panic);
-    final_state.steps.extend(first_panic.map(|(at, _)| at));
-    let mut injected_faults = BTreeSet::new();
-    for (at, step) in all() {
-        if matches!(step.action, Action::Fault(injected_fault) if injected_faults.insert(injected_fault))
+
+    fn add_last_step(&mut self, trace: &Trace, racing: &[usize]) {
+        let Some(last) = trace.steps.iter().rposition(|step| !step.is_missing) else {
+            return;
+        };
+        let Step {
+            participant,
+            action,
+            ..
+        } = trace.steps[last];
+        self.steps.insert(last);
+        if action == Action::Fail && trace.result == TestResult::Failed {
+            self.context
+                .extend(trace.last_step(participant, |it| it.action == Action::PassError));
+        }
+
+        let looks = |step: &Step| {
+            let reads = matches!(step.action, Action::Io(io) if matches!(io.verb, IoVerb::Inspect | IoVerb::Open | IoVerb::Read));
+            reads && step.object.is_some() && !step.stack.is_empty()
+        };
+        let look = trace.last_step(participant, looks);
+        if let Some(look) = look.filter(|at| racing.is_empty() && trace.steps[*at].is_beside_child)
         {
-            final_state.steps.insert(at);
+            self.look_beside_child = Some(look);
+            self.context.insert(look);
+            let mut earlier = trace.steps[..look].iter();
+            self.context
+                .extend(earlier.rposition(|it| it.action == Action::StartChild));
         }
     }
-    final_state
-}
 
-/// Makes the failure an execution's last step, and returns that.
-fn cut_at_failure(
-    execution: &mut ExecutionTrace,
-    ending: Ending,
-    panicked_at: Option<&Place>,
-) -> Option<usize> {
-    let is_killed = matches!(ending, Ending::Killed(_));
-    let panic = execution.last_step(execution.test, |step| step.action == Action::Panic);
-    // A scope catches the test's panic, and raises it again when its threads have ended.
-    let reported = execution.steps.iter().rposition(|step| {
-        let line = step.stack.first().map(|frame| frame.line);
-        step.action == Action::Panic
-            && (step.participant == execution.test
-                || execution.participants[step.participant].is_branch)
-            && line == panicked_at.map(|(_, line)| *line)
-    });
-    let in_branch = || {
-        execution.steps.iter().rposition(|step| {
-            step.action == Action::Panic && execution.participants[step.participant].is_branch
-        })
-    };
-    // A program ends at the panic of any thread.
-    let last = execution
-        .steps
-        .len()
-        .checked_sub(1)
-        .filter(|at| execution.steps[*at].action == Action::Panic);
-    if let Some(panic) = reported
-        .or(panic)
-        .or_else(in_branch)
-        .or(last)
-        .filter(|_| !is_killed)
-    {
-        execution.steps.truncate(first_raise(execution, panic) + 1);
-    } else {
-        // A test that has ended has returned an error. Otherwise its process ends in the last turn.
-        let end = execution.last_step(execution.test, |step| step.action == Action::End);
-        execution
-            .steps
-            .truncate(end.map_or(usize::MAX, |end| end + 1));
-        execution.steps.push(Step {
-            participant: execution.steps.last()?.participant,
-            action: Action::Fail,
-            ..Step::default()
-        });
-    }
-    let n_steps = execution.steps.len();
-    for turn in &mut execution.turns {
-        turn.steps.retain(|step| *step < n_steps);
-    }
-    Some(n_steps - 1)
-}
-
-/// Returns the step that has begun a panic, which is seen again after a drop has interrupted it.
-fn first_raise(execution: &ExecutionTrace, panic: usize) -> usize {
-    let last = &execution.steps[panic];
-    let line = |step: &Step| step.stack.first().map(|frame| frame.line);
-    let own = (0..panic).rev().map(|at| (at, &execution.steps[at]));
-    let mut own = own.filter(|(_, step)| step.participant == last.participant);
-    let before = own.find(|(_, step)| !step.is_minor() && step.action != Action::Unlock);
-    match before {
-        Some((at, step)) if step.action == Action::Panic && line(step) == line(last) => at,
-        _ => panic,
-    }
-}
-
-impl Follower<'_> {
-    /// Follows the waits of some actors from peer to peer.
-    fn follow(&mut self, mut chain: Vec<Actor>, mut suspects: Vec<Actor>) {
+    /// Follows the waits of some participants from peer to peer.
+    fn follow(&mut self, trace: &mut Trace, mut chain: Vec<usize>, mut suspects: Vec<usize>) {
         let mut n_followed = 0;
-        while let Some(&actor) = chain.get(n_followed).filter(|_| n_followed < FOLLOWED_MAX) {
+        while let Some(&waiter) = chain.get(n_followed).filter(|_| n_followed < FOLLOWED_MAX) {
             n_followed += 1;
-            let mut next = Vec::new();
-            self.add_fate(actor);
-            for wait in self.history.graph.waits_of(actor).iter().take(ALIKE_MAX) {
-                let peers = self.add_wait(wait);
-                if self.follows_only_holders
-                    && (peers.is_empty() || matches!(wait.target, Target::Signal(..)))
-                {
+            self.add_fate(trace, waiter);
+            let fate = trace.participants[waiter].fate.as_ref();
+            for wait in fate.map_or_else(Vec::new, |fate| fate.waits.clone()) {
+                self.add_wait(trace, &wait);
+                // The table of a scenario's calls says what the others have done.
+                if trace.is_scenario && (wait.peers.is_empty() || wait.signal.is_some()) {
                     continue;
                 }
-                // One that fails before its first use of a channel is nobody's peer. Nor is one
-                // that has been given a sender or a guard, since a move is no step.
-                let is_own = peers.iter().all(|peer| *peer == actor);
-                if peers.is_empty() || (is_own && self.may_be_given_away(wait)) {
-                    let others = suspects.drain(..);
-                    next.extend(others.filter(|it| !chain.contains(it)).take(SUSPECTS_MAX));
+                // The own wait of a task that cannot run says nothing.
+                let others = wait
+                    .peers
+                    .iter()
+                    .filter(|it| it.participant != waiter && !it.needs_thread);
+                let mut next = Vec::from_iter(others.map(|peer| peer.participant));
+                if wait.peers.is_empty() || (next.is_empty() && may_be_given_away(trace, &wait)) {
+                    let unknown = suspects.drain(..).filter(|it| !chain.contains(it));
+                    next.extend(unknown.take(SUSPECTS_MAX));
                 }
-                next.extend(peers);
-            }
-            for actor in next {
-                if !chain.contains(&actor) {
-                    chain.push(actor);
+                for participant in next {
+                    if !chain.contains(&participant) {
+                        chain.push(participant);
+                    }
                 }
             }
         }
     }
 
-    /// Returns `true` if what could end a wait can be moved to another task.
-    fn may_be_given_away(&self, wait: &Wait<Actor, Object, usize>) -> bool {
-        let peers = self.history.graph.ranked_peers(wait).into_iter();
-        let mut steps = peers.filter_map(|peer| self.step_of(peer.site?));
-        matches!(wait.target, Target::Signal(..))
-            || steps.any(|at| {
-                self.reading.execution.steps[at]
-                    .callee
-                    .method
-                    .ends_with("_owned")
-            })
-    }
-
-    /// Returns the user's threads and tasks that have failed, and then those that wait.
-    fn suspects(&self) -> Vec<Actor> {
-        let is_own = |site: &usize| {
-            let step = self
-                .step_of(*site)
-                .map(|at| &self.reading.execution.steps[at]);
-            step.is_some_and(|step| step.stack.iter().any(|it| it.code != Code::Dependency))
+    /// Adds the steps that say how a participant has ended, or what it does instead of waiting.
+    pub(super) fn add_fate(&mut self, trace: &Trace, participant: usize) {
+        let Some(fate) = &trace.participants[participant].fate else {
+            return;
         };
-        let (mut failed, mut waiting) = (Vec::new(), Vec::new());
-        for (actor, life) in &self.history.actors {
-            let failures = [life.panic, life.passed_error, life.cancelled_wait];
-            match self.history.graph.status(*actor) {
-                ActorStatus::Ended(_) if failures.iter().flatten().any(is_own) => {
-                    failed.push(*actor)
-                }
-                ActorStatus::Waiting if life.waits.iter().any(is_own) => waiting.push(*actor),
-                _ => {}
-            }
-        }
-        failed.truncate(SUSPECTS_MAX - 1);
-        [failed, waiting].concat()
-    }
-
-    /// Adds the steps that say how an actor has ended, or what it does instead of waiting.
-    fn add_fate(&mut self, actor: Actor) -> Option<()> {
-        let execution = &self.reading.execution;
-        let (participant, life) = (
-            self.participant_of(actor)?,
-            self.history.actors.get(&actor)?,
-        );
-        let mut sites = vec![life.timeout.map(|(timeout, _)| timeout)];
-        match self.history.graph.status(actor) {
+        self.context.extend(fate.timeout);
+        match fate.status {
             ActorStatus::Ended(_) => {
-                sites.extend([life.panic, life.passed_error, life.cancelled_wait]);
-                sites.push(life.failed_call.filter(|_| life.passed_error.is_some()));
-                let cancel = execution.last_step(participant, |step| step.action == Action::Cancel);
-                let end = execution.last_step(participant, |step| step.action == Action::End);
-                self.final_state.steps.extend(cancel.or(end));
+                self.context
+                    .extend(fate.failures.iter().chain(&fate.failed_call));
+                let cancel = trace.last_step(participant, |step| step.action == Action::Cancel);
+                let end = trace.last_step(participant, |step| step.action == Action::End);
+                self.steps.extend(cancel.or(end));
             }
             ActorStatus::Running => {
-                let step = execution.last_step(participant, |it| {
-                    !it.is_minor() && it.action != Action::Unlock
-                })?;
-                self.add_stuck(step, None, Vec::new());
+                let is_shown = |step: &Step| !step.is_minor() && step.action != Action::Unlock;
+                if let Some(last) = trace.last_step(participant, is_shown) {
+                    self.add_stuck(last, &[]);
+                }
             }
             ActorStatus::Waiting => {}
         }
-        let steps = Vec::from_iter(sites.into_iter().filter_map(|site| self.step_of(site?)));
-        self.final_state.context.extend(steps);
-        Some(())
     }
 
-    /// Adds a wait, and returns the actor to follow for each of its peers.
-    fn add_wait(&mut self, wait: &Wait<Actor, Object, usize>) -> Vec<Actor> {
-        let history = self.history;
-        let Some(step) = self.step_of(wait.site) else {
-            return Vec::new();
-        };
-        let mut ranked = history.graph.ranked_peers(wait);
-        // Of those that gave a signal in one place and have ended alike, the last says all.
-        if let Target::Signal(..) = wait.target {
-            let likeness = |peer: &waits::Peer<Actor, usize>| {
-                (
-                    peer.status,
-                    peer.site.map(|site| history.entries[site].calls[0]),
-                )
-            };
-            let all = ranked.clone();
-            ranked.retain(|peer| {
-                !all.iter()
-                    .any(|it| it.site > peer.site && likeness(it) == likeness(peer))
-            });
-        }
-        if self.follows_only_holders
-            && matches!(wait.target, Target::Signal(_, Signal::Notification))
-        {
-            ranked.retain(|peer| peer.site > Some(wait.site));
-        }
-        let found = ranked.into_iter().take(ALIKE_MAX);
-        let mut found = Vec::from_iter(found.map(|peer| (peer.actor, peer.site, false)));
-        // The graph has no edge to a blocking task, nor to one that had not been polled yet.
-        let execution = &self.reading.execution;
-        let joined = execution
-            .joined_task(&execution.steps[step])
-            .filter(|_| found.is_empty());
-        found.extend(
-            joined.and_then(|task| Some((execution.participants[task].actor?, None, false))),
-        );
-        let unpolled = history.unpolled_waiter(wait.target);
-        found.extend(unpolled.map(|(actor, site)| (actor, Some(site), true)));
-
-        let mut peers = Vec::new();
-        for &(actor, site, has_left_future) in &found {
-            peers.extend(self.participant_of(actor).map(|participant| Peer {
-                participant,
-                step: site.and_then(|site| self.step_of(site)),
-                status: history.graph.status(actor),
-                has_left_future,
-                needs_thread: actor != wait.waiter && self.blocks_thread_of(wait, site),
-            }));
-        }
-        if let Target::Signal(channel, Signal::Message) = wait.target {
-            let clones = history.users(channel, Use::Clone(End::Sender));
-            let steps = Vec::from_iter(clones.filter_map(|(_, site)| self.step_of(site)));
-            self.final_state
-                .context
-                .extend(steps.into_iter().take(ALIKE_MAX));
-        }
-        let object = match wait.target {
-            Target::Signal(object, _) => Some(object),
-            _ => None,
-        };
+    fn add_wait(&mut self, trace: &mut Trace, wait: &FinalWait) {
+        self.context.extend(&wait.clones);
         // A future keeps its waker some steps before it is suspended.
-        let steps = &execution.steps;
-        let suspended = execution.last_step(steps[step].participant, |it| {
-            matches!(it.action, Action::Wait(_))
-        });
-        let suspended =
-            suspended.filter(|it| *it > step && steps[step].action == Action::KeepWaker);
-        self.add_stuck(suspended.unwrap_or(step), object, peers);
-        self.final_state
-            .steps
-            .insert(self.awaited_future(step).unwrap_or(step));
-        // The own wait of a task that cannot run says nothing.
-        let followed = |(actor, site, _)| {
-            if self.blocks_thread_of(wait, site) {
-                wait.waiter
-            } else {
-                actor
-            }
-        };
-        found.into_iter().map(followed).collect()
+        let step = &trace.steps[wait.step];
+        let suspension =
+            trace.last_step(step.participant, |it| matches!(it.action, Action::Wait(_)));
+        let suspension =
+            suspension.filter(|it| *it > wait.step && step.action == Action::KeepWaker);
+        let shown = suspension.unwrap_or(wait.step);
+        // The wait-for graph may know the awaited object better than the step.
+        let object = &mut trace.steps[shown].object;
+        *object = wait.signal.or(*object);
+
+        self.add_stuck(shown, &wait.peers);
+        self.steps
+            .insert(awaited_future(trace, wait.step).unwrap_or(wait.step));
     }
 
-    /// Returns the wait of the future for which an executor such as `block_on` parks its thread.
-    fn awaited_future(&self, parked: usize) -> Option<usize> {
-        let steps = &self.reading.execution.steps;
-        let executor = &steps[parked];
-        let is_wait = |step: &Step| {
-            step.participant == executor.participant
-                && matches!(step.action, Action::Wait(_) | Action::KeepWaker)
-        };
-        let earlier = steps[..parked].iter().rposition(is_wait)?;
-        let (future, callers) = (&steps[earlier].stack, executor.stack.get(1..)?);
-        let is_within = future.len() > executor.stack.len() && future.ends_with(callers);
-        (executor.action == Action::Wait(Awaited::Unknown) && is_within).then_some(earlier)
-    }
-
-    /// Returns `true` if a wait for a blocking lock is on the only thread of the task that holds it.
-    fn blocks_thread_of(&self, wait: &Wait<Actor, Object, usize>, hold: Option<usize>) -> bool {
-        let entries = self.history.entries;
-        let step = self
-            .step_of(wait.site)
-            .map(|at| &self.reading.execution.steps[at]);
-        self.has_local_tasks
-            && step
-                .and_then(Step::object_kind)
-                .is_some_and(|kind| kind.blocks())
-            && hold.is_some_and(|hold| entries[hold].thread == entries[wait.site].thread)
-    }
-
-    fn add_stuck(&mut self, step: usize, object: Option<Object>, peers: Vec<Peer>) {
-        if self.final_state.steps.insert(step) {
-            let uses = peers.iter().filter_map(|peer| peer.step);
-            self.final_state.context.extend(uses);
-            self.final_state.stuck.push(Stuck {
+    fn add_stuck(&mut self, step: usize, peers: &[Peer]) {
+        if self.steps.insert(step) {
+            self.context
+                .extend(peers.iter().filter_map(|peer| peer.step));
+            self.stuck.push(Stuck {
                 step,
-                object,
-                peers,
+                peers: peers.to_vec(),
             });
         }
     }
+}
 
-    fn step_of(&self, site: usize) -> Option<usize> {
-        self.reading.step_of_entry[site]
-    }
+pub(super) fn status(trace: &Trace, participant: usize) -> Option<ActorStatus> {
+    Some(trace.participants[participant].fate.as_ref()?.status)
+}
 
-    fn participant_of(&self, actor: Actor) -> Option<usize> {
-        let mut participants = self.reading.execution.participants.iter();
-        participants.rposition(|participant| participant.actor == Some(actor))
+/// Returns `true` if the means to end a wait can be moved to another task. A move is no step.
+fn may_be_given_away(trace: &Trace, wait: &FinalWait) -> bool {
+    let mut steps = wait.peers.iter().filter_map(|peer| peer.step);
+    wait.signal.is_some() || steps.any(|at| trace.steps[at].callee.method.ends_with("_owned"))
+}
+
+/// Returns the user's threads and tasks that have failed, and then those that wait. One that has a timer
+/// goes on by itself, so it does not hang.
+fn suspects(trace: &Trace) -> Vec<usize> {
+    let is_own = |at: usize| {
+        trace.steps[at]
+            .stack
+            .iter()
+            .any(|it| it.code != Code::Dependency)
+    };
+    let is_timer = |wait: &FinalWait| trace.steps[wait.step].action == Action::Wait(Awaited::Timer);
+    let mut by_actor = Vec::from_iter(trace.participants.iter().enumerate());
+    by_actor.sort_by_key(|(_, participant)| participant.actor);
+
+    let (mut failed, mut waiting) = (Vec::new(), Vec::new());
+    for (participant, fate) in by_actor
+        .iter()
+        .filter_map(|(at, it)| Some((*at, it.fate.as_ref()?)))
+    {
+        match fate.status {
+            ActorStatus::Ended(_) if fate.failures.iter().copied().any(is_own) => {
+                failed.push(participant)
+            }
+            ActorStatus::Waiting
+                if fate.waits.iter().any(|it| is_own(it.step))
+                    && !fate.waits.iter().any(is_timer) =>
+            {
+                waiting.push(participant)
+            }
+            _ => {}
+        }
     }
+    failed.truncate(SUSPECTS_MAX - 1);
+    [failed, waiting].concat()
+}
+
+/// Returns the wait of the future for which an executor such as `block_on` parks its thread.
+fn awaited_future(trace: &Trace, parked: usize) -> Option<usize> {
+    let executor = &trace.steps[parked];
+    let is_wait = |step: &Step| {
+        step.participant == executor.participant
+            && matches!(step.action, Action::Wait(_) | Action::KeepWaker)
+    };
+    let earlier = trace.steps[..parked].iter().rposition(is_wait)?;
+    let (future, callers) = (&trace.steps[earlier].stack, executor.stack.get(1..)?);
+    let is_within = future.len() > executor.stack.len() && future.ends_with(callers);
+    (executor.action == Action::Wait(Awaited::Unknown) && is_within).then_some(earlier)
 }

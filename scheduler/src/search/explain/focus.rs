@@ -8,9 +8,10 @@
 use std::collections::BTreeSet;
 
 use super::ending::FinalState;
+use super::interruption::parting_frames;
 use super::race::Race;
 use crate::search::trace::frames::{Code, Frame};
-use crate::search::trace::resolved::{Action, ExecutionTrace, Step};
+use crate::search::trace::resolved::{Action, Step, Trace};
 
 /// The number of steps around a race in which a disturbance or a meeting is looked for.
 const NEAR_MAX: usize = 1_000;
@@ -18,32 +19,33 @@ const NEAR_MAX: usize = 1_000;
 const MEETINGS_MAX: usize = 2;
 
 /// The parts of an execution that a story looks into.
-pub(crate) struct Focus<'a> {
+pub(super) struct Focus<'a> {
     open: Vec<&'a Frame>,
     /// The steps in which the racing participants last met on other objects, the latest first.
-    pub(crate) meetings: Vec<[usize; 2]>,
+    pub(super) meetings: Vec<[usize; 2]>,
 }
 
 impl<'a> Focus<'a> {
-    pub(crate) fn new(
-        execution: &'a ExecutionTrace,
+    pub(super) fn new(
+        trace: &'a Trace,
         final_state: &FinalState,
         race: Option<&Race>,
     ) -> Focus<'a> {
-        let whole = |at: usize| &execution.steps[at].stack[execution.steps[at].n_wrappers()..];
+        let whole = |at: usize| openable(&trace.steps[at]);
         let failing = final_state.steps.iter().copied();
-        let failing = failing.filter(|at| execution.steps[*at].action != Action::End);
+        let failing = failing.filter(|at| trace.steps[*at].action != Action::End);
         let mut stacks = Vec::from_iter(failing.map(whole));
         let mut meetings = Vec::new();
         if let Some(race) = race {
             let racing = [race.early, race.late];
-            let package = package_at_fault(execution, final_state, racing);
+            let package = package_at_fault(trace, final_state, race);
             let within = |at: usize| {
                 let depth = whole(at).iter().position(|it| it.package() == package)?;
                 Some(&whole(at)[depth..])
             };
-            meetings = last_meetings(execution, race);
+            meetings = last_meetings(trace, race);
             stacks.extend(racing.map(|at| within(at).unwrap_or(whole(at))));
+            stacks.extend(race.first_end.and_then(within));
             stacks.extend(meetings.iter().flatten().filter_map(|at| within(*at)));
         }
         let frames = stacks.into_iter().flatten();
@@ -53,12 +55,12 @@ impl<'a> Focus<'a> {
         }
     }
 
-    pub(crate) fn is_in_dependency(&self) -> bool {
+    pub(super) fn is_in_dependency(&self) -> bool {
         !self.open.is_empty()
     }
 
     /// Returns the number of a step's inner frames that are not shown.
-    pub(crate) fn n_hidden(&self, step: &Step) -> usize {
+    pub(super) fn n_hidden(&self, step: &Step) -> usize {
         let is_open = |frame: &Frame| {
             frame.code != Code::Dependency || self.open.iter().any(|it| it.is_in_function_of(frame))
         };
@@ -68,20 +70,35 @@ impl<'a> Focus<'a> {
     }
 }
 
+/// Returns the frames of a step that a story may look into. The bits of a map's locks say less than its methods.
+fn openable(step: &Step) -> &[Frame] {
+    let map = step.stack.iter().rposition(Frame::is_in_sharded_map);
+    let n_in_map = map.map_or(0, |outermost| outermost + 1);
+    &step.stack[n_in_map.max(step.n_wrappers())..]
+}
+
 /// Returns the dependency in which a race is told, or `None` for the workspace.
 fn package_at_fault<'a>(
-    execution: &'a ExecutionTrace,
+    trace: &'a Trace,
     final_state: &FinalState,
-    racing: [usize; 2],
+    race: &Race,
 ) -> Option<&'a str> {
-    let [early, late] = racing.map(|at| &execution.steps[at]);
+    // The gap between two calls of the code under test is no fault of the library that it calls.
+    let ends = race
+        .first_end
+        .and_then(|at| parting_frames(&trace.steps[at], &trace.steps[race.late]));
+    if ends.is_some_and(|(frame, _)| frame.code == Code::Tested) {
+        return None;
+    }
+    let racing = [race.early, race.late];
+    let [early, late] = racing.map(|at| &trace.steps[at]);
     let disturbed = [
         (racing[0], late.participant),
         (racing[1], early.participant),
     ]
     .map(|(at, other)| {
-        let depth = disturbed_depth(execution, final_state, at, other)?;
-        Some((depth, execution.steps[at].stack.get(depth)?.package()?))
+        let depth = disturbed_depth(trace, final_state, at, other)?;
+        Some((depth, trace.steps[at].stack.get(depth)?.package()?))
     });
     if let Some((_, package)) = disturbed.into_iter().flatten().min() {
         return Some(package);
@@ -95,18 +112,18 @@ fn package_at_fault<'a>(
 /// Returns the depth of the innermost function around a step during which the participant `other` changes
 /// what the function has seen or sees its unfinished work, or in which the failure shows.
 fn disturbed_depth(
-    execution: &ExecutionTrace,
+    trace: &Trace,
     final_state: &FinalState,
     at: usize,
     other: usize,
 ) -> Option<usize> {
-    let step = &execution.steps[at];
+    let step = &trace.steps[at];
     let before = (0..at).rev().take(NEAR_MAX);
-    let after = (at + 1..execution.steps.len()).take(NEAR_MAX);
+    let after = (at + 1..trace.steps.len()).take(NEAR_MAX);
     let found = [Vec::from_iter(before), Vec::from_iter(after)].map(|neighbours| {
         let (mut depth, mut between) = (0, Vec::new());
         for near_idx in neighbours {
-            let near = &execution.steps[near_idx];
+            let near = &trace.steps[near_idx];
             if near.participant == other && !near.is_minor() {
                 between.push(near);
             } else if near.participant == step.participant && !near.is_minor() {
@@ -140,15 +157,15 @@ fn common_depth(step: &Step, other: &Step) -> usize {
     step.stack.len() - n_equal - usize::from(shares_next)
 }
 
-fn last_meetings(execution: &ExecutionTrace, race: &Race) -> Vec<[usize; 2]> {
-    let participants = [race.early, race.late].map(|at| execution.steps[at].participant);
-    let end = if race.is_late_missing {
+fn last_meetings(trace: &Trace, race: &Race) -> Vec<[usize; 2]> {
+    let participants = [race.early, race.late].map(|at| trace.steps[at].participant);
+    let end = if trace.steps[race.late].is_missing {
         race.early
     } else {
         race.late
     };
     let is_told = |at: &usize| {
-        let step = &execution.steps[*at];
+        let step = &trace.steps[*at];
         participants.contains(&step.participant)
             && !step.is_minor()
             && !matches!(step.action, Action::Unlock | Action::Spawn(_))
@@ -158,9 +175,9 @@ fn last_meetings(execution: &ExecutionTrace, race: &Race) -> Vec<[usize; 2]> {
     let mut locations = BTreeSet::from_iter(race.location);
     let mut meetings = Vec::new();
     for (n_later, &second) in recent.iter().enumerate() {
-        let b = &execution.steps[second];
+        let b = &trace.steps[second];
         let met = recent[n_later..].iter().find_map(|&first| {
-            let a = &execution.steps[first];
+            let a = &trace.steps[first];
             // Two additions give the same sum in either order.
             let are_counts = a.callee.method == "fetch_add" && b.callee.method == "fetch_add";
             (a.participant != b.participant && !are_counts)

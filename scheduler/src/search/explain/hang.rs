@@ -39,8 +39,10 @@ pub(crate) fn explain(oracle: &mut Oracle<'_>, run: &Run, names: Names<'_>) -> V
     } else {
         Recording::Traces
     };
+    let mut schedule = run.schedule.clone();
+    schedule.plan.hang_after_ns = oracle.hang_after_ns;
     if oracle
-        .execute(&run.schedule, recording)
+        .execute(&schedule, recording)
         .is_none_or(|again| again.ending != run.ending)
     {
         return vec![
@@ -311,6 +313,7 @@ impl Describe<Actor, Object, usize> for Account<'_, '_, '_> {
     fn outside(&self, site: usize) -> String {
         match self.history.entries[site].kind {
             EntryKind::Wait(Awaited::Timer) => "a timer".to_owned(),
+            EntryKind::Wait(Awaited::Child) => "a child process".to_owned(),
             EntryKind::Wait(Awaited::Descriptor) => "a socket or pipe".to_owned(),
             EntryKind::Wait(Awaited::Function(address)) => {
                 format!("`{}`", self.places.borrow_mut().function(address))

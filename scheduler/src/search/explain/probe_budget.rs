@@ -51,6 +51,7 @@ impl ProbeBudget {
             .report_work_max
             .saturating_sub(work_before)
             .max(1);
+        schedule.plan.hang_after_ns = oracle.hang_after_ns;
         let run = oracle.run(&schedule).ok_or(LimitReached::TimeLimit)?;
         if run.outcome.work() > schedule.plan.work_max {
             return Err(LimitReached::Budget);

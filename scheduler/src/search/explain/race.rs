@@ -1,16 +1,15 @@
-//! The two steps whose order decides a failure.
+//! The two steps whose order decides a failure at its last chance to pass.
 //!
-//! The *early* step is the one that the failure takes at its last chance to pass. The nearest passing
-//! execution runs other threads first. A bisection moves the early step back through their turns, to
-//! the *late* step: just before it no continuation passes, and just after it one does. Compare Choi and
-//! Zeller, "Isolating failure-inducing thread schedules" (2002).
+//! The *early* step is the one that the failure takes there. The nearest pass runs other threads first. A bisection
+//! moves the early step back through their turns, to the *late* step: just before it no continuation passes, and just
+//! after it one does. If two threads each load and store a counter, the early step is the second load. It does
+//! harm up to the first thread's store, which is so the late step. Compare Choi and Zeller, "Isolating
+//! failure-inducing thread schedules" (2002).
 
-use super::divergence::Nearest;
-use super::probe::{Prefix, Probes, Tried};
+use super::reruns::{Pass, Prefix, Reruns, Tried};
 use crate::search::base::notes::LimitReached;
-use crate::search::oracles::Oracle;
 use crate::search::trace::frames::{Code, Frame};
-use crate::search::trace::resolved::{Action, ExecutionTrace, Participant, Step, Turn};
+use crate::search::trace::resolved::{Action, Participant, Step, Trace, Turn};
 use crate::shared::Choice;
 use crate::trace::{Awaited, Object};
 
@@ -21,21 +20,23 @@ const N_RECENT_STEPS: usize = 3;
 
 /// Two steps of a failure's execution, in whose other order the test has passed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Race {
-    pub(crate) early: usize,
-    pub(crate) late: usize,
-    /// `true` if the failure comes before the late step, which is then the execution's last.
-    pub(crate) is_late_missing: bool,
+pub(super) struct Race {
+    pub(super) early: usize,
+    pub(super) late: usize,
     /// A location that both use.
-    pub(crate) location: Option<Object>,
+    pub(super) location: Option<Object>,
+    /// The step with which the late participant has begun an update that the early step interrupts.
+    pub(super) first_end: Option<usize>,
+    /// `true` if the other order was only run until it was well past the failure.
+    pub(super) is_endless: bool,
 }
 
 /// A step of the failing execution, a step of the passing one, and a location that both use.
 #[derive(Clone, Copy)]
-pub(crate) struct Pair {
-    early: usize,
-    late: usize,
-    pub(crate) location: Option<Object>,
+pub(super) struct Pair {
+    pub(super) early: usize,
+    pub(super) late: usize,
+    pub(super) location: Option<Object>,
 }
 
 impl Pair {
@@ -48,34 +49,34 @@ impl Pair {
     }
 }
 
-pub(crate) fn find(
-    oracle: &mut Oracle<'_>,
-    probes: &mut Probes,
-    nearest: &Nearest,
-    failing: &ExecutionTrace,
-    passing: &ExecutionTrace,
+pub(super) fn find(
+    reruns: &mut impl Reruns,
+    failing: &Trace,
+    nearest: &Pass,
 ) -> Result<Option<Pair>, LimitReached> {
+    let Some(passing) = &nearest.trace else {
+        return Ok(None);
+    };
     let first_turn = passing.turn_after(nearest.decision);
     // The turn before is the same in both, at least up to the decision.
     let before = passing.turns.get(first_turn.saturating_sub(1));
     let fork = before.map_or(0, |turn| turn.steps[0]);
     match nearest.kind {
-        Choice::Run => pair_of_turns(oracle, probes, nearest, failing, passing),
+        Choice::Run => pair_of_turns(reruns, failing, passing, nearest.decision),
         _ => Ok(pair_of_stretches(failing, passing, fork)),
     }
 }
 
 fn pair_of_turns(
-    oracle: &mut Oracle<'_>,
-    probes: &mut Probes,
-    nearest: &Nearest,
-    failing: &ExecutionTrace,
-    passing: &ExecutionTrace,
+    reruns: &mut impl Reruns,
+    failing: &Trace,
+    passing: &Trace,
+    decision: u64,
 ) -> Result<Option<Pair>, LimitReached> {
-    let Some(early) = failing.turns.get(failing.turn_after(nearest.decision)) else {
+    let Some(early) = failing.turns.get(failing.turn_after(decision)) else {
         return Ok(None);
     };
-    let others = passing.turns[passing.turn_after(nearest.decision)..].iter();
+    let others = passing.turns[passing.turn_after(decision)..].iter();
     // A thread that finds its lock taken has not made its step yet.
     let is_put_off = |turn: &Turn| waits_for_lock(passing, turn) && !waits_for_lock(failing, early);
     let others =
@@ -86,11 +87,10 @@ fn pair_of_turns(
     }));
     let mut passes_after = |turn: usize, tried: Tried| {
         let prefix = Prefix {
-            of: &nearest.run,
             n_decisions: others[turn + 1].n_decided - 1,
-            then: Some(early.thread),
+            then: early.thread,
         };
-        Ok(probes.pass(oracle, prefix, tried)?.is_some())
+        reruns.can_pass(prefix, tried)
     };
 
     let Some(mut late) = others.len().checked_sub(1) else {
@@ -124,8 +124,8 @@ fn pair_of_turns(
     Ok(conflicts[late].or_else(unrelated))
 }
 
-fn waits_for_lock(execution: &ExecutionTrace, turn: &Turn) -> bool {
-    let last = turn.steps.last().map(|at| execution.steps[*at].action);
+fn waits_for_lock(trace: &Trace, turn: &Turn) -> bool {
+    let last = turn.steps.last().map(|at| trace.steps[*at].action);
     matches!(last, Some(Action::Wait(Awaited::Lock(..))))
 }
 
@@ -148,17 +148,13 @@ fn first_that(
 
 /// Compares the two stretches that have changed places after a timer, or among one thread's tasks. They
 /// cannot be interleaved, so an object is named only if they have no other in common.
-fn pair_of_stretches(
-    failing: &ExecutionTrace,
-    passing: &ExecutionTrace,
-    fork: usize,
-) -> Option<Pair> {
-    let rest = |execution: &ExecutionTrace| {
+fn pair_of_stretches(failing: &Trace, passing: &Trace, fork: usize) -> Option<Pair> {
+    let rest = |trace: &Trace| {
         let is_told = |at: &usize| {
-            let step = &execution.steps[*at];
+            let step = &trace.steps[*at];
             !step.is_minor() && !matches!(step.action, Action::Delay { .. })
         };
-        Vec::from_iter((fork..execution.steps.len()).filter(is_told))
+        Vec::from_iter((fork..trace.steps.len()).filter(is_told))
     };
     let (early, late) = (rest(failing), rest(passing));
     let n_alike = early.iter().zip(&late).take_while(|(a, b)| {
@@ -173,9 +169,9 @@ fn pair_of_stretches(
         early = &early[1..];
     }
 
-    let until = |execution: &ExecutionTrace, steps: &[usize], lineage: u64| {
+    let until = |trace: &Trace, steps: &[usize], lineage: u64| {
         let steps = steps.iter().copied().take(COMPARED_MAX);
-        Vec::from_iter(steps.take_while(|step| execution.lineage(*step) != lineage))
+        Vec::from_iter(steps.take_while(|step| trace.lineage(*step) != lineage))
     };
     let late = until(passing, late, failing.lineage(early[0]));
     let mut early = until(failing, early, overtaken);
@@ -193,10 +189,10 @@ fn pair_of_stretches(
 }
 
 /// Returns the pairs of steps that do not commute, those of bookkeeping last.
-fn conflicts(
-    failing: &ExecutionTrace,
+pub(super) fn conflicts(
+    failing: &Trace,
     early: &[usize],
-    passing: &ExecutionTrace,
+    passing: &Trace,
     late: &[usize],
 ) -> Vec<Pair> {
     // Two spawns share only the state of their runtime.
@@ -223,18 +219,14 @@ fn conflicts(
 }
 
 /// Returns the step that stands for a turn.
-fn main_step(execution: &ExecutionTrace, steps: &[usize]) -> Option<usize> {
+fn main_step(trace: &Trace, steps: &[usize]) -> Option<usize> {
     let steps = steps.iter().copied();
-    let placed = steps.filter(|step| !execution.steps[*step].stack.is_empty());
-    placed.min_by_key(|step| execution.steps[*step].is_minor())
+    let placed = steps.filter(|step| !trace.steps[*step].stack.is_empty());
+    placed.min_by_key(|step| trace.steps[*step].is_minor())
 }
 
 /// Finds the late step in the failing execution, or else adds it.
-pub(crate) fn locate(
-    failing: &mut ExecutionTrace,
-    passing: &ExecutionTrace,
-    pair: Pair,
-) -> Option<Race> {
+pub(super) fn locate(failing: &mut Trace, passing: &Trace, pair: Pair) -> Option<Race> {
     let Pair {
         early,
         late,
@@ -253,65 +245,74 @@ pub(crate) fn locate(
     if location.is_none() && (failing.ends_task(early) || passing.ends_task(late)) {
         return None;
     }
-    let is_alike = |execution: &ExecutionTrace, at: usize| {
-        let step = &execution.steps[at];
-        execution.lineage(at) == lineage
-            && (&step.stack, &step.callee) == (&wanted.stack, &wanted.callee)
-            && (!wanted.callee.method.is_empty() || step.action == wanted.action)
-    };
-    let n_earlier = (0..late).filter(|at| is_alike(passing, *at)).count();
-    let mut alike = (0..failing.steps.len()).filter(|at| is_alike(failing, *at));
-    let found = alike.nth(n_earlier).filter(|at| {
+    let found = counterpart(failing, passing, late).filter(|at| {
         let mut touches = failing.steps[*at].touches.iter();
         *at > early && location.is_none_or(|it| touches.any(|touch| touch.location == it))
     });
-
-    if found.is_none() {
-        let action = match wanted.action {
-            Action::Spawn(other) => Action::Spawn(adopt(failing, &passing.participants[other])),
-            Action::Join(other) => Action::Join(adopt(failing, &passing.participants[other])),
-            action => action,
-        };
-        let participant = adopt(failing, &passing.participants[wanted.participant]);
-        failing.steps.push(Step {
-            participant,
-            action,
-            ..wanted.clone()
-        });
-    }
     Some(Race {
         early,
-        late: found.unwrap_or(failing.steps.len() - 1),
-        is_late_missing: found.is_none(),
+        late: found.unwrap_or_else(|| adopt_step(failing, passing, late)),
         location,
+        first_end: None,
+        is_endless: false,
     })
 }
 
+/// Returns the step of a failure in which the same participant makes the same call as in a step of a pass, for the
+/// same time.
+pub(super) fn counterpart(failing: &Trace, passing: &Trace, step: usize) -> Option<usize> {
+    let wanted = &passing.steps[step];
+    let is_alike = |trace: &Trace, at: usize| {
+        let other = &trace.steps[at];
+        trace.lineage(at) == passing.lineage(step)
+            && (&other.stack, &other.callee) == (&wanted.stack, &wanted.callee)
+            && (!wanted.callee.method.is_empty() || other.action == wanted.action)
+    };
+    let n_earlier = (0..step).filter(|at| is_alike(passing, *at)).count();
+    let mut alike = (0..failing.steps.len()).filter(|at| is_alike(failing, *at));
+    alike.nth(n_earlier)
+}
+
+/// Appends a step of a pass to a failure, as a missing one, and returns its index.
+pub(super) fn adopt_step(failing: &mut Trace, passing: &Trace, step: usize) -> usize {
+    let wanted = &passing.steps[step];
+    let action = match wanted.action {
+        Action::Spawn(other) => Action::Spawn(adopt(failing, &passing.participants[other])),
+        Action::Join(other) => Action::Join(adopt(failing, &passing.participants[other])),
+        action => action,
+    };
+    let participant = adopt(failing, &passing.participants[wanted.participant]);
+    failing.steps.push(Step {
+        participant,
+        action,
+        is_missing: true,
+        ..wanted.clone()
+    });
+    failing.steps.len() - 1
+}
+
 /// Returns the index of a participant of another execution.
-fn adopt(execution: &mut ExecutionTrace, participant: &Participant) -> usize {
-    let known = (execution.participants.iter()).position(|it| it.lineage == participant.lineage);
+fn adopt(trace: &mut Trace, participant: &Participant) -> usize {
+    let known = (trace.participants.iter()).position(|it| it.lineage == participant.lineage);
     known.unwrap_or_else(|| {
-        execution.participants.push(Participant {
+        trace.participants.push(Participant {
             actor: None,
             ..participant.clone()
         });
-        execution.participants.len() - 1
+        trace.participants.len() - 1
     })
 }
 
 impl Race {
     /// Returns `true` if the test's own function races, and its assertion is the first to fail. Only the
     /// contract of the code under test says whether the test has looked at the wrong moment.
-    pub(crate) fn is_observed_by_test(&self, execution: &ExecutionTrace) -> bool {
-        let panic = execution
-            .steps
-            .iter()
-            .find(|step| step.action == Action::Panic);
+    pub(super) fn is_observed_by_test(&self, trace: &Trace) -> bool {
+        let panic = trace.steps.iter().find(|step| step.action == Action::Panic);
         [self.early, self.late]
             .iter()
-            .any(|at| execution.steps[*at].participant == execution.test)
+            .any(|at| trace.steps[*at].participant == trace.test)
             && panic.is_some_and(|it| {
-                it.participant == execution.test
+                it.participant == trace.test
                     && it.stack.iter().all(|frame| frame.code == Code::Test)
             })
     }
@@ -319,12 +320,12 @@ impl Race {
     /// Returns `true` if only test code could have assumed the order: it makes both steps and the first
     /// panic, neither participant has relied on other code to order them, and neither is interrupted in its use
     /// of the object, as in a lost update.
-    pub(crate) fn is_assumed_by_test(&self, execution: &ExecutionTrace) -> bool {
+    pub(super) fn is_assumed_by_test(&self, trace: &Trace) -> bool {
         let is_test_code = |step: &Step| {
             !step.stack.is_empty() && step.stack.iter().all(|frame| frame.code == Code::Test)
         };
         let is_midway = |step: &Step| {
-            let earlier = execution.steps[..self.early].iter().rev();
+            let earlier = trace.steps[..self.early].iter().rev();
             let own = earlier.filter(|it| it.participant == step.participant && !it.is_minor());
             own.take(N_RECENT_STEPS).any(|it| {
                 matches!(it.action, Action::Atomic { .. } | Action::Lock(_))
@@ -332,21 +333,20 @@ impl Race {
             })
         };
         let is_spawned_by_test = |step: &Step| {
-            let mut frames = execution.participants[step.participant].spawned_at.iter();
+            let mut frames = trace.participants[step.participant].spawned_at.iter();
             frames.all(|frame| frame.code == Code::Test)
         };
-        let (early, late) = (&execution.steps[self.early], &execution.steps[self.late]);
-        let mut later = execution.steps[self.early..].iter();
+        let (early, late) = (&trace.steps[self.early], &trace.steps[self.late]);
+        let mut later = trace.steps[self.early..].iter();
         let panic = later.find(|step| step.action == Action::Panic);
         let is_racing = |participant: usize| {
             participant == early.participant || participant == late.participant
         };
-        let mut since_spawn = (execution.steps.iter().take(self.late))
+        let mut since_spawn = (trace.steps.iter().take(self.late))
             .skip_while(|step| match step.action {
                 Action::Spawn(child) => !is_racing(child),
                 _ => {
-                    !(execution.participants[step.participant].is_branch
-                        && is_racing(step.participant))
+                    !(trace.participants[step.participant].is_branch && is_racing(step.participant))
                 }
             })
             .filter(|step| is_racing(step.participant) && !step.is_minor());

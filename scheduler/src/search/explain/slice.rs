@@ -1,41 +1,63 @@
 //! The choice of the steps that a story shows.
 //!
 //! From the race and the failure, the nearest rows on which they depend are taken until the screen is
-//! full: a participant's earlier uses of shared objects, and the changes that those have seen.
+//! full: a participant's earlier uses of shared objects, and the changes that those have seen. For a
+//! lost update that gives the other thread's load and store, and leaves out all that only one thread touches. An
+//! earlier change counts as nearer than an earlier step of the same participant, since it is what a reader cannot guess.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::mem::discriminant;
 
 use super::ending::FinalState;
 use super::focus::Focus;
 use super::race::Race;
 use crate::search::base::places::ObjectKind;
-use crate::search::trace::resolved::{Action, ExecutionTrace, Step};
+use crate::search::trace::resolved::{Action, Step, Trace};
 use crate::trace::{Awaited, Object};
 use crate::trace_roles::Use;
 
-/// The number of rows that are added to the necessary ones, and the same if a dependency is open.
+/// The number of rows that are added to the necessary ones.
 const N_CAUSES: usize = 5;
+/// That number if a dependency is open, whose code the reader does not know.
 const N_CAUSES_IN_DEPENDENCY: usize = 10;
 /// The number of participants beyond which no cause adds another.
 const PARTICIPANTS_MAX: usize = 5;
 
-/// The distances to a change that a row has seen, to the participant's row before, and to a failure from its
-/// race.
+/// The distance from a row to a change that it has seen.
 const TO_SOURCE: u32 = 2;
+/// The distance from a row to the participant's row before.
 const TO_PREVIOUS: u32 = 3;
+/// The distance from a race to its failure.
 const TO_FAILURE: u32 = 4;
+/// The distance beyond which no row is shown.
 const DISTANCE_MAX: u32 = 20;
+
+/// The number of rows of a long story.
+const LONG_ROWS_MAX: usize = 120;
+/// The number of participants beyond which a long story adds none.
+const LONG_PARTICIPANTS_MAX: usize = 8;
+/// The number of a loop's rounds beyond which a long story adds none.
+const LONG_ROUNDS_MAX: usize = 4;
+
+/// The extent of a story.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Length {
+    /// The rows that fit on a screen.
+    Short,
+    /// Those and their neighbours.
+    Long,
+}
 
 /// One or more steps of a participant, in one call.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Row {
+pub(super) struct Row {
     /// The step that stands for all.
-    pub(crate) step: usize,
+    pub(super) step: usize,
     /// The number of that step's inner frames that are in closed functions.
-    pub(crate) n_hidden: usize,
+    pub(super) n_hidden: usize,
     /// `true` if the step takes a lock that is released before the next row.
-    pub(crate) is_brief: bool,
+    pub(super) is_brief: bool,
     is_shared: bool,
     /// `true` for a wait whose call ends in the participant's next row.
     has_result: bool,
@@ -47,8 +69,8 @@ pub(crate) struct Row {
 
 impl Row {
     /// Returns `true` if the row stands for the whole call of a function that is not open.
-    pub(crate) fn is_call(&self, execution: &ExecutionTrace) -> bool {
-        let step = &execution.steps[self.step];
+    pub(super) fn is_call(&self, trace: &Trace) -> bool {
+        let step = &trace.steps[self.step];
         self.n_hidden > step.n_wrappers()
             && !matches!(
                 step.action,
@@ -58,21 +80,18 @@ impl Row {
 }
 
 /// Returns the rows of a story, in order.
-pub(crate) fn rows(
-    execution: &ExecutionTrace,
+pub(super) fn rows(
+    trace: &Trace,
     final_state: &FinalState,
     race: Option<&Race>,
+    length: Length,
 ) -> Vec<Row> {
     let racing = Vec::from_iter(race.iter().flat_map(|race| [race.early, race.late]));
     let mut necessary = BTreeSet::from_iter(racing.iter().chain(&final_state.steps).copied());
-    let focus = Focus::new(execution, final_state, race);
+    let focus = Focus::new(trace, final_state, race);
     necessary.extend(&final_state.context);
-    let (all, row_of_step) = group(
-        execution,
-        &focus,
-        &necessary,
-        race.and_then(|it| it.location),
-    );
+    necessary.extend(race.and_then(|race| race.first_end));
+    let (all, row_of_step) = group(trace, &focus, &necessary, race.and_then(|it| it.location));
 
     let mut chosen = BTreeSet::new();
     let mut seeds = Vec::new();
@@ -89,7 +108,7 @@ pub(crate) fn rows(
     }
     seeds.extend(
         race.into_iter()
-            .flat_map(|race| around_race(execution, &all, race, final_state)),
+            .flat_map(|race| around_race(trace, &all, race, final_state)),
     );
     for (distance, steps) in (TO_PREVIOUS..).zip(&focus.meetings) {
         let rows = steps.iter().filter_map(|step| row_of_step[*step]);
@@ -100,30 +119,83 @@ pub(crate) fn rows(
     } else {
         N_CAUSES
     };
-    add_causes(execution, &all, seeds, n_causes, &mut chosen);
-    add_lives(execution, &all, &mut chosen);
-    let mut rows = with_unlocks(execution, &all, &chosen);
+    add_causes(trace, &all, seeds, n_causes, &mut chosen);
+    remove_parts_of_calls(trace, &all, &necessary, &mut chosen);
+    add_lives(trace, &all, &mut chosen);
+    let mut rows = with_unlocks(trace, &all, &chosen);
     // A closed call is in two rows if a step that is not shown came in between.
     rows.dedup_by(|next, row| {
-        let step = &execution.steps[next.step];
+        let step = &trace.steps[next.step];
         [&*row, next]
             .iter()
-            .all(|it| it.is_call(execution) && !necessary.contains(&it.step))
-            && step.participant == execution.steps[row.step].participant
-            && continues(execution, row, step, next.n_hidden)
+            .all(|it| it.is_call(trace) && !necessary.contains(&it.step))
+            && step.participant == trace.steps[row.step].participant
+            && continues(trace, row, step, next.n_hidden)
     });
+    if length == Length::Long {
+        rows = with_neighbours(trace, &all, rows);
+    }
+
+    // A missing step is shown where it was still due.
+    let has_failed =
+        |row: &Row| matches!(trace.steps[row.step].action, Action::Panic | Action::Fail);
+    if let [.., failure, last] = &mut rows[..]
+        && trace.steps[last.step].is_missing
+        && has_failed(failure)
+        && !racing.contains(&failure.step)
+    {
+        std::mem::swap(failure, last);
+    }
+    rows
+}
+
+/// Adds the rows that are nearest in time to the chosen ones, as far as their participants get a column.
+fn with_neighbours(trace: &Trace, all: &[Row], chosen: Vec<Row>) -> Vec<Row> {
+    let participant = |row: &Row| trace.steps[row.step].participant;
+    let mut participants = BTreeSet::from_iter(chosen.iter().map(participant));
+    let steps = BTreeSet::from_iter(chosen.iter().map(|row| row.step));
+    let mut others = Vec::from_iter(all.iter().filter(|row| !steps.contains(&row.step)));
+    others.sort_by_cached_key(|row| steps.iter().map(|it| it.abs_diff(row.step)).min());
+
+    // Each release has its own row here.
+    let mut rows = Vec::from_iter(chosen.into_iter().map(|row| Row {
+        is_brief: false,
+        ..row
+    }));
+    for row in others {
+        if rows.len() >= LONG_ROWS_MAX {
+            break;
+        }
+        let has_column =
+            participants.contains(&participant(row)) || participants.len() < LONG_PARTICIPANTS_MAX;
+        let step = &trace.steps[row.step];
+        let alike = rows.iter().map(|it| &trace.steps[it.step]).filter(|it| {
+            it.participant == step.participant
+                && discriminant(&it.action) == discriminant(&step.action)
+                && it.stack == step.stack
+        });
+        // A fault's row already tells what came of the call.
+        let has_fault = trace.steps[..row.step]
+            .last()
+            .is_some_and(|it| matches!(it.action, Action::Fault(_)) && it.stack == step.stack);
+        if has_column && !has_fault && alike.count() < LONG_ROUNDS_MAX {
+            participants.insert(participant(row));
+            rows.push(row.clone());
+        }
+    }
+    rows.sort_by_key(|row| row.step);
     rows
 }
 
 /// Joins the steps into rows, and links each row to those on which it depends. Also returns each step's row.
 fn group(
-    execution: &ExecutionTrace,
+    trace: &Trace,
     focus: &Focus<'_>,
     necessary: &BTreeSet<usize>,
     contested: Option<Object>,
 ) -> (Vec<Row>, Vec<Option<usize>>) {
-    let mut row_of_step = vec![None; execution.steps.len()];
-    let shared = shared_locations(execution);
+    let mut row_of_step = vec![None; trace.steps.len()];
+    let shared = shared_locations(trace);
     let mut rows: Vec<Row> = Vec::new();
     let mut last_of_participant = BTreeMap::new();
     let mut last_change: BTreeMap<Object, usize> = BTreeMap::new();
@@ -132,7 +204,7 @@ fn group(
     // No row grows past a necessary one.
     let mut last_necessary = 0;
 
-    for (at, step) in execution.steps.iter().enumerate() {
+    for (at, step) in trace.steps.iter().enumerate() {
         let locations = || step.touches.iter().map(|touch| touch.location);
         let mut sources =
             Vec::from_iter(locations().filter_map(|it| last_change.get(&it).copied()));
@@ -160,14 +232,14 @@ fn group(
                 .count();
             let is_last = *previous + 1 == rows.len();
             *previous >= last_necessary
-                && (n_necessary == 0 || (n_necessary == 1 && is_last && row.is_call(execution)))
+                && (n_necessary == 0 || (n_necessary == 1 && is_last && row.is_call(trace)))
                 && sources.iter().all(|source| source <= previous)
-                && continues(execution, row, step, n_hidden)
+                && continues(trace, row, step, n_hidden)
         });
         let row_idx = joined.unwrap_or(rows.len());
         if joined.is_none() {
             if let Some(wait) = previous {
-                rows[wait].has_result = execution.steps[rows[wait].step].stack == step.stack;
+                rows[wait].has_result = trace.steps[rows[wait].step].stack == step.stack;
             }
             rows.push(Row {
                 previous: previous.or(spawns.get(&step.participant).copied()),
@@ -222,10 +294,10 @@ fn follow_guards(
 }
 
 /// Returns the locations that several participants use, and that change.
-fn shared_locations(execution: &ExecutionTrace) -> BTreeSet<Object> {
+fn shared_locations(trace: &Trace) -> BTreeSet<Object> {
     let mut first_users = BTreeMap::new();
     let (mut several, mut changed) = (BTreeSet::new(), BTreeSet::new());
-    for step in execution.steps.iter().filter(|step| !step.is_minor()) {
+    for step in trace.steps.iter().filter(|step| !step.is_minor()) {
         for touch in &step.touches {
             if *first_users
                 .entry(touch.location)
@@ -241,11 +313,11 @@ fn shared_locations(execution: &ExecutionTrace) -> BTreeSet<Object> {
 }
 
 /// Returns `true` if a step belongs to the same call as a row, or only repeats it.
-fn continues(execution: &ExecutionTrace, row: &Row, step: &Step, n_hidden: usize) -> bool {
-    let last = &execution.steps[row.step];
+fn continues(trace: &Trace, row: &Row, step: &Step, n_hidden: usize) -> bool {
+    let last = &trace.steps[row.step];
     last.stack[row.n_hidden..] == step.stack[n_hidden..]
         && !matches!(step.action, Action::Spawn(_) | Action::End)
-        && (row.is_call(execution)
+        && (row.is_call(trace)
             || last.action == Action::Call
             || (last.action, last.object) == (step.action, step.object))
 }
@@ -253,17 +325,17 @@ fn continues(execution: &ExecutionTrace, row: &Row, step: &Step, n_hidden: usize
 /// Returns the rows that give a race its meaning, each with a distance: where both participants stood, how
 /// they had last used the object, and what came of it.
 fn around_race(
-    execution: &ExecutionTrace,
+    trace: &Trace,
     rows: &[Row],
     race: &Race,
     final_state: &FinalState,
 ) -> Vec<(u32, usize)> {
-    let step = |at: usize| &execution.steps[rows[at].step];
+    let step = |at: usize| &trace.steps[rows[at].step];
     let mut seeds = Vec::new();
     for racing in [race.early, race.late] {
-        let participant = execution.steps[racing].participant;
+        let participant = trace.steps[racing].participant;
         let own = (0..rows.len())
-            .filter(|at| step(*at).participant == participant && tells(execution, &rows[*at]));
+            .filter(|at| step(*at).participant == participant && tells(trace, &rows[*at]));
         let (before, after): (Vec<_>, Vec<_>) = own.partition(|at| rows[*at].step < race.early);
         let uses_object = |at: &&usize| {
             step(**at)
@@ -284,8 +356,8 @@ fn around_race(
 }
 
 /// Returns `true` if a row is worth a place by itself.
-fn tells(execution: &ExecutionTrace, row: &Row) -> bool {
-    let step = &execution.steps[row.step];
+fn tells(trace: &Trace, row: &Row) -> bool {
+    let step = &trace.steps[row.step];
     match step.action {
         Action::Unlock if row.n_hidden == 0 => false,
         Action::Spawn(_) | Action::End | Action::Join(_) | Action::Delay { .. } => false,
@@ -299,13 +371,13 @@ fn tells(execution: &ExecutionTrace, row: &Row) -> bool {
 
 /// Adds the rows that are nearest to the seeds, each of which has a distance.
 fn add_causes(
-    execution: &ExecutionTrace,
+    trace: &Trace,
     rows: &[Row],
     seeds: Vec<(u32, usize)>,
     n_causes: usize,
     chosen: &mut BTreeSet<usize>,
 ) {
-    let step = |at: usize| &execution.steps[rows[at].step];
+    let step = |at: usize| &trace.steps[rows[at].step];
     let call = |at: usize| (step(at).participant, &step(at).stack[rows[at].n_hidden..]);
     let n_rows = chosen.len() + n_causes;
     let mut seen = BTreeSet::new();
@@ -321,7 +393,7 @@ fn add_causes(
             BTreeSet::from_iter(chosen.iter().chain([&at]).map(|it| step(*it).participant));
         // Two rounds of a loop say as much as all.
         let n_alike = chosen.iter().filter(|it| call(**it) == call(at)).count();
-        if tells(execution, &rows[at]) && participants.len() <= PARTICIPANTS_MAX && n_alike < 2 {
+        if tells(trace, &rows[at]) && participants.len() <= PARTICIPANTS_MAX && n_alike < 2 {
             chosen.insert(at);
         }
         let is_shown = chosen.contains(&at);
@@ -329,7 +401,7 @@ fn add_causes(
         queue.extend(rows[at].previous.map(|row| (Reverse(next), row)));
         if is_shown
             || matches!(step(at).action, Action::Join(_))
-            || execution.joined_task(step(at)).is_some()
+            || trace.joined_task(step(at)).is_some()
         {
             let sources = rows[at].sources.iter();
             queue.extend(sources.map(|row| (Reverse(distance + TO_SOURCE), *row)));
@@ -337,16 +409,42 @@ fn add_causes(
     }
 }
 
+/// Leaves only the necessary row of a closed call, although other participants have steps within it.
+fn remove_parts_of_calls(
+    trace: &Trace,
+    rows: &[Row],
+    necessary: &BTreeSet<usize>,
+    chosen: &mut BTreeSet<usize>,
+) {
+    let is_same_call = |first: usize, second: usize| {
+        let [first, second] = [&rows[first], &rows[second]];
+        let step = &trace.steps[second.step];
+        first.is_call(trace)
+            && second.is_call(trace)
+            && continues(trace, first, step, second.n_hidden)
+    };
+    for (second, row) in rows.iter().enumerate() {
+        let Some(first) = row.previous.filter(|first| is_same_call(*first, second)) else {
+            continue;
+        };
+        match [first, second].map(|at| necessary.contains(&rows[at].step)) {
+            [true, false] => chosen.remove(&second),
+            [false, true] => chosen.remove(&first),
+            _ => false,
+        };
+    }
+}
+
 /// Adds the spawns of the participants that have rows, and the end of each that does nothing after them.
-fn add_lives(execution: &ExecutionTrace, rows: &[Row], chosen: &mut BTreeSet<usize>) {
-    let step = |at: usize| &execution.steps[rows[at].step];
+fn add_lives(trace: &Trace, rows: &[Row], chosen: &mut BTreeSet<usize>) {
+    let step = |at: usize| &trace.steps[rows[at].step];
     let participants = BTreeSet::from_iter(chosen.iter().map(|at| step(*at).participant));
     for at in (0..rows.len()).filter(|at| participants.contains(&step(*at).participant)) {
         let is_told = match step(at).action {
             Action::Spawn(child) => participants.contains(&child),
             Action::End => {
                 let mut earlier = std::iter::successors(rows[at].previous, |it| rows[*it].previous);
-                let last = earlier.find(|it| chosen.contains(it) || tells(execution, &rows[*it]));
+                let last = earlier.find(|it| chosen.contains(it) || tells(trace, &rows[*it]));
                 last.is_some_and(|it| {
                     chosen.contains(&it)
                         && !matches!(step(it).action, Action::Panic | Action::Cancel)
@@ -359,14 +457,13 @@ fn add_lives(execution: &ExecutionTrace, rows: &[Row], chosen: &mut BTreeSet<usi
 }
 
 /// Returns the chosen rows, and the release of each lock that is held across another.
-fn with_unlocks(execution: &ExecutionTrace, rows: &[Row], chosen: &BTreeSet<usize>) -> Vec<Row> {
+fn with_unlocks(trace: &Trace, rows: &[Row], chosen: &BTreeSet<usize>) -> Vec<Row> {
     let mut shown = BTreeMap::from_iter(chosen.iter().map(|at| (*at, rows[*at].clone())));
     for &at in chosen {
         let Some(unlock) = rows[at].unlock.filter(|unlock| *unlock > at) else {
             continue;
         };
-        if chosen.range(at + 1..=unlock).next().is_some()
-            || execution.forgets_permit(rows[unlock].step)
+        if chosen.range(at + 1..=unlock).next().is_some() || trace.forgets_permit(rows[unlock].step)
         {
             shown.insert(unlock, rows[unlock].clone());
         } else if let Some(row) = shown.get_mut(&at) {

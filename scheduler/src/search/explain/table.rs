@@ -1,4 +1,7 @@
 //! The table of steps as the runner gets it: with names, and with periodic steps folded.
+//!
+//! A retry loop of three steps that runs 500 times becomes those three and one row for the repeats. At each row,
+//! the period that saves the most rows is folded.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,11 +9,10 @@ use super::divergence::Divergence;
 use crate::json::{Value, json};
 use crate::search::base::notes::Note;
 use crate::search::base::places::{Effect, ObjectKind};
-use crate::search::executor::run::Run;
 use crate::search::trace::signature::Signature;
 use crate::search::trace::steps::{Row, StepKind};
-use crate::shared::{Actor, Shared};
-use crate::subject::{Subject, test_paths};
+use crate::search::trace::thread_names::given_name;
+use crate::shared::Actor;
 use crate::waits::internal::Mode;
 
 /// The number of steps of the longest period that is folded.
@@ -31,6 +33,8 @@ pub(crate) struct Table {
     pub(crate) explanation: Vec<String>,
     pub(crate) signature: Option<Signature>,
     pub(crate) story: Option<Value>,
+    /// The same story with more rows.
+    pub(crate) long_story: Option<Value>,
 }
 
 /// The names of actors and locks.
@@ -59,35 +63,6 @@ impl Table {
             ..Table::default()
         }
     }
-}
-
-/// Returns the name that each thread of the last execution has given itself, or nothing.
-pub(crate) fn thread_names(shared: &Shared, run: &Run, test: &str) -> Vec<String> {
-    let mut names = Vec::new();
-    for bytes in &shared.names {
-        names.push(
-            String::from_utf8_lossy(bytes)
-                .trim_end_matches('\0')
-                .to_owned(),
-        );
-    }
-    names[run.outcome.test_thread] = "main".to_owned();
-    if shared.subject == Subject::Pair {
-        // The system keeps only the first bytes of a thread's name, which tests often share.
-        let functions =
-            Vec::from_iter(test_paths(test).filter_map(|path| path.rsplit("::").next()));
-        for ((thread, path), function) in run
-            .outcome
-            .pair_threads
-            .into_iter()
-            .zip(test_paths(test))
-            .zip(&functions)
-        {
-            let are_namesakes = functions.iter().all(|other| other == function);
-            names[thread] = if are_namesakes { path } else { function }.to_owned();
-        }
-    }
-    names
 }
 
 /// Renders the rows.
@@ -186,11 +161,10 @@ impl<'a> Names<'a> {
     }
 
     /// Returns the name that a thread has given itself, unless that is the one of all tokio's.
-    pub(crate) fn given_name(&self, actor: Actor) -> Option<&'a str> {
+    fn given_name(&self, actor: Actor) -> Option<&'a str> {
         match actor {
             Actor::Clock => Some("clock"),
-            Actor::Thread(thread) => Some(self.threads[thread].as_str())
-                .filter(|name| !name.is_empty() && !name.starts_with("tokio-r")),
+            Actor::Thread(thread) => given_name(self.threads, thread),
             Actor::Task(_) => None,
         }
     }

@@ -1,23 +1,22 @@
 //! A story as the runner gets it (`model-runner/src/protocol/story.rs`). The runner reads the names of
 //! objects from the source, at the uses that are listed here.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
 use super::ending::FinalState;
+use super::explanation::Explanation;
 use super::race::Race;
-use super::slice::Row;
-use super::table::{Names, mode_id, object_kind_id};
-use crate::faults::InjectedFault;
+use super::slice::{self, Length, Row};
+use super::table::{mode_id, object_kind_id};
 use crate::json::{Value, json};
-use crate::search::base::hints::Hints;
 use crate::search::base::places::Effect;
-use crate::search::oracles::faults;
 use crate::search::trace::frames::{Code, Frame, ValueType};
-use crate::search::trace::resolved::{Action, ExecutionTrace, Peer, Step};
+use crate::search::trace::resolved::{Action, Peer, Step, Trace};
+use crate::shared::Actor;
 use crate::subject::Subject;
-use crate::trace::{Awaited, IoVerb, Object};
+use crate::trace::{Awaited, Borrow, IoVerb, Object};
 use crate::trace_roles::{End, Use};
 use crate::waits::internal::{ActorStatus, Ending, Mode};
 
@@ -27,15 +26,12 @@ const USES_MAX: usize = 6;
 const DECIMAL_MAX: u64 = 99_999;
 
 /// All that a story is written from.
-pub(crate) struct Writer<'a> {
-    pub(crate) subject: Subject,
-    pub(crate) execution: &'a ExecutionTrace,
-    pub(crate) final_state: &'a FinalState,
-    pub(crate) race: Option<&'a Race>,
-    pub(crate) rows: &'a [Row],
-    pub(crate) names: &'a Names<'a>,
-    pub(crate) hints: &'a Hints,
-    pub(crate) injected_faults: &'a [InjectedFault],
+struct Writer<'a> {
+    trace: &'a Trace,
+    final_state: &'a FinalState,
+    race: Option<&'a Race>,
+    rows: &'a [Row],
+    names: &'a BTreeMap<Actor, String>,
 }
 
 /// The things that the steps refer to by position.
@@ -46,15 +42,51 @@ struct Cast {
     pointers: Vec<u64>,
 }
 
+/// Returns the story of a failure. `names` are those of the table of steps.
+pub(super) fn story(
+    explanation: &Explanation,
+    names: &BTreeMap<Actor, String>,
+    length: Length,
+) -> Value {
+    let Explanation {
+        trace,
+        final_state,
+        race,
+        ..
+    } = explanation;
+    let write = |length, participants| {
+        let rows = &slice::rows(trace, final_state, race.as_ref(), length);
+        Writer {
+            trace,
+            final_state,
+            race: race.as_ref(),
+            rows,
+            names,
+        }
+        .story(participants)
+    };
+    let (short, participants) = write(Length::Short, Vec::new());
+    match length {
+        Length::Short => short,
+        // Namesakes are numbered in this order, so they keep their numbers.
+        Length::Long => write(Length::Long, participants).0,
+    }
+}
+
 impl Writer<'_> {
-    pub(crate) fn story(&self) -> Value {
-        let steps = &self.execution.steps;
-        let participants =
-            BTreeSet::from_iter(self.rows.iter().map(|row| steps[row.step].participant));
+    /// Returns the story and its participants, which begin with the given ones.
+    fn story(&self, participants: Vec<usize>) -> (Value, Vec<usize>) {
         let mut cast = Cast {
-            participants: participants.into_iter().collect(),
+            participants,
             ..Cast::default()
         };
+        let with_rows = self
+            .rows
+            .iter()
+            .map(|row| self.trace.steps[row.step].participant);
+        for participant in BTreeSet::from_iter(with_rows) {
+            position(&mut cast.participants, participant);
+        }
         let rows = Vec::from_iter(self.rows.iter().map(|row| self.step(row, &mut cast)));
         let mut stuck = Vec::new();
         for wait in &self.final_state.stuck {
@@ -63,13 +95,29 @@ impl Writer<'_> {
         }
         let race = self.race.map(|race| {
             let object = race.location.map(|it| position(&mut cast.objects, it));
-            json!({"early": self.row_of(race.early), "late": self.row_of(race.late), "object": object})
+            json!({
+                "early": self.row_of(race.early), "late": self.row_of(race.late), "object": object, "endless": race.is_endless,
+                "first_end": race.first_end.and_then(|step| self.row_of(step)),
+                "reader": self.only_reader(race).and_then(|step| self.row_of(step)),
+            })
         });
-        json!({
+        let story = json!({
             "actors": Vec::from_iter(cast.participants.iter().map(|participant| self.actor(*participant))),
             "objects": Vec::from_iter(cast.objects.iter().map(|object| self.object(*object))),
-            "steps": rows, "race": race, "stuck": stuck, "subject": self.subject.id(),
-        })
+            "steps": rows, "race": race, "stuck": stuck, "subject": self.trace.subject.id(),
+            "beside_child": self.final_state.look_beside_child.and_then(|step| self.row_of(step)),
+        });
+        (story, cast.participants)
+    }
+
+    /// Returns the racing acquisition that only reads the lock's data, if the other one changes that.
+    fn only_reader(&self, race: &Race) -> Option<usize> {
+        match [race.early, race.late].map(|at| self.trace.steps[at].borrow) {
+            _ if race.location.is_none() => None,
+            [Some(Borrow::Shared), Some(Borrow::Mutable)] => Some(race.early),
+            [Some(Borrow::Mutable), Some(Borrow::Shared)] => Some(race.late),
+            _ => None,
+        }
     }
 
     fn row_of(&self, step: usize) -> Option<usize> {
@@ -84,15 +132,14 @@ impl Writer<'_> {
     }
 
     fn is_between_calls(&self, race: &Race) -> bool {
-        self.racing_rows(race)
-            .all(|row| row.is_call(self.execution))
+        self.racing_rows(race).all(|row| row.is_call(self.trace))
     }
 
     /// Returns a step's object. The two racing calls may begin at different atomics of theirs.
     fn object_of(&self, step: &Step) -> Option<Object> {
         let object = step.object?;
         let contested = self.race.and_then(|race| {
-            let objects = [race.early, race.late].map(|at| self.execution.steps[at].object);
+            let objects = [race.early, race.late].map(|at| self.trace.steps[at].object);
             let is_its_channel = |it: &Object| {
                 object.address == 0 && object.made == it.made && self.is_between_calls(race)
             };
@@ -103,14 +150,14 @@ impl Writer<'_> {
     }
 
     fn step(&self, row: &Row, cast: &mut Cast) -> Value {
-        let step = &self.execution.steps[row.step];
-        let is_missing = (self.race).is_some_and(|it| it.is_late_missing && it.late == row.step);
+        let step = &self.trace.steps[row.step];
+        let is_missing = step.is_missing;
         let mut value = json!({
             "actor": position(&mut cast.participants, step.participant),
             "calls": Vec::from_iter(step.stack[row.n_hidden..].iter().map(site)),
             "missing": is_missing,
         });
-        if row.is_call(self.execution) {
+        if row.is_call(self.trace) {
             value["action"] = match step.action {
                 Action::Wait(_) => json!({"kind": "wait", "until": "wake-up"}),
                 _ => json!({"kind": "call"}),
@@ -123,7 +170,7 @@ impl Writer<'_> {
             Action::Atomic { .. } if is_missing && step.callee.method != "store" => {
                 json!({"kind": "call"})
             }
-            _ if self.execution.forgets_permit(row.step) => json!({"kind": "call"}),
+            _ if self.trace.forgets_permit(row.step) => json!({"kind": "call"}),
             _ => self.action(step, row, cast),
         };
         value["method"] = json!(step.callee.method);
@@ -149,7 +196,7 @@ impl Writer<'_> {
             Action::Lock(mode) => {
                 return json!({"kind": "lock", "mode": mode_id(mode), "brief": row.is_brief});
             }
-            Action::Wait(_) if self.execution.joined_task(step).is_some() => {
+            Action::Wait(_) if self.trace.joined_task(step).is_some() => {
                 return json!({"kind": "wait", "until": "end"});
             }
             Action::Wait(awaited) => return json!({"kind": "wait", "until": awaited_id(awaited)}),
@@ -161,10 +208,7 @@ impl Writer<'_> {
                 return json!({"kind": "error", "text": error.to_string()});
             }
             Action::Fault(injected_fault) => {
-                let text = self
-                    .injected_faults
-                    .get(injected_fault)
-                    .map(faults::describe);
+                let text = self.trace.faults.get(injected_fault).cloned();
                 return json!({"kind": "fault", "text": text.unwrap_or_default()});
             }
             Action::Delay { ns } => {
@@ -184,6 +228,7 @@ impl Writer<'_> {
             Action::Panic => "panic",
             Action::Fail => "fail",
             Action::PassError => "pass-error",
+            Action::StartChild => "start-child",
         };
         json!({"kind": kind})
     }
@@ -205,13 +250,12 @@ impl Writer<'_> {
     }
 
     fn actor(&self, participant_idx: usize) -> Value {
-        let participant = &self.execution.participants[participant_idx];
-        let given = participant.actor.filter(|_| !participant.is_task);
-        let given = given.and_then(|actor| self.names.given_name(actor));
+        let participant = &self.trace.participants[participant_idx];
+        let given = participant.given_name.as_deref();
         // An address or a number says less than a function.
         let given = given.filter(|name| name.contains(char::is_alphabetic));
         let (kind, name) = match participant.is_task {
-            _ if participant_idx == self.execution.test && self.subject == Subject::Test => {
+            _ if participant_idx == self.trace.test && self.trace.subject == Subject::Test => {
                 ("test", Some("test"))
             }
             _ if participant.is_branch => ("future", self.function_of(participant_idx)),
@@ -220,7 +264,7 @@ impl Writer<'_> {
         };
         json!({
             "kind": kind, "name": name.unwrap_or_default(),
-            "task": participant.actor.and_then(|actor| self.names.actors.get(&actor)),
+            "task": participant.actor.and_then(|actor| self.names.get(&actor)),
             "spawned": Vec::from_iter(participant.spawned_at.iter().map(site)),
         })
     }
@@ -228,10 +272,10 @@ impl Writer<'_> {
     /// Returns the function that a participant runs. A closure goes by the only function of the workspace in
     /// which it has steps.
     fn function_of(&self, participant: usize) -> Option<&str> {
-        let spawners = &self.execution.participants[participant].spawned_at;
+        let spawners = &self.trace.participants[participant].spawned_at;
         let mut functions = BTreeSet::new();
         let own = self
-            .execution
+            .trace
             .steps
             .iter()
             .filter(|step| step.participant == participant);
@@ -258,15 +302,15 @@ impl Writer<'_> {
         {
             let calls = self
                 .racing_rows(race)
-                .map(|row| &self.execution.steps[row.step].stack[row.n_hidden]);
+                .map(|row| &self.trace.steps[row.step].stack[row.n_hidden]);
             return json!({"uses": Vec::from_iter(calls.map(site))});
         }
 
         let stuck = self.final_state.stuck.iter().map(|stuck| stuck.step);
         let shown = stuck
             .chain(self.rows.iter().map(|row| row.step))
-            .map(|at| &self.execution.steps[at]);
-        let steps = shown.chain(self.execution.steps.iter().rev());
+            .map(|at| &self.trace.steps[at]);
+        let steps = shown.chain(self.trace.steps.iter().rev());
         let (mut kind, mut name, mut uses) = (None, None, Vec::new());
         for step in steps.filter(|step| self.object_of(step) == Some(object)) {
             match step.action {
@@ -280,18 +324,17 @@ impl Writer<'_> {
             if matches!(step.action, Action::Lock(_)) && step.callee.effect == Effect::Waits {
                 continue;
             }
-            let place = |frame: &Frame| (frame.file.clone(), frame.line);
             let is_lock = matches!(
                 step.action,
                 Action::Lock(_) | Action::Wait(Awaited::Lock(..))
             );
             let frames = step.stack[step.n_wrappers()..].iter();
             let mut frames = frames.filter(|it| !is_lock || !it.is_in_sharded_map());
-            let frame = frames.find(|it| !is_lock || !self.hints.is_in_wrapper(&place(it)));
+            let frame = frames.find(|it| !is_lock || !it.wraps_lock);
             if let Some(frame) = frame.filter(|frame| !is_drop && !uses.contains(frame)) {
-                name = name.or(self
-                    .hints
-                    .lock_at(&place(frame))
+                name = name.or(frame
+                    .lock_class
+                    .as_deref()
                     .filter(|it| is_lock && !it.contains('<')));
                 uses.push(frame);
             }
@@ -334,6 +377,7 @@ fn site(frame: &Frame) -> Value {
     json!({
         "function": frame.function, "file": frame.file, "line": frame.line, "column": frame.column,
         "path": frame.path.display().to_string(), "dependency": frame.code == Code::Dependency,
+        "test": frame.code == Code::Test,
     })
 }
 
@@ -347,6 +391,7 @@ fn awaited_id(awaited: Awaited) -> &'static str {
         Awaited::Signal(Use::AwaitNotify | Use::AwaitCondvar, _) => "notification",
         Awaited::Timer => "timer",
         Awaited::Descriptor => "io",
+        Awaited::Child => "child",
         Awaited::Signal(..) | Awaited::Function(_) | Awaited::Unknown => "wake-up",
     }
 }

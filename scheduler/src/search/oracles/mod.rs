@@ -22,6 +22,8 @@ pub(crate) struct Oracle<'a> {
     has_lasting_names: bool,
     /// `true` if the default schedule of a failed test does not end.
     pub(crate) seems_endless: bool,
+    /// The wait after which an execution that examines a hang beside timers is taken to hang too.
+    pub(crate) hang_after_ns: Option<u64>,
     /// The way in which the test fails merely because its tasks run on other threads.
     pub(crate) moved_failure: Option<Outline>,
     pub(crate) scenarios: Knowledge,
@@ -34,6 +36,7 @@ impl<'a> Oracle<'a> {
             control: None,
             has_lasting_names: false,
             seems_endless: false,
+            hang_after_ns: None,
             moved_failure: None,
             scenarios: Knowledge::default(),
         }
@@ -57,8 +60,9 @@ impl<'a> Oracle<'a> {
     /// Runs a schedule to count its events, and again to record the last ones and those around its
     /// focus. The steps after a cycle has closed are left out.
     pub(crate) fn record(&mut self, schedule: &Schedule) -> Option<Run> {
-        let whole = self.execute(schedule, Recording::Counts)?;
         let mut schedule = schedule.clone();
+        schedule.plan.hang_after_ns = self.hang_after_ns;
+        let whole = self.execute(&schedule, Recording::Counts)?;
         if whole.goes_on_beside_cycle() {
             let shared = self.runs.server.shared();
             shared.whole = shared.tally;

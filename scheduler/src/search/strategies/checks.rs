@@ -7,7 +7,7 @@ use crate::search::base::token::Schedule;
 use crate::search::executor::budget::{N_COMPLETE_MIN, Spent};
 use crate::search::executor::judge::{Judgement, LIVELOCK_FACTOR, Record, judge};
 use crate::search::executor::run::{Ending, Run};
-use crate::search::triage::{failure, one_thread};
+use crate::search::triage::{one_thread, simplify};
 use crate::shared::{Plan, Rest, Seen, Strategy};
 
 /// The part of the budget that a sample may take which holds threads back while timers fire.
@@ -144,7 +144,7 @@ impl Search<'_> {
             Judgement::Truncated => self.totals.n_truncated += 1,
             Judgement::Failed => return Err(Halt::Failed(Box::new(run))),
             Judgement::Late => {
-                self.coverage.late_failure = Some(failure::late(&mut self.oracle, &run));
+                self.coverage.late_failure = Some(simplify::late(&mut self.oracle, &run));
             }
             Judgement::Void => {}
             Judgement::NeedsCurrentThread => {

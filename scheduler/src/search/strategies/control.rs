@@ -1,5 +1,9 @@
 //! The facts by which the runner tells a failure of a schedule from one of the test's surroundings
 //! (`model-runner/src/protocol/exploration.rs`). The *control* of a failure is a schedule that passes.
+//!
+//! A test that needs a missing file fails under every schedule, and its race would be no cause. If any schedule
+//! passes, the surroundings are sound. The search has usually seen one before the failure, and otherwise a few
+//! samples look for it.
 
 use super::Search;
 use crate::json::json;

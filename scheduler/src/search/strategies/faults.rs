@@ -3,6 +3,10 @@
 //! A *dry run* is a passing execution that lists its points. Its schedule is then repeated with a fault,
 //! so the point is reached again, and the fault is the only difference. Each stage has a budget of its
 //! own, so that many points do not crowd out the combinations.
+//!
+//! Suppose that a test writes at three lines, one of them in a loop. The first stage fails each line once, since
+//! most bugs are a line's own handling of the error. Only then come the later rounds of the loop, and other
+//! schedules.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -18,7 +18,9 @@ mod verdict;
 
 use self::sweep::Sweep;
 use self::verdict::{Coverage, Totals, TruncationReason};
+use crate::explore_result::SearchEnd;
 use crate::random::{Random, mix};
+use crate::search::base::notes::Note;
 use crate::search::executor::budget::{Budget, Spent, Stage};
 use crate::search::executor::run::Run;
 use crate::search::executor::symptom;
@@ -39,6 +41,8 @@ enum Halt {
     Saturated,
     /// No search is needed, for this reason.
     PassedOnce(&'static str),
+    /// The test has one thread, and its child processes cannot be scheduled.
+    OnlyChildrenRace,
 }
 
 impl Halt {
@@ -122,12 +126,18 @@ pub(super) fn search(oracle: Oracle<'_>) {
         search.call_roll()
     };
     search.totals.counted_steps = search.oracle.runs.counted_steps;
-    if matches!(result, Ok(()) | Err(Halt::Saturated | Halt::PassedOnce(_))) {
+    if matches!(
+        result,
+        Ok(()) | Err(Halt::Saturated | Halt::PassedOnce(_) | Halt::OnlyChildrenRace)
+    ) {
         search.oracle.runs.tell_updates();
     }
     let conclusion = match result {
         Ok(()) | Err(Halt::Saturated) => search.passed(),
-        Err(Halt::PassedOnce(reason)) => search.passed_once(reason),
+        Err(Halt::PassedOnce(reason)) => {
+            search.passed_once(Note::PassedOnce(reason), SearchEnd::Sequential)
+        }
+        Err(Halt::OnlyChildrenRace) => search.passed_once(Note::OtherProcesses, SearchEnd::Sampled),
         Err(Halt::OutOfTime) => search.cut_off(&TruncationReason::Time),
         Err(Halt::CutOff(reason)) => search.cut_off(&reason),
         Err(Halt::FailedAgain(run)) => {

@@ -1,5 +1,9 @@
 //! The search of a test that is too long to run to its end, and of a loop that a timer ends. Both get
 //! *partial runs*: executions that are cut short.
+//!
+//! A stress test of a million rounds usually has its bug in every round. So many short runs under different
+//! schedules find more than one long execution would. Their lengths go 1, 2, 1, 4, 1, 2, 1, 8, which gives each
+//! length an equal part of the budget. They can show a failure, but no pass.
 
 use super::stages::NO_LIMIT_SHIFT;
 use super::verdict::TruncationReason;

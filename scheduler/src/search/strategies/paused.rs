@@ -1,5 +1,9 @@
 //! The further search of a test with `start_paused`, in which its tasks run in parallel. It has a budget
 //! of its own, so that it takes nothing from the orders that `cargo test` can have.
+//!
+//! On one thread, no task can be interrupted between a `load` and a `store` without an `await`. A server with
+//! workers can. Tokio pauses its clock only on one thread, so these executions have an ordinary runtime, and
+//! virtual time only jumps.
 
 use super::sweep::Sweep;
 use super::{Halt, Search};

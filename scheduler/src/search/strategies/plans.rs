@@ -1,4 +1,8 @@
 //! The plans of sampled executions, and their order.
+//!
+//! A random walk seldom lets one thread run far ahead, which many bugs need. If a test forgets to join a writer, it
+//! fails only when the writer does nothing for the whole test. So the first plans are extremes of that sort, and
+//! the later ones draw a strategy, a granularity and a delay at random.
 
 use super::{Search, sweep};
 use crate::execution::{DEVIATIONS_MAX, LONG_CHOICES};

@@ -1,4 +1,8 @@
 //! The search of a test of `interlock-scenarios`: it draws scenarios, and gives each several schedules.
+//!
+//! For a list with `push`, `pop` and `close`, a scenario may be `push`, and then `pop` beside `close`. Most bugs
+//! need two particular operations at once, so each pair gets a scenario before the search passes. A scenario keeps
+//! getting schedules only while they show new orders or results.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;

@@ -1,4 +1,7 @@
 //! The search of a test that has only one thread, in which only chance and faults can vary.
+//!
+//! Such a test can still deadlock by chance: if it holds one entry of a `DashMap` while it inserts another, the
+//! hash keys decide whether both are in one shard. So it gets new seeds for as long as they lead to other locks.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +37,11 @@ impl Search<'_> {
             None if seen.has_any(&[Seen::RANDOM, Seen::HASHER]) => self.try_seeds(first)?,
             None => {}
         }
+        self.probe_slow_children(first)?;
         self.inject_faults(first)?;
+        if first.outcome.sleeps_beside_child {
+            return Err(Halt::OnlyChildrenRace);
+        }
         if self.coverage.has_choice
             && !(seen.has(Seen::CLOCK_SEED) && self.totals.n_complete >= N_COMPLETE_MIN)
         {

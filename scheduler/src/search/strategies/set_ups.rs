@@ -1,5 +1,9 @@
 //! The seeds of a set-up that executions share (`execution/set_up.rs`), and the check that sharing it has
 //! not caused a failure.
+//!
+//! If a test fills a store for a second and then races for a millisecond, its executions are forked after the
+//! filling. They would all have that store's hash keys, so the set-up is run again with a new seed once the forks
+//! have cost twice as much. It so takes at most a third of the work.
 
 use super::{Halt, Search};
 use crate::search::executor::run::Run;

@@ -1,4 +1,8 @@
 //! The shrinking of a failing scenario. A smaller one has other steps, so it gets a search of its own.
+//!
+//! If six calls on three threads fail, the variants without a thread or a call are tried, and then those in which a
+//! racing call is made before the others. The first variant that fails alike replaces the scenario, until none
+//! does. Each remaining call is then likely to be needed.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,10 @@
 //! The stages of a test's search. Its budget is counted, and no decision reads the clock, so a seed gives
 //! the same executions on any machine and under any load.
+//!
+//! The stages go from the cheapest bet to the most expensive: saved failures, the default schedule twice, a few
+//! extreme orders, a sweep of the call sites, a systematic search if the test is small, and random samples. A test
+//! that can afford only ten executions so still tries each kind of race once, and one that can afford a thousand
+//! also tries each line.
 
 use super::checks::limit_shift_for;
 use super::plans::{N_OPENING, PROBED_DELAYS_NS};
@@ -9,6 +14,8 @@ use super::{Halt, Search};
 use crate::search::base::token::Schedule;
 use crate::search::executor::budget::{N_COMPLETE_MIN, Stage, WORK_MAX};
 use crate::search::executor::run::{Ending, Run};
+use crate::search::executor::symptom::Symptom;
+use crate::search::explain::probe::well_past;
 use crate::shared::{Granularity, Plan, Rest, Seen, Sites};
 use crate::subject::Subject;
 
@@ -227,6 +234,7 @@ impl Search<'_> {
         self.stage = Some(Stage::OwnSites);
         self.sample(first, N_OPENING)?;
         self.probe_timers(first)?;
+        self.probe_slow_children(first)?;
         if self.budget.n_executions.is_none() && self.seems_independent(first) {
             self.sample(first, N_UNSHARED_SAMPLES)?;
             if self.seems_independent(first) {
@@ -312,6 +320,25 @@ impl Search<'_> {
                     ..first.schedule.plan
                 }))?;
             }
+        }
+        Ok(())
+    }
+
+    /// Runs the default order without giving child processes any time during a sleep. They are outside the
+    /// scheduler, so a failure cannot be replayed, and is only a note.
+    pub(super) fn probe_slow_children(&mut self, first: &Run) -> Result<(), Halt> {
+        if !first.outcome.sleeps_beside_child {
+            return Ok(());
+        }
+        let mut schedule = first.schedule.clone();
+        schedule.plan.has_slow_children = true;
+        schedule.plan.steps_max = well_past(first);
+        let run = self.oracle.run(&schedule).ok_or(Halt::OutOfTime)?;
+        if let Ending::Failed(_) = run.ending {
+            let output = self.oracle.runs.server.output();
+            let message = Symptom::of(run.ending, &output, &self.settings.test).first_cause();
+            self.coverage.late_failure =
+                Some(format!("a slower child process fails it: {message}"));
         }
         Ok(())
     }

@@ -2,6 +2,9 @@
 //!
 //! Each execution takes the first sites that have had no stall yet, and a pass is over when one finds
 //! none. There are passes for two policies, since a thread is overtaken only by those that have not run.
+//!
+//! Suppose that a test runs 10,000 steps at 40 call sites, and has a gap between a `load` and a `store`. A random
+//! switch hits that gap rarely. A stall at each of the 40 sites is sure to, and lets the other threads work in it.
 
 use crate::shared::{Plan, Policy, Sites, StallPlan};
 

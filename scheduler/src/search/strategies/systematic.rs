@@ -2,6 +2,10 @@
 //! add one deviation after its last, so every schedule is reached exactly once. Schedules with fewer
 //! preemptions run first, since most bugs need few (Musuvathi and Qadeer, "Iterative Context Bounding
 //! for Systematic Testing of Multithreaded Programs", PLDI 2007).
+//!
+//! With two threads of three steps each, the default schedule runs one thread and then the other. Its children
+//! switch at one decision each, and theirs at one more, until all 20 orders have run. A lost update needs a single
+//! preemption, so it is among the first four.
 
 use std::collections::VecDeque;
 

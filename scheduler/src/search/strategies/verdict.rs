@@ -257,11 +257,11 @@ impl Search<'_> {
     }
 
     /// Returns the verdict of a search that the test does not need, for a reason.
-    pub(super) fn passed_once(&mut self, reason: &'static str) -> Conclusion {
-        let mut notes = vec![Note::PassedOnce(reason)];
+    pub(super) fn passed_once(&mut self, reason: Note, end: SearchEnd) -> Conclusion {
+        let mut notes = vec![reason];
         notes.extend(lock_notes(&mut self.oracle.runs));
         notes.extend(self.coverage.late_failure.clone().map(Note::LateFailure));
-        self.totals.end = SearchEnd::Sequential;
+        self.totals.end = end;
         protocol::describe(self.settings, 1);
         Conclusion::new(
             json!({"kind": "sampled", "schedules": self.totals.n_complete}),

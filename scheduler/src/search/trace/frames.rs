@@ -8,7 +8,7 @@ use crate::class::Name;
 use crate::search::base::places::{Effect, ObjectKind, Places, shown};
 use crate::search::base::symbolizer::Line;
 use crate::trace::Calls;
-use crate::trace_roles::TraceRole;
+use crate::trace_roles::{End, TraceRole, Use};
 
 /// A running function, and its position.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,6 +21,10 @@ pub(crate) struct Frame {
     pub(crate) file: String,
     pub(crate) path: PathBuf,
     pub(crate) code: Code,
+    /// The analyser's name for the only lock that this line takes.
+    pub(crate) lock_class: Option<String>,
+    /// `true` if this line takes a lock for the function's caller.
+    pub(crate) wraps_lock: bool,
 }
 
 /// The part of the build that a frame belongs to.
@@ -43,7 +47,9 @@ pub(crate) struct Callee {
     pub(crate) object_kind: Option<ObjectKind>,
     /// The type of the value, if this is a method of an atomic.
     pub(crate) atomic: Option<ValueType>,
-    pub(crate) role: TraceRole,
+    pub(crate) makes_channel: bool,
+    /// The end of a channel that the function drops.
+    pub(crate) drops: Option<End>,
 }
 
 /// The type of an atomic's value.
@@ -128,7 +134,11 @@ impl Frames {
                 effect,
                 object_kind,
                 atomic,
-                role,
+                makes_channel: role == TraceRole::MakesChannel,
+                drops: match role {
+                    TraceRole::Uses(Use::Drop(end)) => Some(end),
+                    _ => None,
+                },
             })
         });
         known.clone()
@@ -143,12 +153,12 @@ fn frames_at(places: &mut Places<'_>, call: usize) -> Vec<Frame> {
     }
     let origins = Vec::from_iter(places.origins_at(call));
     let crates = &places.settings.tested_crates;
-    let own_crate = (name.segments().last()).filter(|own| crates.iter().any(|it| it == own));
+    let own_crate = (name.segments().last()).filter(|name| crates.iter().any(|it| it == name));
     // The closures of a macro such as `select!` have its lines. A test may be named after a dependency.
     let is_of_macro = |file: &str| {
         let package = file.split(['/', '.']).next().unwrap_or_default();
         let package = package.trim_end_matches(|char: char| char.is_ascii_digit());
-        own_crate.is_some_and(|own| package.trim_end_matches('-').replace('-', "_") != own)
+        own_crate.is_some_and(|name| package.trim_end_matches('-').replace('-', "_") != name)
     };
 
     let lines = places.lines_before(call);
@@ -166,7 +176,10 @@ fn frames_at(places: &mut Places<'_>, call: usize) -> Vec<Frame> {
                 _ => continue,
             },
         };
+        let place = (file.clone(), line.line);
         frames.push(Frame {
+            lock_class: places.hints.lock_at(&place).map(str::to_owned),
+            wraps_lock: places.hints.is_in_wrapper(&place),
             line: line.line,
             column: line.column,
             function: if is_inlined {

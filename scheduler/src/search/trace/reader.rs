@@ -1,4 +1,4 @@
-//! The reading of a trace with details into a [`ExecutionTrace`].
+//! The reading of a trace with details into a resolved [`Trace`].
 //!
 //! An operation has several entries: its beginning, and then what the scheduler has learnt of it, such
 //! as the lock that it got. They become one step.
@@ -7,19 +7,21 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::frames::{Frames, Stack};
-use super::resolved::{Action, ExecutionTrace, Participant, Step, Touch, Turn};
+use super::resolved::{Action, Participant, Step, Touch, Trace, Turn};
 use crate::random::mix;
 use crate::search::base::places::{Effect, ObjectKind, Places};
 use crate::shared::Actor;
-use crate::trace::{Access, Awaited, Detail, Entry, EntryKind, Io, IoVerb, Object, Trace};
-use crate::trace_roles::{End, TraceRole, Use};
+use crate::trace::{
+    Access, Awaited, Borrow, Detail, Entry, EntryKind, Io, IoVerb, Object, RawTrace,
+};
+use crate::trace_roles::{End, Use};
 
 /// The number of locations that are kept of one operation.
 const TOUCHES_MAX: usize = 64;
 
 /// An execution, and the step of each entry of its trace.
 pub(crate) struct Reading {
-    pub(crate) execution: ExecutionTrace,
+    pub(crate) trace: Trace,
     pub(crate) step_of_entry: Vec<Option<usize>>,
 }
 
@@ -31,7 +33,7 @@ pub(crate) enum Branches {
 }
 
 struct Reader<'a, 'p> {
-    execution: ExecutionTrace,
+    trace: Trace,
     step_of_entry: Vec<Option<usize>>,
     places: &'a mut Places<'p>,
     frames: &'a mut Frames,
@@ -48,6 +50,8 @@ struct Reader<'a, 'p> {
     polled: BTreeMap<usize, Vec<(usize, usize)>>,
     /// The step in which a participant has acquired a lock.
     guards: BTreeMap<(usize, usize), usize>,
+    /// `true` if a child process runs during the next system call.
+    is_beside_child: bool,
 }
 
 /// The state of a participant.
@@ -64,18 +68,18 @@ struct Progress {
 pub(crate) fn read(
     places: &mut Places<'_>,
     frames: &mut Frames,
-    trace: &Trace,
+    raw: &RawTrace,
     test_thread: usize,
     branches: Branches,
 ) -> Option<Reading> {
-    let (entries, accesses) = (trace.entries()?, trace.accesses.all()?);
-    let turns = trace.turns.all()?;
+    let (entries, accesses) = (raw.entries()?, raw.accesses.all()?);
+    let turns = raw.turns.all()?;
     let mut reader = Reader {
-        execution: ExecutionTrace::default(),
+        trace: Trace::default(),
         step_of_entry: Vec::with_capacity(entries.len()),
         places,
         frames,
-        start_of_code: trace.start_of_code,
+        start_of_code: raw.start_of_code,
         progress: Vec::new(),
         by_actor: BTreeMap::new(),
         by_header: BTreeMap::new(),
@@ -85,6 +89,7 @@ pub(crate) fn read(
         by_branch: BTreeMap::new(),
         polled: BTreeMap::new(),
         guards: BTreeMap::new(),
+        is_beside_child: false,
     };
 
     let starts = turns.iter().map(|turn| (turn.n_entries, turn.n_accesses));
@@ -94,16 +99,16 @@ pub(crate) fn read(
     let whose = whose.chain(turns.iter().map(|turn| (turn.thread, turn.n_decided)));
     for ((thread, n_decided), end) in whose.zip(ends) {
         let steps = reader.add_turn(thread, entries, start.0..end.0, &accesses[start.1..end.1]);
-        reader.execution.turns.push(Turn {
+        reader.trace.turns.push(Turn {
             thread,
             n_decided,
             steps,
         });
         start = end;
     }
-    reader.execution.test = reader.participant_of(Actor::Thread(test_thread));
+    reader.trace.test = reader.participant_of(Actor::Thread(test_thread));
     Some(Reading {
-        execution: reader.execution,
+        trace: reader.trace,
         step_of_entry: reader.step_of_entry,
     })
 }
@@ -137,12 +142,12 @@ impl Reader<'_, '_> {
             let participant = *self.running.get(&thread).unwrap_or(&participant);
             // A worker marks its task as finished some turns after that has returned.
             if let Some(last) = self.progress[participant].last_step
-                && self.execution.ends_task(last)
+                && self.trace.ends_task(last)
             {
                 return vec![last];
             }
-            steps.push(self.execution.steps.len());
-            self.execution.steps.push(self.resumption(participant));
+            steps.push(self.trace.steps.len());
+            self.trace.steps.push(self.resumption(participant));
         }
         steps
     }
@@ -151,7 +156,7 @@ impl Reader<'_, '_> {
         let Some(step) = self.step_of_entry[access.operation as usize] else {
             return;
         };
-        let step = &mut self.execution.steps[step];
+        let step = &mut self.trace.steps[step];
         let Access { before, after, .. } = *access;
         // A `Once` changes its state in precompiled code.
         let initialises = matches!(step.action, Action::Lock(_))
@@ -185,10 +190,30 @@ impl Reader<'_, '_> {
         };
         let participant = self.follow_branches(entry, participant)?;
         self.running.insert(entry.thread, participant);
-        if entry.kind == EntryKind::Step {
-            return None;
+        match entry.kind {
+            EntryKind::Step => {}
+            EntryKind::Detail(Detail::Borrow(borrow)) => self.add_borrow(participant, borrow),
+            EntryKind::Detail(Detail::ChildRuns) => self.is_beside_child = true,
+            _ => return self.add_step(entry, participant),
         }
+        None
+    }
 
+    /// Notes an access through a guard. Among several guards, a mutable one may belong to any.
+    fn add_borrow(&mut self, participant: usize, borrow: Borrow) {
+        let held = self
+            .guards
+            .range((participant, 0)..=(participant, usize::MAX));
+        let is_only = held.clone().count() == 1;
+        for (_, acquisition) in held {
+            let known = &mut self.trace.steps[*acquisition].borrow;
+            if is_only || borrow == Borrow::Mutable {
+                *known = (*known).max(Some(borrow));
+            }
+        }
+    }
+
+    fn add_step(&mut self, entry: &Entry, participant: usize) -> Option<usize> {
         let step = Step {
             participant,
             stack: (self.frames).stack(self.places, self.start_of_code, &entry.calls),
@@ -208,7 +233,7 @@ impl Reader<'_, '_> {
             EntryKind::Used { usage, object, .. } => {
                 let at = self.refine(step, Action::Use(usage), Some(object));
                 let changes = matches!(usage, Use::Drop(_) | Use::Transfer(End::Sender));
-                self.execution.steps[at].touch(rough(object, changes));
+                self.trace.steps[at].touch(rough(object, changes));
                 at
             }
             EntryKind::Wait(awaited) => self.add_wait(step, awaited),
@@ -273,7 +298,7 @@ impl Reader<'_, '_> {
             ..Step::default()
         };
         let branch = self.add_child(&join, true);
-        self.execution.participants[branch].is_branch = true;
+        self.trace.participants[branch].is_branch = true;
         self.by_branch.insert(address, branch);
         branch
     }
@@ -284,8 +309,8 @@ impl Reader<'_, '_> {
             Detail::Operation { callee } => {
                 step.callee = self.frames.callee(self.places, callee);
                 // The failure may come before the call returns.
-                if let TraceRole::Uses(usage @ Use::Drop(_)) = step.callee.role {
-                    step.action = Action::Use(usage);
+                if let Some(end) = step.callee.drops {
+                    step.action = Action::Use(Use::Drop(end));
                 }
                 self.open(step)
             }
@@ -296,7 +321,7 @@ impl Reader<'_, '_> {
             }
             Detail::Resume | Detail::TimeOut => self.add_end_of_wait(step, detail),
             Detail::Suspend { callee } => match self.progress[participant].last_step {
-                Some(last) if matches!(self.execution.steps[last].action, Action::Wait(_)) => last,
+                Some(last) if matches!(self.trace.steps[last].action, Action::Wait(_)) => last,
                 _ => {
                     step.callee = self.frames.callee(self.places, callee);
                     step.action = Action::Wait(Awaited::Unknown);
@@ -307,7 +332,7 @@ impl Reader<'_, '_> {
             Detail::SpawnTask(header) => {
                 let child = self.add_child(&step, true);
                 self.by_header.insert(header.address, child);
-                self.execution.participants[child].header = Some(header);
+                self.trace.participants[child].header = Some(header);
                 self.refine(step, Action::Spawn(child), None)
             }
             Detail::Poll(_) => {
@@ -333,7 +358,14 @@ impl Reader<'_, '_> {
                 step.action = Action::Fault(injected_fault);
                 self.add_aside(step)
             }
-            Detail::EnterBranch(_) | Detail::LeaveBranch { .. } => {
+            Detail::StartChild => {
+                step.action = Action::StartChild;
+                self.add(step)
+            }
+            Detail::EnterBranch(_)
+            | Detail::LeaveBranch { .. }
+            | Detail::Borrow(_)
+            | Detail::ChildRuns => {
                 unreachable!("these are no steps")
             }
             Detail::Io(io) => self.add_io(step, io),
@@ -342,9 +374,8 @@ impl Reader<'_, '_> {
 
     fn add_wait(&mut self, step: Step, awaited: Awaited) -> usize {
         let open = &mut self.progress[step.participant].open_step;
-        if let Some(kept) = open.take_if(|at| self.execution.steps[*at].action == Action::KeepWaker)
-        {
-            self.execution.steps[kept].stack = step.stack;
+        if let Some(kept) = open.take_if(|at| self.trace.steps[*at].action == Action::KeepWaker) {
+            self.trace.steps[kept].stack = step.stack;
             return kept;
         }
         let object = match awaited {
@@ -358,7 +389,7 @@ impl Reader<'_, '_> {
     /// Makes the end of the wait on a condition variable an acquisition, which it is in precompiled code.
     fn relock(&mut self, participant: usize, lock: usize) -> Option<usize> {
         let last = self.progress[participant].last_step?;
-        let steps = &mut self.execution.steps;
+        let steps = &mut self.trace.steps;
         let own = (0..=last)
             .rev()
             .filter(|at| steps[*at].participant == participant);
@@ -387,7 +418,7 @@ impl Reader<'_, '_> {
     /// Adds a release. If a dependency's helper has returned the guard, its caller counts as the taker.
     fn add_unlock(&mut self, step: Step, lock: usize) -> usize {
         if let Some(taken) = self.guards.remove(&(step.participant, lock)) {
-            let stack = &mut self.execution.steps[taken].stack;
+            let stack = &mut self.trace.steps[taken].stack;
             if let [helper, caller, ..] = &stack[..]
                 && helper
                     .package()
@@ -406,14 +437,15 @@ impl Reader<'_, '_> {
     /// Adds the end of a blocking wait, which depends on whoever has changed the awaited object.
     fn add_end_of_wait(&mut self, mut step: Step, detail: Detail) -> usize {
         if let Some(wait) = self.progress[step.participant].last_step {
-            let wait = &self.execution.steps[wait];
+            let wait = &self.trace.steps[wait];
             step.callee = wait.callee.clone();
             step.object = wait.object;
             step.touches = Vec::from_iter(wait.touches.iter().map(|touch| Touch {
                 changes: false,
                 ..*touch
             }));
-            if detail == Detail::TimeOut && wait.action != Action::Wait(Awaited::Timer) {
+            let is_pause = matches!(wait.action, Action::Wait(Awaited::Timer | Awaited::Child));
+            if detail == Detail::TimeOut && !is_pause {
                 step.action = Action::TimeOut;
                 return self.add(step);
             }
@@ -427,7 +459,8 @@ impl Reader<'_, '_> {
         let location = Object::at(io.identity as usize);
         let is_file = io.file_name().is_some();
         let at = self.refine(step, Action::Io(io), is_file.then_some(location));
-        self.execution.steps[at].touch(Touch {
+        self.trace.steps[at].is_beside_child = std::mem::take(&mut self.is_beside_child);
+        self.trace.steps[at].touch(Touch {
             location,
             changes: !matches!(io.verb, IoVerb::Inspect | IoVerb::Open | IoVerb::Read),
             is_rough: !is_file,
@@ -438,9 +471,7 @@ impl Reader<'_, '_> {
     /// Gives a step without source the call that has spawned its participant, as for the work of `tokio::fs`.
     fn place_at_spawn(&self, step: &mut Step) {
         if step.stack.is_empty() {
-            step.stack = self.execution.participants[step.participant]
-                .spawned_at
-                .clone();
+            step.stack = self.trace.participants[step.participant].spawned_at.clone();
         }
     }
 
@@ -448,7 +479,7 @@ impl Reader<'_, '_> {
         self.add(Step {
             participant,
             action: Action::End,
-            stack: self.execution.participants[participant].spawned_at.clone(),
+            stack: self.trace.participants[participant].spawned_at.clone(),
             touches: vec![exact(self.life_of(participant), true)],
             ..Step::default()
         })
@@ -457,10 +488,10 @@ impl Reader<'_, '_> {
     /// Returns the step with which a participant starts, or goes on from its last one.
     fn resumption(&self, participant: usize) -> Step {
         let (action, stack) = match self.progress[participant].last_step {
-            Some(last) => (Action::Resume, &self.execution.steps[last].stack),
+            Some(last) => (Action::Resume, &self.trace.steps[last].stack),
             None => (
                 Action::Start,
-                &self.execution.participants[participant].spawned_at,
+                &self.trace.participants[participant].spawned_at,
             ),
         };
         Step {
@@ -473,7 +504,7 @@ impl Reader<'_, '_> {
 
     /// Returns the location that says whether a participant has ended. No memory has a participant's number.
     fn life_of(&self, participant: usize) -> Object {
-        (self.execution.participants[participant].header).unwrap_or(Object::at(participant + 1))
+        (self.trace.participants[participant].header).unwrap_or(Object::at(participant + 1))
     }
 
     /// Returns `true` in the wait on a condition variable, whose guard lives on.
@@ -481,7 +512,7 @@ impl Reader<'_, '_> {
         self.progress[step.participant]
             .last_step
             .is_some_and(|last| {
-                let last = &self.execution.steps[last];
+                let last = &self.trace.steps[last];
                 last.callee.effect == Effect::Waits && last.stack == step.stack
             })
     }
@@ -490,11 +521,11 @@ impl Reader<'_, '_> {
     fn refine(&mut self, step: Step, action: Action, object: Option<Object>) -> usize {
         let open = self.progress[step.participant].open_step.take();
         let open = open.filter(|open| {
-            let open = &self.execution.steps[*open];
+            let open = &self.trace.steps[*open];
             open.stack == step.stack && open.callee.atomic.is_none()
         });
         let at = open.unwrap_or_else(|| self.add(step));
-        let step = &mut self.execution.steps[at];
+        let step = &mut self.trace.steps[at];
         step.action = action;
         step.object = object.or(step.object);
         // The user's code holds the guard of a map's shard, so the lock goes by the map.
@@ -517,15 +548,15 @@ impl Reader<'_, '_> {
 
     fn add(&mut self, step: Step) -> usize {
         let progress = &mut self.progress[step.participant];
-        progress.last_step = Some(self.execution.steps.len());
+        progress.last_step = Some(self.trace.steps.len());
         progress.open_step = None;
         self.add_aside(step)
     }
 
     /// Adds a step that leaves the running operation open.
     fn add_aside(&mut self, step: Step) -> usize {
-        self.execution.steps.push(step);
-        self.execution.steps.len() - 1
+        self.trace.steps.push(step);
+        self.trace.steps.len() - 1
     }
 
     /// Returns `None` for a task whose spawn was not traced, such as a runtime's worker.
@@ -533,7 +564,7 @@ impl Reader<'_, '_> {
         let participant = *self.by_header.get(&header)?;
         if entry.task == 0 {
             self.blocking.insert(entry.thread, participant);
-            self.execution.participants[participant].actor = Some(Actor::Thread(entry.thread));
+            self.trace.participants[participant].actor = Some(Actor::Thread(entry.thread));
         } else {
             self.name(participant, Actor::Task(entry.task));
         }
@@ -544,7 +575,7 @@ impl Reader<'_, '_> {
         if let Some(participant) = self.by_actor.get(&actor) {
             return *participant;
         }
-        let lineage = self.execution.participants.len() as u64;
+        let lineage = self.trace.participants.len() as u64;
         let participant =
             self.add_participant(lineage, matches!(actor, Actor::Task(_)), Stack::default());
         self.name(participant, actor);
@@ -553,7 +584,7 @@ impl Reader<'_, '_> {
 
     fn name(&mut self, participant: usize, actor: Actor) {
         self.by_actor.insert(actor, participant);
-        self.execution.participants[participant].actor = Some(actor);
+        self.trace.participants[participant].actor = Some(actor);
     }
 
     /// Counts threads and tasks apart, because a pool starts a thread only if none is idle.
@@ -561,21 +592,16 @@ impl Reader<'_, '_> {
         let n_children = &mut self.progress[spawn.participant].n_children[usize::from(is_task)];
         *n_children += 1;
         let position = 2 * *n_children + u64::from(is_task);
-        let lineage = mix(
-            self.execution.participants[spawn.participant].lineage,
-            position,
-        );
+        let lineage = mix(self.trace.participants[spawn.participant].lineage, position);
         self.add_participant(lineage, is_task, spawn.stack.clone())
     }
 
     fn add_participant(&mut self, lineage: u64, is_task: bool, spawned_at: Stack) -> usize {
-        self.execution.participants.push(Participant {
+        self.trace.participants.push(Participant {
             lineage,
             is_task,
-            is_branch: false,
-            actor: None,
-            header: None,
             spawned_at,
+            ..Participant::default()
         });
         self.progress.push(Progress::default());
         self.progress.len() - 1

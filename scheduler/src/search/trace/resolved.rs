@@ -1,24 +1,50 @@
-//! The trace of an execution: all that its threads and tasks did, in order.
+//! The resolved trace of an execution: all that its threads and tasks did, in order, and how each ended. It
+//! has places for addresses, so an explanation needs nothing else.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::frames::{Callee, Code, Frame, Stack, ValueType};
-use crate::search::base::hints::Hints;
 use crate::search::base::places::{Effect, ObjectKind};
 use crate::shared::Actor;
-use crate::trace::{Awaited, Io, Object};
-use crate::trace_roles::{TraceRole, Use};
+use crate::subject::Subject;
+use crate::trace::{Awaited, Borrow, Io, Object};
+use crate::trace_roles::Use;
 use crate::waits::internal::{ActorStatus, Mode};
 
 /// An execution. Participants and steps are known by their indices.
-#[derive(Default)]
-pub(crate) struct ExecutionTrace {
+#[derive(Clone, Default)]
+pub(crate) struct Trace {
+    pub(crate) subject: Subject,
     pub(crate) participants: Vec<Participant>,
     pub(crate) steps: Vec<Step>,
     pub(crate) turns: Vec<Turn>,
     /// The participant that runs the test's function.
     pub(crate) test: usize,
+    /// `true` if the test makes the calls of a scenario.
+    pub(crate) is_scenario: bool,
+    /// The description of each injected fault.
+    pub(crate) faults: Vec<String>,
+    pub(crate) result: TestResult,
+}
+
+/// The way in which a trace ends.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum TestResult {
+    #[default]
+    Passed,
+    /// The last step is a panic or an exit with an error.
+    Failed,
+    /// The last step is the end of the process by a signal.
+    Killed,
+    /// A call of a scenario has had a result that no order explains.
+    WrongResult,
+    /// This participant never ends.
+    Hang(usize),
+    /// These participants wait for each other.
+    Cycle(Vec<usize>),
+    /// A fault has harmed this participant.
+    Victim(usize),
 }
 
 /// A thread, a task, a task of `spawn_blocking`, or a joined future.
@@ -34,9 +60,37 @@ pub(crate) struct Participant {
     pub(crate) spawned_at: Stack,
     /// The header of a task.
     pub(crate) header: Option<Object>,
+    /// The name that a thread has given itself.
+    pub(crate) given_name: Option<String>,
+    /// Only a hang and the harm of a fault have this.
+    pub(crate) fate: Option<Fate>,
+}
+
+/// The state of a participant when the execution ends, with its last steps of some kinds.
+#[derive(Clone)]
+pub(crate) struct Fate {
+    pub(crate) status: ActorStatus,
+    pub(crate) waits: Vec<FinalWait>,
+    /// A panic, an error that was passed on, or the wait in which the participant was cancelled.
+    pub(crate) failures: Vec<usize>,
+    /// The system call whose error was passed on.
+    pub(crate) failed_call: Option<usize>,
+    pub(crate) timeout: Option<usize>,
+}
+
+/// A wait that has not ended.
+#[derive(Clone)]
+pub(crate) struct FinalWait {
+    pub(crate) step: usize,
+    /// The channel, `Notify` or condition variable, if the wait is for a signal.
+    pub(crate) signal: Option<Object>,
+    pub(crate) peers: Vec<Peer>,
+    /// The steps that have cloned a sender of the channel.
+    pub(crate) clones: Vec<usize>,
 }
 
 /// A stretch in which one thread runs.
+#[derive(Clone)]
 pub(crate) struct Turn {
     pub(crate) thread: usize,
     /// The number of decisions up to the one that picked the thread.
@@ -56,6 +110,12 @@ pub(crate) struct Step {
     pub(crate) touches: Vec<Touch>,
     /// `true` if the innermost frame is a method of the workspace's own lock, which does nothing else.
     pub(crate) is_in_lock_wrapper: bool,
+    /// For an acquisition, the strongest access through its guard, if that is known.
+    pub(crate) borrow: Option<Borrow>,
+    /// `true` for a system call during which a child process was running.
+    pub(crate) is_beside_child: bool,
+    /// `true` for a step that only a passing execution has. An explanation appends these.
+    pub(crate) is_missing: bool,
 }
 
 /// A step's use of a location, such as one of a channel's atomics.
@@ -101,17 +161,11 @@ pub(crate) enum Action {
         ns: u64,
     },
     Fault(usize),
-}
-
-/// The last step of a participant that never ends.
-pub(crate) struct Stuck {
-    pub(crate) step: usize,
-    /// The awaited object, which the wait-for graph may know better than the step.
-    pub(crate) object: Option<Object>,
-    pub(crate) peers: Vec<Peer>,
+    StartChild,
 }
 
 /// A participant that could have ended a wait, or that is in its way.
+#[derive(Clone, Copy)]
 pub(crate) struct Peer {
     pub(crate) participant: usize,
     /// Its acquisition, its own wait, or its last use of the object.
@@ -130,10 +184,12 @@ impl Step {
             _ if self.stack.is_empty() => true,
             Action::Call => {
                 matches!(self.callee.effect, Effect::Counts | Effect::Drives)
-                    || self.callee.role == TraceRole::MakesChannel
+                    || self.callee.makes_channel
                     || self.callee.method == "JoinHandle::drop"
                     || self.callee.method.ends_with("Guard::drop")
+                    || self.is_in_unlock_of_map()
             }
+            Action::Atomic { .. } => self.is_in_unlock_of_map(),
             Action::Use(usage) => matches!(usage, Use::Clone(_) | Use::AwaitCondvar),
             Action::KeepWaker
             | Action::Start
@@ -142,6 +198,16 @@ impl Step {
             | Action::PassError => true,
             _ => false,
         }
+    }
+
+    /// Returns `true` for the work behind the release of a map's guard, which is a step of its own.
+    fn is_in_unlock_of_map(&self) -> bool {
+        let entrance = self
+            .stack
+            .iter()
+            .rfind(|frame| frame.code == Code::Dependency);
+        entrance
+            .is_some_and(|frame| frame.is_in_sharded_map() && frame.method().starts_with("unlock"))
     }
 
     /// Returns the number of inner frames that only pass the call on, as a dependency's own
@@ -164,11 +230,11 @@ impl Step {
 
     /// Returns a location that both steps use and one changes.
     pub(crate) fn conflict_with(&self, other: &Step) -> Option<Object> {
-        let conflicts = |own: &&Touch| {
+        let conflicts = |touch: &&Touch| {
             let mut others = other.touches.iter().filter(|it| !it.is_rough);
-            others.any(|it| it.location == own.location && (it.changes || own.changes))
+            others.any(|it| it.location == touch.location && (it.changes || touch.changes))
         };
-        let mut exact = self.touches.iter().filter(|own| !own.is_rough);
+        let mut exact = self.touches.iter().filter(|touch| !touch.is_rough);
         exact.find(conflicts).map(|touch| touch.location)
     }
 
@@ -195,9 +261,9 @@ impl Step {
     }
 }
 
-impl ExecutionTrace {
+impl Trace {
     /// Marks the acquisitions in a function that passes its call on, and has no step at another place.
-    pub(crate) fn mark_lock_wrappers(&mut self, hints: &Hints) {
+    pub(crate) fn mark_lock_wrappers(&mut self) {
         let told = self.steps.iter().filter(|step| !step.is_minor());
         // Equal stacks share their memory.
         let stacks =
@@ -209,7 +275,7 @@ impl ExecutionTrace {
             {
                 step.is_in_lock_wrapper = frame.code != Code::Dependency
                     && frame.method() == step.callee.method
-                    && hints.lock_at(&(caller.file.clone(), caller.line)).is_some()
+                    && caller.lock_class.is_some()
                     && frames
                         .iter()
                         .all(|it| *it == frame || !it.is_in_function_of(frame));
@@ -262,6 +328,12 @@ impl ExecutionTrace {
         Vec::from_iter(deeds.map(|it| (self.participants[it.participant].lineage, &it.stack)))
     }
 
+    /// Returns the participant that an actor has run last.
+    pub(crate) fn participant_of(&self, actor: Actor) -> Option<usize> {
+        let mut participants = self.participants.iter();
+        participants.rposition(|participant| participant.actor == Some(actor))
+    }
+
     pub(crate) fn ends_task(&self, at: usize) -> bool {
         let step = &self.steps[at];
         step.action == Action::End && self.participants[step.participant].is_task
@@ -277,6 +349,8 @@ impl ExecutionTrace {
         is_wanted: fn(&Step) -> bool,
     ) -> Option<usize> {
         let mut steps = self.steps.iter();
-        steps.rposition(|step| step.participant == participant && is_wanted(step))
+        steps.rposition(|step| {
+            step.participant == participant && !step.is_missing && is_wanted(step)
+        })
     }
 }

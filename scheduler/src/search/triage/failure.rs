@@ -1,11 +1,11 @@
-//! A failing execution: its simplification and its report.
+//! The examination of a failing execution, and its report.
 
 use std::time::{Duration, Instant};
 
-use super::{nearby, one_thread, scenario, task_order};
-use crate::faults::FAULTS_MAX;
+use super::simplify::simplify;
+use super::{one_thread, scenario, task_order};
 use crate::json::json;
-use crate::search::base::notes::{LimitReached, Note};
+use crate::search::base::notes::Note;
 use crate::search::base::output;
 use crate::search::base::protocol::{self, Conclusion};
 use crate::search::base::token::Schedule;
@@ -13,24 +13,24 @@ use crate::search::executor::budget::{self, N_COMPLETE_MIN};
 use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::symptom::{self, Symptom};
 use crate::search::explain::cause::Cause;
-use crate::search::explain::probe_budget::ProbeBudget;
 use crate::search::explain::table::{self, Names, Table};
-use crate::search::explain::{all_steps, divergence, hang, probe};
+use crate::search::explain::{all_steps, divergence, hang};
 use crate::search::oracles::{Oracle, faults};
 use crate::search::trace::signature::Signature;
 use crate::search::trace::steps::{Row, Rows, StepKind};
-use crate::shared::{Actor, Choice, Plan, Policy, Seen};
+use crate::search::trace::thread_names::thread_names;
+use crate::shared::{Actor, Plan, Policy, Seen};
 
-/// The budget for removing the deviations of a failure, and that for shortening its delays.
-const SIMPLIFY_EXECUTIONS: u64 = 300;
-const SIMPLIFY_WORK: u64 = 3_000_000;
-const DELAY_EXECUTIONS: u64 = 100;
-const DELAY_WORK: u64 = 500_000;
-/// The number of executions that are spent on a failure which is only a note.
-const LATE_EXECUTIONS: u64 = 12;
 /// The range of the time that is left for a failure after the search. It is only an outer limit.
 const REPORT_TIME_MIN: Duration = Duration::from_secs(20);
 const REPORT_TIME_MAX: Duration = Duration::from_secs(60);
+
+/// The factor by which a wait must outlast those that have ended to count as a hang, while one is examined.
+const WAIT_FACTOR: u64 = 3;
+/// The least that the longest of those waits counts as.
+const WAIT_MIN_NS: u64 = 100_000_000;
+/// The time that a passing execution is taken to wait, until there is one.
+const UNKNOWN_WAIT_NS: u64 = 2_000_000_000;
 
 /// The source of a failing schedule.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -87,11 +87,16 @@ pub(crate) fn begin_report(oracle: &mut Oracle<'_>, run: &Run, n_truncated: u64)
     if oracle.runs.settings.token.is_some() && run.harm().is_none() {
         one_thread::learn_for_replay(oracle, run);
     }
-    if oracle.control.is_some() || run.harm().is_some() || run.ending == Ending::Steps {
+    if run.harm().is_some() || run.ending == Ending::Steps {
+        return;
+    }
+    limit_waits(oracle, run);
+    if oracle.control.is_some() {
         return;
     }
     let default = Schedule::of(Plan {
         policy: Policy::RoundRobin,
+        hang_after_ns: oracle.hang_after_ns,
         work_max: (work / N_COMPLETE_MIN).max(2 * run.outcome.work()),
         ..run.schedule.plan
     });
@@ -99,153 +104,19 @@ pub(crate) fn begin_report(oracle: &mut Oracle<'_>, run: &Run, n_truncated: u64)
         || oracle
             .run(&default)
             .is_some_and(|it| matches!(it.ending, Ending::Steps | Ending::Threads));
+    limit_waits(oracle, run);
 }
 
-/// Returns the note on a failure that needs a longer delay than is allowed.
-pub(crate) fn late(oracle: &mut Oracle<'_>, run: &Run) -> String {
-    let message = symptom::message(
-        run,
-        &oracle.runs.server.output(),
-        &oracle.runs.settings.test,
-    );
-    let mut simple = run.clone();
-    let probe_budget = ProbeBudget::new(oracle, LATE_EXECUTIONS, DELAY_WORK);
-    // After a cut the delay is longer than it needs to be, but it still shows the failure.
-    let _ = remove_deviations(oracle, probe_budget, &mut simple, None);
-    let delay_ms = simple.outcome.delay_ns.div_ceil(1_000_000);
-    let summary = message.lines().next().unwrap_or_default();
-    format!(
-        "a failure that needs a long delay is not counted: {summary} (--max-delay {delay_ms}ms counts it)"
-    )
-}
-
-/// Replaces a failing execution by a simpler one, which keeps the signature if one is given.
-pub(crate) fn simplify(
-    oracle: &mut Oracle<'_>,
-    run: &mut Run,
-    signature: Option<Signature>,
-) -> Result<(), LimitReached> {
-    // Each check of a hang's signature records the execution.
-    let share = if signature.is_some_and(|signature| signature.kind.needs_steps()) {
-        4
-    } else {
-        1
-    };
-    let probe_budget = ProbeBudget::new(oracle, FAULTS_MAX as u64, SIMPLIFY_WORK);
-    let reduced = remove_faults(oracle, probe_budget, run, signature);
-    let probe_budget = ProbeBudget::new(oracle, SIMPLIFY_EXECUTIONS / share, SIMPLIFY_WORK / share);
-    let removed = remove_deviations(oracle, probe_budget, run, signature);
-    let probe_budget = ProbeBudget::new(oracle, DELAY_EXECUTIONS / share, DELAY_WORK / share);
-    reduced
-        .and(removed)
-        .and(shorten_delays(oracle, probe_budget, run, signature))
-}
-
-/// Removes each fault without which a schedule fails alike.
-fn remove_faults(
-    oracle: &mut Oracle<'_>,
-    mut probe_budget: ProbeBudget,
-    run: &mut Run,
-    signature: Option<Signature>,
-) -> Result<(), LimitReached> {
-    let all = run.schedule.plan.faults.given;
-    for fault in all.iter() {
-        let mut schedule = run.schedule.clone();
-        let given = &mut schedule.plan.faults.given;
-        *given = given
-            .iter()
-            .copied()
-            .filter(|other| other.point != fault.point)
-            .collect();
-        if given.is_empty() {
-            continue;
-        }
-        let again = probe_budget.run(oracle, &schedule)?;
-        if fails_alike(oracle, run, &again, signature) {
-            *run = again;
-        }
-    }
-    Ok(())
-}
-
-/// Removes deviations from a failing schedule, in ever smaller chunks, while it fails alike. This is
-/// delta debugging: Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input" (2002).
-fn remove_deviations(
-    oracle: &mut Oracle<'_>,
-    mut probe_budget: ProbeBudget,
-    run: &mut Run,
-    signature: Option<Signature>,
-) -> Result<(), LimitReached> {
-    let mut size = run.schedule.deviations.len();
-    let mut end = size;
-    loop {
-        let mut schedule = run.schedule.clone();
-        let n = schedule.deviations.len();
-        if end == 0 {
-            size = if size > 1 { size.div_ceil(2) } else { 0 };
-            end = n;
-        }
-        if size == 0 || n == 0 {
-            return Ok(());
-        }
-        let stop = end.min(n);
-        end = stop.saturating_sub(size);
-        schedule.deviations.drain(end..stop);
-        limit_steps(oracle, run, &mut schedule);
-        let again = probe_budget.run(oracle, &schedule)?;
-        if fails_alike(oracle, run, &again, signature) {
-            *run = again;
-        }
-    }
-}
-
-/// Halves the longest delay of a failing schedule while it fails alike.
-fn shorten_delays(
-    oracle: &mut Oracle<'_>,
-    mut probe_budget: ProbeBudget,
-    run: &mut Run,
-    signature: Option<Signature>,
-) -> Result<(), LimitReached> {
-    loop {
-        let mut schedule = run.schedule.clone();
-        let delays = schedule
-            .deviations
-            .iter_mut()
-            .filter(|deviation| deviation.key.kind == Choice::Delay);
-        let Some(longest) = delays.max_by_key(|delay| delay.value) else {
-            return Ok(());
-        };
-        longest.value /= 2;
-        limit_steps(oracle, run, &mut schedule);
-        let again = probe_budget.run(oracle, &schedule)?;
-        if !fails_alike(oracle, run, &again, signature) {
-            return Ok(());
-        }
-        *run = again;
-    }
-}
-
-/// Ends an execution of a test that never ends once it is well past the failure.
-fn limit_steps(oracle: &Oracle<'_>, failed: &Run, schedule: &mut Schedule) {
-    if oracle.seems_endless {
-        schedule.plan.steps_max = probe::well_past(failed);
-    }
-}
-
-/// Returns `true` if the last execution, `again`, fails as `run` does, without a longer delay.
-fn fails_alike(
-    oracle: &mut Oracle<'_>,
-    run: &Run,
-    again: &Run,
-    signature: Option<Signature>,
-) -> bool {
-    again.ending == run.ending
-        && !oracle.has_only_moved(again)
-        && again.harm() == run.harm()
-        && again.has_cycle() == run.has_cycle()
-        && again.outcome.seen.has(Seen::CLOCK_SKEW) == run.outcome.seen.has(Seen::CLOCK_SKEW)
-        && again.outcome.delay_ns <= run.outcome.delay_ns
-        && signature.is_none_or(|wanted| nearby::has_signature(oracle, again, wanted))
+/// Lets the executions that examine a hang give up early. Each would otherwise follow a periodic timer for
+/// ten virtual minutes, which uses up the budget.
+fn limit_waits(oracle: &mut Oracle<'_>, failed: &Run) {
+    let of_pass =
+        (oracle.control.as_ref()).map_or(UNKNOWN_WAIT_NS, |it| it.outcome.longest_wait_ns);
+    let longest_ns = of_pass.max(failed.outcome.longest_wait_ns).max(WAIT_MIN_NS);
+    let limit_ns = longest_ns
+        .saturating_mul(WAIT_FACTOR)
+        .saturating_add(failed.outcome.delay_ns);
+    oracle.hang_after_ns = (failed.ending == Ending::OnlyTimers).then_some(limit_ns);
 }
 
 /// Records a failure, and returns its output and its table, or the reason why it has none.
@@ -266,7 +137,7 @@ pub(crate) fn examine(oracle: &mut Oracle<'_>, run: &Run) -> Result<(String, Tab
         .ending_in(oracle.runs.server.shared(), run);
     let shared = oracle.runs.server.shared();
     let is_partial = shared.outcome.n_events < shared.tally.all;
-    let threads = table::thread_names(shared, run, &oracle.runs.settings.test);
+    let threads = thread_names(shared, run, &oracle.runs.settings.test);
 
     let divergence = nearest.and_then(|nearest| divergence::compare(oracle, nearest, &rows));
     let names = Names::new(&threads, &rows, divergence.as_ref());
@@ -274,7 +145,7 @@ pub(crate) fn examine(oracle: &mut Oracle<'_>, run: &Run) -> Result<(String, Tab
     let symptom = Symptom::of(run.ending, &output, &oracle.runs.settings.test);
     table.signature = Signature::of(&oracle.runs.places, run, &symptom, &rows);
     let cause = cause.unwrap_or_else(|| Cause::without_race(oracle, run, &in_cycle(run, &rows)));
-    table.story = cause.story(oracle, run, &names);
+    (table.story, table.long_story) = cause.stories(&names.actors).unzip();
     table.notes.extend(cause.note());
     if let Some(note) = task_order::change(run).and_then(|change| cause.note_on_order(change)) {
         match task_order::settles(oracle, run) {
@@ -350,6 +221,7 @@ pub(crate) fn write(oracle: &mut Oracle<'_>, run: &Run, output: &str, table: Tab
     }
     if let Some(story) = table.story {
         line["story"] = story;
+        line["long_story"] = json!(table.long_story);
     }
     if run.scenario_run.is_some() {
         line["scenario"] = json!(scenario::describe(oracle, run));

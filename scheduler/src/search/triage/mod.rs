@@ -6,4 +6,5 @@ pub(super) mod one_thread;
 mod pasted_test;
 pub(super) mod replay;
 pub(super) mod scenario;
+pub(super) mod simplify;
 mod task_order;

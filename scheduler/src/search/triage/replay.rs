@@ -3,6 +3,7 @@
 
 use super::failure::{self, Origin};
 use super::nearby;
+use super::simplify::simplify;
 use crate::json::{Value, json};
 use crate::search::base::notes::{LimitReached, Note};
 use crate::search::base::output;
@@ -74,7 +75,7 @@ fn run_or_find_nearby(
         Ok((mut run, n_executions)) => {
             oracle.runs.n_executions += n_executions;
             // A cut only leaves the schedule longer.
-            let _ = failure::simplify(oracle, &mut run, signature);
+            let _ = simplify(oracle, &mut run, signature);
             let is_same = signature.is_some();
             return show(oracle, replay, &run, Some(Note::FoundNearby { is_same }));
         }

@@ -19,7 +19,7 @@ type Words = *const *mut c_char;
 /// Lifts the restrictions of the calling thread that a new process would inherit.
 pub(super) extern "C" fn prepare_process() {
     running::use_kernel_threads();
-    if with(|execution, _| execution.start_child()).is_some() {
+    if with(|execution, me| execution.start_child(me)).is_some() {
         traps::allow_processor_clock();
         kernel::allow_all_processors();
     }

@@ -12,6 +12,8 @@ const TICK_MS: u64 = 10;
 pub(crate) struct Descendants {
     /// `true` if one is alive, or has not been waited for.
     pub(crate) exist: bool,
+    /// `true` if one has not ended.
+    pub(crate) are_alive: bool,
     /// `true` if one runs, or waits for a processor or a disk.
     pub(crate) are_busy: bool,
     pub(crate) processor_time_ms: u64,
@@ -56,6 +58,7 @@ pub(crate) fn descendants() -> Descendants {
                 continue;
             };
             found.exist |= status.state != 'Z' || parent == me;
+            found.are_alive |= status.state != 'Z';
             found.are_busy |=
                 has_busy_thread(process) || (status.state == 'Z' && awaits_tracer(process));
             found.processor_time_ms += status.n_ticks * TICK_MS;

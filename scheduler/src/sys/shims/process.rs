@@ -104,13 +104,20 @@ fn wait_for_child(options: usize, attempt: impl Fn() -> Result) -> Result {
         return attempt();
     }
     // The number of attempts must not depend on how fast the child works.
-    with(|execution, _| {
+    with(|execution, me| {
+        execution.outside.awaiting_children.push(me);
         if execution.uses_extended_emulation() {
             execution.settle_children();
         }
     });
     let result = retry(|| Some(attempt()).filter(|result| *result != Ok(0)));
-    with(|execution, _| execution.catch_up());
+    with(|execution, me| {
+        execution
+            .outside
+            .awaiting_children
+            .retain(|other| *other != me);
+        execution.catch_up();
+    });
     result
 }
 
