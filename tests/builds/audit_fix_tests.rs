@@ -341,6 +341,37 @@ fn bumps() {
 }
 
 #[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn an_edit_that_only_fits_another_is_not_called_the_fix() {
+    let scratch = Scratch::with_warm_target("fix-in-a-constant");
+    let buggy = "use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+const IS_ATOMIC: bool = false;
+const START: u32 = 1;
+pub fn bump(n: &AtomicU32) {
+    if IS_ATOMIC { n.fetch_add(1, SeqCst); } else { n.store(n.load(SeqCst) + 1, SeqCst); }
+}
+pub fn total(n: &AtomicU32) -> u32 { n.load(SeqCst) - 1 }
+#[test]
+fn bumps() {
+    let n = START.into();
+    std::thread::scope(|scope| { scope.spawn(|| bump(&n)); bump(&n) });
+    assert_eq!(total(&n), 2);
+}";
+    scratch.package(buggy).commit();
+    let fixed = buggy
+        .replace("= false", "= true")
+        .replace("u32 = 1", "u32 = 0")
+        .replace(" - 1", "");
+    scratch.package(&fixed).commit();
+
+    one_command(&scratch, "HEAD", &["--test", "bumps", "--out", "out"]).assert_exit(0, "VERIFIED ");
+    let report = scratch.read("out/report.md");
+    assert!(!report.contains("fixed in `sample::total`"), "{report}");
+    assert!(report.contains("not known which one it needs"), "{report}");
+    assert!(report.contains("`src/lib.rs` is changed"), "{report}");
+}
+
+#[test]
 fn a_test_that_passes_at_the_parent_is_claimed_if_its_record_shows_the_bug() {
     let scratch = Scratch::with_warm_target("fix-recorded");
     let buggy = "pub type Lock = std::sync::Mutex<()>;

@@ -13,6 +13,7 @@ use crate::base::place::ListedLine;
 use crate::base::points::points;
 use crate::events::difference::differences;
 use crate::internal::{ClaimResult, ControlResult, ControlVerdict, Evidence, Execution};
+use crate::manifest::FixOutline;
 use crate::{CheckKind, Method, Place, QualifierKey, Status};
 use changes::{Changes, Relevance};
 
@@ -118,16 +119,25 @@ impl BestListing {
 
     /// Returns the listing of the function that fixes a drafted claim's test. Of several edits, none is singled out
     /// unless that has been confirmed.
-    pub(crate) fn take_of_draft(&self, fixed_in: Option<&str>) -> Option<Listing> {
+    pub(crate) fn take_of_draft(
+        &self,
+        fix: &FixOutline,
+        fixed_in: Option<&str>,
+    ) -> Option<Listing> {
         let offer = self.0.take()?;
         let is_fixed = |listing: &&Listing| {
             let item = listing.after.first().map(|line| format!("::{}", line.item));
             item.zip(fixed_in)
                 .is_some_and(|(item, symbol)| item.ends_with(&format!("::{symbol}")))
         };
+        let is_open = match offer.of_functions.len() {
+            0 => false,
+            1 => fixed_in.is_none() && !fix.unguarded.is_empty(),
+            _ => true,
+        };
         match offer.of_functions.iter().find(is_fixed) {
             Some(listing) => Some(listing.clone()),
-            None if offer.of_functions.len() > 1 => Some(Listing {
+            None if is_open => Some(Listing {
                 control: offer.likeliest.control,
                 ..Listing::default()
             }),

@@ -233,12 +233,12 @@ pub(crate) fn decide(
     };
 
     let finish = |claim: Checked<'_>| {
-        let listing = match terms.fix {
-            Some(_) => {
+        let listing = match &terms.fix {
+            Some(fix) => {
                 let account = terms.accounts.get(&claim.claim.id);
                 claim
                     .listing
-                    .take_of_draft(account.and_then(|it| it.fixed_in.as_deref()))
+                    .take_of_draft(fix, account.and_then(|it| it.fixed_in.as_deref()))
             }
             None => claim.listing.take(&claim.executions),
         };

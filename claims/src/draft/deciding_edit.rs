@@ -62,7 +62,7 @@ impl Session<'_> {
                 let progress = format!("trying the test with only the old code of `{symbol}`");
                 self.means.runner.say(&progress);
                 let run = self.observe(&[method], &Restoration::Undo(undo)).pop()?;
-                if run.status == Status::Fail && run.hangs() == failure.hangs() {
+                if fails_alike(&run, failure) {
                     return Some(symbol.to_owned());
                 }
                 if !run.is_unbuilt {
@@ -111,6 +111,15 @@ impl<'w> Edit<'w> {
         }
         undo
     }
+}
+
+/// Returns `true` if a run fails as the old code does. An old function beside its new partner may simply be wrong under
+/// every schedule, which says nothing about a race.
+fn fails_alike(run: &Observed, old: &Observed) -> bool {
+    let needs_schedule = |run: &Observed| run.search.iter().any(|it| it.has_passing_schedule);
+    run.status == Status::Fail
+        && run.hangs() == old.hangs()
+        && (needs_schedule(run) || !needs_schedule(old))
 }
 
 /// Ranks a function by its part in a failure: the race is best, then any step, and a later one before an earlier.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use interlock_claims::internal::{
     ClaimResult, ControlVerdict, Evidence, Execution, ExecutionResult, ListedLine, Listing,
-    Verdict, Watch,
+    Unguarded, Verdict, Watch,
 };
 use interlock_claims::{CheckKind, Method, Restoration, Status};
 use interlock_model_runner::internal::story::Site;
@@ -258,24 +258,32 @@ impl<'a> Section<'a> {
         Some(story_of_fix(story, &|site| self.is_edited(site)))
     }
 
-    /// Returns the edits that may have made the claim's test pass: the confirmed one, or else all.
-    fn fixing_edits(self) -> Vec<&'a Watch> {
+    /// Returns the edits of functions that may have made the claim's test pass.
+    fn edited_functions(self) -> impl Iterator<Item = &'a Watch> {
         let all = self.page.report.audit.watched.iter().map(|it| &it.watch);
-        let mut edits =
-            Vec::from_iter(all.filter(|watch| watch.old_digest.is_some() || watch.fails));
-        if let Some(symbol) = &self.result.account.fixed_in {
-            edits.retain(|watch| watch.function == *symbol);
+        all.filter(|watch| watch.old_digest.is_some() || watch.fails)
+    }
+
+    /// Returns the fix's other changes, such as those of constants.
+    fn other_changes(self) -> &'a [Unguarded] {
+        self.page.fix.map_or(&[], |fix| &fix.outline.unguarded)
+    }
+
+    /// Returns the edit that has made the claim's test pass: the confirmed one, or the only one.
+    fn fixing_edit(self) -> Option<&'a Watch> {
+        let mut edits = self.edited_functions();
+        match &self.result.account.fixed_in {
+            Some(symbol) => edits.find(|watch| watch.function == *symbol),
+            None => edits
+                .next()
+                .filter(|_| edits.next().is_none() && self.other_changes().is_empty()),
         }
-        edits
     }
 
     /// Returns the function whose edit has made the claim's test pass, if that is known.
     pub(super) fn fixed_function(self) -> Option<String> {
         self.failed_run()?;
-        match self.fixing_edits()[..] {
-            [only] => Some(short_path(&only.function).to_string()),
-            _ => None,
-        }
+        Some(short_path(&self.fixing_edit()?.function).to_string())
     }
 
     /// Returns the file and line of the race or the last step of a run that fails in today's code.
@@ -292,7 +300,7 @@ impl<'a> Section<'a> {
 
     /// Returns `true` if a call is in the function that is known to be the fix.
     fn is_edited(self, site: &Site) -> bool {
-        matches!(self.fixing_edits()[..], [only] if only.has_site(site))
+        self.fixing_edit().is_some_and(|edit| edit.has_site(site))
     }
 
     /// Renders the manifest's cause. If it has no steps, those of a control are added.
@@ -401,26 +409,24 @@ impl<'a> Section<'a> {
         (!blocks.is_empty()).then(|| format!("**Fix.** {}", blocks.join("\n")))
     }
 
-    /// Lists the edits of a fix, of which no run has singled one out.
+    /// Describes the edits of a fix whose code is not listed.
     fn all_edits(self) -> Option<String> {
         self.failed_run()?;
-        let edits = self.fixing_edits();
-        let rows = edits.iter().take(N_EDITS_MAX).map(|watch| {
-            format!(
-                "\n- {}",
-                one_line(&format!(
-                    "`{}` {}",
-                    short_path(&watch.function),
-                    watch.change
-                ))
-            )
-        });
-        let more = edits
-            .len()
-            .checked_sub(N_EDITS_MAX)
-            .filter(|n_more| *n_more > 0);
-        let list =
-            String::from_iter(rows.chain(more.map(|n_more| format!("\n- and {n_more} more"))));
+        if let Some(edit) = self.fixing_edit() {
+            let function = short_path(&edit.function);
+            return Some(paragraph(&format!("`{function}` {}.", edit.change)));
+        }
+        let functions = self
+            .edited_functions()
+            .map(|watch| format!("`{}` {}", short_path(&watch.function), watch.change));
+        let others = self.other_changes().iter();
+        let mut edits =
+            Vec::from_iter(functions.chain(others.map(|it| format!("`{}` is changed", it.within))));
+        if edits.len() > N_EDITS_MAX {
+            let n_more = edits.len() - N_EDITS_MAX;
+            edits.splice(N_EDITS_MAX.., [format!("and {n_more} more")]);
+        }
+        let list = String::from_iter(edits.iter().map(|it| format!("\n- {}", one_line(it))));
         (!edits.is_empty()).then(|| {
             format!(
                 "The test passes after these edits. It is not known which one it needs.\n{list}"

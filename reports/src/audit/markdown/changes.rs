@@ -65,10 +65,10 @@ pub(super) fn edits(links: &Links, page: &AuditPage<'_>, fix: &FixCoverage) -> V
             format!("## Changes\n\nThe fix changes {places}.\n")
         } else if edits.len() == audit.watched.len() && methods.all(Method::is_executed) {
             let is_confirmed = audit.claims.iter().all(|it| it.account.fixed_in.is_some());
-            let doubt = if is_confirmed {
-                ""
-            } else {
-                " It is not known which of them a test needs."
+            let doubt = match (is_confirmed, rows.len()) {
+                (true, 1) => "",
+                (true, _) => " A test may need more of them than its section names.",
+                (false, _) => " It is not known which of them a test needs.",
             };
             format!("## All changes\n\nThe fix changes {places}.{doubt}\n")
         } else {
