@@ -1,14 +1,9 @@
 //! The failed tests, grouped by their causes, so that each cause is told once.
 
-use std::collections::BTreeSet;
-
 use interlock_model_runner::internal::story::{Step, Story};
 
 use crate::explore::report::{ExploreReport, ExploredTest, TestStatus};
 use crate::text::visible::visible_line;
-
-/// The number of nested calls by which two steps are told apart. One alone could be a helper that all code shares.
-const N_CALLS: usize = 2;
 
 /// A failed test, and the later ones that fail for the same reason.
 pub(crate) struct Cause<'a> {
@@ -39,7 +34,7 @@ impl Cause<'_> {
 
 /// Returns the causes of the tests with a status, in order. Only failures have causes in common.
 pub(crate) fn causes(report: &ExploreReport, status: TestStatus) -> Vec<Cause<'_>> {
-    let mut causes: Vec<(Option<BTreeSet<Calls<'_>>>, Cause<'_>)> = Vec::new();
+    let mut causes: Vec<(Option<Vec<Calls<'_>>>, Cause<'_>)> = Vec::new();
     for test in report.with_status(status) {
         let key = key(test).filter(|_| status == TestStatus::Failed);
         match causes
@@ -60,7 +55,7 @@ pub(crate) fn causes(report: &ExploreReport, status: TestStatus) -> Vec<Cause<'_
 }
 
 /// Returns the places of a failure's race or cycle. A fault, a scenario and a pair have more to tell than these.
-fn key(test: &ExploredTest) -> Option<BTreeSet<Calls<'_>>> {
+fn key(test: &ExploredTest) -> Option<Vec<Calls<'_>>> {
     let (failure, story) = (test.result.run.failure.as_ref()?, story_of(test)?);
     let is_plain =
         failure.faults.is_empty() && failure.scenario.is_none() && test.result.shared.is_empty();
@@ -68,17 +63,35 @@ fn key(test: &ExploredTest) -> Option<BTreeSet<Calls<'_>>> {
     let has_object = story.race.is_none_or(|race| race.object.is_some());
     let steps = story.decisive_steps();
     let has_places = !steps.is_empty() && steps.iter().all(|step| !step.calls.is_empty());
-    (is_plain && has_object && has_places).then(|| steps.into_iter().map(calls).collect())
+    if !(is_plain && has_object && has_places) {
+        return None;
+    }
+
+    let n_test_calls = usize::from(is_ordered_by_the_test(story));
+    let mut key = Vec::from_iter(steps.into_iter().map(|step| calls(step, n_test_calls)));
+    key.sort_unstable();
+    Some(key)
+}
+
+/// Returns `true` if the test makes both racing calls, and the race interrupts neither. Its mistake may then be the test's.
+fn is_ordered_by_the_test(story: &Story) -> bool {
+    let Some(race) = story.race else { return false };
+    let test_call = |at: usize| {
+        let site = story.steps[at].calls.iter().find(|site| site.test)?;
+        Some((&site.file, site.line, site.column))
+    };
+    let late = test_call(race.late);
+    test_call(race.early).is_some() && late.is_some() && race.first_end.and_then(test_call) != late
 }
 
 fn story_of(test: &ExploredTest) -> Option<&Story> {
     test.result.run.failure.as_ref()?.story.as_ref()
 }
 
-/// Returns the innermost calls of a step, without the tests that lead there.
-fn calls(step: &Step) -> Calls<'_> {
-    let tested = step.calls.iter().take_while(|site| !site.test).count();
-    let sites = step.calls.iter().take(tested.clamp(1, N_CALLS));
+/// Returns a step's calls in the tested code, and some of the test's calls that lead there.
+fn calls(step: &Step, n_test_calls: usize) -> Calls<'_> {
+    let n_tested = step.calls.iter().take_while(|site| !site.test).count();
+    let sites = step.calls.iter().take((n_tested + n_test_calls).max(1));
     Vec::from_iter(sites.map(|site| (site.file.as_str(), site.line, site.column)))
 }
 
@@ -151,6 +164,18 @@ mod tests {
             "{short}"
         );
         assert!(text(tests, true).contains("---- two"));
+    }
+
+    #[test]
+    fn races_through_the_same_helpers_are_two_causes() {
+        let tests = vec![
+            failed("book", [&[1, 2, 10], &[1, 3, 11]]),
+            failed("deposit", [&[1, 2, 20], &[1, 3, 21]]),
+            failed("unjoined", [&[1, 2, 100], &[1, 3, 101]]),
+            failed("unawaited", [&[1, 2, 110], &[1, 3, 111]]),
+        ];
+        let text = text(tests, false);
+        assert!(text.contains("4 failed;"), "{text}");
     }
 
     #[test]
