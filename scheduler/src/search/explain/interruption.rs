@@ -21,6 +21,10 @@ const DEPTH_MAX: usize = 1;
 pub(super) fn first_end(trace: &Trace, race: &Race) -> Option<usize> {
     let location = race.location?;
     let (other, late) = (trace.steps[race.early].participant, &trace.steps[race.late]);
+    // Whoever finds a lock taken has not got into its critical section.
+    if late.action == Action::Unlock {
+        return None;
+    }
     let own = (0..race.early).rev().filter(|at| {
         let step = &trace.steps[*at];
         step.participant == late.participant && !step.is_minor() && step.action != Action::Unlock

@@ -13,6 +13,8 @@ use crate::waits::internal::ActorStatus;
 
 /// The number of waits that get a missing step.
 const WAITS_MAX: usize = 2;
+/// The number of signals before the end of a wait that are looked for in the failure.
+const SIGNALS_MAX: usize = 64;
 
 /// Gives the first waits for a signal the steps that end them in a pass.
 pub(super) fn add(failing: &mut Trace, state: &mut FinalState, passing: &Trace) {
@@ -21,11 +23,7 @@ pub(super) fn add(failing: &mut Trace, state: &mut FinalState, passing: &Trace) 
         Some((stuck_idx, wake))
     });
     for (stuck_idx, wake) in Vec::from_iter(found.take(WAITS_MAX)) {
-        // A signal that was given, only too early, has a peer already.
         let known = counterpart(failing, passing, wake);
-        if known.is_some_and(|at| !failing.steps[at].is_missing) {
-            continue;
-        }
         let step = known.unwrap_or_else(|| adopt_step(failing, passing, wake));
         let participant = failing.steps[step].participant;
         let stuck = &mut state.stuck[stuck_idx];
@@ -57,7 +55,7 @@ pub(super) fn add(failing: &mut Trace, state: &mut FinalState, passing: &Trace) 
     }
 }
 
-/// Returns the step of a pass that ends a wait of the failure.
+/// Returns the step of a pass that ends a wait of the failure, which lacks that step.
 fn wake_in(passing: &Trace, failing: &Trace, wait: usize) -> Option<usize> {
     let stuck = &failing.steps[wait];
     let is_for_signal = matches!(
@@ -87,8 +85,23 @@ fn wake_in(passing: &Trace, failing: &Trace, wait: usize) -> Option<usize> {
         }
         _ => false,
     };
-    let earlier = passing.steps[..returned].iter();
-    earlier.clone().rposition(|step| {
+    let signals = (0..returned).rev().filter(|at| {
+        let step = &passing.steps[*at];
         step.participant != waiter.participant && !step.is_minor() && gives_signal(step)
-    })
+    });
+    // A signal that the failure has too, only at another time, has not ended its wait.
+    let is_missing = |at: &usize| {
+        counterpart(failing, passing, *at).is_none_or(|own| failing.steps[own].is_missing)
+    };
+    let missing = Vec::from_iter(signals.take(SIGNALS_MAX).filter(is_missing));
+    let usage = |at: &&usize| match passing.steps[**at].action {
+        Action::Use(usage) => Some(usage),
+        _ => None,
+    };
+    // Messages wait in a queue, so the earliest counts. A channel is closed only by the last drop of an end.
+    let message = missing
+        .iter()
+        .rfind(|at| matches!(usage(at), Some(Use::Transfer(_))));
+    let notification = || missing.iter().find(|at| usage(at) == Some(Use::Notify));
+    message.or_else(notification).or(missing.first()).copied()
 }
