@@ -329,6 +329,7 @@ fn bumps() {
     let report = scratch.read("out/report.md");
     assert!(report.contains("is fixed in `sample::bump`"), "{report}");
     assert!(report.contains("**Fix.** `sample::bump` "), "{report}");
+    assert!(report.contains("is in `bump`, which the fix"), "{report}");
 
     let manifest = scratch.read("out/audit.toml");
     let lines = manifest

@@ -1,6 +1,6 @@
 //! A story as Markdown, for a job's summary and for audits.
 
-use interlock_model_runner::internal::story::{Site, Story};
+use interlock_model_runner::internal::story::{Action, Site, Story};
 
 use super::focus::focused;
 use super::words::RenderedStory;
@@ -11,15 +11,21 @@ pub(crate) fn story_markdown(story: &Story) -> String {
     blocks(&RenderedStory::of(story))
 }
 
-/// Renders the part of a story that bears on a fix, and points out the last step in its old code.
-pub(crate) fn story_of_fix(story: &Story, is_old_code: &dyn Fn(&Site) -> bool) -> String {
-    let story = focused(story, &|step| step.calls.iter().any(is_old_code));
+/// Renders the part of a story that bears on a fix, and points out the last step at a line that the fix changes.
+pub(crate) fn story_of_fix(
+    story: &Story,
+    is_in_fixed_function: &dyn Fn(&Site) -> bool,
+    is_at_change: &dyn Fn(&Site) -> bool,
+) -> String {
+    let story = focused(story, &|step| step.calls.iter().any(is_in_fixed_function));
+    let is_old_code = |site: &Site| is_in_fixed_function(site) && is_at_change(site);
     let mut rendered = RenderedStory::of(&story);
     let taken = rendered
         .rows
         .iter_mut()
         .rev()
-        .filter(|row| !row.step.missing);
+        // The calls of a task's end are those of its spawn.
+        .filter(|row| !row.step.missing && row.step.action != Action::End);
     for row in taken {
         if let Some(site) = row.step.calls.iter().find(|site| is_old_code(site)) {
             let (number, function) = (&row.number, &site.function);

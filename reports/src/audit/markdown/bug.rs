@@ -255,7 +255,18 @@ impl<'a> Section<'a> {
             );
         }
         let story = self.failed_run()?.story.as_ref()?;
-        Some(story_of_fix(story, &|site| self.is_edited(site)))
+        Some(story_of_fix(story, &|site| self.is_edited(site), &|site| {
+            self.is_at_change(site)
+        }))
+    }
+
+    /// Returns `true` if the fix changes a call's line in the old code, or only adds lines and does so next to it.
+    fn is_at_change(self, site: &Site) -> bool {
+        let lines = &self.listing.before;
+        let only_adds = lines.iter().all(|line| !line.is_changed);
+        lines.iter().any(|line| {
+            line.file == site.file && line.number == site.line && (line.is_changed || only_adds)
+        })
     }
 
     /// Returns the edits of functions that may have made the claim's test pass.
