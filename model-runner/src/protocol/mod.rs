@@ -185,7 +185,7 @@ pub(crate) enum Line {
         elapsed_ms: u64,
     },
     Bound(BoundDone),
-    Failure(FailureObject),
+    Failure(Box<FailureObject>),
     /// Retracts the last reported failure, because its panic was caught.
     #[serde(rename = "taken-back")]
     TakenBack,
@@ -194,7 +194,7 @@ pub(crate) enum Line {
         #[serde(default)]
         reason: Option<String>,
     },
-    End(End),
+    End(Box<End>),
     Collision {
         resource: String,
     },

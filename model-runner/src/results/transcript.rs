@@ -17,7 +17,7 @@ use crate::protocol::exploration::Exploration;
 use crate::protocol::failure::{Failure, FailureKind};
 use crate::protocol::note::{Note, NoteKind};
 use crate::protocol::verdict::{CutReason, Verdict};
-use crate::protocol::{Description, End, FailureObject, Line, PROTOCOL};
+use crate::protocol::{Description, End, Line, PROTOCOL};
 use crate::results::model_run::ModelRun;
 use crate::suite::ModelKind;
 
@@ -54,10 +54,10 @@ impl Transcript {
             Line::Bound(bound) => self.bounds.push(*bound),
             // The first failure line is written at the panic. A later one is the same failure with
             // its steps, or one with fewer preemptions or delays.
-            Line::Failure(FailureObject(failure)) => self.failure = Some(failure.clone()),
+            Line::Failure(object) => self.failure = Some(object.0.clone()),
             Line::TakenBack => self.failure = None,
             Line::Refused { reason } => self.refused = Some(reason.clone().unwrap_or_default()),
-            Line::End(end) => self.end = Some(end.clone()),
+            Line::End(end) => self.end = Some(End::clone(end)),
             Line::Collision { resource } => self.exploration.collision = Some(resource.clone()),
             Line::Stopped { reason } => self.halt = Some(reason.clone()),
             Line::Updates {
