@@ -120,8 +120,14 @@ fn run_models(args: &ModelRunArgs) -> anyhow::Result<Outcome> {
         with_twins: args.verbose,
         ..Documents::of(&args.output)?
     };
+    if args.ends_with_input {
+        crate::process::end_with_input();
+    }
     let mut built = build(&args.build)?;
-    built.discovery.models = chosen(&built.discovery, &args.names)?;
+    built.discovery.models = match chosen(&built.discovery, &args.names) {
+        Err(_) if args.may_be_missing => return Ok(Outcome::NothingAnalysed),
+        models => models?,
+    };
     let is_skipped = |model: &FoundModel| args.skip.iter().any(|text| model.name.contains(text));
     if !built.discovery.models.is_empty() && built.discovery.models.iter().all(is_skipped) {
         return Err(UsageError("--skip leaves no model".to_owned()).into());

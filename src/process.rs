@@ -26,6 +26,15 @@ pub(crate) fn configure(mut matches: &ArgMatches) -> Option<anyhow::Result<ExitC
     (!is_set).then(|| restart(&folder).context("failed to apply --target-dir"))
 }
 
+/// Ends the process, and so its searches, when its standard input ends.
+pub(crate) fn end_with_input() {
+    drop(std::thread::spawn(|| {
+        // An error ends the input too.
+        let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+        std::process::exit(1)
+    }));
+}
+
 fn restart(folder: &Path) -> std::io::Result<ExitCode> {
     let mut command = Command::new(std::env::current_exe()?);
     command

@@ -90,8 +90,8 @@ pub(crate) struct ModelBuildArgs {
     /// Aim the search at these lines, as `prove` does, and do not analyse the workspace
     #[arg(long, hide = true)]
     pub(crate) aim: Vec<SourceLines>,
-    /// `true` if a test runs only once unless it takes a lock in those lines.
-    #[arg(skip)]
+    /// Run a test only once if it takes no lock in those lines
+    #[arg(long, hide = true, requires = "aim")]
     pub(crate) only_aimed: bool,
     #[command(flatten)]
     pub(crate) search: OverlaySearchArgs,
@@ -312,6 +312,12 @@ pub(crate) struct ModelRunArgs {
     /// The models to run: those with these names, or else all whose names contain one of them
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
+    /// An unknown name means that there is nothing to run, and is no usage error
+    #[arg(long, hide = true)]
+    pub(crate) may_be_missing: bool,
+    /// End when the standard input does
+    #[arg(long, hide = true)]
+    pub(crate) ends_with_input: bool,
     /// Run all models (the default if no name is given)
     #[arg(long, conflicts_with = "names")]
     pub(crate) all: bool,
