@@ -55,7 +55,8 @@ impl Footprint {
         };
 
         let mut uses = BTreeMap::<Resource, Use>::new();
-        for used in named {
+        let lookups = Vec::from_iter(named.iter().flat_map(Use::lookups));
+        for used in named.into_iter().chain(lookups) {
             let all = uses.entry(used.resource.clone()).or_insert(used.clone());
             all.reads |= used.reads;
             all.counts |= used.counts;
@@ -92,6 +93,22 @@ impl Footprint {
 }
 
 impl Use {
+    /// Returns a read of each folder on the way to a file, which another test may rename or remove.
+    fn lookups(&self) -> Vec<Use> {
+        let Resource::File(path) = &self.resource else {
+            return Vec::new();
+        };
+        // A path that ends in a slash stands for the folder's entries, not for its name.
+        let folders = path.match_indices('/').map(|(end, _)| &path[..end]);
+        Vec::from_iter(folders.filter(|it| !it.is_empty()).map(|folder| Use {
+            resource: Resource::File(folder.to_owned()),
+            reads: true,
+            counts: false,
+            writes: false,
+            unlocks: 0,
+        }))
+    }
+
     /// A counter that only hands out numbers gives each test its own.
     fn meets(&self, other: &Use) -> bool {
         self.writes || other.writes || (self.counts && other.reads) || (self.reads && other.counts)
@@ -218,6 +235,33 @@ mod tests {
             likely_pairs(&["r:app::A", "r:app::A", "w:app::A", "w:app::B"]),
             [[1, 2], [0, 2]]
         );
+    }
+
+    #[test]
+    fn a_test_that_moves_a_folder_meets_the_users_of_its_files() {
+        let tests = [
+            ("/app/data", true),
+            ("/app/data/deep/file", false),
+            ("/app/database/file", true),
+        ]
+        .map(|(path, writes)| {
+            let used = Use {
+                resource: Resource::File(path.to_owned()),
+                reads: !writes,
+                counts: false,
+                writes,
+                unlocks: 0,
+            };
+            let dry_run = DryRun {
+                uses: vec![used],
+                ..DryRun::default()
+            };
+            Footprint::new(&dry_run, &BTreeMap::new())
+        });
+        let pairs = meetings(&tests, |_| true)
+            .into_iter()
+            .flat_map(|it| it.pairs);
+        assert_eq!(Vec::from_iter(pairs), [[0, 1]]);
     }
 
     #[test]
