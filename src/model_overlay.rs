@@ -22,7 +22,7 @@ use crate::output::{print_stderr, progress};
 include!(concat!(env!("OUT_DIR"), "/overlay_library.rs"));
 
 /// The directory of the scheduler among the embedded files.
-const SCHEDULER: &str = "scheduler/";
+pub(crate) const SCHEDULER: &str = "scheduler/";
 /// The directory of the recorder.
 pub(crate) const RECORDER: &str = "recorder/";
 /// The directories of the sources that both include, and that only the scheduler does.

@@ -11,8 +11,9 @@ use std::time::Instant;
 
 use anyhow::Context;
 use interlock_claims::shell_word;
+use interlock_model_runner::ModelWorkspace;
 use interlock_model_runner::internal::{
-    RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs,
+    RECORD_VARIABLE, RecordedBuild, StepPlan, TESTS_VARIABLE, built_programs,
 };
 use interlock_reports::internal::NextCommand;
 use interlock_source::internal::configured_program;
@@ -22,8 +23,8 @@ use self::store::Store;
 use crate::args::{CheckArgs, RecordedBuildArgs, RunArgs, TestArgs};
 use crate::ending::{advised, print_next, retry};
 use crate::exit_code::{Outcome, UsageError};
-use crate::model_overlay::{RECORDER, runtime_sources};
-use crate::output::{print_stderr, write_file};
+use crate::model_overlay::{RECORDER, SCHEDULER, runtime_sources};
+use crate::output::{print_stderr, progress, write_file};
 
 /// A recorded build that is ready to start.
 struct Prepared {
@@ -32,6 +33,15 @@ struct Prepared {
     store: Store,
     /// The file from which the program takes the names of its locks.
     names: String,
+}
+
+/// The use of a recorded build.
+#[derive(Clone, Copy)]
+enum Purpose<'a> {
+    /// The user's command, which stands for this one of cargo's.
+    Command(&'a [&'a str], &'a RecordedBuildArgs),
+    /// A build of the tool's own, below this directory. The caller keeps it from the user's files.
+    Below(&'a Path),
 }
 
 pub(crate) fn test(args: &TestArgs) -> anyhow::Result<Outcome> {
@@ -48,10 +58,11 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Outcome> {
 }
 
 pub(crate) fn build(args: &RecordedBuildArgs) -> anyhow::Result<Outcome> {
-    let (prepared, _) = prepare(&analysis(&["build"], args)?, None)?;
+    let check = analysis(&["build"], args)?;
+    let (prepared, _) = prepare(&check, Purpose::Command(&["build"], args))?;
     let status = prepared
-        .cargo(&["build"], &args.cargo)
-        .status()
+        .build
+        .run(|| prepared.cargo(&["build"], &args.cargo))
         .context("failed to run cargo")?;
     anyhow::ensure!(status.success(), "`cargo build` ended with {status}");
 
@@ -83,21 +94,24 @@ fn execute(subcommand: &[&str], args: &RunArgs) -> anyhow::Result<Outcome> {
         ..analysis(subcommand, &args.build)?
     };
     crate::check::validate(&check)?;
-    let (prepared, _) = prepare(&check, None)?;
+    let (prepared, _) = prepare(&check, Purpose::Command(subcommand, &args.build))?;
     let folder = prepared
         .store
         .begin_run(args.record.as_deref(), &prepared.names)?;
 
-    let mut cargo = prepared.cargo(subcommand, &args.build.cargo);
-    cargo.env(RECORD_VARIABLE, &folder);
-    cargo.envs(runs_tests(subcommand).then_some((TESTS_VARIABLE, "1")));
-    for (name, time) in [
-        ("INTERLOCK_HANG_AFTER_MS", args.hang_after),
-        ("INTERLOCK_HELD_OVER_MS", args.held_over),
-    ] {
-        cargo.envs(time.map(|time| (name, time.as_millis().to_string())));
-    }
-    let status = cargo.status().context("failed to run cargo")?;
+    let command = || {
+        let mut cargo = prepared.cargo(subcommand, &args.build.cargo);
+        cargo.env(RECORD_VARIABLE, &folder);
+        cargo.envs(runs_tests(subcommand).then_some((TESTS_VARIABLE, "1")));
+        for (name, time) in [
+            ("INTERLOCK_HANG_AFTER_MS", args.hang_after),
+            ("INTERLOCK_HELD_OVER_MS", args.held_over),
+        ] {
+            cargo.envs(time.map(|time| (name, time.as_millis().to_string())));
+        }
+        cargo
+    };
+    let status = prepared.build.run(command).context("failed to run cargo")?;
     // After a failed build, a report without findings would mislead.
     if status.success() || !store::files_in(&folder)?.is_empty() {
         let misfit = (status.success() && !args.build.only_builds())
@@ -165,17 +179,21 @@ fn usage(error: clap::Error) -> UsageError {
     UsageError(first_line.replacen("error: ", "", 1))
 }
 
-/// Prepares a build below `parent`, or else in the workspace's target directory.
-fn prepare(check: &CheckArgs, parent: Option<&Path>) -> anyhow::Result<(Prepared, Workspace)> {
+fn prepare(check: &CheckArgs, purpose: Purpose<'_>) -> anyhow::Result<(Prepared, Workspace)> {
     let (start, options) = (Instant::now(), check.workspace.options());
     let (sources, settings) = crate::run::read(&options)?;
     let store = Store::of(&sources);
     let command = std::env::current_exe().context("failed to find this command's own file")?;
-    let parent = parent.unwrap_or(store.parent());
-    let build = RecordedBuild::prepare(parent, &command, &runtime_sources(RECORDER), |key| {
+    let (parent, plan) = match purpose {
+        Purpose::Command(subcommand, args) => {
+            (store.parent(), plan_steps(&store, check, subcommand, args))
+        }
+        Purpose::Below(parent) => (parent, None),
+    };
+    let build = RecordedBuild::prepare(parent, &command, &runtime_sources(RECORDER), plan, |key| {
         configured_program(&options, key)
     })
-    .with_context(|| format!("failed to write to {}", parent.display()))?;
+    .with_context(|| format!("failed to prepare the build in {}", parent.display()))?;
 
     let workspace = crate::run::analyse(sources, &settings, &check.workspace, start);
     let names = store.names(&workspace);
@@ -186,6 +204,30 @@ fn prepare(check: &CheckArgs, parent: Option<&Path>) -> anyhow::Result<(Prepared
         names,
     };
     Ok((prepared, workspace))
+}
+
+fn plan_steps(
+    store: &Store,
+    check: &CheckArgs,
+    subcommand: &[&str],
+    args: &RecordedBuildArgs,
+) -> Option<StepPlan> {
+    // Cargo reports a broken manifest better, and may need the user's flags to read one.
+    let members = ModelWorkspace::load(check.workspace.manifest_path.as_deref()).ok();
+    let arguments = args.for_ordinary_build(subcommand, members.as_ref());
+    let plan = StepPlan::new(
+        store.root(),
+        members.as_ref(),
+        arguments,
+        runtime_sources(SCHEDULER),
+    )?;
+    if plan.lacks_scheduler(store.parent()) {
+        progress(
+            check.workspace.quiet,
+            "building the library that keeps build scripts and macros from your files, which is needed once for each compiler",
+        );
+    }
+    Some(plan)
 }
 
 impl Prepared {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Parser};
+use interlock_model_runner::ModelWorkspace;
 use interlock_source::internal::variable_cfg;
 
 use super::model::duration;
@@ -13,6 +14,13 @@ use super::{CargoArgs, CheckArgs, Cli, ExploreArgs, PackageArgs, SuiteArgs};
 /// The options of `cargo run` that take a value.
 const RUN_OPTIONS: &str = "-p --package --bin --example -F --features -j --jobs --profile --target \
     --manifest-path --lockfile-path --message-format --color --config -Z";
+
+/// The options of `cargo nextest run` that it gives to its build: those with a value, and those without.
+const NEXTEST_BUILD_OPTIONS: [&str; 2] = [
+    "-p --package --exclude --bin --example --test --bench -F --features --target --manifest-path --config -Z",
+    "--workspace --all --lib --bins --examples --tests --benches --all-targets --all-features \
+     --no-default-features -r --release --frozen --locked --offline --ignore-rust-version",
+];
 
 #[derive(Args, Debug)]
 pub(crate) struct TestArgs {
@@ -169,6 +177,43 @@ impl RecordedBuildArgs {
         Ok(check)
     }
 
+    /// Returns the arguments with which cargo builds what its `subcommand` does, and runs none of it.
+    pub(crate) fn for_ordinary_build(
+        &self,
+        subcommand: &[&str],
+        members: Option<&ModelWorkspace>,
+    ) -> Vec<OsString> {
+        let mut given = self.without_message_format();
+        given.truncate(given.iter().take_while(|own| *own != "--").count());
+        given.retain(|own| own != "--no-run");
+
+        let mut arguments: Vec<OsString> = match subcommand {
+            ["run" | "build"] => vec!["build".into()],
+            // Cargo refuses `--no-run` here. Doctests need the library as the other tests do.
+            ["test"] if given.iter().any(|own| own == "--doc") => {
+                given.retain(|own| own != "--doc");
+                vec!["test".into(), "--no-run".into(), "--lib".into()]
+            }
+            _ => vec!["test".into(), "--no-run".into()],
+        };
+        if subcommand.contains(&"nextest") {
+            given = nextest_build_options(&given);
+        } else if subcommand == ["run"]
+            && values(&given, "--bin").is_empty()
+            && values(&given, "--example").is_empty()
+        {
+            let split = Vec::from_iter(given.iter().flat_map(split_short_flags));
+            let packages = [values(&split, "--package"), values(&split, "-p")].concat();
+            let program = members.and_then(|workspace| workspace.default_run(&packages));
+            arguments.extend(program.map(|name| format!("--bin={name}").into()));
+        }
+        arguments.extend(given);
+        if let Some(folder) = &self.target_dir {
+            arguments.extend(["--target-dir".into(), folder.into()]);
+        }
+        arguments
+    }
+
     /// Returns those of cargo's arguments that choose the platform and the configuration.
     pub(crate) fn for_canary(&self) -> Vec<OsString> {
         let takes_value = |flag: &str| match flag {
@@ -189,6 +234,25 @@ impl RecordedBuildArgs {
         })
         .1
     }
+}
+
+/// Returns the options with which nextest calls cargo.
+fn nextest_build_options(given: &[OsString]) -> Vec<OsString> {
+    let given = Vec::from_iter(given.iter().flat_map(split_short_flags));
+    let [with_value, without] = NEXTEST_BUILD_OPTIONS.map(str::split_whitespace);
+    let takes_value = |flag: &str| {
+        let is_attached = ["-p", "-F", "-Z"]
+            .iter()
+            .any(|short| flag.starts_with(short));
+        if with_value.clone().any(|own| own == flag) {
+            return Some(true);
+        }
+        (is_attached || without.clone().any(|own| own == flag)).then_some(false)
+    };
+    let mut options = partition(&given, takes_value).0;
+    let profiles = values(&given, "--cargo-profile");
+    options.extend(profiles.iter().map(|own| format!("--profile={own}").into()));
+    options
 }
 
 /// Returns whether a long flag takes the next word as its value, or `None` if the command lacks it.
@@ -283,6 +347,25 @@ mod tests {
     fn analysed(subcommand: &str, line: &str) -> crate::args::WorkspaceArgs {
         let args = RecordedBuildArgs::of(line.split(' ').map(OsString::from).collect());
         args.for_analysis(&[subcommand]).unwrap().workspace
+    }
+
+    #[test]
+    fn the_ordinary_build_has_the_options_of_the_command_and_runs_nothing() {
+        for (subcommand, line, expected) in [
+            ("test", "name -F a -- --exact", "test --no-run name -F a"),
+            ("test", "--no-run --message-format json", "test --no-run"),
+            ("test", "--doc -r", "test --no-run --lib -r"),
+            ("run", "--bin b -- --release", "build --bin b"),
+            (
+                "nextest",
+                "-j 2 -pa --profile ci --lib name --cargo-profile ship",
+                "test --no-run -pa --lib --profile=ship",
+            ),
+        ] {
+            let args = RecordedBuildArgs::of(line.split(' ').map(OsString::from).collect());
+            let arguments = args.for_ordinary_build(&[subcommand], None);
+            assert_eq!(arguments.join(" ".as_ref()), expected, "{line}");
+        }
     }
 
     #[test]

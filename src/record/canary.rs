@@ -9,7 +9,7 @@ use interlock_model_runner::internal::{Canary, RECORD_VARIABLE, TESTS_VARIABLE};
 use interlock_source::Workspace;
 
 use super::evidence::supported_findings;
-use super::{Prepared, analysis, prepare, store};
+use super::{Prepared, Purpose, analysis, prepare, store};
 use crate::args::RecordedBuildArgs;
 
 /// The canary, with the settings of the user's build.
@@ -67,7 +67,7 @@ impl CanaryBuild<'_> {
         let manifest = self.canary.folder().join("Cargo.toml");
         let arguments = vec!["--quiet".into(), "--manifest-path".into(), manifest.into()];
         let check = analysis(&["run"], &RecordedBuildArgs::of(arguments))?;
-        let (prepared, workspace) = prepare(&check, Some(self.canary.folder()))?;
+        let (prepared, workspace) = prepare(&check, Purpose::Below(self.canary.folder()))?;
 
         let mut libraries = vec![("std", "this compiler's `std`".to_owned())];
         if let Some(version) = &self.tokio_version {

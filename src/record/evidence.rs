@@ -11,7 +11,7 @@ use interlock_lockgraph::LockGraph;
 use interlock_model_runner::{ModelWorkspace, TestTarget, TestVerdict};
 use interlock_source::Workspace;
 
-use super::{Prepared, analysis, canary, prepare};
+use super::{Prepared, Purpose, analysis, canary, prepare};
 use crate::args::RecordedBuildArgs;
 
 struct RecordedTests {
@@ -29,7 +29,7 @@ pub(crate) fn recorder(
     cargo.extend(workspace.test_arguments(target).into_iter().map(Into::into));
     let check = analysis(&["test"], &RecordedBuildArgs::of(cargo)).map_err(|error| error.0)?;
     let (prepared, analysed) =
-        prepare(&check, Some(&workspace.target)).map_err(|error| format!("{error:#}"))?;
+        prepare(&check, Purpose::Below(&workspace.target)).map_err(|error| format!("{error:#}"))?;
     Ok(Box::new(RecordedTests {
         prepared,
         workspace: AssertUnwindSafe(analysed),

@@ -432,7 +432,7 @@ fn a_runner_chooses_the_database_and_changes_no_file() {
 
 /// Returns a package `user`, whose test reads `limit`. That file is written by a `macro`, by an `inner-macro` that a
 /// dependency from git uses, by the `script` of such a dependency, or by `nobody`.
-fn project_with_writer(name: &str, writer: &str) -> Scratch {
+pub(crate) fn project_with_writer(name: &str, writer: &str) -> Scratch {
     let top = Scratch::new(&format!("explore-steps-{name}"));
     let limit = top.0.join("user/limit");
     let writes = format!(r#"std::fs::write({limit:?}, "1").unwrap();"#);
@@ -486,7 +486,7 @@ fn explore_untraced(options: &str) -> String {
 }
 
 /// Runs a command in the package `user`, with a target directory and a home for cargo of its own.
-fn run_in_user(top: &Scratch, command: &str) -> Run {
+pub(crate) fn run_in_user(top: &Scratch, command: &str) -> Run {
     let setup = "unset CARGO_TARGET_DIR CARGO_NET_OFFLINE; export CARGO_HOME=$PWD/home; cd user";
     bash(top, &format!("{setup}; {command}"))
 }

@@ -87,6 +87,7 @@ mod prove;
 #[cfg(unix)]
 mod recorder;
 #[cfg(unix)]
+mod recorder_build_steps;
 mod recorder_builds;
 mod recorder_std;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]

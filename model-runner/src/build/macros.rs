@@ -1,5 +1,5 @@
-//! The procedural macros of an instrumented build. They run inside the compiler, which is therefore a
-//! `private_step`.
+//! The procedural macros of an instrumented or recorded build. They run inside the compiler, which is
+//! therefore a `private_step`.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -10,23 +10,47 @@ use super::files::digest;
 use super::generated_files;
 use super::invocation::Invocation;
 use super::private_step::{self, SCHEDULER_VARIABLE, Step, USERS_BUILD_VARIABLE};
+use super::wrapper::RECORDER_LIBRARY;
 
 /// The extension of the empty file beside a library that depends on no procedural macro.
 const NO_MACROS_EXTENSION: &str = "no-macros";
 
 /// Runs the compiler, on a private copy if a macro or the linker could change the user's files.
 pub(super) fn run_compiler(folder: &Path, rustc: &Invocation) -> io::Result<ExitStatus> {
+    run_compiler_with(folder, rustc, Command::status)
+}
+
+/// Like [`run_compiler`], and returns the output that `start` has read.
+pub(super) fn read_compiler(
+    folder: &Path,
+    rustc: &Invocation,
+    start: fn(&mut Command) -> io::Result<(ExitStatus, Vec<u8>)>,
+) -> io::Result<(ExitStatus, Vec<u8>)> {
+    let mut output = Vec::new();
+    let status = run_compiler_with(folder, rustc, |command| {
+        let status;
+        (status, output) = start(command)?;
+        Ok(status)
+    })?;
+    Ok((status, output))
+}
+
+fn run_compiler_with(
+    folder: &Path,
+    rustc: &Invocation,
+    mut start: impl FnMut(&mut Command) -> io::Result<ExitStatus> + Send,
+) -> io::Result<ExitStatus> {
     let has_copies = std::env::var_os(SCHEDULER_VARIABLE).is_some();
     let has_macros = may_run_macros(rustc);
     if !has_macros {
         mark_as_without_macros(folder, rustc)?;
     }
     if !has_copies || !(has_macros || instructs_linker(folder, rustc)) {
-        return rustc.run(folder, Command::status);
+        return rustc.run(folder, start);
     }
 
     let status = uncacheable(rustc).run(folder, |command| {
-        match private_step::run(folder, command, Command::status)? {
+        match private_step::run(folder, command, &mut start)? {
             Step::Ended {
                 result, differs, ..
             } => {
@@ -34,7 +58,9 @@ pub(super) fn run_compiler(folder: &Path, rustc: &Invocation) -> io::Result<Exit
                 generated_files::note(folder, &step, &features(rustc), differs)?;
                 Ok(result)
             }
-            Step::NotPrivate(reason) => private_step::run_read_only(folder, command, &reason),
+            Step::NotPrivate(reason) => {
+                private_step::run_read_only(folder, command, &reason, start)
+            }
         }
     })?;
     // A macro may have read a file that only the user's build renews, and does not tell cargo so.
@@ -62,7 +88,8 @@ pub(super) fn start_server_of(wrapper: &Path) {
 fn may_run_macros(rustc: &Invocation) -> bool {
     let mut libraries = rustc
         .values_of("--extern")
-        .filter_map(|library| library.split_once('='));
+        .filter_map(|library| library.split_once('='))
+        .filter(|(_, file)| !file.ends_with(RECORDER_LIBRARY));
     libraries.any(|(_, file)| !Path::new(file).with_extension(NO_MACROS_EXTENSION).exists())
 }
 

@@ -39,7 +39,12 @@ impl ModelWorkspace {
         if !scheduler::is_available(&self.root, &platform) {
             return Ok(());
         }
-        scheduler::install(&tools.scheduler, &platform, self, options)?;
+        scheduler::install(
+            &tools.scheduler,
+            &platform,
+            scheduler::Destination::of(self),
+            options,
+        )?;
 
         self.private_cargo = Some(PrivateCargo {
             wrapper: tools.wrapper.clone(),
@@ -86,7 +91,9 @@ pub(super) fn run(words: &[OsString]) -> io::Result<ExitStatus> {
     use_own_sccache_server(&mut cargo);
     match private_step::run_on_copy(folder, scheduler.as_ref(), &cargo, Command::status)? {
         Step::Ended { result, .. } => Ok(result),
-        Step::NotPrivate(reason) => private_step::run_read_only(folder, &mut cargo, &reason),
+        Step::NotPrivate(reason) => {
+            private_step::run_read_only(folder, &mut cargo, &reason, Command::status)
+        }
     }
 }
 

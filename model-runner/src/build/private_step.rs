@@ -1,5 +1,5 @@
-//! The steps of an instrumented build that may run the project's code: build scripts, and the compiler with its
-//! macros.
+//! The steps of an instrumented or recorded build that may run the project's code: build scripts, and the compiler
+//! with its macros.
 //!
 //! Cargo repeats them for each target directory. One that writes outside that directory would replace files which
 //! a warm `cargo test` leaves alone. So each runs on a private copy, in which only the build's directory is real.
@@ -19,6 +19,8 @@ use crate::process::read_only;
 pub(super) const SCHEDULER_VARIABLE: &str = "INTERLOCK_STEPS_SCHEDULER";
 /// The variable that is set once the user's build has been made.
 pub(super) const USERS_BUILD_VARIABLE: &str = "INTERLOCK_AFTER_USERS_BUILD";
+/// The variable with which a step ends the build if it needs the user's, because cargo would go on to run the tests.
+pub(super) const STOPS_VARIABLE: &str = "INTERLOCK_STEPS_STOP";
 /// The variable with which the user lets a step or a draft's test that can have no copy write to the real files.
 pub(crate) const REAL_FILES_VARIABLE: &str = "INTERLOCK_REAL_FILES";
 
@@ -58,7 +60,22 @@ pub(super) fn run<T>(
             differs: false,
         });
     };
-    run_on_copy(folder, scheduler.as_ref(), command, start)
+    let step = run_on_copy(folder, scheduler.as_ref(), command, start)?;
+
+    let stands_alone = matches!(
+        step,
+        Step::Ended {
+            has_changes: false,
+            ..
+        }
+    );
+    if !stands_alone && std::env::var_os(STOPS_VARIABLE).is_some() {
+        fs::write(folder.join(CHANGES_FILE), "")?;
+        return Err(io::Error::other(
+            "it may write outside the target directory, so the build will start again after an ordinary one",
+        ));
+    }
+    Ok(step)
 }
 
 /// Like [`run`], with this library of the scheduler.
@@ -103,9 +120,10 @@ pub(super) fn run_read_only(
     folder: &Path,
     command: &mut Command,
     reason: &str,
+    start: impl FnOnce(&mut Command) -> io::Result<ExitStatus> + Send,
 ) -> io::Result<ExitStatus> {
     if may_use_real_files() {
-        return command.status();
+        return start(command);
     }
     // Nothing tells whether the step has tried to write, and ignored the error.
     fs::write(folder.join(CHANGES_FILE), "")?;
@@ -118,7 +136,7 @@ pub(super) fn run_read_only(
         "set {REAL_FILES_VARIABLE}=1 to let it change them, as it would after `cargo clean`"
     );
     let writable = PrivateCopies::for_build_steps(folder)?.real_places();
-    let status = read_only::except(&writable, || command.status()).ok_or_else(|| {
+    let status = read_only::except(&writable, || start(command)).ok_or_else(|| {
         io::Error::other(format!(
             "{problem}, and the kernel has no Landlock to protect them; {advice}"
         ))

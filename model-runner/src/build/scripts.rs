@@ -1,5 +1,5 @@
-//! The build scripts of an instrumented build. Cargo has no wrapper for them, so the compiler's wrapper puts a
-//! stub in the place of each, which runs it as a `private_step`.
+//! The build scripts of an instrumented or recorded build. Cargo has no wrapper for them, so the compiler's wrapper
+//! puts a stub in the place of each, which runs it as a `private_step`.
 
 use std::fs;
 use std::io::{self, Write};
@@ -11,6 +11,7 @@ use interlock_source::internal::RealPath;
 use super::files::{digest, replace};
 use super::invocation::Invocation;
 use super::private_step::{self, SCHEDULER_VARIABLE, Step, USERS_BUILD_VARIABLE};
+use super::wrapper::FOLDER_VARIABLE;
 use super::{generated_files, mirror};
 
 /// The first argument with which a stub starts this command.
@@ -106,7 +107,7 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
         return repeat_ordinary_run(folder, &out_dir);
     }
     expire_with_users_build()?;
-    private_step::run_read_only(folder, &mut script, &reason)
+    private_step::run_read_only(folder, &mut script, &reason, Command::status)
 }
 
 /// Returns the features of this script's package.
@@ -138,11 +139,14 @@ fn pass_on(output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
     let mut stdout = io::stdout();
     stdout.write_all(&output.stdout)?;
     io::stderr().write_all(&output.stderr)?;
-    if has_changes {
+    // A recorded build has the features of the ordinary one.
+    if has_changes && std::env::var_os(FOLDER_VARIABLE).is_some() {
         writeln!(
             stdout,
             "\ncargo:warning=outside `OUT_DIR`, this script's files stay as the ordinary build has them; if they do not compile, explore one package at a time"
         )?;
+    }
+    if has_changes {
         expire_with_users_build()?;
     }
     // Without any `rerun-if`, the files of the user's build make the script due.
@@ -161,7 +165,7 @@ fn expire_with_users_build() -> io::Result<()> {
     }
     writeln!(
         io::stdout(),
-        "cargo:rerun-if-env-changed={USERS_BUILD_VARIABLE}"
+        "\ncargo:rerun-if-env-changed={USERS_BUILD_VARIABLE}"
     )
 }
 

@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use cargo_metadata::{Artifact, PackageId};
+use cargo_metadata::{Artifact, Package, PackageId, Target};
+use interlock_source::internal::RealPath;
 
 use crate::process::private_copy::PrivateCopies;
 use crate::suite::cargo_flags::CargoFlags;
@@ -72,6 +73,18 @@ pub(crate) struct LocalPackage {
     /// Its real directory.
     pub(crate) folder: PathBuf,
     pub(crate) has_script: bool,
+}
+
+impl LocalPackage {
+    pub(crate) fn of(package: &Package) -> LocalPackage {
+        let folder = super::folder(package);
+        LocalPackage {
+            id: package.id.clone(),
+            name: package.name.to_string(),
+            folder: folder.real_path().unwrap_or(folder),
+            has_script: package.targets.iter().any(Target::is_custom_build),
+        }
+    }
 }
 
 /// The result of a [`UsersBuild`] whose scripts have all run.

@@ -227,6 +227,20 @@ impl ModelWorkspace {
         &self.default_members
     }
 
+    /// Returns the only `default-run` of these members, or of the default members if none is named.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn default_run(&self, members: &[String]) -> Option<&str> {
+        let members = if members.is_empty() {
+            &self.default_members
+        } else {
+            members
+        };
+        let mut programs =
+            (members.iter()).filter_map(|name| self.package(name).ok()?.default_run.as_deref());
+        programs.next().filter(|_| programs.next().is_none())
+    }
+
     /// Checks that each name is that of a member.
     ///
     /// # Errors

@@ -61,18 +61,7 @@ pub(super) fn local_packages(
     }
     let packages = metadata.packages.iter();
     let local = packages.filter(|package| package.source.is_none() && found.contains(&package.id));
-    let real = |folder: PathBuf| folder.real_path().unwrap_or(folder);
-    Vec::from_iter(local.map(|package| {
-        LocalPackage {
-            id: package.id.clone(),
-            name: package.name.to_string(),
-            folder: real(folder(package)),
-            has_script: package
-                .targets
-                .iter()
-                .any(|target| target.is_custom_build()),
-        }
-    }))
+    Vec::from_iter(local.map(LocalPackage::of))
 }
 
 fn dependencies<'a>(metadata: &'a Metadata, id: &PackageId) -> &'a [NodeDep] {

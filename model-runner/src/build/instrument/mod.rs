@@ -265,7 +265,7 @@ fn discard_if_moved(build: &Path) -> io::Result<()> {
 #[must_use]
 pub fn lacks_scheduler(workspace: &ModelWorkspace) -> bool {
     workspace.instrumented.as_ref().is_some_and(|build| {
-        !scheduler::is_built(&build.tools.scheduler, &build.platform, workspace)
+        !scheduler::is_built(&build.tools.scheduler, &build.platform, &workspace.target)
     })
 }
 
@@ -291,7 +291,8 @@ impl Instrumented {
             users_build.artifacts()?;
         }
         macros::start_server_of(&self.users_wrapper);
-        scheduler::install(&self.tools.scheduler, &self.platform, workspace, options)?;
+        let destination = scheduler::Destination::of(workspace);
+        scheduler::install(&self.tools.scheduler, &self.platform, destination, options)?;
         self.wrap_compiler(cargo, &workspace.target);
 
         let runner = [
@@ -320,7 +321,9 @@ impl Instrumented {
                 self.optimises_nothing
                     .then_some((UNOPTIMISED_VARIABLE, "1")),
             )
-            .env(wrapper::FOLDER_VARIABLE, target);
+            .env(wrapper::FOLDER_VARIABLE, target)
+            .env_remove(private_step::STOPS_VARIABLE)
+            .env_remove(private_step::USERS_BUILD_VARIABLE);
 
         if let Some(Ok(made)) = self
             .users_build

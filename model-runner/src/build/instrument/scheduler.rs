@@ -18,12 +18,29 @@ const LIBRARY: &str = "libinterlock_scheduler.so";
 /// The scheduler's `rust-version`.
 const RUST_VERSION: Version = Version::new(1, 88, 0);
 
-/// Puts the scheduler's library into the workspace's target directory, where the tests look for it. The steps of
+/// The directories of a build that needs the scheduler.
+#[derive(Clone, Copy)]
+pub(crate) struct Destination<'a> {
+    /// The directory whose toolchain file and configuration hold.
+    pub(crate) configured: &'a Path,
+    pub(crate) target: &'a Path,
+}
+
+impl Destination<'_> {
+    pub(crate) fn of(workspace: &ModelWorkspace) -> Destination<'_> {
+        Destination {
+            configured: &workspace.root,
+            target: &workspace.target,
+        }
+    }
+}
+
+/// Puts the scheduler's library into the build's target directory, where the tests look for it. The steps of
 /// a build for another platform get one of their own.
 pub(crate) fn install(
     files: &[(String, Vec<u8>)],
     platform: &Platform,
-    workspace: &ModelWorkspace,
+    destination: Destination<'_>,
     options: BuildOptions,
 ) -> io::Result<()> {
     if platform.triple != platform.host {
@@ -31,22 +48,22 @@ pub(crate) fn install(
             triple: platform.host.clone(),
             ..platform.clone()
         };
-        install(files, &host, workspace, options)?;
+        install(files, &host, destination, options)?;
     }
 
     let shared = shared_folder().filter(|folder| lock(folder).is_ok());
-    let cache = shared.unwrap_or_else(|| workspace.target.join("scheduler"));
+    let cache = shared.unwrap_or_else(|| destination.target.join("scheduler"));
     let _lock = lock(&cache)?;
     let built = cache.join(built_name(files, platform));
     if !built.exists() {
-        let mut cargo = recent_cargo(&workspace.root, platform)?;
+        let mut cargo = recent_cargo(destination.configured, platform)?;
         cargo
             .arg("build")
             .args(options.offline.then_some("--offline"));
         replace(&built, &build(cargo, files, platform, &cache)?)?;
     }
     replace(
-        &library(&workspace.target, &platform.triple),
+        &library(destination.target, &platform.triple),
         &std::fs::read(built)?,
     )
 }
@@ -62,15 +79,11 @@ pub(crate) fn is_available(root: &Path, platform: &Platform) -> bool {
 }
 
 /// Returns `true` if [`install`] will find the library, and need not build it.
-pub(super) fn is_built(
-    files: &[(String, Vec<u8>)],
-    platform: &Platform,
-    workspace: &ModelWorkspace,
-) -> bool {
+pub(crate) fn is_built(files: &[(String, Vec<u8>)], platform: &Platform, target: &Path) -> bool {
     let name = built_name(files, platform);
     let mut caches = shared_folder()
         .into_iter()
-        .chain([workspace.target.join("scheduler")]);
+        .chain([target.join("scheduler")]);
     caches.any(|cache| cache.join(&name).exists())
 }
 

@@ -2,17 +2,21 @@
 //! crate the runtime (`recorder/`) as its `std`, and compiles edited copies of the lock libraries.
 
 mod canary;
+pub(crate) mod private_steps;
 
 use std::env::consts::EXE_SUFFIX;
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, ExitStatus};
 
 use cargo_metadata::Message;
 
+use self::private_steps::{PrivateSteps, StepPlan};
 use crate::build::files::{digest, lock, replace, shared_folder};
+use crate::build::macros::start_server_of;
 use crate::build::patches::Profile;
+use crate::build::private_step::{SCHEDULER_VARIABLE, STOPS_VARIABLE, USERS_BUILD_VARIABLE};
 use crate::build::wrapper::patch_report::PatchReport;
 use crate::build::wrapper::{self, RUSTC, RUSTDOC, Shim};
 
@@ -26,6 +30,8 @@ pub const TESTS_VARIABLE: &str = "INTERLOCK_RECORDS_TESTS";
 #[derive(Debug)]
 pub struct RecordedBuild {
     folder: PathBuf,
+    /// `None` if build scripts and macros work on the files that cargo sees.
+    steps: Option<PrivateSteps>,
 }
 
 impl RecordedBuild {
@@ -34,23 +40,31 @@ impl RecordedBuild {
     /// [`RecordedBuild::cargo`].
     ///
     /// # Errors
-    /// A file cannot be written.
+    /// A file cannot be written, or the scheduler that `plan` needs does not build.
     pub fn prepare(
         parent: &Path,
         command: &Path,
         runtime: &[(String, Vec<u8>)],
+        plan: Option<StepPlan>,
         configured: impl Fn(&str) -> Option<PathBuf>,
     ) -> io::Result<RecordedBuild> {
-        let wrapper = wrapper::fingerprint(Profile::Record, &RUSTC.users_program(configured));
+        let users_wrapper = RUSTC.users_program(configured);
+        let wrapper = wrapper::fingerprint(Profile::Record, &users_wrapper);
         let package = match shared_folder().map(|shared| write_runtime(&shared, runtime)) {
             Some(Ok(package)) => package,
             _ => write_runtime(parent, runtime)?,
         };
         let package = package.to_str().ok_or(io::ErrorKind::InvalidFilename)?;
-        let folder = parent.join(format!("recorded-{}", &digest((package, wrapper))[..8]));
+        // Only a build with private steps has stubs for its scripts.
+        let name = digest((package, wrapper, plan.is_some()));
+        let folder = parent.join(format!("recorded-{}", &name[..8]));
         replace(&folder.join(wrapper::RUNTIME_FILE), package.as_bytes())?;
 
-        let build = RecordedBuild { folder };
+        let steps = plan.map(|plan| plan.apply(parent, &folder)).transpose()?;
+        if steps.is_some() {
+            start_server_of(&users_wrapper);
+        }
+        let build = RecordedBuild { folder, steps };
         for shim in [RUSTC, RUSTDOC] {
             #[cfg(unix)]
             {
@@ -84,8 +98,29 @@ impl RecordedBuild {
                 .env(shim.inner_variable, shim.users_program(&configured))
                 .env_remove(shim.variable);
         }
+        for inherited in [SCHEDULER_VARIABLE, STOPS_VARIABLE, USERS_BUILD_VARIABLE] {
+            cargo.env_remove(inherited);
+        }
+        if let Some(steps) = &self.steps {
+            steps.configure(&mut cargo);
+        }
         cargo.args(arguments);
         cargo
+    }
+
+    /// Runs a command of [`RecordedBuild::cargo`], after the user's own build if the steps need its files.
+    ///
+    /// # Errors
+    /// Cargo cannot be started, or the user's build fails.
+    pub fn run(&self, command: impl Fn() -> Command) -> io::Result<ExitStatus> {
+        let make_if_due =
+            || (self.steps.as_ref()).map_or(Ok(false), PrivateSteps::make_users_build_if_due);
+        make_if_due()?;
+        let status = command().status()?;
+        if !status.success() && make_if_due()? {
+            return command().status();
+        }
+        Ok(status)
     }
 
     /// Returns a sentence for each library of the lock file that was compiled without its edits. If the

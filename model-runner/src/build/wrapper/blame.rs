@@ -3,11 +3,11 @@
 
 use std::io;
 use std::path::Path;
-use std::process::Command;
 
 use cargo_metadata::diagnostic::{Diagnostic, DiagnosticLevel};
 
 use crate::build::invocation::{Invocation, flag};
+use crate::build::macros::read_compiler;
 
 /// The errors of a missing method, implementation or `const`, and of another type.
 const ITEM_ERRORS: [&str; 4] = ["E0599", "E0277", "E0015", "E0308"];
@@ -27,19 +27,23 @@ pub(super) fn blame(
     plain.remove("-Cincremental");
     plain.remove("--out-dir");
     plain.arguments.push(flag("--out-dir=", &scratch));
-    let second = plain.run(folder, Command::output);
+    let second = read_compiler(folder, &plain, |command| {
+        command
+            .output()
+            .map(|output| (output.status, output.stderr))
+    });
     std::fs::remove_dir_all(scratch)?;
 
-    let second = second?;
+    let (status, remaining) = second?;
     let name = plain.crate_name();
-    if second.status.success() {
+    if status.success() {
         return Ok(Some(format!(
             "error: lock recording causes this error: `{name}` compiles with the real `std`. {DIFFERENCE}"
         )));
     }
 
     let errors = errors_in(stderr);
-    let remaining = errors_in(&second.stderr);
+    let remaining = errors_in(&remaining);
     let is_open = plain.value_of("--extern").is_some()
         && !errors.is_empty()
         && errors.iter().all(|error| is_suspect(error, &remaining));

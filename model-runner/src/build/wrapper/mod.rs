@@ -24,9 +24,10 @@ use crate::build::files::{digest, replace};
 use crate::build::instrument::environment::{self, RUNNER_ARGUMENT};
 use crate::build::instrument::symbols::{SYMBOLIZER_ARGUMENT, symbolize};
 use crate::build::invocation::{Invocation, run_aloud};
-use crate::build::macros::run_compiler;
+use crate::build::macros::{read_compiler, run_compiler};
 use crate::build::patches::{self, LibraryCopy, Patch, Profile};
 use crate::build::private_cargo::{self, CARGO_ARGUMENT};
+use crate::build::private_step::SCHEDULER_VARIABLE;
 use crate::build::scripts::{self, STUB_ARGUMENT};
 
 /// The environment variable that makes the command act as an overlay's wrapper. It names the overlay's
@@ -36,6 +37,9 @@ pub(super) const FOLDER_VARIABLE: &str = "INTERLOCK_INSTRUMENT_IN";
 /// The file in a recorded build's target directory that has the path of the runtime's package. A program
 /// knows by it that it is not deployed (`recorder/src/settings.rs`).
 pub(super) const RUNTIME_FILE: &str = "interlock-runtime";
+
+/// The file of the compiled runtime.
+pub(super) const RECORDER_LIBRARY: &str = "libinterlock_recorder.rlib";
 
 /// A program of the build whose place this command takes.
 pub(super) struct Shim {
@@ -105,7 +109,12 @@ pub fn run_as_wrapper(arguments: &[OsString]) -> Option<io::Result<ExitStatus>> 
     let program = Path::new(program);
     let name = program.file_stem().unwrap_or_default();
     if name == RUSTC.name {
-        Some(compile(Profile::Record, program.parent()?, arguments))
+        Some(match arguments {
+            [first, stub, ..] if first == STUB_ARGUMENT => {
+                scripts::run(program.parent()?, stub.as_ref())
+            }
+            _ => compile(Profile::Record, program.parent()?, arguments),
+        })
     } else if name == RUSTDOC.name {
         Some(record::run_doctests(program.parent()?, arguments))
     } else {
@@ -140,14 +149,14 @@ pub fn run_as_compiler(arguments: &[OsString]) -> Option<io::Result<ExitStatus>>
 pub(super) fn fingerprint(profile: Profile, users_wrapper: &Path) -> String {
     let shared = [
         include_str!("../invocation.rs"),
+        include_str!("../macros.rs"),
+        include_str!("../scripts.rs"),
         include_str!("mod.rs"),
         include_str!("patch_report.rs"),
     ];
     let flags: &[&str] = match profile {
         Profile::Record => &[include_str!("record.rs")],
         Profile::Schedule => &[
-            include_str!("../macros.rs"),
-            include_str!("../scripts.rs"),
             include_str!("computing.rs"),
             include_str!("optimised.rs"),
             include_str!("schedule.rs"),
@@ -264,7 +273,10 @@ fn compile_original(folder: &Path, compilation: Compilation) -> io::Result<ExitS
     let Some(with_real_std) = compilation.with_real_std else {
         return run_compiler(folder, &compilation.rustc);
     };
-    let (status, stderr) = compilation.rustc.run(folder, run_aloud)?;
+    let (status, stderr) = read_compiler(folder, &compilation.rustc, run_aloud)?;
+    if status.success() && std::env::var_os(SCHEDULER_VARIABLE).is_some() {
+        scripts::install_stub(folder, &compilation.rustc)?;
+    }
     // Any other failure is a crash or a signal.
     if status.code() == Some(1)
         && let Some(message) = blame::blame(with_real_std, &stderr, folder)?

@@ -5,12 +5,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 
-use super::{Compilation, RUNTIME_FILE, RUSTDOC};
+use super::{Compilation, RECORDER_LIBRARY, RUNTIME_FILE, RUSTDOC};
 use crate::build::files::{digest, lock};
 use crate::build::invocation::{Invocation, flag};
 use crate::build::patches::{self, Profile};
 
-const LIBRARY: &str = "libinterlock_recorder.rlib";
 const OLDEST_MINOR_VERSION: u32 = 86;
 
 /// Cargo's questions and the probes of build scripts ask for no JSON.
@@ -121,5 +120,8 @@ fn compile_runtime(mut plain: Command) -> io::Result<ExitStatus> {
 
 /// Returns the flag that gives a crate the runtime under a name.
 fn link_as(name: &str, runtime: &Path) -> OsString {
-    flag(&format!("--extern={name}="), &runtime.join(LIBRARY))
+    flag(
+        &format!("--extern={name}="),
+        &runtime.join(RECORDER_LIBRARY),
+    )
 }

@@ -1,0 +1,150 @@
+//! The build scripts and macros of a recorded build, which run as a `private_step` each.
+//!
+//! One command of cargo builds and runs the tests, so the user's build cannot come between the two. If a step turns
+//! out to need that build, it stops cargo, which is then started again.
+
+use std::ffi::OsString;
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+
+use cargo_metadata::Package;
+
+use crate::build::instrument::scheduler::{self, Destination};
+use crate::build::private_step::{self, SCHEDULER_VARIABLE, STOPS_VARIABLE, USERS_BUILD_VARIABLE};
+use crate::process::private_copy::{Places, PrivateCopies};
+use crate::stand_ins::is_macro;
+use crate::suite::ModelWorkspace;
+use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
+use crate::suite::instrumented::{LocalPackage, UsersBuild};
+use crate::suite::platform::Platform;
+
+/// The means to keep the steps of a recorded build from the user's files.
+#[derive(Debug)]
+pub struct StepPlan {
+    root: PathBuf,
+    platform: Platform,
+    local: Vec<LocalPackage>,
+    /// The arguments of cargo for the user's build.
+    arguments: Vec<OsString>,
+    scheduler: Vec<(String, Vec<u8>)>,
+}
+
+/// A [`StepPlan`] that is applied to the directory of a build.
+#[derive(Debug)]
+pub(super) struct PrivateSteps {
+    library: PathBuf,
+    users_build: UsersBuild,
+    /// The lock by which other commands leave the steps' copies alone.
+    _in_use: File,
+}
+
+impl StepPlan {
+    /// Plans for the workspace at `root`, of which cargo may have read the `members`. Cargo makes the user's build
+    /// with `arguments`. Returns `None` if the build has no such steps, if the platform has no private copies, or if
+    /// the user does without them.
+    #[must_use]
+    pub fn new(
+        root: &Path,
+        members: Option<&ModelWorkspace>,
+        arguments: Vec<OsString>,
+        scheduler: Vec<(String, Vec<u8>)>,
+    ) -> Option<StepPlan> {
+        let packages = members.map(|workspace| workspace.packages.as_slice());
+        let local = Vec::from_iter(packages.into_iter().flatten().map(LocalPackage::of));
+        let may_have_macros =
+            |member: &Package| is_macro(member) || !member.dependencies.is_empty();
+        let has_steps = local.iter().any(|package| package.has_script)
+            || packages.is_none_or(|members| members.iter().any(may_have_macros));
+        if !has_steps || private_step::may_use_real_files() {
+            return None;
+        }
+
+        let platform = Platform::of(Path::new("."), None).ok()?;
+        scheduler::is_available(Path::new("."), &platform).then(|| StepPlan {
+            root: root.to_owned(),
+            platform,
+            local,
+            arguments,
+            scheduler,
+        })
+    }
+
+    /// Returns `true` if the scheduler must first be built for a recorded build below `parent`.
+    #[must_use]
+    pub fn lacks_scheduler(&self, parent: &Path) -> bool {
+        !scheduler::is_built(&self.scheduler, &self.platform, parent)
+    }
+
+    /// Prepares `folder`, which is the directory of a build below `parent`.
+    pub(super) fn apply(self, parent: &Path, folder: &Path) -> io::Result<PrivateSteps> {
+        let here = std::env::current_dir()?;
+        let destination = Destination {
+            configured: &here,
+            target: parent,
+        };
+        let options = BuildOptions {
+            offline: true,
+            ..BuildOptions::default()
+        };
+        scheduler::install(&self.scheduler, &self.platform, destination, options)?;
+
+        // Recorded programs may run for long, and side by side. Only the first clears up after killed ones.
+        let in_use = File::options()
+            .read(true)
+            .append(true)
+            .create(true)
+            .open(folder.join("in-use"))?;
+        if in_use.try_lock().is_ok() {
+            PrivateCopies::prepare(&Places {
+                root: &self.root,
+                target: parent.parent().unwrap_or(parent),
+                tool: folder,
+                build: folder,
+            })?;
+        }
+        in_use.lock_shared()?;
+
+        Ok(PrivateSteps {
+            library: scheduler::library(parent, &self.platform.host),
+            users_build: UsersBuild {
+                folder: here,
+                arguments: self.arguments,
+                flags: CargoFlags::default(),
+                has_features: false,
+                instrumented: folder.to_owned(),
+                local: self.local,
+                result: Arc::default(),
+            },
+            _in_use: in_use,
+        })
+    }
+}
+
+impl PrivateSteps {
+    /// Makes the user's build if the steps need it and it is not made yet, and then returns `true`.
+    pub(super) fn make_users_build_if_due(&self) -> io::Result<bool> {
+        if !self.users_build.make_if_due() {
+            return Ok(false);
+        }
+        match self.users_build.make() {
+            Ok(made) if !made.has_failed => Ok(true),
+            _ => Err(io::Error::other(
+                "the ordinary build has failed; it comes first, for the files of your build scripts and macros",
+            )),
+        }
+    }
+
+    /// Tells the steps of a command of cargo about the copies and the user's build.
+    pub(super) fn configure(&self, cargo: &mut Command) {
+        cargo.env(SCHEDULER_VARIABLE, &self.library);
+        match self.users_build.result.get() {
+            Some(Ok(made)) => cargo
+                .env(USERS_BUILD_VARIABLE, "1")
+                .envs(made.stamps.iter().cloned()),
+            _ => cargo.env(STOPS_VARIABLE, "1"),
+        };
+    }
+}
