@@ -24,7 +24,7 @@ pub(super) fn run_compiler(folder: &Path, rustc: &Invocation) -> io::Result<Exit
 pub(super) fn read_compiler(
     folder: &Path,
     rustc: &Invocation,
-    start: fn(&mut Command) -> io::Result<(ExitStatus, Vec<u8>)>,
+    start: impl Fn(&mut Command) -> io::Result<(ExitStatus, Vec<u8>)> + Sync,
 ) -> io::Result<(ExitStatus, Vec<u8>)> {
     let mut output = Vec::new();
     let status = run_compiler_with(folder, rustc, |command| {
