@@ -421,6 +421,39 @@ fn a_removed_line_fails_wherever_it_returns_without_its_replacement() {
 }
 
 #[test]
+fn old_code_fails_under_new_names_and_the_fixed_code_does_not() {
+    // Far from the fix, `cash` is updated as `sold` was.
+    let far = "let n = n + 1;\nlet n = n + 2;\nlet n = n + 3;\nself.sold.store";
+    let old = STOCK.replace("self.sold.store", far);
+    let new = atomic(&old, "sold");
+    let scratch = history("new-names", &old, &new);
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
+
+    let field = |source: &str| {
+        source
+            .replace(" sold:", " total:")
+            .replace(".sold", ".total")
+    };
+    let edits: [&dyn Fn(&str) -> String; 4] = [
+        &field,
+        &|source| {
+            source
+                .replace(" n ", " k ")
+                .replace(" n:", " k:")
+                .replace(" n.", " k.")
+                .replace("n, SeqCst", "k, SeqCst")
+        },
+        &|source| field(source).replace("n + 3", "n * 3"),
+        &|source| field(source).replace("book", "enter"),
+    ];
+    for edit in edits {
+        let audit = |source| scratch.package(&edit(source)).run(&["audit", "out"]);
+        audit(&new).assert_exit(0, "note: `Stock::book` has been");
+        audit(&old).assert_exit(3, "from before the fix again");
+    }
+}
+
+#[test]
 fn a_fix_without_a_test_gets_the_outline_of_one() {
     let stock = STOCK.to_owned()
         + "struct Feed(Stock);

@@ -6,6 +6,7 @@
 
 mod batches;
 mod hiding;
+mod new_names;
 mod plan;
 pub(crate) mod removed_lines;
 pub(crate) mod undo;

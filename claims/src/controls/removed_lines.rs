@@ -172,7 +172,7 @@ impl RemovedLine {
     }
 
     /// Returns `true` if a function has the line more often than the fix left it, and its replacement less often.
-    fn is_back_in(&self, function: &str) -> bool {
+    pub(super) fn is_back_in(&self, function: &str) -> bool {
         let code = key(function);
         n_copies(&code, &self.code) > self.n_kept
             && (self.replacement.iter()).all(|new| n_copies(&code, new) < self.n_replacements)

@@ -9,8 +9,8 @@ use interlock_source::{Function, Workspace};
 
 use crate::base::callee::bare_name;
 use crate::events::{Role, Trace};
-use crate::manifest::Watch;
 use crate::manifest::diff::code_digest;
+use crate::manifest::{RemovedLine, Watch};
 use crate::upkeep::rename::relocation::{has_code_of, meant_functions};
 use crate::{Diff, OldCode, Place, UndoEdit};
 
@@ -96,15 +96,19 @@ impl Watched {
             None => WatchState::Gone,
         };
         if matches!(state, WatchState::Edited | WatchState::Gone)
-            && let Some((line, function)) = watch.returned_line(workspace)
+            && let Some((line, function)) = watch.returned_code(workspace)
         {
-            let first = line.code.lines().next().unwrap_or_default();
+            let first = line.and_then(|line| line.code.lines().next());
             return Watched {
                 watch: watch.clone(),
                 state: WatchState::OldCode,
-                place: Some(place_of_line(workspace, function, first)),
+                place: Some(place_of_line(
+                    workspace,
+                    function,
+                    first.unwrap_or_default(),
+                )),
                 is_failure: false,
-                returned_line: Some(line.code.replace('\n', " ")),
+                returned_line: line.map(|line| line.code.replace('\n', " ")),
             };
         }
         Watched {
@@ -178,18 +182,42 @@ impl Watch {
 
     pub(crate) fn state_of(&self, workspace: &Workspace, function: &Function) -> WatchState {
         let digest = Some(code_digest(workspace.text(function.span)));
-        // Lines that the fix only inserted may have moved, also into a callee, so their calls must be gone.
-        let is_undone = |diff: &Diff| {
-            diff.is_applied_in(workspace.text(function.span))
-                && count_inserted_calls(workspace, function, diff) <= self.n_old_calls
-        };
+        let is_undone = || self.is_undone(workspace, function, workspace.text(function.span));
         if digest == self.new_digest {
             WatchState::InPlace
-        } else if digest == self.old_digest || self.diff.as_ref().is_some_and(is_undone) {
+        } else if digest == self.old_digest || is_undone() {
             WatchState::OldCode
         } else {
             WatchState::Edited
         }
+    }
+
+    /// Returns `true` if `text`, which is that of `function`, has all old lines of the diff.
+    fn is_undone(&self, workspace: &Workspace, function: &Function, text: &str) -> bool {
+        // Lines that the fix only inserted may have moved, also into a callee, so their calls must be gone.
+        self.diff.as_ref().is_some_and(|diff| {
+            diff.is_applied_in(text)
+                && count_inserted_calls(workspace, function, diff) <= self.n_old_calls
+        })
+    }
+
+    /// Returns a function that is edited in other ways and has old code again. With it comes the line that is back,
+    /// unless that is the whole diff.
+    fn returned_code<'w>(
+        &self,
+        workspace: &'w Workspace,
+    ) -> Option<(Option<&RemovedLine>, &'w Function)> {
+        if let Some((line, function)) = self.returned_line(workspace) {
+            return Some((Some(line), function));
+        }
+        self.candidates(workspace).iter().find_map(|candidate| {
+            let (function, line) = (candidate.function, self.old_line_in(candidate));
+            let is_undone = || {
+                (self.old_hunks_in(candidate))
+                    .is_some_and(|text| self.is_undone(workspace, function, &text))
+            };
+            (line.is_some() || is_undone()).then_some((line, function))
+        })
     }
 
     fn is_addition(&self) -> bool {
@@ -238,7 +266,7 @@ impl Watch {
 fn place_of_line(workspace: &Workspace, function: &Function, code: &str) -> Place {
     let mut span = function.span;
     let mut lines = (span.range.start.line..).zip(workspace.text(span).lines());
-    if let Some((number, _)) = lines.find(|(_, line)| line.trim() == code) {
+    if let Some((number, _)) = lines.find(|(_, line)| !code.is_empty() && line.trim() == code) {
         span.range.start.line = number;
     }
     span.range.end = span.range.start;

@@ -148,12 +148,20 @@ impl Diff {
     /// Returns `true` if `text` has the result of every hunk, with its context, and not its input.
     pub(crate) fn is_applied_in(&self, text: &str) -> bool {
         let code = key(text);
-        self.0.iter().all(|hunk| {
-            let [input, result] = [Sign::Added, Sign::Removed].map(|left_out| {
-                let lines = hunk.iter().filter(|(sign, _)| *sign != left_out);
-                key(&String::from_iter(lines.flat_map(|(_, line)| [line, "\n"])))
-            });
+        self.sides().all(|(input, result)| {
+            let (input, result) = (key(&input), key(&result));
             result.len() >= N_KNOWN_CHARS_MIN && code.contains(&result) && !code.contains(&input)
+        })
+    }
+
+    /// Returns the input and the result of each hunk, with their context.
+    pub(crate) fn sides(&self) -> impl Iterator<Item = (String, String)> {
+        self.0.iter().map(|hunk| {
+            let without = |left_out| {
+                let lines = hunk.iter().filter(|(sign, _)| *sign != left_out);
+                String::from_iter(lines.flat_map(|(_, line)| [line, "\n"]))
+            };
+            (without(Sign::Added), without(Sign::Removed))
         })
     }
 
