@@ -24,7 +24,7 @@ use crate::args::{CheckArgs, RecordedBuildArgs, RunArgs, TestArgs};
 use crate::ending::{advised, print_next, retry};
 use crate::exit_code::{Outcome, UsageError};
 use crate::model_overlay::{RECORDER, SCHEDULER, runtime_sources};
-use crate::output::{print_stderr, progress, write_file};
+use crate::output::{print_exact, print_stderr, progress, write_file};
 
 /// A recorded build that is ready to start.
 struct Prepared {
@@ -60,10 +60,13 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Outcome> {
 pub(crate) fn build(args: &RecordedBuildArgs) -> anyhow::Result<Outcome> {
     let check = analysis(&["build"], args)?;
     let (prepared, _) = prepare(&check, Purpose::Command(&["build"], args))?;
-    let status = prepared
-        .build
-        .run(|| prepared.cargo(&["build"], &args.cargo))
-        .context("failed to run cargo")?;
+    prepared.checked(args, prepared.build.make_users_build_if_due())?;
+    let status = prepared.checked(
+        args,
+        prepared
+            .build
+            .run(|| prepared.cargo(&["build"], &args.cargo)),
+    )?;
     anyhow::ensure!(status.success(), "`cargo build` ended with {status}");
 
     let mut again = prepared.cargo(&["build"], &args.without_message_format());
@@ -95,6 +98,8 @@ fn execute(subcommand: &[&str], args: &RunArgs) -> anyhow::Result<Outcome> {
     };
     crate::check::validate(&check)?;
     let (prepared, _) = prepare(&check, Purpose::Command(subcommand, &args.build))?;
+    // The record's folder may be in a package, whose script it would make due.
+    prepared.checked(&args.build, prepared.build.make_users_build_if_due())?;
     let folder = prepared
         .store
         .begin_run(args.record.as_deref(), &prepared.names)?;
@@ -111,7 +116,7 @@ fn execute(subcommand: &[&str], args: &RunArgs) -> anyhow::Result<Outcome> {
         }
         cargo
     };
-    let status = prepared.build.run(command).context("failed to run cargo")?;
+    let status = prepared.checked(&args.build, prepared.build.run(command))?;
     // After a failed build, a report without findings would mislead.
     if status.success() || !store::files_in(&folder)?.is_empty() {
         let misfit = (status.success() && !args.build.only_builds())
@@ -235,6 +240,18 @@ impl Prepared {
         self.build.cargo(subcommand, arguments, |key| {
             configured_program(&self.options, key)
         })
+    }
+
+    /// Passes a result of cargo on. The errors of the ordinary build are printed in JSON if the user wants that.
+    fn checked<T>(
+        &self,
+        args: &RecordedBuildArgs,
+        result: std::io::Result<T>,
+    ) -> anyhow::Result<T> {
+        if let Some(messages) = self.build.users_failure().filter(|_| args.prints_json()) {
+            print_exact(&String::from_utf8_lossy(messages))?;
+        }
+        result.context("failed to run cargo")
     }
 
     fn uninstrumented(&self) -> Vec<String> {

@@ -187,13 +187,11 @@ impl RecordedBuildArgs {
         given.truncate(given.iter().take_while(|own| *own != "--").count());
         given.retain(|own| own != "--no-run");
 
+        // Cargo refuses `--no-run` for doctests, but it can list them.
+        let has_doctests_only = subcommand == ["test"] && given.iter().any(|own| own == "--doc");
         let mut arguments: Vec<OsString> = match subcommand {
             ["run" | "build"] => vec!["build".into()],
-            // Cargo refuses `--no-run` here. Doctests need the library as the other tests do.
-            ["test"] if given.iter().any(|own| own == "--doc") => {
-                given.retain(|own| own != "--doc");
-                vec!["test".into(), "--no-run".into(), "--lib".into()]
-            }
+            ["test"] if has_doctests_only => vec!["test".into()],
             _ => vec!["test".into(), "--no-run".into()],
         };
         if subcommand.contains(&"nextest") {
@@ -211,7 +209,25 @@ impl RecordedBuildArgs {
         if let Some(folder) = &self.target_dir {
             arguments.extend(["--target-dir".into(), folder.into()]);
         }
+
+        let format = match values(&self.cargo, "--message-format").join(",") {
+            format if self.prints_json() => format,
+            format if format == "short" => {
+                "json-render-diagnostics,json-diagnostic-short".to_owned()
+            }
+            _ => "json-render-diagnostics".to_owned(),
+        };
+        arguments.push(format!("--message-format={format}").into());
+        if has_doctests_only {
+            arguments.extend(["--".into(), "--list".into()]);
+        }
         arguments
+    }
+
+    /// Returns `true` if the user has asked for cargo's messages in JSON.
+    pub(crate) fn prints_json(&self) -> bool {
+        let formats = values(&self.cargo, "--message-format");
+        formats.iter().any(|format| format.starts_with("json"))
     }
 
     /// Returns those of cargo's arguments that choose the platform and the configuration.
@@ -352,19 +368,28 @@ mod tests {
     #[test]
     fn the_ordinary_build_has_the_options_of_the_command_and_runs_nothing() {
         for (subcommand, line, expected) in [
-            ("test", "name -F a -- --exact", "test --no-run name -F a"),
-            ("test", "--no-run --message-format json", "test --no-run"),
-            ("test", "--doc -r", "test --no-run --lib -r"),
-            ("run", "--bin b -- --release", "build --bin b"),
+            (
+                "test",
+                "name -F a -- --exact",
+                "test --no-run name -F a JSON",
+            ),
+            (
+                "test",
+                "--no-run --message-format json",
+                "test --no-run --message-format=json",
+            ),
+            ("test", "--doc -r", "test --doc -r JSON -- --list"),
+            ("run", "--bin b -- --release", "build --bin b JSON"),
             (
                 "nextest",
                 "-j 2 -pa --profile ci --lib name --cargo-profile ship",
-                "test --no-run -pa --lib --profile=ship",
+                "test --no-run -pa --lib --profile=ship JSON",
             ),
         ] {
             let args = RecordedBuildArgs::of(line.split(' ').map(OsString::from).collect());
             let arguments = args.for_ordinary_build(&[subcommand], None);
-            assert_eq!(arguments.join(" ".as_ref()), expected, "{line}");
+            let expected = expected.replace("JSON", "--message-format=json-render-diagnostics");
+            assert_eq!(arguments.join(" ".as_ref()), *expected, "{line}");
         }
     }
 

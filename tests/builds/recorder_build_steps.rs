@@ -44,3 +44,36 @@ fn a_macro_or_a_dependencys_script_changes_only_what_it_would_under_cargo() {
         assert_eq!(top.read("user/limit"), "21", "{writer}");
     }
 }
+
+#[test]
+fn the_ordinary_build_is_that_of_the_command_and_fails_in_its_format() {
+    let top = project_with_writer("recorded-as-typed", "nobody");
+    let script = r#"fn main() {
+        let name = format!("asset-{}", std::process::id());
+        std::fs::write(&name, "1").unwrap();
+        println!("cargo:rerun-if-changed=build.rs\ncargo:rustc-env=ASSET={name}");
+    }"#;
+    let source = r#"/// ```
+        /// std::fs::read(user::ASSET).unwrap();
+        /// ```
+        pub const ASSET: &str = env!("ASSET");
+        #[test] fn is_unfinished() { missing() }"#;
+    top.write("user/build.rs", script)
+        .write("user/src/lib.rs", source);
+    run_in_user(&top, r#""$TOOL" test --doc"#).assert_exit(0, "1 passed");
+    run_in_user(&top, r#""$TOOL" test --message-format json"#)
+        .assert_exit(101, r#""reason":"compiler-message""#);
+}
+
+#[test]
+fn a_program_is_not_started_again_for_the_build_of_another_command() {
+    let top = project_with_writer("recorded-once", "nobody");
+    let program = r#"fn main() {
+        let script = "echo >> starts; for it in target/interlock/recorded-*; do touch $it/steps-change-files; done";
+        std::process::Command::new("sh").args(["-c", script]).status().unwrap();
+        std::process::exit(1);
+    }"#;
+    top.write("user/src/main.rs", program);
+    run_in_user(&top, r#""$TOOL" run"#).assert_exit(101, "`cargo run` ended");
+    assert_eq!(top.read("user/starts"), "\n");
+}

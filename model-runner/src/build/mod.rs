@@ -171,19 +171,24 @@ pub(crate) struct Products {
     pub(crate) artifacts: Vec<Artifact>,
     /// The build scripts that have succeeded, or were not due.
     pub(crate) scripts: Vec<BuildScript>,
+    /// Cargo's messages, as it has printed them.
+    pub(crate) stdout: Vec<u8>,
 }
 
 impl Products {
-    /// Runs a command of cargo that builds.
+    /// Runs a command of cargo that builds. It may have chosen a format of JSON.
     pub(crate) fn of(cargo: &mut Command) -> std::io::Result<Products> {
-        let output = cargo
-            .arg("--message-format=json-render-diagnostics")
-            .stdin(Stdio::null())
-            .output()?;
+        let is_format =
+            |word: &std::ffi::OsStr| word.as_encoded_bytes().starts_with(b"--message-format=");
+        if !cargo.get_args().any(is_format) {
+            cargo.arg("--message-format=json-render-diagnostics");
+        }
+        let output = cargo.stdin(Stdio::null()).output()?;
         let mut products = Products {
             status: output.status,
             artifacts: Vec::new(),
             scripts: Vec::new(),
+            stdout: Vec::new(),
         };
         for message in Message::parse_stream(output.stdout.as_slice()) {
             match message? {
@@ -192,7 +197,10 @@ impl Products {
                 _ => {}
             }
         }
-        Ok(products)
+        Ok(Products {
+            stdout: output.stdout,
+            ..products
+        })
     }
 }
 

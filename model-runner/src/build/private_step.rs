@@ -20,6 +20,7 @@ pub(super) const SCHEDULER_VARIABLE: &str = "INTERLOCK_STEPS_SCHEDULER";
 /// The variable that is set once the user's build has been made.
 pub(super) const USERS_BUILD_VARIABLE: &str = "INTERLOCK_AFTER_USERS_BUILD";
 /// The variable with which a step ends the build if it needs the user's, because cargo would go on to run the tests.
+/// It names a file that the step then creates.
 pub(super) const STOPS_VARIABLE: &str = "INTERLOCK_STEPS_STOP";
 /// The variable with which the user lets a step or a draft's test that can have no copy write to the real files.
 pub(crate) const REAL_FILES_VARIABLE: &str = "INTERLOCK_REAL_FILES";
@@ -69,8 +70,9 @@ pub(super) fn run<T>(
             ..
         }
     );
-    if !stands_alone && std::env::var_os(STOPS_VARIABLE).is_some() {
+    if !stands_alone && let Some(stop_file) = std::env::var_os(STOPS_VARIABLE) {
         fs::write(folder.join(CHANGES_FILE), "")?;
+        fs::write(stop_file, "")?;
         return Err(io::Error::other(
             "it may write outside the target directory, so the build will start again after an ordinary one",
         ));

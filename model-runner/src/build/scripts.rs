@@ -90,6 +90,14 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
         differs,
     )?;
 
+    // A result may name a file that only the copy had, such as one with the time in its name.
+    if differs
+        && is_recorded()
+        && let Some(out_dir) = ordinary_out_dir(folder, &package)
+    {
+        return repeat_ordinary_run(folder, &out_dir);
+    }
+
     let reason = match step {
         Step::Ended {
             result,
@@ -108,6 +116,11 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
     }
     expire_with_users_build()?;
     private_step::run_read_only(folder, &mut script, &reason, Command::status)
+}
+
+/// Returns `true` in a recorded build, whose scripts have the features and the profile of the ordinary ones.
+fn is_recorded() -> bool {
+    std::env::var_os(FOLDER_VARIABLE).is_none()
 }
 
 /// Returns the features of this script's package.
@@ -139,8 +152,7 @@ fn pass_on(output: &Output, has_changes: bool) -> io::Result<ExitStatus> {
     let mut stdout = io::stdout();
     stdout.write_all(&output.stdout)?;
     io::stderr().write_all(&output.stderr)?;
-    // A recorded build has the features of the ordinary one.
-    if has_changes && std::env::var_os(FOLDER_VARIABLE).is_some() {
+    if has_changes && !is_recorded() {
         writeln!(
             stdout,
             "\ncargo:warning=outside `OUT_DIR`, this script's files stay as the ordinary build has them; if they do not compile, explore one package at a time"
@@ -176,9 +188,13 @@ fn ordinary_out_dir(folder: &Path, package: &Path) -> Option<PathBuf> {
     let triple = std::env::var_os("TARGET")?;
     let is_for_host = std::env::var_os("HOST")? == triple;
     let out_dirs = runs.into_iter().filter(|(local, _)| local == package);
-    out_dirs
-        .map(|(_, out_dir)| out_dir)
-        .min_by_key(|out_dir| out_dir.iter().any(|name| name == triple) == is_for_host)
+    let own = PathBuf::from(std::env::var_os("OUT_DIR")?);
+    // Cargo names that directory's parent after the features and the profile.
+    let unit = |out_dir: &Path| Some(out_dir.parent()?.file_name()?.to_owned());
+    out_dirs.map(|(_, out_dir)| out_dir).min_by_key(|out_dir| {
+        let is_other_platform = out_dir.iter().any(|name| name == triple) == is_for_host;
+        (unit(out_dir) != unit(&own), is_other_platform)
+    })
 }
 
 /// Gives cargo the result that the script had in the user's build, without running it.

@@ -42,6 +42,7 @@ impl UsersBuild {
             instrumented: workspace.target.clone(),
             local,
             has_features,
+            failure: Arc::default(),
             result: Arc::default(),
         }
     }
@@ -89,6 +90,9 @@ impl UsersBuild {
         let built = self.products()?;
         let has_run = |id: &PackageId| built.scripts.iter().any(|script| script.package_id == *id);
         let has_failed = !built.status.success();
+        if has_failed {
+            self.failure.get_or_init(|| built.stdout.clone());
+        }
         if has_failed
             && !self
                 .local

@@ -61,6 +61,8 @@ pub(crate) struct UsersBuild {
     /// The directory of the instrumented build.
     pub(crate) instrumented: PathBuf,
     pub(crate) local: Vec<LocalPackage>,
+    /// Cargo's messages, if it has failed.
+    pub(crate) failure: Arc<OnceLock<Vec<u8>>>,
     /// The products or the error, once it has been made.
     pub(crate) result: Arc<OnceLock<Result<UsersProducts, String>>>,
 }

@@ -108,16 +108,29 @@ impl RecordedBuild {
         cargo
     }
 
-    /// Runs a command of [`RecordedBuild::cargo`], after the user's own build if the steps need its files.
+    /// Makes the user's own build, if the steps are known to need its files.
+    ///
+    /// # Errors
+    /// It fails.
+    pub fn make_users_build_if_due(&self) -> io::Result<()> {
+        (self.steps.as_ref()).map_or(Ok(()), PrivateSteps::make_users_build_if_due)
+    }
+
+    /// Returns cargo's messages in JSON, if the user's build has failed.
+    #[must_use]
+    pub fn users_failure(&self) -> Option<&[u8]> {
+        Some(self.steps.as_ref()?.users_build.failure.get()?)
+    }
+
+    /// Runs a command of [`RecordedBuild::cargo`]. If a step turns out to need the user's build, the command starts again
+    /// after that.
     ///
     /// # Errors
     /// Cargo cannot be started, or the user's build fails.
     pub fn run(&self, command: impl Fn() -> Command) -> io::Result<ExitStatus> {
-        let make_if_due =
-            || (self.steps.as_ref()).map_or(Ok(false), PrivateSteps::make_users_build_if_due);
-        make_if_due()?;
         let status = command().status()?;
-        if !status.success() && make_if_due()? {
+        if self.steps.as_ref().is_some_and(PrivateSteps::take_stop) {
+            self.make_users_build_if_due()?;
             return command().status();
         }
         Ok(status)

@@ -36,7 +36,9 @@ pub struct StepPlan {
 #[derive(Debug)]
 pub(super) struct PrivateSteps {
     library: PathBuf,
-    users_build: UsersBuild,
+    pub(super) users_build: UsersBuild,
+    /// The file by which a step says that it has stopped this command's cargo.
+    stop_file: PathBuf,
     /// The lock by which other commands leave the steps' copies alone.
     _in_use: File,
 }
@@ -107,7 +109,11 @@ impl StepPlan {
         }
         in_use.lock_shared()?;
 
+        let stop_file = folder.join(format!("stopped-{}", std::process::id()));
+        // A killed command may have had the same id.
+        let _ = std::fs::remove_file(&stop_file);
         Ok(PrivateSteps {
+            stop_file,
             library: scheduler::library(parent, &self.platform.host),
             users_build: UsersBuild {
                 folder: here,
@@ -116,6 +122,7 @@ impl StepPlan {
                 has_features: false,
                 instrumented: folder.to_owned(),
                 local: self.local,
+                failure: Arc::default(),
                 result: Arc::default(),
             },
             _in_use: in_use,
@@ -124,17 +131,22 @@ impl StepPlan {
 }
 
 impl PrivateSteps {
-    /// Makes the user's build if the steps need it and it is not made yet, and then returns `true`.
-    pub(super) fn make_users_build_if_due(&self) -> io::Result<bool> {
+    /// Makes the user's build if the steps need it and it is not made yet.
+    pub(super) fn make_users_build_if_due(&self) -> io::Result<()> {
         if !self.users_build.make_if_due() {
-            return Ok(false);
+            return Ok(());
         }
         match self.users_build.make() {
-            Ok(made) if !made.has_failed => Ok(true),
+            Ok(made) if !made.has_failed => Ok(()),
             _ => Err(io::Error::other(
                 "the ordinary build has failed; it comes first, for the files of your build scripts and macros",
             )),
         }
+    }
+
+    /// Returns `true`, once, if a step has stopped cargo before any test or program has run.
+    pub(super) fn take_stop(&self) -> bool {
+        std::fs::remove_file(&self.stop_file).is_ok()
     }
 
     /// Tells the steps of a command of cargo about the copies and the user's build.
@@ -144,7 +156,7 @@ impl PrivateSteps {
             Some(Ok(made)) => cargo
                 .env(USERS_BUILD_VARIABLE, "1")
                 .envs(made.stamps.iter().cloned()),
-            _ => cargo.env(STOPS_VARIABLE, "1"),
+            _ => cargo.env(STOPS_VARIABLE, &self.stop_file),
         };
     }
 }
