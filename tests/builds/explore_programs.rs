@@ -193,6 +193,30 @@ fn two_tests_that_share_a_file_are_a_pair_wherever_it_is() {
 }
 
 #[test]
+fn a_test_that_repoints_a_link_is_paired_with_those_that_go_through_it() {
+    let package = Scratch::with_warm_target("explore-shared-link");
+    package.package("").write("v1/data", "");
+    std::os::unix::fs::symlink("v1", package.0.join("current")).unwrap();
+    for look in ["read", "canonicalize"] {
+        let tests = format!(
+            r#"fn point_at(folder: &str) {{
+                std::os::unix::fs::symlink(folder, "next").unwrap();
+                std::fs::rename("next", "current").unwrap();
+            }}
+            #[test] fn switches() {{
+                point_at("v2");
+                std::thread::sleep(std::time::Duration::from_millis(20));
+                point_at("v1");
+            }}
+            #[test] fn uses() {{ std::fs::{look}("current/data").unwrap(); }}"#
+        );
+        package.write(&format!("tests/{look}.rs"), tests);
+        let run = package.run(&["test", "--explore", "--executions=20", "--test", look]);
+        run.assert_exit(1, "pair switches + uses");
+    }
+}
+
+#[test]
 fn a_log_that_all_tests_share_does_not_use_up_the_pairs() {
     let package = Scratch::with_warm_target("explore-common-log");
     let mut tests = r#"fn run(script: &str) {

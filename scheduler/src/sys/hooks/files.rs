@@ -198,6 +198,7 @@ unsafe extern "C" fn realpath(path: Name, buffer: *mut c_char) -> *mut c_char {
     static ONTO_HEAP: Original = Original::new(c"canonicalize_file_name");
     // SAFETY: the originals have these signatures, and the caller guarantees the arguments.
     let result = unsafe {
+        shims::note_lookup(path as usize);
         redirect::with_real_name(path as usize, |name| {
             Ok(match name {
                 Some(name) => give_name(name, buffer),

@@ -21,8 +21,29 @@ use super::linux::kernel::{self, Arguments, Errno, Result};
 use super::{carrier, footprint, io_faults, redirect};
 use crate::execution::{step_outside, with};
 use crate::faults::FaultKind;
+use crate::private_copy::Intent;
 use crate::shared::Seen;
+use crate::uses::{Effect, ResourceKind};
 pub(super) use process::HASH_KEY_BYTES;
+
+/// Notes that a function of the C library looks a path up, with system calls that reach no shim.
+///
+/// # Safety
+/// A readable path must be a C string.
+pub(super) unsafe fn note_lookup(path: usize) {
+    if with(|execution, me| execution.notes_uses(me)) == Some(true) {
+        let operand = redirect::Operand::new(footprint::c::AT_FDCWD, path, Intent::Inspect);
+        // SAFETY: the precondition is the same.
+        unsafe { footprint::used::note_path(operand, Effect::Reads, note_use) };
+    }
+}
+
+fn note_use(kind: ResourceKind, name: &[u8], effect: Effect) {
+    with(|execution, me| {
+        execution.shared.uses.process = std::process::id();
+        execution.note_use(me, kind, name, effect);
+    });
+}
 
 /// Makes a system call, or emulates it if the calling thread is scheduled.
 ///
@@ -46,12 +67,7 @@ pub(super) unsafe fn system_call(number: c_long, arguments: Arguments) -> Result
     // SAFETY: the caller guarantees the call.
     let result = unsafe {
         if notes_uses {
-            footprint::used::note_paths(number, arguments, |kind, name, effect| {
-                with(|execution, me| {
-                    execution.shared.uses.process = std::process::id();
-                    execution.note_use(me, kind, name, effect);
-                });
-            });
+            footprint::used::note_paths(number, arguments, note_use);
         }
         // Another thread may change the file at this step, so its path is looked up afterwards.
         if number == c::SYS_statx {
