@@ -296,7 +296,7 @@ fn for_target(
 ) -> Command {
     let mut command = workspace.launched(cargo_test);
     command.current_dir(&workspace.root).stdin(Stdio::null());
-    command.args(workspace.test_arguments(target));
+    command.args(workspace.exact_test_arguments(target));
     command.args(options.locked.then_some("--locked"));
     command.args(options.offline.then_some("--offline"));
     command

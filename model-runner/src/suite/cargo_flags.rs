@@ -210,21 +210,39 @@ impl ModelWorkspace {
     #[doc(hidden)]
     #[must_use]
     pub fn test_arguments(&self, target: &TestTarget) -> Vec<String> {
-        let target = self.with_test_features(target);
+        self.test_arguments_with(target, str::to_owned)
+    }
+
+    /// Like [`ModelWorkspace::test_arguments`], with the ids of the members. A dependency may have a member's name.
+    pub(crate) fn exact_test_arguments(&self, target: &TestTarget) -> Vec<String> {
+        self.test_arguments_with(target, |name| {
+            self.package(name)
+                .map_or(name, |member| &member.id.repr)
+                .to_owned()
+        })
+    }
+
+    fn test_arguments_with(
+        &self,
+        target: &TestTarget,
+        spec: impl Fn(&str) -> String,
+    ) -> Vec<String> {
+        let mut target = self.with_test_features(target);
         let mut more = Vec::new();
         if let Some(package) = &target.package {
             let owners = self.feature_owners(package, &target.features);
-            more.extend(owners.map(|member| format!("--package={}", member.name)));
+            more.extend(owners.map(|member| format!("--package={}", spec(&member.name))));
         } else {
             more.extend(
                 self.flags
                     .packages
                     .iter()
-                    .map(|name| format!("--package={name}")),
+                    .map(|name| format!("--package={}", spec(name))),
             );
             more.extend(self.flags.all_features.then(|| "--all-features".to_owned()));
         }
         more.extend(self.flags.profile_argument());
+        target.package = target.package.as_deref().map(spec);
         [target.arguments(), more].concat()
     }
 
@@ -255,7 +273,7 @@ impl ModelWorkspace {
             .first()
             .filter(|_| flags.packages.len() == 1)
             .cloned();
-        let mut arguments = self.test_arguments(&target);
+        let mut arguments = self.exact_test_arguments(&target);
         arguments.retain(|word| word != "--tests");
         arguments.extend(
             flags
