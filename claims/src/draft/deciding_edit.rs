@@ -9,7 +9,7 @@ use interlock_model_runner::internal::story::Story;
 use interlock_source::{Function, Workspace};
 
 use super::trials::Session;
-use crate::base::callee::bare_name;
+use crate::base::traversal::callees;
 use crate::events::difference::{FunctionChange, differences};
 use crate::execution::Observed;
 use crate::manifest::subject::symbol_of;
@@ -92,16 +92,13 @@ impl<'w> Edit<'w> {
 
     /// Returns the control that also sets back this function's edited callers and callees, whose signatures it may need.
     fn with_neighbours(&self, (before, _): (&Workspace, &Workspace), all: &[Edit<'_>]) -> Undo {
-        let names = |caller: &Edit<'_>, callee: &Edit<'_>| {
-            let mut words = before
-                .text(caller.old.span)
-                .split(|char: char| !char.is_alphanumeric() && char != '_');
-            words.any(|word| word == bare_name(&callee.old.path))
+        let calls = |caller: &Edit<'_>, callee: &Edit<'_>| {
+            callees(before, std::iter::once(caller.old.path.as_str())).contains(&callee.old.path)
         };
         let mut undo = self.undo.clone();
         for other in all
             .iter()
-            .filter(|other| other.new != self.new && (names(self, other) || names(other, self)))
+            .filter(|other| other.new != self.new && (calls(self, other) || calls(other, self)))
         {
             for edit in &other.undo.edits {
                 if !undo.edits.contains(edit) {
