@@ -37,13 +37,13 @@ fn a_change_that_moves_or_adds_a_bug_is_no_fix() {
 }
 
 #[test]
-fn a_fix_that_renames_its_function_is_left_out_with_the_reason() {
+fn a_fix_that_renames_its_function_gets_no_claim_and_says_why() {
     let scratch = Scratch::new("fix-renamed");
     scratch.package(DEPOT).commit();
     scratch
         .package(&fixed(DEPOT).replace("restock", "refill"))
         .commit();
-    one_command(&scratch, "HEAD", &[]).assert_exit(4, "Depot::restock`, which the change renames");
+    one_command(&scratch, "HEAD", &[]).assert_exit(0, "Depot::restock`, which the change renames");
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn a_change_that_adds_or_keeps_a_deadlock_gets_no_claim_about_its_calls() {
     commit_as(scratch.package(&noting), "Fix a hang");
     one_command(&scratch, "HEAD", &[]).assert_exit(
         4,
-        "not verified (no finding or test shows the bug; 1 remaining finding)",
+        "not verified (no check or test for the bug; 1 remaining finding)",
     );
     scratch.package(&(noting + "\nfn idle() {}")).commit();
     scratch

@@ -328,7 +328,7 @@ fn an_accepted_finding_is_named_and_refutes_nothing() {
         .assert_exit(0, "while it holds `till`, which closes a cycle (accepted).")
         .assert_exit(
             0,
-            "audit result: not verified (no finding or test shows the bug; 1 remaining finding)",
+            "audit result: not verified (no check or test for the bug; 1 remaining finding)",
         );
 }
 
@@ -451,6 +451,39 @@ fn old_code_fails_under_new_names_and_the_fixed_code_does_not() {
         audit(&new).assert_exit(0, "note: `Stock::book` has been");
         audit(&old).assert_exit(3, "from before the fix again");
     }
+}
+
+#[test]
+fn a_fix_that_renames_its_function_is_watched_like_any_other() {
+    let renamed = |source: &str| source.replace("book", "enter");
+    let scratch = history("renaming-fix", STOCK, &renamed(&atomic(STOCK, "sold")));
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
+    for old in [renamed(STOCK), STOCK.to_owned()] {
+        let audit = scratch.package(&old).run(&["audit", "out"]);
+        audit.assert_exit(3, "from before the fix again");
+    }
+}
+
+#[test]
+fn a_sibling_that_was_always_alike_is_no_old_code() {
+    let flags = |ready: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicBool, Ordering::*}};
+            pub struct Flags {{ ready: AtomicBool, verbose: AtomicBool }}
+            impl Flags {{\n{ready}\npub fn is_verbose(&self) -> bool {{\nself.verbose.load(Relaxed)\n}}\n}}"
+        )
+    };
+    let getter = |order: &str| {
+        flags(&format!(
+            "pub fn is_ready(&self) -> bool {{\nself.ready.load({order})\n}}"
+        ))
+    };
+    let scratch = history("sibling", &getter("Relaxed"), &getter("Acquire"));
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
+    let later = |source: &str| scratch.package(source).run(&["audit", "out"]);
+    later(&flags("").replace("ready: AtomicBool,", "")).assert_exit(0, "removed or renamed");
+    later(&getter("SeqCst")).assert_exit(0, "has been edited");
+    later(&getter("Relaxed").replace("ready", "done")).assert_exit(3, "from before the fix again");
 }
 
 #[test]

@@ -19,7 +19,7 @@ pub(super) fn outranks(result: &ClaimResult, edit: &Watched) -> bool {
     let mut undos = result.claim.bugs.iter().filter_map(|bug| bug.by.undo());
     let is_piece = undos.any(|undo| undo.pieces.contains(&watch.function));
     // A claim that holds may be about another line of the function.
-    if !result.verdict.kind().holds() || edit.returned_line.is_some() {
+    if !result.verdict.kind().holds() || !watch.removed_lines.is_empty() {
         return is_piece && result.verdict == Verdict::Refuted;
     }
 

@@ -1,217 +1,158 @@
-//! The return of old code in which fields, variables or callees have other names by now.
+//! The comparison of code in which variables and fields may have been renamed.
 //!
-//! Code is *alike* if it differs only in names. A name may change only if it is no longer in use, and only into one
-//! that the watch does not know, so that a neighbouring line about another object is not taken for the old one.
+//! Two lines are *alike* if they differ only in such names, as `let n = self.sold.load(SeqCst);` and
+//! `let k = self.cash.load(SeqCst);` do. Functions, types, variants and literals must be the same. A draft counts the lines
+//! that are alike to a removed one, so a neighbour that was always there is not taken for it, whatever its names are by now.
 
-use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet};
+use crate::base::words::{is_name, tokens};
 
-use interlock_source::{Function, Workspace};
+/// The keywords that can stand where a variable could.
+const KEYWORDS: [&str; 24] = [
+    "as", "async", "await", "break", "const", "continue", "else", "false", "fn", "for", "if", "in",
+    "let", "loop", "match", "move", "mut", "pub", "ref", "return", "self", "true", "unsafe",
+    "while",
+];
 
-use crate::base::words::{is_name, replace_words, tokens, words};
-use crate::manifest::diff::key;
-use crate::manifest::{RemovedLine, Watch};
+/// The tokens of some code.
+pub(super) struct Tokens(Vec<Token>);
 
-/// The old name for each new one.
-type OldNames = BTreeMap<String, String>;
-
-/// A function of today, in which the code of a watch is looked for.
-pub(super) struct Candidate<'w> {
-    workspace: &'w Workspace,
-    pub(super) function: &'w Function,
-    /// The tokens of the function.
-    code: Vec<String>,
-    /// Those of its file, which few candidates need.
-    file: OnceCell<Vec<String>>,
-    /// The names in the old and the fixed code.
-    known: BTreeSet<String>,
-    /// `true` if the function has the name of the watched one.
-    is_named: bool,
+#[derive(PartialEq, Eq)]
+enum Token {
+    /// A variable, static or constant.
+    Variable(String),
+    Field {
+        name: String,
+        is_of_self: bool,
+    },
+    Other(String),
 }
 
-impl Watch {
-    /// Returns the functions that may have this watch's code under new names, unless one has the fixed code.
-    pub(super) fn candidates<'w>(&self, workspace: &'w Workspace) -> Vec<Candidate<'w>> {
-        if self.diff.is_none() && self.removed_lines.is_empty() {
-            return Vec::new();
-        }
-        let mut functions = self.functions(workspace);
-        let is_named = !functions.is_empty();
-        if !is_named {
-            functions.extend(self.neighbours(workspace));
-        }
-        functions.retain(|function| !self.is_lookalike(function));
-
-        let hunks = Vec::from_iter(self.diff.iter().flat_map(|diff| diff.sides()));
-        let removed = self.removed_lines.iter().map(|line| &line.code);
-        let old_code = hunks.iter().map(|(_, old)| old).chain(removed);
-        let names = old_code
-            .flat_map(|code| words(code))
-            .chain(self.fixed_names());
-        let known = BTreeSet::from_iter(names.map(str::to_owned));
-        let candidates = Vec::from_iter(functions.into_iter().map(|function| Candidate {
-            workspace,
-            function,
-            code: split(workspace.text(function.span)),
-            file: OnceCell::new(),
-            known: known.clone(),
-            is_named,
-        }));
-
-        let is_fixed = |candidate: &Candidate<'_>| {
-            !hunks.is_empty() && hunks.iter().all(|(fixed, _)| candidate.resembles(fixed))
-        };
-        if candidates.iter().any(is_fixed) {
-            return Vec::new();
-        }
-        candidates
+impl Tokens {
+    pub(super) fn of(code: &str) -> Tokens {
+        let text = tokens(code).replace("let mut ", "let ");
+        // A formatter adds and removes commas.
+        let all = Vec::from_iter(text.split(' ').filter(|token| !matches!(*token, "," | "")));
+        Tokens(Vec::from_iter(
+            (0..all.len()).map(|idx| Token::at(&all, idx)),
+        ))
     }
 
-    /// Returns the text of a candidate in the old names, if its lines are alike to all old ones with their context.
-    pub(super) fn old_hunks_in(&self, candidate: &Candidate<'_>) -> Option<String> {
-        let mut old_names = OldNames::new();
-        for (_, old) in self.diff.as_ref()?.sides() {
-            old_names.extend(candidate.renamings(&old).next()?);
-        }
-        (!old_names.is_empty()).then(|| candidate.text_with(&old_names))
+    /// Returns the number of places that are alike to `part`.
+    pub(super) fn count_alike(&self, part: &Tokens) -> usize {
+        self.alike(part).count()
     }
 
-    /// Returns a removed line to which one of the candidate's is alike, while none is to its replacement.
-    pub(super) fn old_line_in(&self, candidate: &Candidate<'_>) -> Option<&RemovedLine> {
-        let fixed = BTreeSet::from_iter(self.fixed_names());
-        let is_back = |line: &RemovedLine, old_names: &OldNames| {
-            let text = candidate.text_with(old_names);
-            // Any other name may have gone with the fix.
-            let has_lasted = |name: &String| fixed.contains(name.as_str()) || binds(line, name);
-            let is_confirmed = |name: &String| {
-                let mut context = self.diff.iter().flat_map(|diff| diff.expected_lines());
-                binds(line, name)
-                    || line.replacement.is_some()
-                    || context.any(|it| {
-                        words(it).any(|word| word == name) && key(&text).contains(&key(it))
-                    })
-            };
-            !old_names.is_empty()
-                && old_names
-                    .values()
-                    .all(|name| has_lasted(name) && is_confirmed(name))
-                && line.is_back_in(&text)
-        };
-
-        let lines = self.removed_lines.iter().filter(|_| candidate.is_named);
-        lines
-            .filter(|line| !line.replacement.iter().any(|new| candidate.resembles(new)))
-            .find(|line| {
-                candidate
-                    .renamings(&line.code)
-                    .any(|old_names| is_back(line, &old_names))
-            })
+    /// Returns `true` if a place is `part` under new names: each name that differs is no longer in use here, or is declared
+    /// by `part` itself.
+    pub(super) fn has_renamed(&self, part: &Tokens) -> bool {
+        let is_free = |old: &Token| !self.0.contains(old) || part.declares(old);
+        self.alike(part).any(|place| {
+            part.0
+                .iter()
+                .zip(place)
+                .all(|(old, new)| old == new || is_free(old))
+        })
     }
 
-    fn fixed_names(&self) -> impl Iterator<Item = &str> {
-        let context = self.diff.iter().flat_map(|diff| diff.expected_lines());
-        let replacements = self
-            .removed_lines
-            .iter()
-            .filter_map(|line| line.replacement.as_deref());
-        context.chain(replacements).flat_map(words)
-    }
-}
-
-impl Candidate<'_> {
-    /// Returns the renamings by which a part of the function becomes `code`.
-    fn renamings(&self, code: &str) -> impl Iterator<Item = OldNames> {
-        let wanted = split(code);
-        let parts = self.code.windows(wanted.len().max(1));
-        parts.filter_map(move |part| {
-            let changes = || {
-                wanted
+    fn alike<'a>(&'a self, part: &'a Tokens) -> impl Iterator<Item = &'a [Token]> {
+        let places = self.0.windows(part.0.len().max(1));
+        places.filter(|place| {
+            !part.0.is_empty()
+                && part
+                    .0
                     .iter()
-                    .zip(part)
-                    .enumerate()
-                    .filter(|(_, (old, new))| old != new)
-            };
-            if !changes().all(|(_, (old, new))| self.is_new(old, new)) {
-                return None;
-            }
-            let mut old_names = OldNames::new();
-            for (idx, (old, new)) in changes() {
-                if !self.is_rename(&wanted, idx, new)
-                    || old_names.entry(new.clone()).or_insert(old.clone()) != old
-                {
-                    return None;
-                }
-            }
-            let is_one_to_one = BTreeSet::from_iter(old_names.values()).len() == old_names.len();
-            is_one_to_one.then_some(old_names)
+                    .zip(*place)
+                    .all(|(old, new)| old.is_alike(new))
         })
     }
 
-    /// Returns `true` if a part of the function is `code`, with any new names in the place of those that it lacks.
-    fn resembles(&self, code: &str) -> bool {
-        let wanted = split(code);
-        let fits = |(old, new): (&String, &String)| {
-            old == new || (self.is_new(old, new) && !self.code.contains(old))
-        };
-        let mut parts = self.code.windows(wanted.len().max(1));
-        parts.any(|part| wanted.iter().zip(part).all(fits))
+    fn declares(&self, variable: &Token) -> bool {
+        self.0.windows(2).any(|pair| {
+            pair[1] == *variable
+                && matches!(&pair[0], Token::Other(word) if word == "let" || word == "mut")
+        })
     }
+}
 
-    /// Returns `true` if `new` can be today's name for the token at `idx` of the `old` code.
-    fn is_rename(&self, old: &[String], idx: usize, new: &str) -> bool {
-        let name = &old[idx];
-        if is_call(old, idx) {
-            // Another method of a library does something else.
-            !self.code.contains(name) && !self.workspace.find_functions(new).is_empty()
-        } else if is_field(old, idx) {
-            let file = self.file();
-            !(0..file.len()).any(|at| file[at] == *name && is_field(file, at))
-        } else if self.is_named && !name.starts_with(char::is_uppercase) {
-            !self.code.contains(name)
+impl Token {
+    fn at(all: &[&str], idx: usize) -> Token {
+        let (text, after) = (all[idx], all.get(idx + 1).copied().unwrap_or_default());
+        let before = |distance: usize| idx.checked_sub(distance).map(|at| all[at]);
+        let is_type = text.starts_with(char::is_uppercase)
+            && (text.len() == 1 || text.contains(char::is_lowercase));
+        let is_callee =
+            matches!(after, "(" | "!" | "::") || (after == ":" && all.get(idx + 2) == Some(&":"));
+        let name = text.to_owned();
+        if !is_name(text) || text == "_" || is_type || is_callee || KEYWORDS.contains(&text) {
+            Token::Other(name)
+        } else if before(1) == Some(".") {
+            Token::Field {
+                name,
+                is_of_self: before(2) == Some("self"),
+            }
         } else {
-            !self.file().contains(name)
+            Token::Variable(name)
         }
     }
 
-    fn file(&self) -> &[String] {
-        self.file
-            .get_or_init(|| split(self.workspace.file(self.function.span.file).text()))
-    }
-
-    fn is_new(&self, old: &str, new: &str) -> bool {
-        is_name(old) && is_name(new) && !self.known.contains(new)
-    }
-
-    fn text_with(&self, old_names: &OldNames) -> String {
-        replace_words(self.workspace.text(self.function.span), |word| {
-            old_names.get(word).cloned()
-        })
+    fn is_alike(&self, other: &Token) -> bool {
+        match (self, other) {
+            (Token::Variable(_), Token::Variable(_))
+            | (Token::Field { .. }, Token::Field { .. }) => true,
+            _ => self == other,
+        }
     }
 }
 
-/// Returns the tokens of `code`, without the commas that a formatter adds and removes.
-fn split(code: &str) -> Vec<String> {
-    let all = tokens(code);
-    all.split(' ')
-        .filter(|token| *token != ",")
-        .map(str::to_owned)
-        .collect()
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-fn is_call(code: &[String], idx: usize) -> bool {
-    code.get(idx + 1)
-        .is_some_and(|next| next == "(" || next == "!")
-}
-
-fn is_field(code: &[String], idx: usize) -> bool {
-    idx > 0 && code[idx - 1] == "." && !is_call(code, idx)
-}
-
-/// Returns `true` if a line is a `let` whose pattern has `name`.
-fn binds(line: &RemovedLine, name: &str) -> bool {
-    let pattern = line
-        .code
-        .strip_prefix("let ")
-        .and_then(|rest| rest.split('=').next());
-    pattern.is_some_and(|pattern| words(pattern).any(|word| word == name))
+    #[test]
+    fn only_variables_and_fields_that_are_gone_may_be_renamed() {
+        let old = Tokens::of("let hits = self.hits.load(order::Relaxed) + n;");
+        for (later, is_alike, is_renamed) in [
+            (
+                "let before = self.hits.load(order::Relaxed) + n; f(hits);",
+                true,
+                true,
+            ),
+            (
+                "let hits = self.count.load(order::Relaxed,) + k; f(other.hits);",
+                true,
+                true,
+            ),
+            (
+                "let hits = self.count.load(order::Relaxed) + n; f(self.hits);",
+                true,
+                false,
+            ),
+            (
+                "let hits = self.hits.load(order::Relaxed) + k; f(n);",
+                true,
+                false,
+            ),
+            (
+                "let hits = self.hits.load(order::SeqCst) + n;",
+                false,
+                false,
+            ),
+            (
+                "let hits = self.hits.peek(order::Relaxed) + n;",
+                false,
+                false,
+            ),
+            (
+                "let hits = self.hits.load(order::Relaxed) + true;",
+                false,
+                false,
+            ),
+        ] {
+            let later = Tokens::of(later);
+            assert_eq!(
+                (later.count_alike(&old) == 1, later.has_renamed(&old)),
+                (is_alike, is_renamed)
+            );
+        }
+    }
 }

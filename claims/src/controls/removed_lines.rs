@@ -1,19 +1,21 @@
 //! The lines of synchronisation that a fix has removed or changed, and their return.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use interlock_source::{Function, Span, Workspace};
 
+use super::new_names::Tokens;
 use crate::base::callee::bare_name;
 use crate::base::traversal::callees;
 use crate::base::words::words;
 use crate::events::{Role, Trace, statement_of};
 use crate::manifest::diff::{is_code, key};
-use crate::manifest::{RemovedLine, Watch};
+use crate::manifest::{AlikeLines, RemovedLine, Watch};
 
 /// The number of lines up to which a wrapped statement counts as one.
 const N_WRAPPED_MAX: u32 = 6;
-/// The length below which a line, such as `.await`, could be any.
+/// The length below which a line of one word, such as `.await`, could be any.
 const N_CHARS_MIN: usize = 10;
 
 /// Returns the lines that only the `old` version of a function has, each with the span of its event.
@@ -73,10 +75,11 @@ pub(crate) fn removed_lines(
                 .filter(|it| n_copies(&key(after.text(it.span)), &code) > 0)
                 .map(|it| bare_name(&it.path).to_owned())
                 .collect(),
+            alike: alike_lines((before, old), (after, new), &code, replacement),
             code,
         };
         // A line that has moved to a helper may be inlined again.
-        if key(&line.code).len() >= N_CHARS_MIN
+        if (key(&line.code).len() >= N_CHARS_MIN || words(&line.code).count() > 1)
             && line.n_kept < n_copies(&old_code, &line.code)
             && line.n_in_file < n_in_file(before, old, &line.code)
         {
@@ -84,6 +87,39 @@ pub(crate) fn removed_lines(
         }
     }
     removed
+}
+
+/// Counts the lines that are alike to a removed one, if the fix has left fewer of them.
+fn alike_lines(
+    (before, old): (&Workspace, &Function),
+    (after, new): (&Workspace, &Function),
+    code: &str,
+    replacement: Option<&str>,
+) -> Option<AlikeLines> {
+    let versions = [before.text(old.span), after.text(new.span)].map(Tokens::of);
+    let counts = |line: &str| {
+        let line = Tokens::of(line);
+        versions
+            .each_ref()
+            .map(|version| version.count_alike(&line))
+    };
+    let [n_old, n_kept] = counts(code);
+    let replacements = replacement
+        .map(counts)
+        .filter(|[n_old, n_new]| n_old < n_new);
+    (n_kept < n_old).then(|| AlikeLines {
+        n_kept,
+        n_in_file: shipped_code(after, &after.file(new.span.file).path)
+            .count_alike(&Tokens::of(code)),
+        n_replacements: replacements.map_or(0, |[_, n_new]| n_new),
+    })
+}
+
+/// Returns the functions outside tests in a file.
+fn shipped_code(workspace: &Workspace, file: &str) -> Tokens {
+    let functions = workspace.functions().iter();
+    let own = functions.filter(|it| !it.is_test && workspace.file(it.span.file).path == file);
+    Tokens::of(&Vec::from_iter(own.map(|function| workspace.text(function.span))).join("\n"))
 }
 
 impl Watch {
@@ -95,7 +131,8 @@ impl Watch {
         let named = self.functions(workspace);
         self.removed_lines.iter().find_map(|line| {
             let has_it = |function: &&Function| line.is_back_in(workspace.text(function.span));
-            let has_grown = n_copies_in_file(workspace, &self.file, &line.code) > line.n_in_file;
+            let growth = OnceCell::new();
+            let has_grown = || *growth.get_or_init(|| line.has_grown_in(workspace, &self.file));
             let function = match named[..] {
                 [only] if self.lookalikes.is_empty() => Some(only)
                     .filter(has_it)
@@ -105,10 +142,10 @@ impl Watch {
                     Some(successor) => Some(successor).filter(has_it),
                     None => self
                         .neighbours(workspace)
-                        .filter(|it| has_grown && !line.was_in(it))
+                        .filter(|it| !line.was_in(it) && has_grown())
                         .find(has_it),
                 },
-                _ => named.iter().copied().filter(|_| has_grown).find(has_it),
+                _ => named.iter().copied().filter(|_| has_grown()).find(has_it),
             };
             Some((line, function?))
         })
@@ -172,10 +209,39 @@ impl RemovedLine {
     }
 
     /// Returns `true` if a function has the line more often than the fix left it, and its replacement less often.
-    pub(super) fn is_back_in(&self, function: &str) -> bool {
+    fn is_back_in(&self, function: &str) -> bool {
         let code = key(function);
-        n_copies(&code, &self.code) > self.n_kept
-            && (self.replacement.iter()).all(|new| n_copies(&code, new) < self.n_replacements)
+        let is_back_as_written = n_copies(&code, &self.code) > self.n_kept
+            && (self.replacement.iter()).all(|new| n_copies(&code, new) < self.n_replacements);
+        let Some(alike) = self.alike else {
+            return is_back_as_written;
+        };
+
+        let (function, line) = (Tokens::of(function), Tokens::of(&self.code));
+        let has_more = function.count_alike(&line) > alike.n_kept;
+        let Some(new) = self
+            .replacement
+            .as_ref()
+            .filter(|_| alike.n_replacements > 0)
+        else {
+            // A line that was always there may have taken the old one's names.
+            return has_more
+                && (is_back_as_written || (self.n_kept == 0 && function.has_renamed(&line)));
+        };
+        is_back_as_written
+            || (has_more
+                && function.has_renamed(&line)
+                && function.count_alike(&Tokens::of(new)) < alike.n_replacements)
+    }
+
+    /// Returns `true` if a file has the line more often than the fix left it. A renamed one must have names that are gone from
+    /// all of the file.
+    fn has_grown_in(&self, workspace: &Workspace, file: &str) -> bool {
+        n_copies_in_file(workspace, file, &self.code) > self.n_in_file
+            || self.alike.is_some_and(|alike| {
+                let (file, line) = (shipped_code(workspace, file), Tokens::of(&self.code));
+                file.count_alike(&line) > alike.n_in_file && file.has_renamed(&line)
+            })
     }
 }
 

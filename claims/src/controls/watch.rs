@@ -7,10 +7,11 @@ use interlock_model_runner::internal::story::Site;
 use interlock_source::internal::Behaviour;
 use interlock_source::{Function, Workspace};
 
+use super::new_names::Tokens;
 use crate::base::callee::bare_name;
 use crate::events::{Role, Trace};
-use crate::manifest::diff::code_digest;
-use crate::manifest::{RemovedLine, Watch};
+use crate::manifest::Watch;
+use crate::manifest::diff::{N_KNOWN_CHARS_MIN, code_digest, key};
 use crate::upkeep::rename::relocation::{has_code_of, meant_functions};
 use crate::{Diff, OldCode, Place, UndoEdit};
 
@@ -96,19 +97,15 @@ impl Watched {
             None => WatchState::Gone,
         };
         if matches!(state, WatchState::Edited | WatchState::Gone)
-            && let Some((line, function)) = watch.returned_code(workspace)
+            && let Some((line, function)) = watch.returned_line(workspace)
         {
-            let first = line.and_then(|line| line.code.lines().next());
+            let first = line.code.lines().next().unwrap_or_default();
             return Watched {
                 watch: watch.clone(),
                 state: WatchState::OldCode,
-                place: Some(place_of_line(
-                    workspace,
-                    function,
-                    first.unwrap_or_default(),
-                )),
+                place: Some(place_of_line(workspace, function, first)),
                 is_failure: false,
-                returned_line: line.map(|line| line.code.replace('\n', " ")),
+                returned_line: Some(line.code.replace('\n', " ")),
             };
         }
         Watched {
@@ -182,42 +179,24 @@ impl Watch {
 
     pub(crate) fn state_of(&self, workspace: &Workspace, function: &Function) -> WatchState {
         let digest = Some(code_digest(workspace.text(function.span)));
-        let is_undone = || self.is_undone(workspace, function, workspace.text(function.span));
+        let text = workspace.text(function.span);
+        // Lines that the fix only inserted may have moved, also into a callee, so their calls must be gone.
+        let is_undone = |diff: &Diff| {
+            (diff.is_applied_in(text)
+                || (self.is_named(function) && is_applied_with_new_names(diff, text)))
+                && count_inserted_calls(workspace, function, diff) <= self.n_old_calls
+        };
         if digest == self.new_digest {
             WatchState::InPlace
-        } else if digest == self.old_digest || is_undone() {
+        } else if digest == self.old_digest || self.diff.as_ref().is_some_and(is_undone) {
             WatchState::OldCode
         } else {
             WatchState::Edited
         }
     }
 
-    /// Returns `true` if `text`, which is that of `function`, has all old lines of the diff.
-    fn is_undone(&self, workspace: &Workspace, function: &Function, text: &str) -> bool {
-        // Lines that the fix only inserted may have moved, also into a callee, so their calls must be gone.
-        self.diff.as_ref().is_some_and(|diff| {
-            diff.is_applied_in(text)
-                && count_inserted_calls(workspace, function, diff) <= self.n_old_calls
-        })
-    }
-
-    /// Returns a function that is edited in other ways and has old code again. With it comes the line that is back,
-    /// unless that is the whole diff.
-    fn returned_code<'w>(
-        &self,
-        workspace: &'w Workspace,
-    ) -> Option<(Option<&RemovedLine>, &'w Function)> {
-        if let Some((line, function)) = self.returned_line(workspace) {
-            return Some((Some(line), function));
-        }
-        self.candidates(workspace).iter().find_map(|candidate| {
-            let (function, line) = (candidate.function, self.old_line_in(candidate));
-            let is_undone = || {
-                (self.old_hunks_in(candidate))
-                    .is_some_and(|text| self.is_undone(workspace, function, &text))
-            };
-            (line.is_some() || is_undone()).then_some((line, function))
-        })
+    fn is_named(&self, function: &Function) -> bool {
+        format!("::{}", function.path).ends_with(&format!("::{}", self.function))
     }
 
     fn is_addition(&self) -> bool {
@@ -262,11 +241,21 @@ impl Watch {
     }
 }
 
+/// Like [`Diff::is_applied_in`], for a text in which variables or fields are renamed.
+fn is_applied_with_new_names(undo: &Diff, text: &str) -> bool {
+    let text = Tokens::of(text);
+    undo.sides().all(|(fixed, old)| {
+        key(&old).len() >= N_KNOWN_CHARS_MIN
+            && text.count_alike(&Tokens::of(&fixed)) == 0
+            && text.has_renamed(&Tokens::of(&old))
+    })
+}
+
 /// Returns the place of the line with this code, or else that of the function.
 fn place_of_line(workspace: &Workspace, function: &Function, code: &str) -> Place {
     let mut span = function.span;
     let mut lines = (span.range.start.line..).zip(workspace.text(span).lines());
-    if let Some((number, _)) = lines.find(|(_, line)| !code.is_empty() && line.trim() == code) {
+    if let Some((number, _)) = lines.find(|(_, line)| line.trim() == code) {
         span.range.start.line = number;
     }
     span.range.end = span.range.start;

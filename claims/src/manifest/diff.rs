@@ -16,7 +16,7 @@ const CONTEXTS: [usize; 4] = [2, 5, 12, 40];
 /// The number of unknown lines that may stand among the lines of a change, or of its context.
 const N_STRANGERS_MAX: usize = 6;
 /// The number of characters that must be recognised, so that a brace alone locates nothing.
-const N_KNOWN_CHARS_MIN: usize = 8;
+pub(crate) const N_KNOWN_CHARS_MIN: usize = 8;
 
 /// Changes of lines, in hunks with context.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -22,7 +22,7 @@ pub use method::{
     Method, ModelCheck, OrderRule, Restoration, RestoredBug, SearchOptions, TestCheck,
 };
 pub use terms::{
-    Account, FixOutline, Leads, PublicFunction, RemovedLine, Terms, Unguarded, Watch,
+    Account, AlikeLines, FixOutline, Leads, PublicFunction, RemovedLine, Terms, Unguarded, Watch,
     parse_with_terms,
 };
 pub use undo::{OldCode, Undo, UndoEdit};

@@ -93,6 +93,20 @@ pub struct RemovedLine {
     pub n_in_file: usize,
     /// The names of the file's other functions that have the line.
     pub also_in: Vec<String>,
+    /// The same counts for lines that differ only in the names of variables and fields, if those tell the old code from the new.
+    pub alike: Option<AlikeLines>,
+}
+
+/// The numbers of lines that are like a [`RemovedLine`] after the fix, whatever their variables and fields are called.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct AlikeLines {
+    /// The number in the function.
+    pub n_kept: usize,
+    /// The number in the whole file.
+    pub n_in_file: usize,
+    /// The number of the function's lines that are like the replacement, or 0 if the old code had as many.
+    pub n_replacements: usize,
 }
 
 /// The public functions from which a test of a fix could be written, the nearest first.
@@ -238,6 +252,11 @@ fn read_watch(table: &Table<'_>) -> Watch {
             also_in: entry.texts("also_in"),
             n_kept: entry.count("kept").unwrap_or(0),
             n_in_file: entry.count("in_file").unwrap_or(0),
+            alike: (entry.flag("any_names") == Some(true)).then(|| AlikeLines {
+                n_kept: entry.count("alike_kept").unwrap_or(0),
+                n_in_file: entry.count("alike_in_file").unwrap_or(0),
+                n_replacements: entry.count("alike_replacements").unwrap_or(0),
+            }),
         };
         entry.reject_unknown_keys();
         line

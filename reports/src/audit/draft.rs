@@ -79,6 +79,16 @@ pub fn audit_watches(watches: &[Watch]) -> String {
             ] {
                 text.extend((count > usual).then(|| format!("{name} = {count}\n")));
             }
+            if let Some(alike) = line.alike {
+                text += "any_names = true\n";
+                for (name, count) in [
+                    ("alike_kept", alike.n_kept),
+                    ("alike_in_file", alike.n_in_file),
+                    ("alike_replacements", alike.n_replacements),
+                ] {
+                    text.extend((count > 0).then(|| format!("{name} = {count}\n")));
+                }
+            }
         }
         text
     };

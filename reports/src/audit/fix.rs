@@ -100,9 +100,9 @@ fn unverified_parts(pages: &[AuditPage<'_>]) -> Vec<String> {
         .count()
     {
         0 => {}
-        _ if pages.len() == 1 => parts.push("no finding or test shows the bug".to_owned()),
+        _ if pages.len() == 1 => parts.push("no check or test for the bug".to_owned()),
         n_audits => parts.push(format!(
-            "no finding or test shows the bug in {}",
+            "no check or test for the bug in {}",
             counted(n_audits, "audit")
         )),
     }
