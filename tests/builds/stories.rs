@@ -15,13 +15,15 @@ use super::model_command::scratch;
 use super::validation::{closed, validate};
 
 /// The tests that fail under every schedule. A search would go on to run them without the scheduler.
-const HOPELESS: [&str; 7] = [
+const HOPELESS: [&str; 9] = [
     "causes::looks_before_its_child",
     "hangs::moved_permit",
     "hangs::forgotten_permit",
     "hangs::listens",
     "hangs::stale_waker",
     "hangs::closing_time",
+    "overlaps::one_of_two_is_woken",
+    "overlaps::used_while_it_is_filled",
     "races::wrong_sum",
 ];
 

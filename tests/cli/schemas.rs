@@ -22,7 +22,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("explore-1.json", 4, "4c37a7ed4fe8cbe6389d834dbf381c02"),
     ("explore-1.json", 5, "e3b5e3bb2a683ce8be46023b4ff1d7ab"),
     ("explore-1.json", 6, "532b1ea68e8b016f91ad8bb737e0c27b"),
-    ("explore-1.json", 7, "2bacfa5b230114741d86acad401912ba"),
+    ("explore-1.json", 7, "bd5437942b9a375b741a301de6c31739"),
     ("graph-1.json", 1, "b69e9eae6852df8132b2e6846e6a06ed"),
     ("graph-change-1.json", 1, "f2e56ef1f6dffd41cddd4c48951a8ef1"),
     ("held-at-1.json", 1, "01ff21fb04632173ebc55801f3d58a75"),
@@ -33,7 +33,7 @@ const PUBLISHED: &[(&str, u64, &str)] = &[
     ("model-1.json", 3, "ae0c155bcfed1530bc2713dbe412ad16"),
     ("model-1.json", 4, "887b8a7e4439a85b5f5d75b3ea302f59"),
     ("model-1.json", 5, "d43bddcb83b54b5af748c2422a8bdf30"),
-    ("model-1.json", 6, "62563b29ed9548e36677e7184545e67b"),
+    ("model-1.json", 6, "43c92a53102c04c8ad92d018bea6c1c3"),
 ];
 
 pub(super) const SOURCE: &str = "

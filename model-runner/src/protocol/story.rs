@@ -47,6 +47,8 @@ pub struct Story {
     pub race: Option<Race>,
     /// The last steps of the actors that never end.
     pub stuck: Vec<Stuck>,
+    /// The steps after which their actors had not gone on when the test failed, if that is no hang.
+    pub unresumed: Vec<usize>,
     /// The last look at a file before the failure, if a child process was still running then.
     pub beside_child: Option<usize>,
 }
@@ -380,6 +382,7 @@ impl Story {
                 ];
                 steps.into_iter().flatten().all(is_step) && race.object.is_none_or(is_object)
             })
+            && self.unresumed.iter().copied().all(is_step)
             && self.beside_child.is_none_or(is_step)
     }
 }

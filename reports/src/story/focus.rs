@@ -65,6 +65,7 @@ fn references(story: &mut Story) -> impl Iterator<Item = &mut usize> {
         further.chain([&mut race.early, &mut race.late])
     });
     racing
+        .chain(&mut story.unresumed)
         .chain(&mut story.beside_child)
         .chain(story.stuck.iter_mut().flat_map(|stuck| {
             let peers = stuck.peers.iter_mut().filter_map(|peer| peer.step.as_mut());

@@ -40,6 +40,7 @@ pub(crate) fn story_json(story: &Story) -> Value {
         "steps": Value::from_iter(steps),
         "race": race,
         "stuck": Value::from_iter(stuck),
+        "unresumed": story.unresumed,
         "beside_child": story.beside_child,
     })
 }
@@ -113,7 +114,7 @@ mod tests {
         json!({
             "actors": [{"name": "f", "kind": "task"}], "objects": [{"kind": "atomic", "name": "n"}],
             "steps": steps, "race": {"early": 0, "late": 1, "object": 0, "endless": false, "first_end": 2, "reader": 0},
-            "beside_child": 3,
+            "unresumed": [4], "beside_child": 3,
             "stuck": [{"step": 5, "peers": [{"actor": 0, "step": 2, "fate": "waits"}]}],
         })
     }

@@ -455,6 +455,7 @@ fn mark(story: &Story, at: usize) -> Option<&'static str> {
         _ if late == Some(at) => "too late",
         _ if story.race.is_some_and(|race| race.first_end == Some(at)) => "before the gap",
         _ if story.beside_child == Some(at) => "the child still runs",
+        _ if story.unresumed.contains(&at) => "still here at the failure",
         _ if waits => "for ever",
         _ if is_stuck => "and never ends",
         Action::Fault { .. } => "the fault",

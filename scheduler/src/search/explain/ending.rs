@@ -25,6 +25,8 @@ pub(super) struct FinalState {
     /// The steps that a reader needs as well, but not their causes.
     pub(super) context: BTreeSet<usize>,
     pub(super) stuck: Vec<Stuck>,
+    /// The last steps of participants that have not gone on by the failure, which is no hang.
+    pub(super) unresumed: Vec<usize>,
     /// The last look at a file before the failure, if a child process was still running then.
     pub(super) look_beside_child: Option<usize>,
 }

@@ -2,12 +2,13 @@
 //!
 //! The search starts at the end, where a bisection is sure to find something: the last chance to pass (`race`).
 //! From there it goes back to the first mistake (`first_mistake`). The pass that has the other order then says
-//! which update was interrupted (`interruption`), and who would have ended each wait (`missing_wake`).
+//! which update was interrupted (`interruption`), and who would have ended each wait (`missing_wake`). A failure
+//! without a race shows the calls that have overlapped (`overlap`).
 
 use super::ending::FinalState;
 use super::race::{self, Pair, Race};
 use super::reruns::{Pass, Reruns, Wanted};
-use super::{first_mistake, interruption, missing_wake};
+use super::{first_mistake, interruption, missing_wake, overlap};
 use crate::search::base::notes::LimitReached;
 use crate::search::trace::resolved::Trace;
 
@@ -41,6 +42,14 @@ impl Explanation {
     }
 
     pub(super) fn find(reruns: &mut impl Reruns, trace: Trace) -> Explanation {
+        let mut explanation = Explanation::find_race(reruns, trace);
+        if explanation.race.is_none() {
+            overlap::add(&explanation.trace, &mut explanation.final_state);
+        }
+        explanation
+    }
+
+    fn find_race(reruns: &mut impl Reruns, trace: Trace) -> Explanation {
         let (pair, pass) = match last_chance(reruns, &trace) {
             Ok(Some(found)) => found,
             other => {

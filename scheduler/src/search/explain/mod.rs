@@ -10,6 +10,7 @@ mod focus;
 pub(super) mod hang;
 mod interruption;
 mod missing_wake;
+mod overlap;
 pub(super) mod probe;
 pub(super) mod probe_budget;
 mod race;

@@ -105,6 +105,7 @@ impl Writer<'_> {
             "actors": Vec::from_iter(cast.participants.iter().map(|participant| self.actor(*participant))),
             "objects": Vec::from_iter(cast.objects.iter().map(|object| self.object(*object))),
             "steps": rows, "race": race, "stuck": stuck, "subject": self.trace.subject.id(),
+            "unresumed": Vec::from_iter(self.final_state.unresumed.iter().filter_map(|step| self.row_of(*step))),
             "beside_child": self.final_state.look_beside_child.and_then(|step| self.row_of(step)),
         });
         (story, cast.participants)
