@@ -5,7 +5,7 @@ pub(crate) mod evidence;
 pub(crate) mod store;
 
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
@@ -29,10 +29,16 @@ use crate::output::{print_exact, print_stderr, progress, write_file};
 /// A recorded build that is ready to start.
 struct Prepared {
     build: RecordedBuild,
-    options: LoadOptions,
+    configuration: Configuration,
     store: Store,
     /// The file from which the program takes the names of its locks.
     names: String,
+}
+
+/// Cargo's configuration, from its files and from the user's arguments.
+struct Configuration {
+    files: LoadOptions,
+    given: Option<RecordedBuildArgs>,
 }
 
 /// The use of a recorded build.
@@ -195,8 +201,16 @@ fn prepare(check: &CheckArgs, purpose: Purpose<'_>) -> anyhow::Result<(Prepared,
         }
         Purpose::Below(parent) => (parent, None),
     };
+    let given = match purpose {
+        Purpose::Command(_, args) => Some(args.clone()),
+        Purpose::Below(_) => None,
+    };
+    let configuration = Configuration {
+        files: options,
+        given,
+    };
     let build = RecordedBuild::prepare(parent, &command, &runtime_sources(RECORDER), plan, |key| {
-        configured_program(&options, key)
+        configuration.program(key)
     })
     .with_context(|| format!("failed to prepare the build in {}", parent.display()))?;
 
@@ -204,7 +218,7 @@ fn prepare(check: &CheckArgs, purpose: Purpose<'_>) -> anyhow::Result<(Prepared,
     let names = store.names(&workspace);
     let prepared = Prepared {
         build,
-        options,
+        configuration,
         store,
         names,
     };
@@ -232,14 +246,28 @@ fn plan_steps(
             "building the library that keeps build scripts and macros from your files, which is needed once for each compiler",
         );
     }
-    Some(plan)
+    Some(if args.lacks_program(subcommand, members.as_ref()) {
+        plan.without_early_build()
+    } else {
+        plan
+    })
+}
+
+impl Configuration {
+    /// Returns the program that is set for a key of the table `build`.
+    fn program(&self, key: &str) -> Option<PathBuf> {
+        let given = self
+            .given
+            .as_ref()
+            .and_then(|args| args.configured_program(key));
+        given.or_else(|| configured_program(&self.files, key))
+    }
 }
 
 impl Prepared {
     fn cargo(&self, subcommand: &[&str], arguments: &[OsString]) -> Command {
-        self.build.cargo(subcommand, arguments, |key| {
-            configured_program(&self.options, key)
-        })
+        self.build
+            .cargo(subcommand, arguments, |key| self.configuration.program(key))
     }
 
     /// Passes a result of cargo on. The errors of the ordinary build are printed in JSON if the user wants that.

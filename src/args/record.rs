@@ -76,7 +76,7 @@ pub(crate) struct RunArgs {
     pub(crate) build: RecordedBuildArgs,
 }
 
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub(crate) struct RecordedBuildArgs {
     /// The directory below which the recorded build is made; by default cargo's
     #[arg(long, value_name = "DIR")]
@@ -107,7 +107,11 @@ pub(crate) fn separate_cargo_arguments(
     if command.get_name() == "run" {
         // As in cargo, the first word that is no flag or value begins the program's own arguments.
         let is_flag = |own: &OsString| own.as_encoded_bytes().starts_with(b"-");
-        let has_value = |flag: &str| {
+        let has_value = |group: &str| {
+            let flags = split_short_flags(&group.into());
+            let flag = &*flags
+                .last()
+                .map_or(group.into(), |last| last.to_string_lossy());
             takes_value(flag) == Some(true) || RUN_OPTIONS.split(' ').any(|own| own == flag)
         };
         let mut pairs = arguments[1..].windows(2).take_while(|pair| pair[1] != "--");
@@ -196,14 +200,8 @@ impl RecordedBuildArgs {
         };
         if subcommand.contains(&"nextest") {
             given = nextest_build_options(&given);
-        } else if subcommand == ["run"]
-            && values(&given, "--bin").is_empty()
-            && values(&given, "--example").is_empty()
-        {
-            let split = Vec::from_iter(given.iter().flat_map(split_short_flags));
-            let packages = [values(&split, "--package"), values(&split, "-p")].concat();
-            let program = members.and_then(|workspace| workspace.default_run(&packages));
-            arguments.extend(program.map(|name| format!("--bin={name}").into()));
+        } else if let Some([program]) = self.runnable_programs(subcommand, members).as_deref() {
+            arguments.push(format!("--bin={program}").into());
         }
         arguments.extend(given);
         if let Some(folder) = &self.target_dir {
@@ -222,6 +220,54 @@ impl RecordedBuildArgs {
             arguments.extend(["--".into(), "--list".into()]);
         }
         arguments
+    }
+
+    /// Returns `true` if cargo will refuse the command for want of exactly one program, although it would build them.
+    pub(crate) fn lacks_program(
+        &self,
+        subcommand: &[&str],
+        members: Option<&ModelWorkspace>,
+    ) -> bool {
+        let mut options = self.cargo.iter().take_while(|own| *own != "--");
+        (subcommand == ["run"] && options.any(|own| own == "--workspace" || own == "--all"))
+            || self
+                .runnable_programs(subcommand, members)
+                .is_some_and(|programs| programs.len() != 1)
+    }
+
+    /// Returns the programs that a `cargo run` without `--bin` or `--example` may mean.
+    fn runnable_programs<'w>(
+        &self,
+        subcommand: &[&str],
+        members: Option<&'w ModelWorkspace>,
+    ) -> Option<Vec<&'w str>> {
+        let given = Vec::from_iter(self.cargo.iter().flat_map(split_short_flags));
+        if subcommand != ["run"]
+            || ["--bin", "--example"]
+                .iter()
+                .any(|flag| !values(&given, flag).is_empty())
+        {
+            return None;
+        }
+        let options = given
+            .iter()
+            .take_while(|own| *own != "--")
+            .filter_map(|own| own.to_str());
+        let attached = options
+            .filter_map(|own| own.strip_prefix("-p"))
+            .filter(|name| !name.is_empty() && !name.starts_with('='));
+        let mut packages = [values(&given, "--package"), values(&given, "-p")].concat();
+        packages.extend(attached.map(str::to_owned));
+        members?.runnable_programs(&packages)
+    }
+
+    /// Returns the program that a `--config` sets for a key of the table `build`.
+    pub(crate) fn configured_program(&self, key: &str) -> Option<PathBuf> {
+        let mut tables = values(&self.cargo, "--config")
+            .into_iter()
+            .rev()
+            .map(|own| table_of(&own));
+        tables.find_map(|table| Some(table.get("build")?.get(key)?.as_str()?.into()))
     }
 
     /// Returns `true` if the user has asked for cargo's messages in JSON.
@@ -306,17 +352,19 @@ fn values(arguments: &[OsString], option: &str) -> Vec<String> {
         .collect()
 }
 
-/// Returns the reserved cfgs for the profiles in a value of `--config`, which is TOML or names a
-/// file. A broken value is left for cargo to report.
-fn profile_cfgs(setting: &str) -> Vec<String> {
+/// Reads a value of `--config`, which is TOML or names a file. A broken value is left for cargo to report.
+fn table_of(setting: &str) -> toml::Table {
     let file = Some(Path::new(setting)).filter(|own| own.is_file());
     let text = file.and_then(|own| std::fs::read_to_string(own).ok());
-    let table: toml::Table = text
-        .as_deref()
+    text.as_deref()
         .unwrap_or(setting)
         .parse()
-        .unwrap_or_default();
+        .unwrap_or_default()
+}
 
+/// Returns the reserved cfgs for the profiles in a value of `--config`.
+fn profile_cfgs(setting: &str) -> Vec<String> {
+    let table = table_of(setting);
     let mut open = Vec::from_iter(
         table
             .get("profile")

@@ -77,3 +77,53 @@ fn a_program_is_not_started_again_for_the_build_of_another_command() {
     run_in_user(&top, r#""$TOOL" run"#).assert_exit(101, "`cargo run` ended");
     assert_eq!(top.read("user/starts"), "\n");
 }
+
+#[test]
+fn no_option_or_slip_lets_a_script_replace_an_edit() {
+    let top = project_with_writer("recorded-options", "nobody");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        std::fs::write("limit", "1").unwrap();
+    }"#;
+    top.write("user/build.rs", script)
+        .write("user/src/bin/first.rs", "fn main() {}")
+        .write("user/src/bin/second.rs", "fn main() {}")
+        .write(
+            "user/tests/build_script_output.rs",
+            "#[test] fn is_no_script() {}",
+        );
+    let run = |command: &str| run_in_user(&top, &format!(r#""$TOOL" {command}"#));
+    run("test --test build_script_output").assert_exit(0, "is_no_script ... ok");
+
+    top.write("user/limit", "21");
+    fs::remove_dir_all(top.0.join("user/target/interlock")).unwrap();
+    run(r#"run -qp user --bin first --config 'build.rustc-wrapper=""'"#).assert_exit(0, "");
+    assert_eq!(top.read("user/limit"), "21");
+
+    top.write("user/build.rs", format!("{script}\n"));
+    run("run").assert_exit(101, "could not determine which binary");
+    assert_eq!(top.read("user/limit"), "21");
+}
+
+#[test]
+fn the_files_of_a_path_dependency_are_those_that_cargo_would_have() {
+    let top = project_with_writer("recorded-sibling", "nobody");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-env-changed=LIMIT");
+        let limit = std::env::var("LIMIT").unwrap();
+        if std::fs::read_to_string("../user/limit").ok() != Some(limit.clone()) {
+            std::fs::write("../user/limit", limit).unwrap();
+        }
+    }"#;
+    let manifest =
+        "package.name = 'user'\nworkspace = {}\ndependencies.sibling.path = '../sibling'";
+    top.write("user/Cargo.toml", manifest)
+        .write(
+            "sibling/Cargo.toml",
+            "package.name = 'sibling'\nworkspace = {}",
+        )
+        .write("sibling/src/lib.rs", "")
+        .write("sibling/build.rs", script);
+    let commands = r#"export LIMIT=2; cargo build; "$TOOL" test --lib; LIMIT=1 cargo build; "$TOOL" test --lib"#;
+    run_in_user(&top, commands).assert_exit(101, r#"left: "2""#);
+}

@@ -21,6 +21,8 @@ pub(super) const STUB_ARGUMENT: &str = "--interlock-build-script";
 const SCRIPT: &str = "interlock-build-script";
 /// The file beside a script which says that it has had changes.
 const CHANGES_FILE: &str = "interlock-changes-files";
+/// The link in a script's `OUT_DIR` to that of its ordinary run.
+const ORDINARY_LINK: &str = "interlock-ordinary";
 /// The file in the build's directory with the [`OrdinaryRuns`], as JSON.
 const ORDINARY_RUNS_FILE: &str = "ordinary-scripts.json";
 
@@ -30,7 +32,13 @@ pub(super) type OrdinaryRuns = Vec<(PathBuf, PathBuf)>;
 /// Replaces the output of a compilation by a stub, if it is a build script.
 pub(super) fn install_stub(folder: &Path, rustc: &Invocation) -> io::Result<()> {
     let output = Path::new(rustc.value_of("--out-dir").unwrap_or_default());
-    let is_script = rustc.crate_name().starts_with("build_script_") && rustc.is_program();
+    // A test or an example may have such a name too, but is not built below `build`.
+    let is_script = rustc.crate_name().starts_with("build_script_")
+        && rustc.is_program()
+        && !rustc.has("--test")
+        && !["deps", "examples"]
+            .iter()
+            .any(|name| output.ends_with(name));
     let is_outside = !output.starts_with(folder);
     if is_script && is_outside && std::env::var_os(SCHEDULER_VARIABLE).is_some() {
         return Err(io::Error::other(
@@ -201,10 +209,30 @@ fn ordinary_out_dir(folder: &Path, package: &Path) -> Option<PathBuf> {
 fn repeat_ordinary_run(folder: &Path, out_dir: &Path) -> io::Result<ExitStatus> {
     let printed = out_dir.with_file_name("output");
     let mut stdout = io::stdout();
-    stdout.write_all(&fs::read(&printed)?)?;
+    let output = fs::read(&printed)?;
+    stdout.write_all(&output)?;
+    search_libraries_through_link(out_dir, &String::from_utf8_lossy(&output))?;
     writeln!(stdout, "\ncargo:rustc-env=OUT_DIR={}", out_dir.display())?;
     for source in [printed, folder.join(ORDINARY_RUNS_FILE)] {
         writeln!(stdout, "cargo:rerun-if-changed={}", source.display())?;
     }
     Ok(ExitStatus::default())
+}
+
+/// Repeats the directories in which the ordinary run has its libraries. Cargo lets a test find a shared one only
+/// below the target directory, so they are named through a link there.
+fn search_libraries_through_link(out_dir: &Path, output: &str) -> io::Result<()> {
+    let link = PathBuf::from(std::env::var_os("OUT_DIR").unwrap_or_default()).join(ORDINARY_LINK);
+    let searched = output
+        .lines()
+        .filter(|line| line.starts_with("cargo:") && line.contains(":rustc-link-search="));
+    for line in searched {
+        if let Some((instruction, rest)) = line.split_once(&*out_dir.to_string_lossy()) {
+            let _ = fs::remove_file(&link);
+            #[cfg(unix)]
+            std::os::unix::fs::symlink(out_dir, &link)?;
+            writeln!(io::stdout(), "\n{instruction}{}{rest}", link.display())?;
+        }
+    }
+    Ok(())
 }

@@ -132,6 +132,10 @@ impl UsersBuild {
 
     fn products(&self) -> io::Result<Products> {
         let mut cargo = cargo(&self.folder);
+        if self.arguments.iter().any(|word| word == "--doc") {
+            // Cargo has no `--no-run` for doctests. So rustdoc ends before it expands any macro.
+            cargo.env("CARGO_ENCODED_RUSTDOCFLAGS", "--version");
+        }
         Products::of(cargo.args(&self.arguments).stderr(self.flags.stderr()))
     }
 }

@@ -227,18 +227,33 @@ impl ModelWorkspace {
         &self.default_members
     }
 
-    /// Returns the only `default-run` of these members, or of the default members if none is named.
+    /// Returns the programs among which `cargo run` chooses in these members, or in the default members if none is named.
+    /// Returns `None` if a name is not that of a member.
     #[doc(hidden)]
     #[must_use]
-    pub fn default_run(&self, members: &[String]) -> Option<&str> {
-        let members = if members.is_empty() {
+    pub fn runnable_programs(&self, members: &[String]) -> Option<Vec<&str>> {
+        let names = if members.is_empty() {
             &self.default_members
         } else {
             members
         };
-        let mut programs =
-            (members.iter()).filter_map(|name| self.package(name).ok()?.default_run.as_deref());
-        programs.next().filter(|_| programs.next().is_none())
+        let members: Vec<&Package> = names
+            .iter()
+            .map(|name| self.package(name).ok())
+            .collect::<Option<_>>()?;
+        let defaults = Vec::from_iter(
+            members
+                .iter()
+                .filter_map(|member| member.default_run.as_deref()),
+        );
+        let programs = members
+            .iter()
+            .flat_map(|member| &member.targets)
+            .filter(|target| target.is_bin());
+        Some(match defaults[..] {
+            [_] => defaults,
+            _ => programs.map(|target| target.name.as_str()).collect(),
+        })
     }
 
     /// Checks that each name is that of a member.

@@ -91,7 +91,10 @@ impl RecordedBuild {
     ) -> Command {
         let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
         cargo.args(subcommand).arg("--target-dir").arg(&self.folder);
-        cargo.arg(setting("build-dir", &self.folder));
+        // The last `--config` wins, and the user's must not replace these.
+        let n_options = arguments.iter().take_while(|word| *word != "--").count();
+        let (options, of_program) = arguments.split_at(n_options);
+        cargo.args(options).arg(setting("build-dir", &self.folder));
         for shim in [RUSTC, RUSTDOC] {
             cargo
                 .arg(setting(shim.key, &self.path_of(&shim)))
@@ -104,7 +107,7 @@ impl RecordedBuild {
         if let Some(steps) = &self.steps {
             steps.configure(&mut cargo);
         }
-        cargo.args(arguments);
+        cargo.args(of_program);
         cargo
     }
 

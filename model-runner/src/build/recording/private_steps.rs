@@ -3,6 +3,7 @@
 //! One command of cargo builds and runs the tests, so the user's build cannot come between the two. If a step turns
 //! out to need that build, it stops cargo, which is then started again.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::File;
 use std::io;
@@ -11,6 +12,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use cargo_metadata::Package;
+use interlock_source::internal::RealPath;
 
 use crate::build::instrument::scheduler::{self, Destination};
 use crate::build::private_step::{self, SCHEDULER_VARIABLE, STOPS_VARIABLE, USERS_BUILD_VARIABLE};
@@ -55,7 +57,7 @@ impl StepPlan {
         scheduler: Vec<(String, Vec<u8>)>,
     ) -> Option<StepPlan> {
         let packages = members.map(|workspace| workspace.packages.as_slice());
-        let local = Vec::from_iter(packages.into_iter().flatten().map(LocalPackage::of));
+        let local = local_packages(root, packages.unwrap_or_default());
         let may_have_macros =
             |member: &Package| is_macro(member) || !member.dependencies.is_empty();
         let has_steps = local.iter().any(|package| package.has_script)
@@ -72,6 +74,13 @@ impl StepPlan {
             arguments,
             scheduler,
         })
+    }
+
+    /// Leaves the user's build until a step asks for it, for a command that cargo is going to refuse.
+    #[must_use]
+    pub fn without_early_build(mut self) -> StepPlan {
+        self.local.clear();
+        self
     }
 
     /// Returns `true` if the scheduler must first be built for a recorded build below `parent`.
@@ -159,4 +168,50 @@ impl PrivateSteps {
             _ => cargo.env(STOPS_VARIABLE, &self.stop_file),
         };
     }
+}
+
+/// Returns the members, and the packages that they or a `[patch]` name by a path. Unlike the whole graph, these can be read
+/// without the network and without a change to the lock file.
+fn local_packages(root: &Path, members: &[Package]) -> Vec<LocalPackage> {
+    let paths = |package: &Package| {
+        Vec::from_iter(
+            package
+                .dependencies
+                .iter()
+                .filter_map(|it| it.path.clone().map(PathBuf::from)),
+        )
+    };
+    let mut local = Vec::from_iter(members.iter().map(LocalPackage::of));
+    let mut seen = BTreeSet::from_iter(local.iter().map(|package| package.folder.clone()));
+    let mut open = Vec::from_iter(members.iter().flat_map(paths).chain(patched_folders(root)));
+    while let Some(folder) = open.pop() {
+        let Some(folder) = folder.real_path().ok().filter(|it| seen.insert(it.clone())) else {
+            continue;
+        };
+        // Cargo reports a manifest that it cannot read.
+        let others = ModelWorkspace::load(Some(&folder.join("Cargo.toml")));
+        for package in others.iter().flat_map(|workspace| &workspace.packages) {
+            let found = LocalPackage::of(package);
+            if found.folder == folder {
+                open.extend(paths(package));
+                local.push(found);
+            }
+        }
+    }
+    local
+}
+
+fn patched_folders(root: &Path) -> Vec<PathBuf> {
+    let manifest = std::fs::read_to_string(root.join("Cargo.toml")).unwrap_or_default();
+    let manifest: toml::Table = manifest.parse().unwrap_or_default();
+    let registries = manifest.get("patch").and_then(toml::Value::as_table);
+    let patches = registries
+        .into_iter()
+        .flatten()
+        .filter_map(|(_, patches)| patches.as_table());
+    Vec::from_iter(
+        patches
+            .flatten()
+            .filter_map(|(_, patch)| Some(root.join(patch.get("path")?.as_str()?))),
+    )
 }
