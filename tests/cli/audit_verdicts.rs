@@ -465,6 +465,26 @@ fn a_fix_that_renames_its_function_is_watched_like_any_other() {
 }
 
 #[test]
+fn a_removed_lock_is_told_from_another_that_is_taken_alike() {
+    let source = |lines: &[&str]| {
+        format!(
+            "use std::sync::Mutex;
+            pub struct Bus {{ config: Mutex<u8>, sent: Mutex<u8>, stats: Mutex<u8> }}
+            impl Bus {{ pub fn reload(&self) {{ drop(self.config.lock()); }}
+            pub fn send(&self, notify: fn()) {{\n{}\nnotify();\n}} }}",
+            lines.join("\n")
+        )
+    };
+    let [config, sent, stats] = ["config", "sent", "stats"]
+        .map(|name| format!("let _{name} = self.{name}.lock().unwrap();"));
+    let scratch = history("other-lock", &source(&[&config, &sent]), &source(&[&sent]));
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
+    let later = |lines: &[&str]| scratch.package(&source(lines)).run(&["audit", "out"]);
+    later(&[&stats, &sent]).assert_exit(0, "has been edited");
+    later(&[&config]).assert_exit(3, "from before the fix again");
+}
+
+#[test]
 fn a_sibling_that_was_always_alike_is_no_old_code() {
     let flags = |ready: &str| {
         format!(

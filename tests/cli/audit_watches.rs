@@ -120,6 +120,20 @@ fn a_watched_edit_fails_only_if_its_old_code_is_back() {
 }
 
 #[test]
+fn a_wake_up_of_the_wrong_waiters_is_known_after_their_field_is_renamed() {
+    let [old, new] =
+        [WAKE.replace("hot", "cold"), WAKE.to_owned()].map(|wake| kiln(&[RAISE, &wake]));
+    let scratch = history("swapped", &old, &new);
+    drafted(&scratch, "HEAD", &[]);
+    later(&scratch, &old.replace("cold", "cool")).assert_exit(3, "from before the fix again");
+    later(
+        &scratch,
+        &new.replace("cold", "cool").replace("hot", "warm"),
+    )
+    .assert_exit(0, "has been edited");
+}
+
+#[test]
 fn every_changed_function_has_a_row_and_only_concurrent_code_fails() {
     let source = |wake, heat: u8, text: &str, n_cones: u8| {
         kiln(&[RAISE, wake]).replace("= 0;", &format!("= {heat};"))

@@ -4,6 +4,9 @@
 //! `let k = self.cash.load(SeqCst);` do. Functions, types, variants and literals must be the same. A draft counts the lines
 //! that are alike to a removed one, so a neighbour that was always there is not taken for it, whatever its names are by now.
 
+use interlock_source::internal::has_field;
+use interlock_source::{Function, Workspace};
+
 use crate::base::words::{is_name, tokens};
 
 /// The keywords that can stand where a variable could.
@@ -42,16 +45,37 @@ impl Tokens {
         self.alike(part).count()
     }
 
-    /// Returns `true` if a place is `part` under new names: each name that differs is no longer in use here, or is declared
-    /// by `part` itself.
-    pub(super) fn has_renamed(&self, part: &Tokens) -> bool {
-        let is_free = |old: &Token| !self.0.contains(old) || part.declares(old);
+    /// Returns `true` if a place is `part` under new names. Each name that differs must be declared by `part` itself, or no
+    /// longer be in use here. A field of `self` must be gone from its type, which `is_field` knows.
+    pub(super) fn has_renamed(&self, part: &Tokens, is_field: &dyn Fn(&str) -> bool) -> bool {
+        let is_free = |old: &Token| match old {
+            Token::Field {
+                name,
+                is_of_self: true,
+            } if is_field(name) => false,
+            _ => !self.0.contains(old) || part.declares(old),
+        };
         self.alike(part).any(|place| {
             part.0
                 .iter()
                 .zip(place)
                 .all(|(old, new)| old == new || is_free(old))
         })
+    }
+
+    /// Returns `true` if `part` has fields, and all of them are used here. Otherwise it could be taken for a line about any object.
+    pub(super) fn uses_fields_of(&self, part: &Tokens) -> bool {
+        part.has_fields() && part.fields().all(|field| self.0.contains(field))
+    }
+
+    pub(super) fn has_fields(&self) -> bool {
+        self.fields().next().is_some()
+    }
+
+    fn fields(&self) -> impl Iterator<Item = &Token> {
+        self.0
+            .iter()
+            .filter(|token| matches!(token, Token::Field { .. }))
     }
 
     fn alike<'a>(&'a self, part: &'a Tokens) -> impl Iterator<Item = &'a [Token]> {
@@ -72,6 +96,12 @@ impl Tokens {
                 && matches!(&pair[0], Token::Other(word) if word == "let" || word == "mut")
         })
     }
+}
+
+/// Returns `true` if the type of which `function` is a method has a field.
+pub(super) fn is_field_of(workspace: &Workspace, function: &Function, field: &str) -> bool {
+    let owner = function.path.rsplit("::").nth(1);
+    owner.is_some_and(|owner| has_field(workspace, owner, field))
 }
 
 impl Token {
@@ -150,7 +180,10 @@ mod tests {
         ] {
             let later = Tokens::of(later);
             assert_eq!(
-                (later.count_alike(&old) == 1, later.has_renamed(&old)),
+                (
+                    later.count_alike(&old) == 1,
+                    later.has_renamed(&old, &|_| false)
+                ),
                 (is_alike, is_renamed)
             );
         }

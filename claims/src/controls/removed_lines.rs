@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use interlock_source::{Function, Span, Workspace};
 
-use super::new_names::Tokens;
+use super::new_names::{Tokens, is_field_of};
 use crate::base::callee::bare_name;
 use crate::base::traversal::callees;
 use crate::base::words::words;
@@ -107,10 +107,13 @@ fn alike_lines(
     let replacements = replacement
         .map(counts)
         .filter(|[n_old, n_new]| n_old < n_new);
-    (n_kept < n_old).then(|| AlikeLines {
+    let (file, line) = (
+        shipped_code(after, &after.file(new.span.file).path),
+        Tokens::of(code),
+    );
+    (n_kept < n_old && file.uses_fields_of(&line)).then(|| AlikeLines {
         n_kept,
-        n_in_file: shipped_code(after, &after.file(new.span.file).path)
-            .count_alike(&Tokens::of(code)),
+        n_in_file: file.count_alike(&line),
         n_replacements: replacements.map_or(0, |[_, n_new]| n_new),
     })
 }
@@ -130,7 +133,7 @@ impl Watch {
     ) -> Option<(&RemovedLine, &'w Function)> {
         let named = self.functions(workspace);
         self.removed_lines.iter().find_map(|line| {
-            let has_it = |function: &&Function| line.is_back_in(workspace.text(function.span));
+            let has_it = |function: &&Function| line.is_back_in(workspace, &[function]);
             let growth = OnceCell::new();
             let has_grown = || *growth.get_or_init(|| line.has_grown_in(workspace, &self.file));
             let function = match named[..] {
@@ -190,13 +193,12 @@ impl Watch {
         caller: &Function,
         line: &RemovedLine,
     ) -> Option<&'w Function> {
-        let own = workspace.text(caller.span);
         let called = callees(workspace, std::iter::once(caller.path.as_str()));
         self.neighbours(workspace).find(|helper| {
             helper.path != caller.path
                 && !line.was_in(helper)
                 && called.contains(&helper.path)
-                && line.is_back_in(&format!("{own}\n{}", workspace.text(helper.span)))
+                && line.is_back_in(workspace, &[caller, helper])
         })
     }
 }
@@ -208,39 +210,52 @@ impl RemovedLine {
             .any(|name| name == bare_name(&function.path))
     }
 
-    /// Returns `true` if a function has the line more often than the fix left it, and its replacement less often.
-    fn is_back_in(&self, function: &str) -> bool {
-        let code = key(function);
+    /// Returns `true` if a function and its helpers have the line more often than the fix left it, and its replacement less often.
+    fn is_back_in(&self, workspace: &Workspace, functions: &[&Function]) -> bool {
+        let text = Vec::from_iter(functions.iter().map(|it| workspace.text(it.span))).join("\n");
+        let code = key(&text);
         let is_back_as_written = n_copies(&code, &self.code) > self.n_kept
             && (self.replacement.iter()).all(|new| n_copies(&code, new) < self.n_replacements);
+        let (tokens, line) = (Tokens::of(&text), Tokens::of(&self.code));
+        let replacement = self.replacement.as_deref().map(Tokens::of);
+        let has_renamed = |part: &Tokens| {
+            tokens.has_renamed(part, &|name| is_field_of(workspace, functions[0], name))
+        };
         let Some(alike) = self.alike else {
-            return is_back_as_written;
+            // The fix may have changed only a field, as when it wakes the waiters of another condition variable.
+            let swapped =
+                replacement.filter(|new| new.count_alike(&line) > 0 && !new.uses_fields_of(&line));
+            return is_back_as_written
+                || (self.n_kept == 0
+                    && swapped.is_some_and(|new| {
+                        line.has_fields() && has_renamed(&line) && !has_renamed(&new)
+                    }));
         };
 
-        let (function, line) = (Tokens::of(function), Tokens::of(&self.code));
-        let has_more = function.count_alike(&line) > alike.n_kept;
-        let Some(new) = self
-            .replacement
-            .as_ref()
-            .filter(|_| alike.n_replacements > 0)
-        else {
-            // A line that was always there may have taken the old one's names.
-            return has_more
-                && (is_back_as_written || (self.n_kept == 0 && function.has_renamed(&line)));
+        let has_more = tokens.count_alike(&line) > alike.n_kept;
+        if is_back_as_written {
+            // The replacement itself may have taken the old line's names.
+            return has_more || replacement.is_none_or(|new| new.count_alike(&line) == 0);
+        }
+        let lacks_replacement = match replacement {
+            Some(new) if alike.n_replacements > 0 => {
+                tokens.count_alike(&new) < alike.n_replacements
+            }
+            _ => self.n_kept == 0,
         };
-        is_back_as_written
-            || (has_more
-                && function.has_renamed(&line)
-                && function.count_alike(&Tokens::of(new)) < alike.n_replacements)
+        has_more && lacks_replacement && has_renamed(&line)
     }
 
     /// Returns `true` if a file has the line more often than the fix left it. A renamed one must have names that are gone from
-    /// all of the file.
+    /// all of the file, which must lack the replacement under any such names.
     fn has_grown_in(&self, workspace: &Workspace, file: &str) -> bool {
         n_copies_in_file(workspace, file, &self.code) > self.n_in_file
             || self.alike.is_some_and(|alike| {
-                let (file, line) = (shipped_code(workspace, file), Tokens::of(&self.code));
-                file.count_alike(&line) > alike.n_in_file && file.has_renamed(&line)
+                let file = shipped_code(workspace, file);
+                let has = |line: &str| file.has_renamed(&Tokens::of(line), &|_| false);
+                file.count_alike(&Tokens::of(&self.code)) > alike.n_in_file
+                    && has(&self.code)
+                    && !self.replacement.as_deref().is_some_and(has)
             })
     }
 }

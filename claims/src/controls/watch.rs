@@ -7,7 +7,7 @@ use interlock_model_runner::internal::story::Site;
 use interlock_source::internal::Behaviour;
 use interlock_source::{Function, Workspace};
 
-use super::new_names::Tokens;
+use super::new_names::{Tokens, is_field_of};
 use crate::base::callee::bare_name;
 use crate::events::{Role, Trace};
 use crate::manifest::Watch;
@@ -68,7 +68,9 @@ pub(crate) fn judge(
     let is_reverted = all.iter().all(|edit| edit.state == WatchState::OldCode);
     for edit in all.iter_mut().filter(|it| it.state == WatchState::OldCode) {
         let watch = &edit.watch;
-        edit.is_failure = (watch.fails || is_reverted) && !is_decided(edit);
+        // A new function may go again, but not get the lines of the one that it has replaced.
+        let is_as_predecessor = watch.is_addition() && edit.returned_line.is_some();
+        edit.is_failure = (watch.fails || is_reverted || is_as_predecessor) && !is_decided(edit);
         // Functions are deleted for many reasons, so the absence of a new one says little.
         if !edit.is_failure && edit.place.is_none() {
             edit.state = WatchState::Gone;
@@ -96,7 +98,7 @@ impl Watched {
             None if watch.is_addition() && watch.is_deleted(workspace) => WatchState::OldCode,
             None => WatchState::Gone,
         };
-        if matches!(state, WatchState::Edited | WatchState::Gone)
+        if (state == WatchState::Edited || (found.is_none() && state != WatchState::InPlace))
             && let Some((line, function)) = watch.returned_line(workspace)
         {
             let first = line.code.lines().next().unwrap_or_default();
@@ -183,7 +185,8 @@ impl Watch {
         // Lines that the fix only inserted may have moved, also into a callee, so their calls must be gone.
         let is_undone = |diff: &Diff| {
             (diff.is_applied_in(text)
-                || (self.is_named(function) && is_applied_with_new_names(diff, text)))
+                || (self.is_named(function)
+                    && is_applied_with_new_names(diff, workspace, function)))
                 && count_inserted_calls(workspace, function, diff) <= self.n_old_calls
         };
         if digest == self.new_digest {
@@ -241,13 +244,15 @@ impl Watch {
     }
 }
 
-/// Like [`Diff::is_applied_in`], for a text in which variables or fields are renamed.
-fn is_applied_with_new_names(undo: &Diff, text: &str) -> bool {
-    let text = Tokens::of(text);
+/// Like [`Diff::is_applied_in`], for a function in which variables or fields are renamed.
+fn is_applied_with_new_names(undo: &Diff, workspace: &Workspace, function: &Function) -> bool {
+    let text = Tokens::of(workspace.text(function.span));
     undo.sides().all(|(fixed, old)| {
         key(&old).len() >= N_KNOWN_CHARS_MIN
             && text.count_alike(&Tokens::of(&fixed)) == 0
-            && text.has_renamed(&Tokens::of(&old))
+            && text.has_renamed(&Tokens::of(&old), &|name| {
+                is_field_of(workspace, function, name)
+            })
     })
 }
 

@@ -176,11 +176,15 @@ impl<'a, 'w> Change<'a, 'w> {
             bugs::challenge(self, function, &mut found.bugs);
         }
         let checked = Vec::from_iter(found.bugs.iter().flat_map(Bug::checked_steps));
+        let watches = watches::watches(self.workspaces(), &self.differences, &checked);
+        let replaces_function = watches
+            .iter()
+            .any(|it| it.old_digest.is_none() && !it.removed_lines.is_empty());
         draft.fix = Some(FixOutline {
             commit: Some(fix.id.to_owned()),
             parent: Some(fix.parent.to_owned()),
             message: prose::symptom(fix.subject),
-            watches: watches::watches(self.workspaces(), &self.differences, &checked),
+            watches,
             remaining_warnings: self.remaining_warnings(),
             leads: leads::leads(self.after.workspace, &self.differences),
             new_warnings: self.new_warnings(),
@@ -204,10 +208,11 @@ impl<'a, 'w> Change<'a, 'w> {
                     .iter()
                     .any(|it| changes_locks(self.after.workspace, it)),
             draft: draft.with_unique_ids(),
-            changes_synchronisation: self
-                .differences
-                .iter()
-                .any(|it| may_be_fix(it, &found.unfixed)),
+            changes_synchronisation: replaces_function
+                || self
+                    .differences
+                    .iter()
+                    .any(|it| may_be_fix(it, &found.unfixed)),
             functions: changed.map(|function| function.path).collect(),
             is_concurrent: self.is_concurrent(),
             concerns_faults: concerns_faults(self.workspaces(), &self.differences),

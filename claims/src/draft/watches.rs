@@ -43,7 +43,36 @@ pub(crate) fn watches(
             all.push(plain(workspaces, (old, new), change));
         }
     }
+    add_lines_of_predecessors(workspaces, differences, &mut all);
     all
+}
+
+/// Gives the watch of a new function the lines that it has replaced in a removed one. Nothing tells for sure whether a
+/// function was renamed, so only a line counts that has a replacement.
+fn add_lines_of_predecessors(
+    workspaces @ (before, after): (&Workspace, &Workspace),
+    differences: &[FunctionChange<'_>],
+    watches: &mut [Watch],
+) {
+    let owner = |function: &Function| Some(function.path.rsplit_once("::")?.0.to_owned());
+    for watch in watches.iter_mut().filter(|it| it.old_digest.is_none()) {
+        let [new] = after.find_functions(&watch.function)[..] else {
+            continue;
+        };
+        for gone in differences.iter().filter(|it| it.after.is_none()) {
+            let old = gone.function();
+            if before.file(old.span.file).path == watch.file
+                && (owner(old) == owner(new) || bare_name(&old.path) == bare_name(&new.path))
+            {
+                let lines = removed_lines(workspaces, (old, new), &gone.touched).into_iter();
+                for (line, _) in lines.filter(|(line, _)| line.replacement.is_some()) {
+                    if !watch.removed_lines.contains(&line) {
+                        watch.removed_lines.push(line);
+                    }
+                }
+            }
+        }
+    }
 }
 
 /// Describes the first changes as the rest of a sentence about their function.

@@ -1,6 +1,5 @@
 //! Pairs the functions and fields of two versions of a workspace, through moves and renames.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_source::internal::has_field;
@@ -8,12 +7,6 @@ use interlock_source::{Function, Name, NodeKind, Span, Trees, Workspace};
 
 use super::naming::{Renames, UNKNOWN, field_name, function_name};
 use crate::base::callee::bare_name;
-use crate::base::words::words;
-
-/// The share of their words that a renamed function must have in common with its old version.
-const SHARED_PERCENT_MIN: usize = 70;
-/// The number of pairs of a removed and an added function that are compared. Others count as removed and added.
-const COMPARISONS_MAX: usize = 2_000;
 
 /// The functions outside tests that a change touches.
 #[derive(Default)]
@@ -74,39 +67,7 @@ impl<'w> ChangedFunctions<'w> {
             changed.removed = unpaired.into_values().flatten().collect();
             changed.removed.sort_by_key(|function| function.span);
         }
-        changed.pair_similar(before, after);
         changed
-    }
-
-    /// Pairs the functions that are both renamed and edited. Only the function's name or its type's may change.
-    fn pair_similar(&mut self, before: &'w Workspace, after: &'w Workspace) {
-        let stays = |old: &Function, new: &Function| {
-            let owner = |function: &Function| Some(function.path.rsplit_once("::")?.0.to_owned());
-            before.file(old.span.file).path == after.file(new.span.file).path
-                && (owner(old) == owner(new) || bare_name(&old.path) == bare_name(&new.path))
-        };
-        let pairs = self
-            .removed
-            .iter()
-            .flat_map(|old| self.added.iter().map(move |new| (*old, *new)));
-        let rated = pairs
-            .filter(|(old, new)| stays(old, new))
-            .take(COMPARISONS_MAX)
-            .filter_map(|(old, new)| {
-                let percent =
-                    shared_percent(&before.digest_text(old.span), &after.digest_text(new.span));
-                (percent >= SHARED_PERCENT_MIN).then_some((Reverse(percent), old, new))
-            });
-        let mut rated = Vec::from_iter(rated);
-        rated.sort_by_key(|(percent, ..)| *percent);
-
-        for (_, old, new) in rated {
-            if self.removed.contains(&old) && self.added.contains(&new) {
-                self.removed.retain(|it| *it != old);
-                self.added.retain(|it| *it != new);
-                self.pair((before, old), (after, new));
-            }
-        }
     }
 
     fn pair(
@@ -156,19 +117,6 @@ impl<'w> ChangedFunctions<'w> {
             .map(|function| function.path)
             .collect()
     }
-}
-
-/// Returns the share of their words that two texts have in common.
-fn shared_percent(old: &str, new: &str) -> usize {
-    let mut counts = BTreeMap::<&str, [usize; 2]>::new();
-    for (side, text) in [old, new].into_iter().enumerate() {
-        words(text).for_each(|word| counts.entry(word).or_default()[side] += 1);
-    }
-    let n_shared: usize = counts
-        .values()
-        .map(|[n_old, n_new]| 2 * n_old.min(n_new))
-        .sum();
-    100 * n_shared / counts.values().flatten().sum::<usize>().max(1)
 }
 
 /// Returns the fields that a function uses and the workspace `other` lacks, by their first use.
