@@ -330,6 +330,14 @@ fn bumps() {
     assert!(report.contains("is fixed in `sample::bump`"), "{report}");
     assert!(report.contains("**Fix.** `sample::bump` "), "{report}");
     assert!(report.contains("is in `bump`, which the fix"), "{report}");
+    let (_, parting) = report
+        .split_once("Only the old code has this next:")
+        .unwrap();
+    let (old, fixed) = parting
+        .split_once("Only the fixed code has this next:")
+        .unwrap();
+    assert!(old.contains(" is 0 in `read`"), "{report}");
+    assert!(fixed.contains(": 0 -> 1 in `bump`"), "{report}");
 
     let manifest = scratch.read("out/audit.toml");
     let lines = manifest

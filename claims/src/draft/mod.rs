@@ -16,6 +16,7 @@ mod lock_order;
 mod names;
 mod nestings;
 pub(crate) mod other_changes;
+pub(crate) mod parting;
 mod progress;
 mod prose;
 pub(crate) mod range;
@@ -91,6 +92,9 @@ pub struct DraftClaim {
     /// The bug as a report presents it.
     #[doc(hidden)]
     pub account: Account,
+    /// The place at which the old and the fixed code part under the failing schedule.
+    #[doc(hidden)]
+    pub parting: Option<parting::Parting>,
     /// An assumption that the claim is likely to need. Only a person can make it.
     pub assumption: Option<Assumed>,
     /// Advice for the person who completes the claim.
@@ -241,6 +245,7 @@ impl DraftClaim {
             control: None,
             undos: Vec::new(),
             account: Account::default(),
+            parting: None,
             assumption: None,
             advice: Vec::new(),
         }

@@ -460,9 +460,12 @@ impl<'a> Session<'a> {
         let object = raced_object(failure);
         let host = host.or_else(|| self.claim_of_race(witnessed, object.as_deref()));
         let fixed_in = host.is_none().then(|| self.deciding_edit(&method, failure));
+        let symbol = fixed_in.clone().flatten();
+        let parting = symbol.and_then(|symbol| self.parting(&method, by, failure, &symbol));
         self.claim(test, method, by, (host, object));
         if let Some((claim, fixed_in)) = self.fix.draft.claims.last_mut().zip(fixed_in) {
             claim.account.fixed_in = fixed_in;
+            claim.parting = parting;
         }
         self.races.extend(new_race);
         Ok(())

@@ -370,6 +370,7 @@ fn search(
         executions: options.executions,
         steps: options.steps,
         faults: options.kinds,
+        follows: options.follows.clone(),
         // A test that fails under every schedule breaks the claim, whatever a run in real time does.
         skips_plain_runs: options.kinds.is_empty(),
         ..ExploreOptions::default()
@@ -427,6 +428,7 @@ fn facts(result: &TestResult) -> SearchFacts {
     let Some(failure) = &result.run.failure else {
         return SearchFacts {
             is_sequential: result.outcome == TestOutcome::NotConcurrent,
+            followed: result.run.exploration.followed.clone(),
             ..SearchFacts::default()
         };
     };
@@ -436,6 +438,7 @@ fn facts(result: &TestResult) -> SearchFacts {
         n_to_fail: Some(failure.execution),
         has_passing_schedule: result.has_passing_schedule(),
         is_sequential: false,
+        followed: None,
         is_stuck: matches!(
             failure.kind,
             FailureKind::Deadlock | FailureKind::Livelock | FailureKind::Hang

@@ -114,6 +114,8 @@ pub(crate) struct SearchFacts {
     pub(crate) is_sequential: bool,
     /// `true` if the failure is that the test never ends.
     pub(crate) is_stuck: bool,
+    /// The steps in the function that the search was to follow.
+    pub(crate) followed: Option<Story>,
 }
 
 /// The reason why a test did not run.

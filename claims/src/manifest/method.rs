@@ -105,6 +105,8 @@ pub struct SearchOptions {
     pub schedule: Option<String>,
     /// The number of executions that it took to find the bug. A pass needs at least as many.
     pub min_executions: Option<u64>,
+    /// The file and the symbol of a function, for whose steps a draft runs only `schedule`.
+    pub follows: Option<(String, String)>,
 }
 
 /// The order that a check of kind `order` requires.

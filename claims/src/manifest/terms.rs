@@ -44,6 +44,8 @@ pub struct Account {
     pub found_in: Option<String>,
     /// The symbol of the function whose old code alone fails the claim's test.
     pub fixed_in: Option<String>,
+    /// The sentences on where the old and the fixed code part in that function.
+    pub parting: Option<String>,
 }
 
 /// The edit that a fix has made in one function.
@@ -316,6 +318,7 @@ pub(super) fn read_account(claim: &Table<'_>) -> Account {
         old_lines,
         found_in: claim.optional("found_in"),
         fixed_in: claim.optional("fixed_in"),
+        parting: claim.optional("parting"),
         is_incomplete: claim.flag("incomplete") == Some(true),
         gone: claim.texts("gone"),
     }

@@ -48,6 +48,8 @@ pub struct Exploration {
     pub(crate) collision: Option<String>,
     pub(crate) control: Option<Control>,
     pub(crate) dry_run: Option<DryRun>,
+    /// The steps in the function that the request follows.
+    pub followed: Option<super::story::Story>,
     /// The processor time of the process and its descendants.
     pub(crate) cpu_ms: u64,
     /// `true` if the runner stopped the process at its time limit.

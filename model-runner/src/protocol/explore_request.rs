@@ -43,6 +43,8 @@ pub(crate) struct ExploreRequest {
     pub(crate) is_dry_run: bool,
     /// The file with the addresses of the changed functions, at which a search aims.
     pub(crate) changes: Option<String>,
+    /// The file and the symbol of a function. Only the first schedule is then run, for its steps in that function.
+    pub(crate) follows: Option<(String, String)>,
 }
 
 impl Display for ExploreRequest {
@@ -62,6 +64,11 @@ impl Display for ExploreRequest {
         write_field(f, "lists_uses", [self.lists_uses])?;
         write_field(f, "only_surveys", [self.is_dry_run])?;
         write_field(f, "changes", &self.changes)?;
+        let followed = self
+            .follows
+            .iter()
+            .map(|(file, symbol)| format!("{file}\t{symbol}"));
+        write_field(f, "follows", followed)?;
         write_field(f, "faults", &self.faults)?;
         write_field(f, "tolerates_faults", [self.tolerates_faults])
     }
@@ -100,6 +107,10 @@ impl ExploreRequest {
             "lists_uses" => self.lists_uses = value.parse().ok()?,
             "only_surveys" => self.is_dry_run = value.parse().ok()?,
             "changes" => self.changes = Some(value.to_owned()),
+            "follows" => {
+                let (file, symbol) = value.rsplit_once('\t')?;
+                self.follows = Some((file.to_owned(), symbol.to_owned()));
+            }
             _ => return None,
         }
         Some(())
@@ -137,6 +148,7 @@ mod tests {
             all_failures: true,
             is_dry_run: true,
             changes: Some("a file".to_owned()),
+            follows: Some(("src/a b.rs".to_owned(), "Pool::drop".to_owned())),
         };
         assert_eq!(request.to_string().parse(), Ok(request.clone()));
 

@@ -213,6 +213,10 @@ pub(crate) enum Line {
         paths: Vec<std::path::PathBuf>,
     },
     Control(Control),
+    Followed {
+        #[serde(deserialize_with = "story::read_story")]
+        story: Option<story::Story>,
+    },
     #[serde(rename = "survey")]
     DryRun(dry_run::DryRun),
     #[serde(other)]

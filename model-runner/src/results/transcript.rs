@@ -73,6 +73,7 @@ impl Transcript {
             Line::Dropped { paths } => self.dropped.extend_from_slice(paths),
             Line::DryRun(dry_run) => self.exploration.dry_run = Some(dry_run.clone()),
             Line::Control(control) => self.exploration.control = Some(control.clone()),
+            Line::Followed { story } => self.exploration.followed.clone_from(story),
             Line::Unknown => {}
         }
     }

@@ -46,6 +46,8 @@ pub struct ExploreOptions {
     pub lists_uses: bool,
     /// `true` if a search of scenarios goes on after a failure.
     pub all_failures: bool,
+    /// The file and the symbol of a function. Only the first schedule is then run, for its steps in that function.
+    pub follows: Option<(String, String)>,
     /// The changed code at which each search aims.
     pub reach: Reach,
     /// If this is set, the short tests of `reach` run first, and the longer ones only while no test has
@@ -242,6 +244,7 @@ impl ExploreOptions {
             faults: self.faults.ids().into_iter().map(str::to_owned).collect(),
             lists_uses: self.lists_uses,
             all_failures: self.all_failures,
+            follows: self.follows.clone(),
             changes: self
                 .reach
                 .tests

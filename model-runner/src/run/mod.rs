@@ -553,6 +553,9 @@ fn complete(run: &mut ModelRun, model: &FoundModel, root: &Path) {
         failure.relative_to(root);
         failure.read_source();
     }
+    if let Some(story) = &mut run.exploration.followed {
+        story.read_source();
+    }
     if let Some(misfit) = &model.binary.misfit {
         distrust(run, misfit);
     }

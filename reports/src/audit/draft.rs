@@ -7,6 +7,7 @@ use interlock_claims::{
     Assumed, Bound, CheckKind, Draft, DraftClaim, DraftControl, EventRule, Method, OrderRule,
 };
 
+use crate::story::parting::parting_sentences;
 use crate::text::visible::visible_line;
 
 const LENIENT: &str = "\
@@ -152,6 +153,7 @@ fn claim(claim: &DraftClaim, build: &Build) -> String {
             .map(|commit| key("found_in", commit)),
     );
     text.extend((claim.account.fixed_in.as_ref()).map(|symbol| key("fixed_in", symbol)));
+    text.extend((claim.parting.as_ref()).map(|it| key("parting", &parting_sentences(it))));
     text.extend(claim.account.is_incomplete.then_some("incomplete = true\n"));
     text += &list("gone", &claim.account.gone);
     text += &old_lines(&claim.account.old_lines);

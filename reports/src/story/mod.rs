@@ -3,6 +3,7 @@
 mod focus;
 pub(crate) mod json;
 pub(crate) mod markdown;
+pub(crate) mod parting;
 #[cfg(test)]
 mod saved_reports;
 pub(crate) mod scenario;

@@ -388,7 +388,7 @@ fn is_bare(story: &Story, step: &Step) -> bool {
             .is_some_and(|at| story.objects[at].name.is_some())
 }
 
-fn action(story: &Story, at: usize) -> String {
+pub(super) fn action(story: &Story, at: usize) -> String {
     let step = &story.steps[at];
     let object = short_object(story, step.object);
     let at_call = |words: &str| match call(step) {

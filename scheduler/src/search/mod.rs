@@ -22,8 +22,9 @@ use crate::sys::ForkServer;
 pub(crate) fn answer(settings: &Settings, server: ForkServer) {
     let mut oracle = Oracle::new(Runs::new(settings, server));
     protocol::describe(settings, settings.search.least.unwrap_or(N_COMPLETE_MIN));
-    match &settings.token {
-        Some(token) => triage::replay::answer(&mut oracle, token),
-        None => strategies::search(oracle),
+    match (&settings.token, &settings.search.follows) {
+        (Some(token), _) => triage::replay::answer(&mut oracle, token),
+        (None, Some((file, symbol))) => triage::follow::answer(&mut oracle, file, symbol),
+        (None, None) => strategies::search(oracle),
     }
 }

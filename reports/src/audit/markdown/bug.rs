@@ -54,6 +54,7 @@ impl<'a> Section<'a> {
                 self.effect(),
                 self.cause(),
                 self.fix(),
+                self.parting(),
                 witness::evidence(self),
                 self.open_points(),
             ],
@@ -418,6 +419,14 @@ impl<'a> Section<'a> {
             blocks.push(listing::captioned(&caption, &self.listing.after, '+'));
         }
         (!blocks.is_empty()).then(|| format!("**Fix.** {}", blocks.join("\n")))
+    }
+
+    fn parting(self) -> Option<String> {
+        let sentences = self.result.account.parting.as_ref()?;
+        Some(format!(
+            "**Where the runs part.** {}\n",
+            paragraph(sentences)
+        ))
     }
 
     /// Describes the edits of a fix whose code is not listed.

@@ -7,7 +7,7 @@ use super::divergence::Nearest;
 use super::explanation::Explanation;
 use super::probe::{Probes, traced};
 use super::reruns::{Reruns, Wanted};
-use super::slice::Length;
+use super::slice::{self, Length};
 use super::transcript::Recorder;
 use super::writer;
 use crate::json::Value;
@@ -16,7 +16,7 @@ use crate::search::executor::judge::LIVELOCK_FACTOR;
 use crate::search::executor::panics::Panics;
 use crate::search::executor::run::{Ending, Run};
 use crate::search::oracles::{Oracle, faults};
-use crate::search::trace::frames::Code;
+use crate::search::trace::frames::{Code, Frame};
 use crate::search::trace::reader::Branches;
 use crate::search::trace::resolved::{Action, TestResult, Trace};
 use crate::search::trace::resolver::Resolver;
@@ -134,6 +134,25 @@ pub(crate) fn is_in_order_of(oracle: &mut Oracle<'_>, failed: &Run, passed: &Run
         resolver.steps(&mut oracle.runs, run)
     });
     (failed.zip(passed)).is_some_and(|(failed, passed)| passed.order().starts_with(&failed.order()))
+}
+
+/// Returns the story of an execution's first steps within some function, whether it fails or not.
+pub(crate) fn followed_story(
+    oracle: &mut Oracle<'_>,
+    run: &Run,
+    is_followed: &dyn Fn(&Frame) -> bool,
+) -> Option<Value> {
+    let mut resolver = Resolver::new(Branches::WithTask, faults::describe);
+    let trace = if run.ending == Ending::Passed {
+        traced(oracle, run, 0)?;
+        resolver.steps(&mut oracle.runs, run)?
+    } else {
+        trace_failure(oracle, &mut resolver, run)?
+    };
+    Some(writer::story_of_rows(
+        &trace,
+        &slice::rows_within(&trace, is_followed),
+    ))
 }
 
 fn trace_failure(oracle: &mut Oracle<'_>, resolver: &mut Resolver, run: &Run) -> Option<Trace> {

@@ -13,6 +13,7 @@ use super::ending::FinalState;
 use super::focus::Focus;
 use super::race::Race;
 use crate::search::base::places::ObjectKind;
+use crate::search::trace::frames::Frame;
 use crate::search::trace::resolved::{Action, Step, Trace};
 use crate::trace::{Awaited, Object};
 use crate::trace_roles::Use;
@@ -39,6 +40,9 @@ const LONG_ROWS_MAX: usize = 120;
 const LONG_PARTICIPANTS_MAX: usize = 8;
 /// The number of a loop's rounds beyond which a long story adds none.
 const LONG_ROUNDS_MAX: usize = 4;
+
+/// The number of rows of a followed function.
+const FOLLOWED_ROWS_MAX: usize = 500;
 
 /// The extent of a story.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -147,6 +151,18 @@ pub(super) fn rows(
         std::mem::swap(failure, last);
     }
     rows
+}
+
+/// Returns the first rows that are within some function.
+pub(super) fn rows_within(trace: &Trace, is_followed: &dyn Fn(&Frame) -> bool) -> Vec<Row> {
+    let focus = Focus::new(trace, &FinalState::default(), None);
+    let (all, _) = group(trace, &focus, &BTreeSet::new(), None);
+    let within = all.into_iter().filter(|row| {
+        let step = &trace.steps[row.step];
+        // The calls of an end are those of the spawn.
+        step.action != Action::End && step.stack.iter().any(is_followed)
+    });
+    within.take(FOLLOWED_ROWS_MAX).collect()
 }
 
 /// Adds the rows that are nearest in time to the chosen ones, as far as their participants get a column.

@@ -73,6 +73,18 @@ pub(super) fn story(
     }
 }
 
+/// Returns a story that has only these rows, and tells of no failure.
+pub(super) fn story_of_rows(trace: &Trace, rows: &[Row]) -> Value {
+    let writer = Writer {
+        trace,
+        final_state: &FinalState::default(),
+        race: None,
+        rows,
+        names: &BTreeMap::new(),
+    };
+    writer.story(Vec::new()).0
+}
+
 impl Writer<'_> {
     /// Returns the story and its participants, which begin with the given ones.
     fn story(&self, participants: Vec<usize>) -> (Value, Vec<usize>) {

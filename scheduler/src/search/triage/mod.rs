@@ -1,6 +1,7 @@
 //! The handling of a failure: its simplification, its report and its replay.
 
 pub(super) mod failure;
+pub(super) mod follow;
 mod nearby;
 pub(super) mod one_thread;
 mod pasted_test;
