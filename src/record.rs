@@ -246,7 +246,7 @@ fn plan_steps(
             "building the library that keeps build scripts and macros from your files, which is needed once for each compiler",
         );
     }
-    Some(if args.lacks_program(subcommand, members.as_ref()) {
+    Some(if args.is_refused(subcommand, members.as_ref()) {
         plan.without_early_build()
     } else {
         plan

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, Parser};
 use interlock_model_runner::ModelWorkspace;
+use interlock_model_runner::internal::Programs;
 use interlock_source::internal::variable_cfg;
 
 use super::model::duration;
@@ -14,6 +15,10 @@ use super::{CargoArgs, CheckArgs, Cli, ExploreArgs, PackageArgs, SuiteArgs};
 /// The options of `cargo run` that take a value.
 const RUN_OPTIONS: &str = "-p --package --bin --example -F --features -j --jobs --profile --target \
     --manifest-path --lockfile-path --message-format --color --config -Z";
+
+/// The options of `cargo build` that `cargo run` lacks.
+const BUILD_ONLY_OPTIONS: &str = "--workspace --all --exclude --lib --bins --examples --test --tests --bench \
+    --benches --all-targets --future-incompat-report --artifact-dir";
 
 /// The options of `cargo nextest run` that it gives to its build: those with a value, and those without.
 const NEXTEST_BUILD_OPTIONS: [&str; 2] = [
@@ -200,7 +205,10 @@ impl RecordedBuildArgs {
         };
         if subcommand.contains(&"nextest") {
             given = nextest_build_options(&given);
-        } else if let Some([program]) = self.runnable_programs(subcommand, members).as_deref() {
+        } else if let Some(program) = self
+            .programs(subcommand, members)
+            .and_then(|it| it.default_run)
+        {
             arguments.push(format!("--bin={program}").into());
         }
         arguments.extend(given);
@@ -222,25 +230,26 @@ impl RecordedBuildArgs {
         arguments
     }
 
-    /// Returns `true` if cargo will refuse the command for want of exactly one program, although it would build them.
-    pub(crate) fn lacks_program(
-        &self,
-        subcommand: &[&str],
-        members: Option<&ModelWorkspace>,
-    ) -> bool {
-        let mut options = self.cargo.iter().take_while(|own| *own != "--");
-        (subcommand == ["run"] && options.any(|own| own == "--workspace" || own == "--all"))
-            || self
-                .runnable_programs(subcommand, members)
-                .is_some_and(|programs| programs.len() != 1)
+    /// Returns `true` for a `run` that cargo will refuse, although it would build with the same options.
+    pub(crate) fn is_refused(&self, subcommand: &[&str], members: Option<&ModelWorkspace>) -> bool {
+        let only_builds = |flag: &str| {
+            BUILD_ONLY_OPTIONS
+                .split_whitespace()
+                .any(|own| own == flag)
+                .then_some(false)
+        };
+        let is_unclear =
+            |programs: Programs<'_>| programs.default_run.is_none() && programs.n_programs != 1;
+        (subcommand == ["run"] && !partition(&self.cargo, only_builds).0.is_empty())
+            || self.programs(subcommand, members).is_some_and(is_unclear)
     }
 
     /// Returns the programs that a `cargo run` without `--bin` or `--example` may mean.
-    fn runnable_programs<'w>(
+    fn programs<'w>(
         &self,
         subcommand: &[&str],
         members: Option<&'w ModelWorkspace>,
-    ) -> Option<Vec<&'w str>> {
+    ) -> Option<Programs<'w>> {
         let given = Vec::from_iter(self.cargo.iter().flat_map(split_short_flags));
         if subcommand != ["run"]
             || ["--bin", "--example"]

@@ -3,6 +3,7 @@
 use std::fs;
 
 use super::explore_build_steps::{project_with_writer, run_in_user};
+use super::harness::Scratch;
 
 #[test]
 fn a_build_script_changes_only_what_it_would_under_cargo() {
@@ -126,4 +127,24 @@ fn the_files_of_a_path_dependency_are_those_that_cargo_would_have() {
         .write("sibling/build.rs", script);
     let commands = r#"export LIMIT=2; cargo build; "$TOOL" test --lib; LIMIT=1 cargo build; "$TOOL" test --lib"#;
     run_in_user(&top, commands).assert_exit(101, r#"left: "2""#);
+}
+
+#[test]
+fn run_builds_the_libraries_of_all_members_as_cargo_does() {
+    let top = Scratch::new("recorded-members");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        std::fs::write("limit", "1").unwrap();
+    }"#;
+    top.write("user/Cargo.toml", "workspace.members = ['app', 'tables']")
+        .write("user/app/Cargo.toml", "package.name = 'app'")
+        .write("user/app/src/main.rs", "fn main() {}")
+        .write("user/tables/Cargo.toml", "package.name = 'tables'")
+        .write(
+            "user/tables/src/lib.rs",
+            r#"pub const LIMIT: u8 = include!("../limit");"#,
+        )
+        .write("user/tables/build.rs", script);
+    run_in_user(&top, r#""$TOOL" run"#).assert_exit(0, "");
+    assert_eq!(top.read("user/tables/limit"), "1");
 }

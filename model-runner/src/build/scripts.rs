@@ -53,8 +53,8 @@ pub(super) fn install_stub(folder: &Path, rustc: &Invocation) -> io::Result<()> 
     let script = output.join(SCRIPT);
     fs::rename(&stub, &script)?;
     // Cargo tells a build script its wrapper, which is this command. A shell would drop variables such as
-    // `CARGO_FEATURE_V1.2`.
-    let text = format!("#!/usr/bin/env -S ${{RUSTC_WRAPPER}} {STUB_ARGUMENT}\n");
+    // `CARGO_FEATURE_V1.2`, and without `nice`, `env` would take a path with `=` for one.
+    let text = format!("#!/usr/bin/env -S nice -n 0 ${{RUSTC_WRAPPER}} {STUB_ARGUMENT}\n");
     fs::write(&stub, text)?;
     fs::set_permissions(stub, script.metadata()?.permissions())
 }
@@ -98,8 +98,10 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
         differs,
     )?;
 
-    // A result may name a file that only the copy had, such as one with the time in its name.
-    if differs
+    // A result may name a file that only the copy had, such as one with the time in its name. And a script may
+    // fail on finding what it has made before.
+    let has_failed = matches!(&step, Step::Ended { result, .. } if !result.status.success());
+    if (differs || has_failed)
         && is_recorded()
         && let Some(out_dir) = ordinary_out_dir(folder, &package)
     {

@@ -149,6 +149,16 @@ pub struct ModelWorkspace {
     default_members: Vec<String>,
 }
 
+/// The programs among which `cargo run` chooses.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Programs<'a> {
+    /// The only `default-run`, to which cargo narrows its build.
+    pub default_run: Option<&'a str>,
+    /// The number of all programs.
+    pub n_programs: usize,
+}
+
 impl ModelWorkspace {
     /// Loads the workspace with `cargo metadata`. Unlike the static analysis, this respects the
     /// workspace's toolchain file, because the workspace's tests are about to be run.
@@ -227,11 +237,11 @@ impl ModelWorkspace {
         &self.default_members
     }
 
-    /// Returns the programs among which `cargo run` chooses in these members, or in the default members if none is named.
-    /// Returns `None` if a name is not that of a member.
+    /// Returns the programs of these members, or of the default members if none is named. Returns `None` if a name is not
+    /// that of a member.
     #[doc(hidden)]
     #[must_use]
-    pub fn runnable_programs(&self, members: &[String]) -> Option<Vec<&str>> {
+    pub fn runnable_programs(&self, members: &[String]) -> Option<Programs<'_>> {
         let names = if members.is_empty() {
             &self.default_members
         } else {
@@ -241,18 +251,13 @@ impl ModelWorkspace {
             .iter()
             .map(|name| self.package(name).ok())
             .collect::<Option<_>>()?;
-        let defaults = Vec::from_iter(
-            members
-                .iter()
-                .filter_map(|member| member.default_run.as_deref()),
-        );
-        let programs = members
+        let mut defaults = members
             .iter()
-            .flat_map(|member| &member.targets)
-            .filter(|target| target.is_bin());
-        Some(match defaults[..] {
-            [_] => defaults,
-            _ => programs.map(|target| target.name.as_str()).collect(),
+            .filter_map(|member| member.default_run.as_deref());
+        let targets = members.iter().flat_map(|member| &member.targets);
+        Some(Programs {
+            default_run: defaults.next().filter(|_| defaults.next().is_none()),
+            n_programs: targets.filter(|target| target.is_bin()).count(),
         })
     }
 

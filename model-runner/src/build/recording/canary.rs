@@ -15,15 +15,15 @@ const SOURCE: &str = include_str!("../../../canaries/recorder.rs");
 const CRATES_IO: &str = "registry+https://github.com/rust-lang/crates.io-index";
 
 #[derive(Default, Deserialize)]
-struct LockFile {
-    package: Vec<LockedPackage>,
+pub(super) struct LockFile {
+    pub(super) package: Vec<LockedPackage>,
 }
 
 #[derive(Deserialize)]
-struct LockedPackage {
-    name: String,
+pub(super) struct LockedPackage {
+    pub(super) name: String,
     version: Version,
-    source: Option<String>,
+    pub(super) source: Option<String>,
 }
 
 impl RecordedBuild {

@@ -132,8 +132,8 @@ impl RecordedBuild {
     /// Cargo cannot be started, or the user's build fails.
     pub fn run(&self, command: impl Fn() -> Command) -> io::Result<ExitStatus> {
         let status = command().status()?;
-        if self.steps.as_ref().is_some_and(PrivateSteps::take_stop) {
-            self.make_users_build_if_due()?;
+        if let Some(steps) = self.steps.as_ref().filter(|steps| steps.take_stop()) {
+            steps.make_users_build()?;
             return command().status();
         }
         Ok(status)

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use cargo_metadata::Package;
 use interlock_source::internal::RealPath;
 
+use super::canary::LockFile;
 use crate::build::instrument::scheduler::{self, Destination};
 use crate::build::private_step::{self, SCHEDULER_VARIABLE, STOPS_VARIABLE, USERS_BUILD_VARIABLE};
 use crate::process::private_copy::{Places, PrivateCopies};
@@ -29,15 +30,28 @@ pub struct StepPlan {
     root: PathBuf,
     platform: Platform,
     local: Vec<LocalPackage>,
+    timing: Timing,
     /// The arguments of cargo for the user's build.
     arguments: Vec<OsString>,
     scheduler: Vec<(String, Vec<u8>)>,
+}
+
+/// The time at which the user's build is made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Timing {
+    /// First, because a local package has a script or may have one.
+    First,
+    /// First if a step has ever had changes, and otherwise when one has.
+    IfNeeded,
+    /// Only when a step has changes.
+    OnDemand,
 }
 
 /// A [`StepPlan`] that is applied to the directory of a build.
 #[derive(Debug)]
 pub(super) struct PrivateSteps {
     library: PathBuf,
+    timing: Timing,
     pub(super) users_build: UsersBuild,
     /// The file by which a step says that it has stopped this command's cargo.
     stop_file: PathBuf,
@@ -66,11 +80,18 @@ impl StepPlan {
             return None;
         }
 
+        let is_first =
+            local.iter().any(|package| package.has_script) || has_other_local_package(root, &local);
         let platform = Platform::of(Path::new("."), None).ok()?;
         scheduler::is_available(Path::new("."), &platform).then(|| StepPlan {
             root: root.to_owned(),
             platform,
             local,
+            timing: if is_first {
+                Timing::First
+            } else {
+                Timing::IfNeeded
+            },
             arguments,
             scheduler,
         })
@@ -79,7 +100,7 @@ impl StepPlan {
     /// Leaves the user's build until a step asks for it, for a command that cargo is going to refuse.
     #[must_use]
     pub fn without_early_build(mut self) -> StepPlan {
-        self.local.clear();
+        self.timing = Timing::OnDemand;
         self
     }
 
@@ -123,6 +144,7 @@ impl StepPlan {
         let _ = std::fs::remove_file(&stop_file);
         Ok(PrivateSteps {
             stop_file,
+            timing: self.timing,
             library: scheduler::library(parent, &self.platform.host),
             users_build: UsersBuild {
                 folder: here,
@@ -140,11 +162,16 @@ impl StepPlan {
 }
 
 impl PrivateSteps {
-    /// Makes the user's build if the steps need it and it is not made yet.
+    /// Makes the user's build if the steps are known to need it.
     pub(super) fn make_users_build_if_due(&self) -> io::Result<()> {
-        if !self.users_build.make_if_due() {
-            return Ok(());
+        match self.timing {
+            Timing::First => self.make_users_build(),
+            Timing::IfNeeded if self.users_build.may_write_files() => self.make_users_build(),
+            Timing::IfNeeded | Timing::OnDemand => Ok(()),
         }
+    }
+
+    pub(super) fn make_users_build(&self) -> io::Result<()> {
         match self.users_build.make() {
             Ok(made) if !made.has_failed => Ok(()),
             _ => Err(io::Error::other(
@@ -214,4 +241,15 @@ fn patched_folders(root: &Path) -> Vec<PathBuf> {
             .flatten()
             .filter_map(|(_, patch)| Some(root.join(patch.get("path")?.as_str()?))),
     )
+}
+
+/// Returns `true` if the lock file has a further package without a source, such as one that cargo's configuration patches in.
+fn has_other_local_package(root: &Path, known: &[LocalPackage]) -> bool {
+    let lock_file = std::fs::read_to_string(root.join("Cargo.lock")).unwrap_or_default();
+    let locked: LockFile = toml::from_str(&lock_file).unwrap_or_default();
+    let mut local = locked
+        .package
+        .iter()
+        .filter(|package| package.source.is_none());
+    local.any(|package| known.iter().all(|it| it.name != package.name))
 }
