@@ -482,6 +482,18 @@ fn a_removed_lock_is_told_from_another_that_is_taken_alike() {
     let later = |lines: &[&str]| scratch.package(&source(lines)).run(&["audit", "out"]);
     later(&[&stats, &sent]).assert_exit(0, "has been edited");
     later(&[&config]).assert_exit(3, "from before the fix again");
+
+    let renamed = |lines: &[&str]| source(lines).replace("fn send", "fn deliver");
+    let scratch = history(
+        "other-lock-renamed",
+        &source(&[&config, &sent]),
+        &renamed(&[&sent]),
+    );
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
+    let audit = scratch
+        .package(&renamed(&[&config, &sent]))
+        .run(&["audit", "out"]);
+    audit.assert_exit(3, "`Bus::deliver` has a line from before the fix again");
 }
 
 #[test]

@@ -63,13 +63,31 @@ impl Tokens {
         })
     }
 
-    /// Returns `true` if `part` has fields, and all of them are used here. Otherwise it could be taken for a line about any object.
+    /// Returns `true` if all fields of `part` are used here.
     pub(super) fn uses_fields_of(&self, part: &Tokens) -> bool {
-        part.has_fields() && part.fields().all(|field| self.0.contains(field))
+        part.fields().all(|field| self.0.contains(field))
     }
 
-    pub(super) fn has_fields(&self) -> bool {
-        self.fields().next().is_some()
+    /// Returns `true` if the objects of this line have outlasted a fix, so that it takes a rename for them to go. They are its
+    /// fields, or else the variables whose methods it calls.
+    pub(super) fn has_objects_in(&self, function: &Tokens, file: &Tokens) -> bool {
+        if self.fields().next().is_some() {
+            return file.uses_fields_of(self);
+        }
+        let receivers = self.0.windows(2).filter_map(|pair| match pair {
+            [receiver @ Token::Variable(_), Token::Other(dot)] if dot == "." => Some(receiver),
+            _ => None,
+        });
+        let receivers = Vec::from_iter(receivers);
+        !receivers.is_empty()
+            && receivers
+                .iter()
+                .all(|receiver| function.0.contains(receiver))
+    }
+
+    /// Returns `true` if this line is `old` with another field, as when it wakes the waiters of another condition variable.
+    pub(super) fn swaps_field_of(&self, old: &Tokens) -> bool {
+        self.count_alike(old) > 0 && !self.uses_fields_of(old)
     }
 
     fn fields(&self) -> impl Iterator<Item = &Token> {

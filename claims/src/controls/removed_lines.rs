@@ -89,7 +89,7 @@ pub(crate) fn removed_lines(
     removed
 }
 
-/// Counts the lines that are alike to a removed one, if the fix has left fewer of them.
+/// Counts the lines that are alike to a removed one, if it can be told from the fixed code under any names.
 fn alike_lines(
     (before, old): (&Workspace, &Function),
     (after, new): (&Workspace, &Function),
@@ -111,10 +111,13 @@ fn alike_lines(
         shipped_code(after, &after.file(new.span.file).path),
         Tokens::of(code),
     );
-    (n_kept < n_old && file.uses_fields_of(&line)).then(|| AlikeLines {
-        n_kept,
-        n_in_file: file.count_alike(&line),
-        n_replacements: replacements.map_or(0, |[_, n_new]| n_new),
+    let is_swapped = replacement.is_some_and(|new| Tokens::of(new).swaps_field_of(&line));
+    ((n_kept < n_old || is_swapped) && line.has_objects_in(&versions[1], &file)).then(|| {
+        AlikeLines {
+            n_kept,
+            n_in_file: file.count_alike(&line),
+            n_replacements: replacements.map_or(0, |[_, n_new]| n_new),
+        }
     })
 }
 
@@ -216,21 +219,19 @@ impl RemovedLine {
         let code = key(&text);
         let is_back_as_written = n_copies(&code, &self.code) > self.n_kept
             && (self.replacement.iter()).all(|new| n_copies(&code, new) < self.n_replacements);
+        let Some(alike) = self.alike else {
+            return is_back_as_written;
+        };
+
         let (tokens, line) = (Tokens::of(&text), Tokens::of(&self.code));
         let replacement = self.replacement.as_deref().map(Tokens::of);
         let has_renamed = |part: &Tokens| {
             tokens.has_renamed(part, &|name| is_field_of(workspace, functions[0], name))
         };
-        let Some(alike) = self.alike else {
-            // The fix may have changed only a field, as when it wakes the waiters of another condition variable.
-            let swapped =
-                replacement.filter(|new| new.count_alike(&line) > 0 && !new.uses_fields_of(&line));
+        if let Some(new) = replacement.as_ref().filter(|new| new.swaps_field_of(&line)) {
             return is_back_as_written
-                || (self.n_kept == 0
-                    && swapped.is_some_and(|new| {
-                        line.has_fields() && has_renamed(&line) && !has_renamed(&new)
-                    }));
-        };
+                || (self.n_kept == 0 && has_renamed(&line) && !has_renamed(new));
+        }
 
         let has_more = tokens.count_alike(&line) > alike.n_kept;
         if is_back_as_written {

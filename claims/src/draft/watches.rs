@@ -2,14 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use interlock_source::{Function, Workspace};
+use interlock_source::{Function, Span, Workspace};
 
+use super::fix::counterpart;
 use crate::base::callee::bare_name;
 use crate::controls::removed_lines::removed_lines;
 use crate::controls::watch::count_inserted_calls;
+use crate::events::Trace;
 use crate::events::difference::{ChangedPlace, EventChange, FunctionChange};
 use crate::manifest::Watch;
-use crate::manifest::diff::code_digest;
+use crate::manifest::diff::{code_digest, key};
 use crate::manifest::subject::{counted, symbol_of};
 use crate::{Diff, Place};
 
@@ -18,6 +20,15 @@ const N_CHANGES_MAX: usize = 2;
 
 /// The length from which a diff is not kept. The digest still shows that the whole function is back.
 const N_DIFF_LINES_MAX: usize = 60;
+
+/// The evidence that a new function is a removed one under another name.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kinship {
+    /// It has that one's caller, or nothing but lines of that one.
+    Renamed,
+    /// It has only the parameters and the result, so a line counts only if it has been replaced.
+    SameSignature,
+}
 
 /// Returns one watch for each function whose text has changed, the most telling first. The `checked` steps
 /// of the old code are left to their claims.
@@ -47,30 +58,83 @@ pub(crate) fn watches(
     all
 }
 
-/// Gives the watch of a new function the lines that it has replaced in a removed one. Nothing tells for sure whether a
-/// function was renamed, so only a line counts that has a replacement.
+/// Gives the watch of a new function the lines that it lacks of a removed one, whose place it has taken.
 fn add_lines_of_predecessors(
-    workspaces @ (before, after): (&Workspace, &Workspace),
+    workspaces @ (_, after): (&Workspace, &Workspace),
     differences: &[FunctionChange<'_>],
     watches: &mut [Watch],
 ) {
-    let owner = |function: &Function| Some(function.path.rsplit_once("::")?.0.to_owned());
+    let removed = removed_functions(workspaces, differences);
     for watch in watches.iter_mut().filter(|it| it.old_digest.is_none()) {
         let [new] = after.find_functions(&watch.function)[..] else {
             continue;
         };
-        for gone in differences.iter().filter(|it| it.after.is_none()) {
-            let old = gone.function();
-            if before.file(old.span.file).path == watch.file
-                && (owner(old) == owner(new) || bare_name(&old.path) == bare_name(&new.path))
-            {
-                let lines = removed_lines(workspaces, (old, new), &gone.touched).into_iter();
-                for (line, _) in lines.filter(|(line, _)| line.replacement.is_some()) {
-                    if !watch.removed_lines.contains(&line) {
-                        watch.removed_lines.push(line);
-                    }
+        for (old, events) in &removed {
+            let Some(kinship) = Kinship::of(workspaces, differences, (old, new)) else {
+                continue;
+            };
+            for (line, _) in removed_lines(workspaces, (old, new), events) {
+                if (kinship == Kinship::Renamed || line.replacement.is_some())
+                    && !watch.removed_lines.contains(&line)
+                {
+                    watch.removed_lines.push(line);
                 }
             }
+        }
+    }
+}
+
+/// Returns the functions that a change removes, each with its events. Some count only as the helpers of their callers.
+fn removed_functions<'w>(
+    (before, after): (&'w Workspace, &Workspace),
+    differences: &[FunctionChange<'w>],
+) -> Vec<(&'w Function, Vec<Span>)> {
+    let helpers = differences.iter().flat_map(|it| &it.helpers).copied();
+    let gone = differences
+        .iter()
+        .filter(|it| it.after.is_none())
+        .map(|it| it.function().path);
+    let paths = BTreeSet::from_iter(gone.chain(helpers));
+    let trees = before.trees();
+    let functions = before
+        .functions()
+        .iter()
+        .filter(|it| paths.contains(&it.path) && counterpart(after, it).is_none());
+    Vec::from_iter(functions.map(|function| {
+        let events = Vec::from_iter(
+            Trace::of(&trees, function)
+                .events()
+                .map(|event| event.node().span()),
+        );
+        (function, events)
+    }))
+}
+
+impl Kinship {
+    fn of(
+        (before, after): (&Workspace, &Workspace),
+        differences: &[FunctionChange<'_>],
+        (old, new): (&Function, &Function),
+    ) -> Option<Kinship> {
+        let owner = |function: &Function| Some(function.path.rsplit_once("::")?.0.to_owned());
+        let is_sibling = before.file(old.span.file).path == after.file(new.span.file).path
+            && (owner(old) == owner(new) || bare_name(&old.path) == bare_name(&new.path));
+        let [(old_head, old_body), (new_head, new_body)] =
+            [(before, old), (after, new)].map(|(workspace, function)| {
+                let (head, body) = workspace
+                    .text(function.span)
+                    .split_once('{')
+                    .unwrap_or_default();
+                (key(head.split_once('(').unwrap_or_default().1), body)
+            });
+        let has_taken_caller = (differences.iter())
+            .any(|it| it.helpers.contains(&old.path) && it.helpers.contains(&new.path));
+        let only_loses_lines = new_body.lines().all(|line| old_body.contains(line.trim()));
+        match (is_sibling, old_head == new_head) {
+            (true, _) if has_taken_caller => Some(Kinship::Renamed),
+            (true, true) if only_loses_lines => Some(Kinship::Renamed),
+            (true, true) => Some(Kinship::SameSignature),
+            _ => None,
         }
     }
 }
