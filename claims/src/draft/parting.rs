@@ -57,7 +57,13 @@ impl Session<'_> {
 }
 
 impl Parting {
-    fn of(function: &str, old: Story, new: Story) -> Option<Parting> {
+    fn of(function: &str, mut old: Story, mut new: Story) -> Option<Parting> {
+        // Namesakes are numbered within one story, so their numbers mean nothing in the other.
+        let objects = old.objects.iter_mut().chain(&mut new.objects);
+        for name in objects.filter_map(|object| object.name.as_mut()) {
+            name.truncate(name.find(" #").unwrap_or(name.len()));
+        }
+
         let edits = capture_diff_slices(Algorithm::Myers, &deeds(&old), &deeds(&new));
         let first = edits.iter().find(|edit| edit.tag() != DiffTag::Equal)?;
         Some(Parting {
@@ -73,9 +79,7 @@ impl Parting {
 /// Returns each step's kind, operation and object.
 fn deeds(story: &Story) -> Vec<String> {
     Vec::from_iter(story.steps.iter().map(|step| {
-        let name = step.object.and_then(|at| story.objects[at].name.as_deref());
-        // Namesakes are numbered within one story.
-        let object = name.and_then(|name| name.split(" #").next());
+        let object = step.object.and_then(|at| story.objects[at].name.as_deref());
         format!(
             "{:?} {} {object:?}",
             discriminant(&step.action),

@@ -39,18 +39,13 @@ fn steps(story: &Story, range: &Range<usize>) -> String {
     let told = range.clone().take(STEPS_MAX).map(|at| {
         let step = &story.steps[at];
         let is_new_actor = at == range.start || story.steps[at - 1].actor != step.actor;
-        let who = is_new_actor.then(|| format!("by {}, ", actor(story, step.actor)));
+        let who = is_new_actor.then(|| format!(" ({})", actor(story, step.actor)));
         let within = step
             .calls
             .first()
             .map(|site| format!(" in {}", code(&site.function)));
-        format!(
-            "{}{}{}",
-            who.unwrap_or_default(),
-            action(story, at),
-            within.unwrap_or_default()
-        )
+        action(story, at) + &within.unwrap_or_default() + &who.unwrap_or_default()
     });
-    let more = (range.len() > STEPS_MAX).then(|| format!("and {} more", range.len() - STEPS_MAX));
+    let more = (range.len() > STEPS_MAX).then(|| "and more".to_owned());
     Vec::from_iter(told.chain(more)).join("; ")
 }

@@ -156,7 +156,12 @@ pub(super) fn rows(
 /// Returns the first rows that are within some function.
 pub(super) fn rows_within(trace: &Trace, is_followed: &dyn Fn(&Frame) -> bool) -> Vec<Row> {
     let focus = Focus::new(trace, &FinalState::default(), None);
-    let (all, _) = group(trace, &focus, &BTreeSet::new(), None);
+    // A repeated call keeps its rows, since a fix may wake three tasks in place of one.
+    let is_own = |step: &Step| {
+        !step.is_minor() && focus.n_hidden(step) == 0 && step.stack.iter().any(is_followed)
+    };
+    let own = (0..trace.steps.len()).filter(|at| is_own(&trace.steps[*at]));
+    let (all, _) = group(trace, &focus, &own.take(FOLLOWED_ROWS_MAX).collect(), None);
     let within = all.into_iter().filter(|row| {
         let step = &trace.steps[row.step];
         // The calls of an end are those of the spawn.
