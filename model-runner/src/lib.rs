@@ -105,9 +105,9 @@ pub mod internal {
         RunEvent, Runs, describe_all, replay, run_all, run_in_rounds, run_without_twins,
     };
     pub use crate::stand_ins::overlay_with;
-    pub use crate::suite::Programs;
     pub use crate::suite::cargo_flags::{CargoFlags, UsersSelection};
     pub use crate::suite::platform::SCHEDULED_PLATFORMS;
+    pub use crate::suite::programs::ProgramChoice;
     pub use crate::suite::target_filter::{TargetFilter, TargetKind};
     pub use interlock_waits::internal::Mode as LockMode;
 

@@ -63,6 +63,9 @@ pub(crate) struct ModelBuildArgs {
     /// The arguments of the program of `run --explore`.
     #[arg(skip)]
     pub(crate) program: Option<Vec<std::ffi::OsString>>,
+    /// `true` if that program is not named, because there is no other.
+    #[arg(skip)]
+    pub(crate) is_only_program: bool,
     /// Further arguments of cargo, which change no code.
     #[arg(skip)]
     pub(crate) passed_on: Vec<String>,
@@ -173,6 +176,7 @@ impl ModelBuildArgs {
         CargoFlags {
             optimises_nothing: self.optimises_nothing,
             program: self.program.clone(),
+            is_only_program: self.is_only_program,
             packages: self.selection.packages.clone(),
             all_features: self.cargo.all_features,
             profile: self.cargo.profile.clone(),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, Parser};
 use interlock_model_runner::ModelWorkspace;
-use interlock_model_runner::internal::Programs;
+use interlock_model_runner::internal::ProgramChoice;
 use interlock_source::internal::variable_cfg;
 
 use super::model::duration;
@@ -205,9 +205,8 @@ impl RecordedBuildArgs {
         };
         if subcommand.contains(&"nextest") {
             given = nextest_build_options(&given);
-        } else if let Some(program) = self
-            .programs(subcommand, members)
-            .and_then(|it| it.default_run)
+        } else if let Some(ProgramChoice::Default(program)) =
+            self.program_choice(subcommand, members)
         {
             arguments.push(format!("--bin={program}").into());
         }
@@ -238,18 +237,18 @@ impl RecordedBuildArgs {
                 .any(|own| own == flag)
                 .then_some(false)
         };
-        let is_unclear =
-            |programs: Programs<'_>| programs.default_run.is_none() && programs.n_programs != 1;
-        (subcommand == ["run"] && !partition(&self.cargo, only_builds).0.is_empty())
-            || self.programs(subcommand, members).is_some_and(is_unclear)
+        let n_named = values(&self.cargo, "--bin").len() + values(&self.cargo, "--example").len();
+        (subcommand == ["run"]
+            && (n_named > 1 || !partition(&self.cargo, only_builds).0.is_empty()))
+            || self.program_choice(subcommand, members) == Some(ProgramChoice::Refused)
     }
 
-    /// Returns the programs that a `cargo run` without `--bin` or `--example` may mean.
-    fn programs<'w>(
+    /// Returns the choice of a `cargo run` without `--bin` or `--example`.
+    fn program_choice<'w>(
         &self,
         subcommand: &[&str],
         members: Option<&'w ModelWorkspace>,
-    ) -> Option<Programs<'w>> {
+    ) -> Option<ProgramChoice<'w>> {
         let given = Vec::from_iter(self.cargo.iter().flat_map(split_short_flags));
         if subcommand != ["run"]
             || ["--bin", "--example"]
@@ -267,7 +266,13 @@ impl RecordedBuildArgs {
             .filter(|name| !name.is_empty() && !name.starts_with('='));
         let mut packages = [values(&given, "--package"), values(&given, "-p")].concat();
         packages.extend(attached.map(str::to_owned));
-        members?.runnable_programs(&packages)
+        let features = self
+            .for_analysis(subcommand)
+            .ok()?
+            .workspace
+            .cargo
+            .feature_suite();
+        members?.program_choice(&packages, features.as_ref())
     }
 
     /// Returns the program that a `--config` sets for a key of the table `build`.

@@ -145,6 +145,44 @@ fn run_builds_the_libraries_of_all_members_as_cargo_does() {
             r#"pub const LIMIT: u8 = include!("../limit");"#,
         )
         .write("user/tables/build.rs", script);
-    run_in_user(&top, r#""$TOOL" run"#).assert_exit(0, "");
-    assert_eq!(top.read("user/tables/limit"), "1");
+    for command in ["run", "run --explore"] {
+        run_in_user(
+            &top,
+            &format!(r#"rm -rf target tables/limit; "$TOOL" {command}"#),
+        )
+        .assert_exit(0, "");
+        assert_eq!(top.read("user/tables/limit"), "1");
+    }
+}
+
+#[test]
+fn a_macro_that_writes_only_what_differs_leaves_no_stale_file() {
+    let top = Scratch::new("recorded-sparing-macro");
+    let macros = r#"#[proc_macro] pub fn export(_: proc_macro::TokenStream) -> proc_macro::TokenStream {
+        let limit = std::env::var("LIMIT").unwrap();
+        if std::fs::read_to_string("limit").ok() != Some(limit.clone()) {
+            std::fs::write("limit", limit).unwrap();
+        }
+        "const _: &str = env!(\"LIMIT\");".parse().unwrap()
+    }"#;
+    let test = r#"macros::export!(); #[test] fn reads() { assert_eq!(std::fs::read_to_string("limit").unwrap(), "1"); }"#;
+    let manifest = |name: &str, rest: &str| {
+        format!("package = {{ name = '{name}', edition = '2021' }}\n{rest}")
+    };
+    top.write(
+        "user/Cargo.toml",
+        manifest(
+            "user",
+            "workspace = {}\ndependencies.macros.path = 'macros'",
+        ),
+    )
+    .write("user/src/lib.rs", test)
+    .write(
+        "user/macros/Cargo.toml",
+        manifest("macros", "lib.proc-macro = true"),
+    )
+    .write("user/macros/src/lib.rs", macros);
+    let commands = r#"export LIMIT=2; cargo test --lib; "$TOOL" test --lib; LIMIT=1 cargo test --lib; "$TOOL" test --lib"#;
+    run_in_user(&top, commands).assert_exit(101, r#"left: "2""#);
+    assert_eq!(top.read("user/limit"), "2");
 }

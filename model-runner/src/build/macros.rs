@@ -3,7 +3,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 
 use super::files::digest;
@@ -52,8 +52,12 @@ fn run_compiler_with(
     let status = uncacheable(rustc).run(folder, |command| {
         match private_step::run(folder, command, &mut start)? {
             Step::Ended {
-                result, differs, ..
+                result,
+                differs,
+                inputs,
+                ..
             } => {
+                depend_on_files(rustc, &inputs)?;
                 let step = digest((rustc.crate_name(), rustc.value_of("-Cextra-filename")));
                 generated_files::note(folder, &step, &features(rustc), differs)?;
                 Ok(result)
@@ -139,13 +143,32 @@ fn features(rustc: &Invocation) -> Vec<String> {
 
 /// Has cargo compile a crate again once a variable changes. `setting` is `NAME=VALUE`, or `NAME` if it is not set.
 fn depend_on_variable(rustc: &Invocation, setting: &str) -> io::Result<()> {
-    let output = Path::new(rustc.value_of("--out-dir").unwrap_or_default());
-    let suffix = rustc.value_of("-Cextra-filename").unwrap_or_default();
-    let inputs = output.join(format!("{}{suffix}.d", rustc.crate_name()));
-    match File::options().append(true).open(inputs) {
+    match File::options().append(true).open(dependency_file(rustc)) {
         Ok(mut inputs) => writeln!(inputs, "\n# env-dep:{setting}"),
         // Cargo has not asked for this compilation.
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(error) => Err(error),
     }
+}
+
+/// Has cargo compile a crate again once one of these files changes.
+fn depend_on_files(rustc: &Invocation, files: &[String]) -> io::Result<()> {
+    let rules = fs::read_to_string(dependency_file(rustc)).unwrap_or_default();
+    // Cargo reads only the first rule.
+    let Some((first, rest)) = rules.split_once('\n') else {
+        return Ok(());
+    };
+    let added = String::from_iter(
+        files
+            .iter()
+            .map(|file| format!(" {}", file.replace(' ', "\\ "))),
+    );
+    fs::write(dependency_file(rustc), format!("{first}{added}\n{rest}"))
+}
+
+/// Returns the file in which the compiler lists a crate's inputs.
+fn dependency_file(rustc: &Invocation) -> PathBuf {
+    let output = Path::new(rustc.value_of("--out-dir").unwrap_or_default());
+    let suffix = rustc.value_of("-Cextra-filename").unwrap_or_default();
+    output.join(format!("{}{suffix}.d", rustc.crate_name()))
 }

@@ -39,6 +39,9 @@ pub(super) enum Step<T> {
         has_changes: bool,
         /// `true` if that would have given other files than the real ones.
         differs: bool,
+        /// The files of the project that it has looked at. A step that writes only what differs has no other sign of its
+        /// files, so it must run again when one of these changes.
+        inputs: Vec<String>,
     },
     /// It could not start or go on there, for this reason.
     NotPrivate(String),
@@ -59,6 +62,7 @@ pub(super) fn run<T>(
             result: start(command)?,
             has_changes: false,
             differs: false,
+            inputs: Vec::new(),
         });
     };
     let step = run_on_copy(folder, scheduler.as_ref(), command, start)?;
@@ -100,7 +104,7 @@ pub(super) fn run_on_copy<T>(
     let mut launcher = launched_by(Command::new(LAUNCHER), command);
     let copy = without_scheduler(&binary, launcher.envs(variables))?;
     let result = start(&mut launcher)?;
-    let (has_changes, differs) = (copy.has_changes(), copy.differs());
+    let (has_changes, differs, inputs) = (copy.has_changes(), copy.differs(), copy.inputs());
     // A step that has merely failed, whatever the doubts, would leave half of its work in the real files.
     if let Err(reason) = copy.finish(true) {
         return Ok(Step::NotPrivate(reason));
@@ -111,6 +115,7 @@ pub(super) fn run_on_copy<T>(
         result,
         has_changes,
         differs,
+        inputs,
     })
 }
 

@@ -98,12 +98,10 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
         differs,
     )?;
 
-    // A result may name a file that only the copy had, such as one with the time in its name. And a script may
-    // fail on finding what it has made before.
-    let has_failed = matches!(&step, Step::Ended { result, .. } if !result.status.success());
-    if (differs || has_failed)
-        && is_recorded()
+    if let Step::Ended { result, .. } = &step
         && let Some(out_dir) = ordinary_out_dir(folder, &package)
+        // A script may fail on finding what it has made before, or name a file that only the copy had.
+        && (!result.status.success() || (differs && (is_recorded() || sets_other_variables(result, &out_dir))))
     {
         return repeat_ordinary_run(folder, &out_dir);
     }
@@ -117,8 +115,21 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
         Step::Ended {
             result,
             has_changes,
+            inputs,
             ..
-        } => return pass_on(&result, has_changes),
+        } => {
+            // Cargo knows of none of a dependency's files in the project.
+            if ordinary_out_dir(folder, &package).is_none()
+                && !inputs
+                    .iter()
+                    .any(|file| Path::new(file).starts_with(&package))
+            {
+                for file in inputs {
+                    writeln!(io::stdout(), "cargo:rerun-if-changed={file}")?;
+                }
+            }
+            return pass_on(&result, has_changes);
+        }
         Step::NotPrivate(reason) => reason,
     };
     if let Some(out_dir) = ordinary_out_dir(folder, &package) {
@@ -131,6 +142,16 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
 /// Returns `true` in a recorded build, whose scripts have the features and the profile of the ordinary ones.
 fn is_recorded() -> bool {
     std::env::var_os(FOLDER_VARIABLE).is_none()
+}
+
+/// Returns `true` if a script gives the compiler other variables than its ordinary run, apart from its `OUT_DIR`.
+fn sets_other_variables(result: &Output, ordinary: &Path) -> bool {
+    let own = std::env::var("OUT_DIR").unwrap_or_default();
+    let printed =
+        String::from_utf8_lossy(&result.stdout).replace(&own, &ordinary.to_string_lossy());
+    let earlier = fs::read_to_string(ordinary.with_file_name("output")).unwrap_or_default();
+    let mut variables = printed.lines().filter(|line| line.contains(":rustc-env="));
+    variables.any(|line| earlier.lines().all(|known| known != line))
 }
 
 /// Returns the features of this script's package.

@@ -34,7 +34,8 @@ impl UsersBuild {
         let filter = flags.test_name.iter().filter(|_| flags.program.is_none());
         arguments.extend(filter.map(Into::into));
         arguments.extend(chosen);
-        arguments.extend(flags.targets.iter().map(|target| target.to_string().into()));
+        let targets = flags.targets.iter().filter(|_| !flags.is_only_program);
+        arguments.extend(targets.map(|target| target.to_string().into()));
         UsersBuild {
             folder,
             arguments,

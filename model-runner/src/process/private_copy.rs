@@ -182,6 +182,16 @@ impl PrivateCopy {
         self.folder.path(Part::Differs).exists()
     }
 
+    /// Returns the regular files of the project that a step of a build has looked at.
+    pub(crate) fn inputs(&self) -> Vec<String> {
+        await_users(&self.folder);
+        let paths = fs::read_to_string(self.folder.path(Part::Inputs)).unwrap_or_default();
+        let files = paths
+            .split('\0')
+            .filter(|path| !path.contains('\n') && Path::new(path).is_file());
+        files.map(str::to_owned).collect()
+    }
+
     /// Removes the copy of a process that has ended.
     ///
     /// # Errors

@@ -44,6 +44,8 @@ pub(crate) enum Part {
     Changed,
     /// An empty file, if the result of that differs from the real files.
     Differs,
+    /// The files of the project that such a step has found, each followed by a null byte.
+    Inputs,
 }
 
 /// The time at which a test's changes are written to the user's files.
@@ -109,6 +111,7 @@ impl Part {
             Part::WriteBack => "write-back",
             Part::Changed => "changed",
             Part::Differs => "differs",
+            Part::Inputs => "inputs",
         }
     }
 }

@@ -55,6 +55,8 @@ pub struct CargoFlags {
     pub optimises_nothing: bool,
     /// The arguments of a program, if the only target is built as one and not as a test.
     pub program: Option<Vec<OsString>>,
+    /// `true` if the user has not named that program, so that cargo would build the libraries of all selected members too.
+    pub is_only_program: bool,
     /// Cargo's options as the user has typed them in this process's working directory, without those that
     /// select targets. `None` if the command stands for none of cargo's.
     pub typed: Option<Vec<OsString>>,

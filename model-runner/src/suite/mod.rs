@@ -5,6 +5,7 @@ pub(crate) mod features;
 pub(crate) mod instrumented;
 pub(crate) mod known_cfg;
 pub(crate) mod platform;
+pub(crate) mod programs;
 pub(crate) mod source_digest;
 pub(crate) mod target_filter;
 pub(crate) mod test_target;
@@ -149,16 +150,6 @@ pub struct ModelWorkspace {
     default_members: Vec<String>,
 }
 
-/// The programs among which `cargo run` chooses.
-#[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
-pub struct Programs<'a> {
-    /// The only `default-run`, to which cargo narrows its build.
-    pub default_run: Option<&'a str>,
-    /// The number of all programs.
-    pub n_programs: usize,
-}
-
 impl ModelWorkspace {
     /// Loads the workspace with `cargo metadata`. Unlike the static analysis, this respects the
     /// workspace's toolchain file, because the workspace's tests are about to be run.
@@ -235,30 +226,6 @@ impl ModelWorkspace {
     #[must_use]
     pub fn default_members(&self) -> &[String] {
         &self.default_members
-    }
-
-    /// Returns the programs of these members, or of the default members if none is named. Returns `None` if a name is not
-    /// that of a member.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn runnable_programs(&self, members: &[String]) -> Option<Programs<'_>> {
-        let names = if members.is_empty() {
-            &self.default_members
-        } else {
-            members
-        };
-        let members: Vec<&Package> = names
-            .iter()
-            .map(|name| self.package(name).ok())
-            .collect::<Option<_>>()?;
-        let mut defaults = members
-            .iter()
-            .filter_map(|member| member.default_run.as_deref());
-        let targets = members.iter().flat_map(|member| &member.targets);
-        Some(Programs {
-            default_run: defaults.next().filter(|_| defaults.next().is_none()),
-            n_programs: targets.filter(|target| target.is_bin()).count(),
-        })
     }
 
     /// Checks that each name is that of a member.

@@ -184,7 +184,13 @@ fn begin_users_build(
         no_default_features: tools.no_default_features,
         ..TestTarget::default()
     };
-    let local = graph::local_packages(metadata, asked);
+    let members = BTreeSet::from_iter(metadata.workspace_members.iter().cloned());
+    let built = if workspace.flags.is_only_program {
+        &members
+    } else {
+        asked
+    };
+    let local = graph::local_packages(metadata, built);
     let build = UsersBuild::plan(workspace, local, target, options);
     build.make_if_due();
     build

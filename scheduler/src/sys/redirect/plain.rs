@@ -112,6 +112,10 @@ fn supervise(
                         || [Scope::Project, Scope::Outside]
                             .into_iter()
                             .any(|scope| changes.paths(scope).next().is_some());
+                    let inputs = supervisor.with_copy(|copy| copy.inputs()).into_iter();
+                    let inputs =
+                        String::from_iter(inputs.map(|(path, _)| format!("{}\0", path.display())));
+                    let _ = std::fs::write(folder.path(Part::Inputs), inputs);
                     if changes.has_written() {
                         let _ = std::fs::write(folder.path(Part::Changed), "");
                     }
