@@ -66,7 +66,7 @@ pub(crate) fn run(args: &RunArgs) -> anyhow::Result<Outcome> {
 pub(crate) fn build(args: &RecordedBuildArgs) -> anyhow::Result<Outcome> {
     let check = analysis(&["build"], args)?;
     let (prepared, _) = prepare(&check, Purpose::Command(&["build"], args))?;
-    prepared.checked(args, prepared.build.make_users_build_if_due())?;
+    prepared.make_users_build(&["build"], args)?;
     let status = prepared.checked(
         args,
         prepared
@@ -105,7 +105,7 @@ fn execute(subcommand: &[&str], args: &RunArgs) -> anyhow::Result<Outcome> {
     crate::check::validate(&check)?;
     let (prepared, _) = prepare(&check, Purpose::Command(subcommand, &args.build))?;
     // The record's folder may be in a package, whose script it would make due.
-    prepared.checked(&args.build, prepared.build.make_users_build_if_due())?;
+    prepared.make_users_build(subcommand, &args.build)?;
     let folder = prepared
         .store
         .begin_run(args.record.as_deref(), &prepared.names)?;
@@ -246,11 +246,7 @@ fn plan_steps(
             "building the library that keeps build scripts and macros from your files, which is needed once for each compiler",
         );
     }
-    Some(if args.is_refused(subcommand, members.as_ref()) {
-        plan.without_early_build()
-    } else {
-        plan
-    })
+    Some(plan)
 }
 
 impl Configuration {
@@ -268,6 +264,19 @@ impl Prepared {
     fn cargo(&self, subcommand: &[&str], arguments: &[OsString]) -> Command {
         self.build
             .cargo(subcommand, arguments, |key| self.configuration.program(key))
+    }
+
+    fn make_users_build(
+        &self,
+        subcommand: &[&str],
+        args: &RecordedBuildArgs,
+    ) -> anyhow::Result<()> {
+        let configured = |key: &str| self.configuration.program(key);
+        self.checked(
+            args,
+            self.build
+                .make_users_build_if_due(subcommand, &args.cargo, configured),
+        )
     }
 
     /// Passes a result of cargo on. The errors of the ordinary build are printed in JSON if the user wants that.

@@ -16,10 +16,6 @@ use super::{CargoArgs, CheckArgs, Cli, ExploreArgs, PackageArgs, SuiteArgs};
 const RUN_OPTIONS: &str = "-p --package --bin --example -F --features -j --jobs --profile --target \
     --manifest-path --lockfile-path --message-format --color --config -Z";
 
-/// The options of `cargo build` that `cargo run` lacks.
-const BUILD_ONLY_OPTIONS: &str = "--workspace --all --exclude --lib --bins --examples --test --tests --bench \
-    --benches --all-targets --future-incompat-report --artifact-dir";
-
 /// The options of `cargo nextest run` that it gives to its build: those with a value, and those without.
 const NEXTEST_BUILD_OPTIONS: [&str; 2] = [
     "-p --package --exclude --bin --example --test --bench -F --features --target --manifest-path --config -Z",
@@ -229,20 +225,6 @@ impl RecordedBuildArgs {
         arguments
     }
 
-    /// Returns `true` for a `run` that cargo will refuse, although it would build with the same options.
-    pub(crate) fn is_refused(&self, subcommand: &[&str], members: Option<&ModelWorkspace>) -> bool {
-        let only_builds = |flag: &str| {
-            BUILD_ONLY_OPTIONS
-                .split_whitespace()
-                .any(|own| own == flag)
-                .then_some(false)
-        };
-        let n_named = values(&self.cargo, "--bin").len() + values(&self.cargo, "--example").len();
-        (subcommand == ["run"]
-            && (n_named > 1 || !partition(&self.cargo, only_builds).0.is_empty()))
-            || self.program_choice(subcommand, members) == Some(ProgramChoice::Refused)
-    }
-
     /// Returns the choice of a `cargo run` without `--bin` or `--example`.
     fn program_choice<'w>(
         &self,
@@ -266,13 +248,7 @@ impl RecordedBuildArgs {
             .filter(|name| !name.is_empty() && !name.starts_with('='));
         let mut packages = [values(&given, "--package"), values(&given, "-p")].concat();
         packages.extend(attached.map(str::to_owned));
-        let features = self
-            .for_analysis(subcommand)
-            .ok()?
-            .workspace
-            .cargo
-            .feature_suite();
-        members?.program_choice(&packages, features.as_ref())
+        members?.program_choice(&packages, None)
     }
 
     /// Returns the program that a `--config` sets for a key of the table `build`.

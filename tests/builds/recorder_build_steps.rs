@@ -103,6 +103,7 @@ fn no_option_or_slip_lets_a_script_replace_an_edit() {
 
     top.write("user/build.rs", format!("{script}\n"));
     run("run").assert_exit(101, "could not determine which binary");
+    run("run --bin 'f*'").assert_exit(101, "does not support glob patterns");
     assert_eq!(top.read("user/limit"), "21");
 }
 

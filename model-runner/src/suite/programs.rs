@@ -1,6 +1,8 @@
 //! The choice of a program by a `cargo run` that names none.
 
-use cargo_metadata::{Package, Target};
+use std::collections::BTreeSet;
+
+use cargo_metadata::{DependencyKind, Package, Target};
 
 use super::features::enabled;
 use super::{ModelWorkspace, Suite};
@@ -46,7 +48,10 @@ impl ModelWorkspace {
                 .required_features
                 .iter()
                 .filter(|name| !name.contains('/'));
-            suite.is_some_and(|suite| own.any(|name| !enabled(member, suite).contains(name)))
+            suite.is_some_and(|suite| {
+                let unified = unified_features(member, &members, suite);
+                own.any(|name| !unified.contains(name))
+            })
         };
 
         Some(
@@ -60,4 +65,26 @@ impl ModelWorkspace {
             },
         )
     }
+}
+
+/// Returns the features of a `member` that is built together with `others`, which may depend on it.
+fn unified_features(member: &Package, others: &[&Package], suite: &Suite) -> BTreeSet<String> {
+    let mut unified = suite.clone();
+    for other in others.iter().filter(|other| other.id != member.id) {
+        for dependency in other
+            .dependencies
+            .iter()
+            .filter(|it| it.name == *member.name && it.kind == DependencyKind::Normal)
+        {
+            unified.features.extend_from_slice(&dependency.features);
+            unified.no_default_features &= !dependency.uses_default_features;
+        }
+        let forwarded = enabled(other, suite)
+            .into_iter()
+            .filter(|name| name.contains('/'));
+        unified
+            .features
+            .extend(forwarded.map(|name| name.replace("?/", "/")));
+    }
+    enabled(member, &unified)
 }

@@ -89,12 +89,22 @@ impl RecordedBuild {
         arguments: &[OsString],
         configured: impl Fn(&str) -> Option<PathBuf>,
     ) -> Command {
+        self.cargo_in(&self.folder, subcommand, arguments, configured)
+    }
+
+    fn cargo_in(
+        &self,
+        folder: &Path,
+        subcommand: &[&str],
+        arguments: &[OsString],
+        configured: impl Fn(&str) -> Option<PathBuf>,
+    ) -> Command {
         let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-        cargo.args(subcommand).arg("--target-dir").arg(&self.folder);
+        cargo.args(subcommand).arg("--target-dir").arg(folder);
         // The last `--config` wins, and the user's must not replace these.
         let n_options = arguments.iter().take_while(|word| *word != "--").count();
         let (options, of_program) = arguments.split_at(n_options);
-        cargo.args(options).arg(setting("build-dir", &self.folder));
+        cargo.args(options).arg(setting("build-dir", folder));
         for shim in [RUSTC, RUSTDOC] {
             cargo
                 .arg(setting(shim.key, &self.path_of(&shim)))
@@ -111,12 +121,30 @@ impl RecordedBuild {
         cargo
     }
 
-    /// Makes the user's own build, if the steps are known to need its files.
+    /// Makes the user's own build, if the steps are known to need its files. The arguments are those of [`RecordedBuild::cargo`].
     ///
     /// # Errors
     /// It fails.
-    pub fn make_users_build_if_due(&self) -> io::Result<()> {
-        (self.steps.as_ref()).map_or(Ok(()), PrivateSteps::make_users_build_if_due)
+    pub fn make_users_build_if_due(
+        &self,
+        subcommand: &[&str],
+        arguments: &[OsString],
+        configured: impl Fn(&str) -> Option<PathBuf>,
+    ) -> io::Result<()> {
+        let Some(steps) = self.steps.as_ref().filter(|steps| steps.need_users_build()) else {
+            return Ok(());
+        };
+        // A command that cargo refuses runs no script, although a build with its options might.
+        let probe = self.cargo_in(
+            &self.folder.join("probe"),
+            subcommand,
+            arguments,
+            configured,
+        );
+        if steps.is_accepted(probe)? {
+            steps.make_users_build()?;
+        }
+        Ok(())
     }
 
     /// Returns cargo's messages in JSON, if the user's build has failed.

@@ -8,7 +8,7 @@ use std::ffi::OsString;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::sync::Arc;
 
 use cargo_metadata::Package;
@@ -17,6 +17,7 @@ use interlock_source::internal::RealPath;
 use super::canary::LockFile;
 use crate::build::instrument::scheduler::{self, Destination};
 use crate::build::private_step::{self, SCHEDULER_VARIABLE, STOPS_VARIABLE, USERS_BUILD_VARIABLE};
+use crate::build::wrapper::PROBE_VARIABLE;
 use crate::process::private_copy::{Places, PrivateCopies};
 use crate::stand_ins::is_macro;
 use crate::suite::ModelWorkspace;
@@ -30,28 +31,19 @@ pub struct StepPlan {
     root: PathBuf,
     platform: Platform,
     local: Vec<LocalPackage>,
-    timing: Timing,
+    /// `true` if the user's build comes first, because a local package has a script or may have one.
+    is_first: bool,
     /// The arguments of cargo for the user's build.
     arguments: Vec<OsString>,
     scheduler: Vec<(String, Vec<u8>)>,
-}
-
-/// The time at which the user's build is made.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Timing {
-    /// First, because a local package has a script or may have one.
-    First,
-    /// First if a step has ever had changes, and otherwise when one has.
-    IfNeeded,
-    /// Only when a step has changes.
-    OnDemand,
 }
 
 /// A [`StepPlan`] that is applied to the directory of a build.
 #[derive(Debug)]
 pub(super) struct PrivateSteps {
     library: PathBuf,
-    timing: Timing,
+    /// `true` if the user's build comes first, because a local package has a script or may have one.
+    is_first: bool,
     pub(super) users_build: UsersBuild,
     /// The file by which a step says that it has stopped this command's cargo.
     stop_file: PathBuf,
@@ -87,21 +79,10 @@ impl StepPlan {
             root: root.to_owned(),
             platform,
             local,
-            timing: if is_first {
-                Timing::First
-            } else {
-                Timing::IfNeeded
-            },
+            is_first,
             arguments,
             scheduler,
         })
-    }
-
-    /// Leaves the user's build until a step asks for it, for a command that cargo is going to refuse.
-    #[must_use]
-    pub fn without_early_build(mut self) -> StepPlan {
-        self.timing = Timing::OnDemand;
-        self
     }
 
     /// Returns `true` if the scheduler must first be built for a recorded build below `parent`.
@@ -144,7 +125,7 @@ impl StepPlan {
         let _ = std::fs::remove_file(&stop_file);
         Ok(PrivateSteps {
             stop_file,
-            timing: self.timing,
+            is_first: self.is_first,
             library: scheduler::library(parent, &self.platform.host),
             users_build: UsersBuild {
                 folder: here,
@@ -162,13 +143,18 @@ impl StepPlan {
 }
 
 impl PrivateSteps {
-    /// Makes the user's build if the steps are known to need it.
-    pub(super) fn make_users_build_if_due(&self) -> io::Result<()> {
-        match self.timing {
-            Timing::First => self.make_users_build(),
-            Timing::IfNeeded if self.users_build.may_write_files() => self.make_users_build(),
-            Timing::IfNeeded | Timing::OnDemand => Ok(()),
-        }
+    /// Returns `true` if the steps are known to need the user's build.
+    pub(super) fn need_users_build(&self) -> bool {
+        self.is_first || self.users_build.may_write_files()
+    }
+
+    /// Returns `true` if cargo accepts a command, whose directory must have no build. The wrapper ends it at the first crate.
+    pub(super) fn is_accepted(&self, mut cargo: Command) -> io::Result<bool> {
+        cargo
+            .env(PROBE_VARIABLE, &self.stop_file)
+            .stdin(Stdio::null())
+            .output()?;
+        Ok(self.take_stop())
     }
 
     pub(super) fn make_users_build(&self) -> io::Result<()> {

@@ -38,6 +38,9 @@ pub(super) const FOLDER_VARIABLE: &str = "INTERLOCK_INSTRUMENT_IN";
 /// knows by it that it is not deployed (`recorder/src/settings.rs`).
 pub(super) const RUNTIME_FILE: &str = "interlock-runtime";
 
+/// The variable with which a recorded build only shows that it would begin. It names a file that the wrapper then creates.
+pub(super) const PROBE_VARIABLE: &str = "INTERLOCK_BUILD_PROBE";
+
 /// The file of the compiled runtime.
 pub(super) const RECORDER_LIBRARY: &str = "libinterlock_recorder.rlib";
 
@@ -188,6 +191,11 @@ fn compile(profile: Profile, folder: &Path, given: &[OsString]) -> io::Result<Ex
             scripts::install_stub(folder, &rustc)?;
         }
         return Ok(status);
+    }
+
+    if let Some(file) = std::env::var_os(PROBE_VARIABLE) {
+        std::fs::write(file, "")?;
+        return Err(io::Error::other("this build was only a probe"));
     }
 
     rustc.keep_true_paths();
