@@ -121,8 +121,10 @@ fn a_watched_edit_fails_only_if_its_old_code_is_back() {
 
 #[test]
 fn a_wake_up_of_the_wrong_waiters_is_known_after_their_field_is_renamed() {
+    let waiter =
+        "impl Kiln { pub fn rest(&self) { drop(self.cold.wait(self.heat.lock().unwrap())); } }";
     let [old, new] =
-        [WAKE.replace("hot", "cold"), WAKE.to_owned()].map(|wake| kiln(&[RAISE, &wake]));
+        [WAKE.replace("hot", "cold"), WAKE.to_owned()].map(|wake| kiln(&[RAISE, &wake]) + waiter);
     let scratch = history("swapped", &old, &new);
     drafted(&scratch, "HEAD", &[]);
     later(&scratch, &old.replace("cold", "cool")).assert_exit(3, "from before the fix again");
