@@ -107,7 +107,6 @@ pub mod internal {
     pub use crate::stand_ins::overlay_with;
     pub use crate::suite::cargo_flags::{CargoFlags, UsersSelection};
     pub use crate::suite::platform::SCHEDULED_PLATFORMS;
-    pub use crate::suite::programs::ProgramChoice;
     pub use crate::suite::target_filter::{TargetFilter, TargetKind};
     pub use interlock_waits::internal::Mode as LockMode;
 

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use clap::Args;
 use interlock_model_runner::BuildOptions;
-use interlock_model_runner::Suite;
 use interlock_source::internal::{packages_cfgs, platform_cfgs, profile_cfg, targets_cfg};
 use interlock_source::{Membership, Project};
 
@@ -112,16 +111,6 @@ pub(crate) struct Platform {
 }
 
 impl CargoArgs {
-    /// Returns a suite that has only the features, unless all are on.
-    pub(crate) fn feature_suite(&self) -> Option<Suite> {
-        let names = self.features.iter().flat_map(|list| list.split([',', ' ']));
-        (!self.all_features).then(|| Suite {
-            features: names.map(str::to_owned).collect(),
-            no_default_features: self.no_default_features,
-            ..Suite::default()
-        })
-    }
-
     /// Returns the features, one by one.
     pub(crate) fn feature_names(&self) -> Vec<String> {
         let names = self.features.iter().flat_map(|own| own.split_whitespace());

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use clap::{Args, Parser};
 use interlock_model_runner::ModelWorkspace;
-use interlock_model_runner::internal::ProgramChoice;
 use interlock_source::internal::variable_cfg;
 
 use super::model::duration;
@@ -201,9 +200,7 @@ impl RecordedBuildArgs {
         };
         if subcommand.contains(&"nextest") {
             given = nextest_build_options(&given);
-        } else if let Some(ProgramChoice::Default(program)) =
-            self.program_choice(subcommand, members)
-        {
+        } else if let Some(program) = self.default_run(subcommand, members) {
             arguments.push(format!("--bin={program}").into());
         }
         arguments.extend(given);
@@ -225,12 +222,12 @@ impl RecordedBuildArgs {
         arguments
     }
 
-    /// Returns the choice of a `cargo run` without `--bin` or `--example`.
-    fn program_choice<'w>(
+    /// Returns the program to which a `cargo run` without `--bin` or `--example` narrows its build.
+    fn default_run<'w>(
         &self,
         subcommand: &[&str],
         members: Option<&'w ModelWorkspace>,
-    ) -> Option<ProgramChoice<'w>> {
+    ) -> Option<&'w str> {
         let given = Vec::from_iter(self.cargo.iter().flat_map(split_short_flags));
         if subcommand != ["run"]
             || ["--bin", "--example"]
@@ -248,7 +245,7 @@ impl RecordedBuildArgs {
             .filter(|name| !name.is_empty() && !name.starts_with('='));
         let mut packages = [values(&given, "--package"), values(&given, "-p")].concat();
         packages.extend(attached.map(str::to_owned));
-        members?.program_choice(&packages, None)
+        members?.default_run(&packages)
     }
 
     /// Returns the program that a `--config` sets for a key of the table `build`.

@@ -7,7 +7,6 @@ use std::time::Duration;
 use anyhow::Context;
 use humantime::format_duration;
 use interlock_claims::shell_word;
-use interlock_model_runner::internal::ProgramChoice;
 use interlock_model_runner::internal::{
     CargoTest, FaultKinds, ModelRun, OrdinaryBuild, PAIR_SEPARATOR, SCHEDULED_PLATFORMS, Subject,
     TargetFilter, TargetKind,
@@ -76,13 +75,10 @@ impl Request {
             LibtestArgs::default(),
         )?;
         let (package, target) = only_program(&request.workspace)?;
-        let (members, features) = (
-            &request.build.selection.packages,
-            request.build.cargo.feature_suite(),
-        );
-        request.build.is_only_program = request.build.targets.is_empty()
-            && request.workspace.program_choice(members, features.as_ref())
-                == Some(ProgramChoice::Only);
+        let default_run = request
+            .workspace
+            .default_run(&request.build.selection.packages);
+        request.build.is_only_program = request.build.targets.is_empty() && default_run.is_none();
         request.build.selection = PackageArgs {
             packages: vec![package],
             ..PackageArgs::default()

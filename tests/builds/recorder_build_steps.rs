@@ -154,6 +154,21 @@ fn run_builds_the_libraries_of_all_members_as_cargo_does() {
         .assert_exit(0, "");
         assert_eq!(top.read("user/tables/limit"), "1");
     }
+
+    // Cargo refuses this program before it runs the script that is due.
+    let manifest = "package.name = 'app'\ndependencies.tables.path = '../tables'\n\
+        bin = [{ name = 'app', required-features = ['tables/all'] }]";
+    top.write("user/app/Cargo.toml", manifest)
+        .write(
+            "user/tables/Cargo.toml",
+            "package.name = 'tables'\nfeatures.all = []",
+        )
+        .write("user/tables/limit", "21");
+    for command in ["run", "run --explore"] {
+        run_in_user(&top, &format!(r#"rm -rf target; "$TOOL" {command}"#))
+            .assert_exit(101, "requires the features");
+        assert_eq!(top.read("user/tables/limit"), "21");
+    }
 }
 
 #[test]

@@ -4,12 +4,16 @@
 //! A command makes it at most once. With a local build script it comes first, because a script that writes only
 //! what differs leaves no sign on a copy. Otherwise it waits until a step has had changes, or a test needs it.
 
+use std::ffi::OsString;
 use std::io;
+use std::path::Path;
+use std::process::Stdio;
 use std::sync::Arc;
 
 use cargo_metadata::{Artifact, PackageId};
 
-use super::{Products, cargo, generated_files, private_step, scripts};
+use super::wrapper::{FOLDER_VARIABLE, PROBE_VARIABLE, RUSTC};
+use super::{Products, build_in, cargo, generated_files, private_step, scripts};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::{LocalPackage, UsersBuild, UsersProducts};
@@ -45,6 +49,35 @@ impl UsersBuild {
             has_features,
             failure: Arc::default(),
             result: Arc::default(),
+        }
+    }
+
+    /// Names the program of a `run` that cargo would refuse, as for a missing feature. Cargo then says why, whereas a build of
+    /// all targets would skip the program and run the scripts. `wrapper` is this command.
+    pub(super) fn name_refused_program(&mut self, wrapper: &Path) {
+        let program = Vec::from_iter(
+            self.flags
+                .targets
+                .iter()
+                .map(|target| OsString::from(target.to_string())),
+        );
+        let folder = self.instrumented.join("probe");
+        let begun = folder.join("begun");
+        let mut probe = cargo(&self.folder);
+        let mut arguments = self.arguments.clone();
+        if let Some(at) = arguments.iter().position(|word| word == "--target-dir") {
+            arguments.drain(at..at + 2);
+        }
+        probe.args(arguments).args(&program);
+        probe
+            .env(RUSTC.variable, wrapper)
+            .env(FOLDER_VARIABLE, &folder)
+            .env(PROBE_VARIABLE, &begun);
+        build_in(&mut probe, &folder);
+        // The wrapper fails at the first crate, so only its file tells.
+        let _ = probe.stdin(Stdio::null()).output();
+        if std::fs::remove_file(begun).is_err() {
+            self.arguments.extend(program);
         }
     }
 

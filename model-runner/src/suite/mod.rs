@@ -5,7 +5,6 @@ pub(crate) mod features;
 pub(crate) mod instrumented;
 pub(crate) mod known_cfg;
 pub(crate) mod platform;
-pub(crate) mod programs;
 pub(crate) mod source_digest;
 pub(crate) mod target_filter;
 pub(crate) mod test_target;
@@ -226,6 +225,25 @@ impl ModelWorkspace {
     #[must_use]
     pub fn default_members(&self) -> &[String] {
         &self.default_members
+    }
+
+    /// Returns the only `default-run` of these members, or of the default members if none is named. `cargo run` builds only
+    /// that program, and without one the libraries of all those members.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn default_run(&self, members: &[String]) -> Option<&str> {
+        let specs = if members.is_empty() {
+            &self.default_members
+        } else {
+            members
+        };
+        let mut programs = specs.iter().filter_map(|spec| {
+            self.package(spec.split('@').next()?)
+                .ok()?
+                .default_run
+                .as_deref()
+        });
+        programs.next().filter(|_| programs.next().is_none())
     }
 
     /// Checks that each name is that of a member.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use cargo_metadata::{Package, Target};
+use cargo_metadata::{CrateType, Package, Target};
 use interlock_source::internal::RealPath;
 
 use crate::suite::ModelWorkspace;
@@ -208,7 +208,12 @@ impl ModelWorkspace {
             .iter()
             .filter(|package| self.is_selected(package))
         {
-            for target in &package.targets {
+            // An example may be a library.
+            for target in package
+                .targets
+                .iter()
+                .filter(|it| it.crate_types.contains(&CrateType::Bin))
+            {
                 let program = (
                     package.name.to_string(),
                     TargetFilter::Named(TargetKind::of(target), target.name.clone()),

@@ -191,7 +191,10 @@ fn begin_users_build(
         asked
     };
     let local = graph::local_packages(metadata, built);
-    let build = UsersBuild::plan(workspace, local, target, options);
+    let mut build = UsersBuild::plan(workspace, local, target, options);
+    if workspace.flags.is_only_program {
+        build.name_refused_program(&tools.wrapper);
+    }
     build.make_if_due();
     build
 }

@@ -38,7 +38,7 @@ pub(super) const FOLDER_VARIABLE: &str = "INTERLOCK_INSTRUMENT_IN";
 /// knows by it that it is not deployed (`recorder/src/settings.rs`).
 pub(super) const RUNTIME_FILE: &str = "interlock-runtime";
 
-/// The variable with which a recorded build only shows that it would begin. It names a file that the wrapper then creates.
+/// The variable with which a build only shows that it would begin. It names a file that the wrapper then creates.
 pub(super) const PROBE_VARIABLE: &str = "INTERLOCK_BUILD_PROBE";
 
 /// The file of the compiled runtime.
@@ -178,6 +178,14 @@ fn compile(profile: Profile, folder: &Path, given: &[OsString]) -> io::Result<Ex
     programs.extend_from_slice(&given[..n_programs]);
     let mut rustc = Invocation::new(programs, &given[n_programs..])?;
 
+    // Cargo's questions ask for no JSON.
+    if let Some(file) =
+        std::env::var_os(PROBE_VARIABLE).filter(|_| rustc.value_of("--json").is_some())
+    {
+        std::fs::write(file, "")?;
+        return Err(io::Error::other("this build was only a probe"));
+    }
+
     let is_instrumented = match profile {
         Profile::Record => record::applies_to(&rustc),
         Profile::Schedule => {
@@ -191,11 +199,6 @@ fn compile(profile: Profile, folder: &Path, given: &[OsString]) -> io::Result<Ex
             scripts::install_stub(folder, &rustc)?;
         }
         return Ok(status);
-    }
-
-    if let Some(file) = std::env::var_os(PROBE_VARIABLE) {
-        std::fs::write(file, "")?;
-        return Err(io::Error::other("this build was only a probe"));
     }
 
     rustc.keep_true_paths();
