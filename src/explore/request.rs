@@ -55,6 +55,9 @@ impl Request {
             let text = "--explore reads no profile of nextest: leave out --profile, or replace --nextest with `--pairs 0` to name a profile of cargo";
             return Err(UsageError(text.to_owned()).into());
         }
+        let mut request = Request::new(&args.run, args.explore.clone(), cargo, libtest)?;
+        // Nextest gives cargo no filter, with which that would build other targets.
+        request.build.test_name.take_if(|_| args.nextest);
         Ok(Request {
             suite: SuiteArgs {
                 // Nextest gives each test a process of its own.
@@ -62,7 +65,7 @@ impl Request {
                 ..args.suite.clone()
             },
             is_for_nextest: args.nextest,
-            ..Request::new(&args.run, args.explore.clone(), cargo, libtest)?
+            ..request
         })
     }
 

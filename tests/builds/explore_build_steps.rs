@@ -145,6 +145,18 @@ fn a_macro_or_a_dependencys_script_changes_only_what_it_would_under_cargo() {
 }
 
 #[test]
+fn a_filter_of_nextest_adds_no_target_to_the_users_build() {
+    let top = project_with_writer("nextest-filter", "macro");
+    let manifest = top.read("user/Cargo.toml") + "\nlib.test = false";
+    top.write("user/Cargo.toml", manifest)
+        .write("user/tests/all.rs", "#[test] fn passes() {}");
+    let commands =
+        r#"cargo test --no-run && printf 21 > limit && "$TOOL" test --explore --nextest passes"#;
+    run_in_user(&top, commands).assert_exit(0, "passes ... ok");
+    assert_eq!(top.read("user/limit"), "21");
+}
+
+#[test]
 fn a_crate_is_compiled_again_with_the_files_of_the_users_build() {
     let top = project_with_writer("early", "macro");
     let test = "#[test] fn read_it_early() { assert_eq!(tools::import!(), 2); }";
