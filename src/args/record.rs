@@ -191,7 +191,7 @@ impl RecordedBuildArgs {
         given.truncate(given.iter().take_while(|own| *own != "--").count());
         given.retain(|own| own != "--no-run");
 
-        // Cargo refuses `--no-run` for doctests, but it can list them.
+        // Cargo refuses `--no-run` for doctests. The ordinary build ends rustdoc early instead.
         let has_doctests_only = subcommand == ["test"] && given.iter().any(|own| own == "--doc");
         let mut arguments: Vec<OsString> = match subcommand {
             ["run" | "build"] => vec!["build".into()],

@@ -98,6 +98,7 @@ impl StepPlan {
             configured: &here,
             target: parent,
         };
+        // The scheduler has no dependencies, and the user may have asked for no network.
         let options = BuildOptions {
             offline: true,
             ..BuildOptions::default()
@@ -158,12 +159,13 @@ impl PrivateSteps {
     }
 
     pub(super) fn make_users_build(&self) -> io::Result<()> {
-        match self.users_build.make() {
-            Ok(made) if !made.has_failed => Ok(()),
-            _ => Err(io::Error::other(
+        let made = self.users_build.make();
+        if self.users_build.failure.get().is_some() {
+            return Err(io::Error::other(
                 "the ordinary build has failed; it comes first, for the files of your build scripts and macros",
-            )),
+            ));
         }
+        made.map(drop)
     }
 
     /// Returns `true`, once, if a step has stopped cargo before any test or program has run.
