@@ -601,3 +601,24 @@ fn a_rule_of_the_author_shows_no_cause_and_ignores_a_branch_that_unwinds() {
         .assert_exit(0, "VERIFIED ")
         .assert_exit(0, "**Cause, according to the author.** Gremlins. No finding or run of this audit shows a bug.");
 }
+
+#[test]
+fn an_accepted_cycle_is_named_where_it_is_left() {
+    let source = |first: &str, second: &str| {
+        format!(
+            "pub struct Bank {{ a: std::sync::Mutex<u32>, b: std::sync::Mutex<u32> }}
+            impl Bank {{
+                pub fn forward(&self) {{ let _a = self.a.lock(); drop(self.b.lock()); }}
+                pub fn back(&self) {{ let _x = self.{first}.lock(); drop(self.{second}.lock()); }}
+                pub fn total(&self) {{ let _b = self.b.lock(); drop(self.a.lock()); }}
+            }}"
+        )
+    };
+    let scratch = Scratch::new("verdicts-accepted-cycle");
+    scratch.package(&source("b", "a"));
+    scratch.run(&["baseline"]).assert_exit(0, "");
+    scratch.commit();
+    scratch.package(&source("a", "b")).commit();
+    one_command(&scratch, "HEAD", &["--format=markdown"])
+        .assert_exit(0, "`Bank::total` locks `a` while it holds `b`");
+}

@@ -472,3 +472,65 @@ fn a_claim_in_doubt_does_not_excuse_old_code() {
         + "pub fn set(kiln: &mut Kiln) { kiln.read = |it| *it.heat.lock().unwrap(); }";
     later(&scratch, &hidden).assert_exit(3, "REFUTED");
 }
+
+/// Returns a project with the audit `out` of a fix.
+fn audited(name: &str, before: &str, after: &str) -> Scratch {
+    let scratch = Scratch::new(&format!("watches-{name}"));
+    scratch.package(before).commit();
+    scratch.package(after).commit();
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
+    scratch
+}
+
+#[test]
+fn a_finding_that_no_claim_rules_out_may_not_return_by_other_lines() {
+    let source = |name: &str, condition: &str, rest: &str| {
+        format!(
+            "pub struct Depot {{ shelf: std::sync::Mutex<Vec<u32>> }}
+            impl Depot {{
+                pub fn {name}(&self, item: u32) {{
+                    let mut shelf = self.shelf.lock().unwrap();
+                    if {condition} {{ shelf.push(item); }}
+                    {rest}
+                }}
+                pub fn is_full(&self) -> bool {{ self.shelf.lock().unwrap().len() >= 100 }}
+                pub fn count(&self) -> usize {{ self.shelf.lock().unwrap().len() }}
+            }}"
+        )
+    };
+    let accepted = "// interlock: allow(reentrant-lock): no item has that number
+        if item == u32::MAX { self.count(); }";
+    for (name, rest) in [("restock", accepted), ("refill", "")] {
+        let before = source("restock", "!self.is_full()", rest);
+        let scratch = audited(name, &before, &source(name, "shelf.len() < 100", rest));
+        let later = |condition| {
+            let source = source(name, condition, rest);
+            scratch.package(&source).run(&["audit", "out"])
+        };
+        later("shelf.len() < 200").assert_exit(0, "has been edited");
+        later("self.count() < 100").assert_exit(3, "has a finding again");
+    }
+}
+
+#[test]
+fn a_wake_up_of_the_wrong_waiters_is_known_under_any_names() {
+    let source = |(awaited, other): (&str, &str), woken: &str| {
+        format!(
+            "use std::sync::{{Condvar, Mutex}};
+            pub struct Queue {{ items: Mutex<Vec<u8>>, {awaited}: Condvar, {other}: Condvar }}
+            impl Queue {{
+                pub fn pop(&self) {{
+                    let mut items = self.items.lock().unwrap();
+                    while items.is_empty() {{ items = self.{awaited}.wait(items).unwrap(); }}
+                    items.remove(0);
+                    self.{woken}.notify_one();
+                }}
+            }}"
+        )
+    };
+    let (old, new) = (("not_empty", "not_full"), ("readable", "writable"));
+    let scratch = audited("wrong-waiters", &source(old, old.0), &source(old, old.1));
+    let later = |woken| scratch.package(&source(new, woken)).run(&["audit", "out"]);
+    later(new.1).assert_exit(0, "has been edited");
+    later(new.0).assert_exit(3, "from before the fix again");
+}

@@ -19,7 +19,10 @@ pub(super) fn outranks(result: &ClaimResult, edit: &Watched) -> bool {
     let mut undos = result.claim.bugs.iter().filter_map(|bug| bug.by.undo());
     let is_piece = undos.any(|undo| undo.pieces.contains(&watch.function));
     // A claim that holds may be about another line of the function.
-    if !result.verdict.kind().holds() || !watch.removed_lines.is_empty() {
+    if !result.verdict.kind().holds()
+        || !watch.removed_lines.is_empty()
+        || edit.returned_bug.is_some()
+    {
         return is_piece && result.verdict == Verdict::Refuted;
     }
 
@@ -56,10 +59,15 @@ pub(super) fn refutation(watched: &[Watched]) -> Option<ClaimResult> {
         evidence,
         ..Outcome::without_sites(Status::Fail)
     };
+    let mut failures = watched.iter().filter(|it| it.is_failure);
+    let bug = match failures.any(|it| it.returned_bug.is_none()) {
+        true => "The code from before the fix is back",
+        false => "A finding that the fix removed is back",
+    };
     Some(ClaimResult {
         claim,
         account: Account {
-            bug: Some("The code from before the fix is back".to_owned()),
+            bug: Some(bug.to_owned()),
             ..Account::default()
         },
         verdict: Verdict::Refuted,
@@ -88,6 +96,16 @@ pub(super) fn refutation(watched: &[Watched]) -> Option<ClaimResult> {
 
 fn evidence(edit: &Watched) -> Evidence {
     let Watch { function, file, .. } = &edit.watch;
+    if let Some(found) = &edit.returned_bug {
+        let message = format!(
+            "`{function}` has a finding again, like one that the fix removed: {}",
+            found.message
+        );
+        return Evidence {
+            message,
+            ..found.clone()
+        };
+    }
     if let Some(place) = &edit.place {
         let message = match &edit.returned_line {
             Some(line) => format!(

@@ -17,6 +17,9 @@ pub(crate) const REENTRIES: [&str; 4] = [
     "dashmap-guard-reentry",
 ];
 
+/// The lint about cycles of locks.
+pub(crate) const INVERSION: &str = "lock-order-inversion";
+
 /// The analyses of one build of the audited code. The code may have been edited by a control, which
 /// puts a bug back.
 pub(crate) struct Analysis<'w> {

@@ -6,11 +6,12 @@
 
 mod batches;
 mod hiding;
-mod new_names;
+pub(crate) mod new_names;
 mod plan;
 pub(crate) mod removed_lines;
 pub(crate) mod undo;
 pub(crate) mod watch;
+pub(crate) mod watched_bugs;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -8,6 +8,7 @@ use interlock_source::internal::has_field;
 use interlock_source::{Function, Workspace};
 
 use crate::base::words::{is_name, tokens};
+use crate::manifest::diff::code_digest;
 
 /// The keywords that can stand where a variable could.
 const KEYWORDS: [&str; 24] = [
@@ -114,6 +115,23 @@ impl Tokens {
                 && matches!(&pair[0], Token::Other(word) if word == "let" || word == "mut")
         })
     }
+}
+
+/// Returns the shape of the old version of a function, if a fix has only changed which of its objects it uses where.
+/// No comparison of lines tells that from a rename.
+pub(crate) fn old_shape(old: &str, new: &str) -> Option<String> {
+    let is_alike = Tokens::of(new).count_alike(&Tokens::of(old)) > 0;
+    Some(shape(old)).filter(|old| is_alike && *old != shape(new))
+}
+
+/// Returns a digest of a function in which each variable and field stands for the place of its first use.
+pub(super) fn shape(function: &str) -> String {
+    let tokens = Tokens::of(function).0;
+    let words = tokens.iter().map(|token| match token {
+        Token::Other(text) => text.clone(),
+        name => format!("v{}", tokens.iter().take_while(|it| *it != name).count()),
+    });
+    code_digest(&Vec::from_iter(words).join(" "))
 }
 
 /// Returns `true` if the type of which `function` is a method has a field.

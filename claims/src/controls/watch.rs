@@ -1,14 +1,16 @@
 //! Watched edits: the changes of a fix that no witness has shown to fix a bug.
 //!
-//! A watch proves nothing. It fails an audit only if the old code is back, and any other change of
+//! A watch proves nothing. It fails an audit only if the old code or its finding is back, and any other change of
 //! its function is a remark.
 
 use interlock_model_runner::internal::story::Site;
 use interlock_source::internal::Behaviour;
 use interlock_source::{Function, Workspace};
 
-use super::new_names::{Tokens, is_field_of};
+use super::new_names::{Tokens, is_field_of, shape};
+use crate::base::analysis::Analysis;
 use crate::base::callee::bare_name;
+use crate::base::evidence::Evidence;
 use crate::events::{Role, Trace};
 use crate::manifest::Watch;
 use crate::manifest::diff::{N_KNOWN_CHARS_MIN, code_digest, key};
@@ -25,10 +27,12 @@ pub struct Watched {
     pub state: WatchState,
     /// The changed line or its function, unless that is gone.
     pub place: Option<Place>,
-    /// `true` if the old code is back in a way that fails the audit.
+    /// `true` if the old code or its bug is back in a way that fails the audit.
     pub is_failure: bool,
     /// The removed line that is back, if the rest of the function is not as it was.
     pub returned_line: Option<String>,
+    /// A finding like one that the fix has removed, if that alone fails the audit.
+    pub returned_bug: Option<Evidence>,
 }
 
 /// The fate of a watched edit.
@@ -76,6 +80,12 @@ pub(crate) fn judge(
             edit.state = WatchState::Gone;
         }
     }
+
+    let analysis = Analysis::of(workspace, None);
+    for edit in all.iter_mut().filter(|it| !it.is_failure) {
+        edit.returned_bug = edit.watch.returned_bug(&analysis);
+        edit.is_failure = edit.returned_bug.is_some() && !is_decided(edit);
+    }
     all
 }
 
@@ -108,6 +118,7 @@ impl Watched {
                 place: Some(place_of_line(workspace, function, first)),
                 is_failure: false,
                 returned_line: Some(line.code.replace('\n', " ")),
+                returned_bug: None,
             };
         }
         Watched {
@@ -116,6 +127,7 @@ impl Watched {
             place: found.map(|(_, function)| place_of_line(workspace, function, &watch.code)),
             is_failure: false,
             returned_line: None,
+            returned_bug: None,
         }
     }
 }
@@ -127,6 +139,15 @@ impl Watch {
         self.file == site.file
             && !self.is_addition()
             && format!("::{}", self.function).ends_with(&format!("::{}", site.function))
+    }
+
+    fn returned_bug(&self, analysis: &Analysis<'_>) -> Option<Evidence> {
+        let workspace = analysis.workspace;
+        let finding = self.bugs.iter().find_map(|bug| {
+            let mut functions = self.functions(workspace).into_iter();
+            functions.find_map(|function| bug.returned(analysis, &function.path))
+        })?;
+        Some(Evidence::of_finding(workspace, finding))
     }
 
     /// Returns the functions that the watch may mean.
@@ -191,7 +212,10 @@ impl Watch {
         };
         if digest == self.new_digest {
             WatchState::InPlace
-        } else if digest == self.old_digest || self.diff.as_ref().is_some_and(is_undone) {
+        } else if digest == self.old_digest
+            || self.diff.as_ref().is_some_and(is_undone)
+            || (self.old_shape.as_ref()).is_some_and(|old| *old == shape(text))
+        {
             WatchState::OldCode
         } else {
             WatchState::Edited

@@ -8,16 +8,16 @@ use interlock_lockgraph::Witness;
 use interlock_source::{Span, Workspace};
 
 use super::findings::{culprit, overlap};
-use super::nestings::INVERSION;
 use super::progress::{BugId, BugPath, Edge, Progress, Side, progress, progress_of_aim};
 use super::renames::Renames;
 use super::scoping::Scoping;
 use crate::Place;
-use crate::base::analysis::{Analysis, LintGroup, REENTRIES};
+use crate::base::analysis::{Analysis, INVERSION, LintGroup};
 use crate::base::callee::bare_name;
 use crate::base::evidence::Evidence;
 use crate::base::nearest::field_name;
 use crate::base::points::points;
+use crate::controls::watched_bugs::kind_of;
 use crate::events::difference::FunctionChange;
 
 /// A function that tells for each finding of the fixed code whether the user's baseline or levels accept it.
@@ -326,10 +326,7 @@ fn id_of(finding: &Finding) -> BugId {
         objects.extend(finding.subject.clone());
     }
     BugId {
-        kind: match finding.lint.id {
-            lint if REENTRIES.contains(&lint) => REENTRIES[0],
-            lint => lint,
-        },
+        kind: kind_of(finding),
         objects,
         edges: BTreeSet::new(),
     }

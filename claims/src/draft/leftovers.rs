@@ -113,10 +113,18 @@ impl Change<'_, '_> {
             .iter()
             .filter(|bug| !bug.before.is_empty() && self.incomplete_claim(bug).is_none())
         {
+            // The corrected function may now make the other edge of the cycle.
+            let has_thinned = |path: &FoundPath<'_>| {
+                let n_alike = |side: &[FoundPath<'_>]| {
+                    let edges = side.iter().map(|it| &it.record.edge);
+                    edges.filter(|edge| **edge == path.record.edge).count()
+                };
+                n_alike(&bug.after) < n_alike(&bug.before)
+            };
             let is_near = |path: &&FoundPath<'_>| {
                 let is_changed =
                     is_changed(&path.record.function) || is_changed(&path.finding.primary.item);
-                let has_lost_path = bug.after.len() < bug.before.len();
+                let has_lost_path = bug.after.len() < bug.before.len() || has_thinned(path);
                 // A note is named if its like counts as a witness of the fix.
                 path.record.level >= Level::Warn && (is_changed || has_lost_path)
                     || bug
@@ -128,7 +136,7 @@ impl Change<'_, '_> {
                 .after
                 .iter()
                 .filter(is_near)
-                .min_by_key(|path| !is_changed(&path.record.function))
+                .min_by_key(|path| (!has_thinned(path), !is_changed(&path.record.function)))
             {
                 let mut warning = path.summary(self.after.workspace);
                 warning

@@ -14,12 +14,10 @@ use super::progress::Edge;
 use super::suspects::Suspect;
 use super::{DraftClaim, effects, findings};
 use crate::Method;
-use crate::base::analysis::LintGroup;
+use crate::base::analysis::{INVERSION, LintGroup};
 use crate::base::callee::bare_name;
 use crate::base::points::points;
 use crate::checks::acquired_before::nesting;
-
-pub(super) const INVERSION: &str = "lock-order-inversion";
 
 /// A function that waits for one lock while it holds another, or the same.
 struct Nesting<'w> {

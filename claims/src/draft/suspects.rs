@@ -18,7 +18,7 @@ use super::candidates::{Candidate, Rejection, Trial};
 use super::findings::overlap;
 use super::fix::Change;
 use super::{Draft, effects, findings, nestings};
-use crate::base::analysis::{LintGroup, REENTRIES};
+use crate::base::analysis::{INVERSION, LintGroup, REENTRIES};
 use crate::base::callee::Callee;
 use crate::base::points::points;
 use crate::events::difference::{ChangeKind, EventChange, FunctionChange};
@@ -218,7 +218,7 @@ impl Suspect {
 }
 
 fn is_cycle(finding: &Finding) -> bool {
-    finding.lint.id == nestings::INVERSION
+    finding.lint.id == INVERSION
 }
 
 impl Change<'_, '_> {

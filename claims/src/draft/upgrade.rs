@@ -298,6 +298,8 @@ fn of_stored_diff(undo: &Undo) -> Option<Watch> {
         fails: true,
         old_digest: None,
         new_digest: None,
+        old_shape: None,
+        bugs: Vec::new(),
         diff: Some(diff.clone()),
         lookalikes: Vec::new(),
         n_old_calls: 0,

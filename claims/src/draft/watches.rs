@@ -2,17 +2,22 @@
 
 use std::collections::BTreeSet;
 
+use interlock_lints::internal::Finding;
 use interlock_source::{Function, Span, Workspace};
 
-use super::fix::counterpart;
+use super::findings::culprit;
+use super::fix::{Change, counterpart};
+use crate::base::analysis::{Analysis, LintGroup};
 use crate::base::callee::bare_name;
+use crate::controls::new_names::old_shape;
 use crate::controls::removed_lines::removed_lines;
 use crate::controls::watch::count_inserted_calls;
+use crate::controls::watched_bugs::{Part, parts};
 use crate::events::Trace;
 use crate::events::difference::{ChangedPlace, EventChange, FunctionChange};
-use crate::manifest::Watch;
 use crate::manifest::diff::{code_digest, key};
 use crate::manifest::subject::{counted, symbol_of};
+use crate::manifest::{Watch, WatchedBug};
 use crate::{Diff, Place};
 
 /// The number of changes of one function that are put into words.
@@ -56,6 +61,39 @@ pub(crate) fn watches(
     }
     add_lines_of_predecessors(workspaces, differences, &mut all);
     all
+}
+
+/// Gives each watch the findings that its function has lost, unless the old steps of a claim, `claimed`, are theirs.
+/// A new function answers for the removed ones of its file.
+pub(super) fn add_bugs(change: &Change<'_, '_>, claimed: &[&Place], watches: &mut [Watch]) {
+    let (before, after) = change.workspaces();
+    let is_step = |place: &interlock_lints::Place| {
+        (claimed.iter()).any(|step| {
+            step.item == place.item && step.range.start.line == place.span.range.start.line
+        })
+    };
+    let is_claimed = |finding: &Finding| is_step(culprit(finding)) && is_step(&finding.primary);
+    let removed = removed_functions((before, after), &change.differences);
+    for watch in watches {
+        let [new] = after.find_functions(&watch.function)[..] else {
+            continue;
+        };
+        let edited = change.differences.iter().find(|it| it.after == Some(new));
+        let old_parts = match edited.and_then(|it| it.before) {
+            Some(old) => warnings_in(change.before, old),
+            None => (removed.iter().map(|(old, _)| *old))
+                .filter(|old| before.file(old.span.file).path == watch.file)
+                .flat_map(|old| warnings_in(change.before, old))
+                .collect(),
+        };
+        let new_parts = warnings_in(change.after, new);
+        watch.bugs = WatchedBug::lost((&old_parts, &new_parts), &is_claimed);
+    }
+}
+
+fn warnings_in<'a>(analysis: &'a Analysis<'_>, function: &Function) -> Vec<Part<'a>> {
+    let groups = [LintGroup::Guards, LintGroup::Default];
+    parts(analysis, &groups, &function.path)
 }
 
 /// Gives the watch of a new function the lines that it lacks of a removed one, whose place it has taken.
@@ -188,6 +226,7 @@ fn of_function(
     if watch.fails {
         watch.diff = Diff::between(after.text(new.span), before.text(old.span))
             .filter(|diff| (1..=N_DIFF_LINES_MAX).contains(&diff.n_lines()));
+        watch.old_shape = old_shape(before.text(old.span), after.text(new.span));
     }
     if !difference.changes.is_empty() {
         for (line, span) in removed_lines(workspaces, (old, new), &difference.touched) {
@@ -233,6 +272,8 @@ fn plain(
         fails: false,
         old_digest: old_text.map(code_digest),
         new_digest: new_text.map(code_digest),
+        old_shape: None,
+        bugs: Vec::new(),
         diff: None,
         removed_lines: Vec::new(),
         lookalikes: Vec::new(),

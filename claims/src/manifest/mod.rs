@@ -23,7 +23,7 @@ pub use method::{
 };
 pub use terms::{
     Account, AlikeLines, FixOutline, Leads, PublicFunction, RemovedLine, Terms, Unguarded, Watch,
-    parse_with_terms,
+    WatchedBug, parse_with_terms,
 };
 pub use undo::{OldCode, Undo, UndoEdit};
 pub use verdict_kind::VerdictKind;

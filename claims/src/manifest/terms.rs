@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use interlock_source::internal::PublicSignature;
 
+use interlock_lints::{Level, lints};
+
 use super::table::Table;
 use super::{Build, Manifest, ManifestError};
 use crate::base::evidence::Evidence;
@@ -66,6 +68,10 @@ pub struct Watch {
     pub old_digest: Option<String>,
     /// Its digest after the fix, unless the fix removes it.
     pub new_digest: Option<String>,
+    /// The digest of the old function without the names of its variables and fields, if the new one has another.
+    pub old_shape: Option<String>,
+    /// The bugs that the fix has removed from the function, and that no claim rules out.
+    pub bugs: Vec<WatchedBug>,
     /// The lines that turn the new code into the old.
     pub diff: Option<Diff>,
     /// The lines whose return fails the audit, whatever else has changed.
@@ -77,6 +83,18 @@ pub struct Watch {
     pub n_old_calls: usize,
     /// For a new function, the number of functions that its file had before.
     pub n_old_functions: usize,
+}
+
+/// A kind of finding that a fix has removed from a watched function.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WatchedBug {
+    /// The lint.
+    pub lint: String,
+    /// The level from which a finding counts.
+    pub level: Level,
+    /// The number of such findings that the fix has left, without those that a comment accepts.
+    pub n_kept: usize,
 }
 
 /// A line that synchronises, and that a fix has removed or changed.
@@ -263,6 +281,23 @@ fn read_watch(table: &Table<'_>) -> Watch {
         entry.reject_unknown_keys();
         line
     };
+    let bug = |entry: &Table<'_>| {
+        let lint = entry.required("lint");
+        if lints().all(|known| known.id != lint.value) {
+            let message = format!("there is no lint `{}`", lint.value);
+            entry.document.problem(lint.line, message);
+        }
+        let bug = WatchedBug {
+            lint: lint.value,
+            level: match entry.flag("warnings") {
+                Some(true) => Level::Warn,
+                _ => Level::Deny,
+            },
+            n_kept: entry.count("kept").unwrap_or(0),
+        };
+        entry.reject_unknown_keys();
+        bug
+    };
     let watch = Watch {
         function: table.required("function").value,
         file: table.required("file").value,
@@ -271,6 +306,8 @@ fn read_watch(table: &Table<'_>) -> Watch {
         fails: table.flag("fails") != Some(false),
         old_digest: table.optional("old_digest"),
         new_digest: table.optional("new_digest"),
+        old_shape: table.optional("old_shape"),
+        bugs: Vec::from_iter(table.tables("bug", "`[[watch.bug]]`").iter().map(bug)),
         diff,
         removed_lines: table
             .tables("removed", "`[[watch.removed]]`")

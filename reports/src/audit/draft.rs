@@ -6,6 +6,7 @@ use interlock_claims::internal::{Build, FixOutline, ListedLine, Undo, Watch};
 use interlock_claims::{
     Assumed, Bound, CheckKind, Draft, DraftClaim, DraftControl, EventRule, Method, OrderRule,
 };
+use interlock_lints::Level;
 
 use crate::story::parting::parting_sentences;
 use crate::text::visible::visible_line;
@@ -51,6 +52,7 @@ pub fn audit_watches(watches: &[Watch]) -> String {
         text += &key("code", &watch.code);
         text.extend(watch.old_digest.as_ref().map(|it| key("old_digest", it)));
         text.extend(watch.new_digest.as_ref().map(|it| key("new_digest", it)));
+        text.extend(watch.old_shape.as_ref().map(|it| key("old_shape", it)));
         if !watch.lookalikes.is_empty() {
             text += &list("lookalikes", &watch.lookalikes);
         }
@@ -69,6 +71,11 @@ pub fn audit_watches(watches: &[Watch]) -> String {
                 .as_ref()
                 .map(|diff| source("diff", &diff.to_string())),
         );
+        for bug in &watch.bugs {
+            text += &format!("\n[[watch.bug]]\n{}", key("lint", &bug.lint));
+            text.extend((bug.level < Level::Deny).then_some("warnings = true\n"));
+            text.extend((bug.n_kept > 0).then(|| format!("kept = {}\n", bug.n_kept)));
+        }
         for line in &watch.removed_lines {
             text += &format!("\n[[watch.removed]]\n{}", paragraph("code", &line.code));
             text.extend(line.replacement.as_ref().map(|it| key("replacement", it)));

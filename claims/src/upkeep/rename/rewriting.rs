@@ -46,7 +46,7 @@ impl Content {
             ) => Content::Code,
             ("target" | "build" | "override" | "old_code" | "lines", _)
             | ("fix", "commit" | "parent" | "message")
-            | ("watch", "old_digest" | "new_digest")
+            | ("watch", "old_digest" | "new_digest" | "old_shape")
             | ("control", "symptom" | "bug" | "patch" | "commit" | "files")
             | (
                 _,

@@ -383,7 +383,8 @@ impl<'a> Section<'a> {
             .controls
             .iter()
             .flat_map(|control| &control.failed_checks);
-        self.page.fix.is_some()
+        // A claim that an author has added to a draft has no account.
+        self.page.fix.is_some() && self.result.account.bug.is_some()
             || failed
                 .filter(|idx| **idx < claim.methods.len())
                 .any(is_witness)

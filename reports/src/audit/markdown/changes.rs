@@ -144,6 +144,7 @@ fn row(links: &Links, edit: &Watched) -> String {
         place += &format!(", {}", links.cell(&at.file, at.range.start.line));
     }
     let since = match edit.state {
+        _ if edit.returned_bug.is_some() => ". **Its finding is back**",
         WatchState::InPlace => "",
         WatchState::OldCode => ". **The old code is back**",
         WatchState::Edited => ". **Edited again since**",

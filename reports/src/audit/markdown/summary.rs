@@ -250,8 +250,12 @@ fn finding(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
     if let [only] = sections
         && only.result.claim.methods == [Method::Watches]
     {
-        return "No bug was established for this fix, but code that it replaced is back."
-            .to_owned();
+        let watched = &page.report.audit.watched;
+        return match watched.iter().any(|it| it.returned_bug.is_some()) {
+            true => "The fix removed a finding, and today's code has one like it again.",
+            false => "No bug was established for this fix, but code that it replaced is back.",
+        }
+        .to_owned();
     }
     if sections.iter().any(|it| !it.result.verdict.kind().holds()) {
         let counts = VerdictKind::ALL.iter().filter_map(|kind| {
