@@ -74,11 +74,7 @@ impl<'a> Bench<'a> {
         file: FileId,
         aims: Vec<SourceLines>,
     ) -> anyhow::Result<Bench<'a>> {
-        let target = sources
-            .project
-            .target_directory
-            .join("interlock")
-            .join("prove");
+        let target = sources.project.tool_directory().join("prove");
         let lock = std::fs::create_dir_all(&target)
             .and_then(|()| File::create(target.join("lock")))
             .with_context(|| format!("failed to write to {}", target.display()))?;
@@ -246,6 +242,9 @@ impl<'a> Bench<'a> {
             ("CARGO_TARGET_DIR", self.target.display().to_string()),
             ("CARGO_TERM_COLOR", "never".to_owned()),
         ];
+        // The copy stays out of the user's `build.build-dir`. Cargo would read a brace as the start of a template.
+        let builds = Some(self.target.display().to_string()).filter(|it| !it.contains(['{', '}']));
+        variables.extend(builds.map(|folder| ("CARGO_BUILD_BUILD_DIR", folder)));
         variables.extend(["TMPDIR", "TMP", "TEMP"].map(|name| (name, scratch.clone())));
         let jobs = self.args.workspace.build.n_threads;
         variables.extend(jobs.map(|n_jobs| ("CARGO_BUILD_JOBS", n_jobs.to_string())));

@@ -1,7 +1,7 @@
 //! The stored proofs of a workspace: one file for each proven finding, in the target directory.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use interlock_lints::internal::{Finding, HelpKind};
@@ -11,6 +11,9 @@ use interlock_source::{Project, Sources, Workspace};
 use crate::args::WorkspaceArgs;
 use crate::levels::Levels;
 use crate::output::write_file;
+
+/// The folder of the proofs, in the tool's directory.
+const FOLDER: &str = "proofs";
 
 /// The proofs of one workspace.
 pub(crate) struct Records {
@@ -27,11 +30,7 @@ impl Records {
         Records {
             project: Arc::clone(&sources.project),
             cfgs,
-            folder: sources
-                .project
-                .target_directory
-                .join("interlock")
-                .join("proofs"),
+            folder: sources.project.tool_directory().join(FOLDER),
         }
     }
 
@@ -43,10 +42,12 @@ impl Records {
         levels: &Levels,
         findings: &mut [Finding],
     ) -> Vec<String> {
+        let former = self.project.former_tool_directory().join(FOLDER);
         let mut remarks = Vec::new();
         for finding in findings.iter_mut() {
             let fingerprint = &finding.fingerprint;
-            let Some(bytes) = regular_file(self.folder.join(fingerprint)) else {
+            let stored = |folder: &Path| regular_file(folder.join(fingerprint));
+            let Some(bytes) = stored(&self.folder).or_else(|| stored(&former)) else {
                 continue;
             };
             let text = String::from_utf8_lossy(&bytes);

@@ -16,6 +16,9 @@ use crate::output::write_file;
 /// The file that names the locks for the processes of one folder.
 const NAMES: &str = "names";
 
+/// The name of the folder of the latest run.
+const LATEST: &str = "record";
+
 /// The separator of the digest and the files in a record's `source`.
 const SEPARATOR: &str = "|";
 
@@ -23,13 +26,16 @@ const SEPARATOR: &str = "|";
 pub(crate) struct Store {
     root: PathBuf,
     parent: PathBuf,
+    /// The folder in which 0.3.0 has left its latest run.
+    former_latest: PathBuf,
 }
 
 impl Store {
     pub(crate) fn of(sources: &Sources) -> Store {
         Store {
             root: sources.project.root.clone(),
-            parent: sources.project.target_directory.join("interlock"),
+            parent: sources.project.tool_directory(),
+            former_latest: sources.project.former_tool_directory().join(LATEST),
         }
     }
 
@@ -60,7 +66,7 @@ impl Store {
 
     /// Returns the folder for a new run. Without a chosen one, it removes the latest run.
     pub(super) fn begin_run(&self, chosen: Option<&Path>, names: &str) -> anyhow::Result<PathBuf> {
-        let latest = self.latest();
+        let latest = self.parent.join(LATEST);
         if chosen.is_none() && latest.exists() {
             std::fs::remove_dir_all(&latest)
                 .with_context(|| format!("failed to remove {}", latest.display()))?;
@@ -136,7 +142,11 @@ impl Store {
 
     /// Returns the folder of the latest run.
     pub(crate) fn latest(&self) -> PathBuf {
-        self.parent.join("record")
+        let latest = self.parent.join(LATEST);
+        match latest.exists() {
+            true => latest,
+            false => self.former_latest.clone(),
+        }
     }
 
     /// Reads a source file. Line ends may differ between the machines of one record.

@@ -4,6 +4,7 @@ use std::fs;
 
 use super::explore_build_steps::{project_with_writer, run_in_user};
 use super::harness::Scratch;
+use super::support::recipe::bash;
 
 #[test]
 fn a_build_script_changes_only_what_it_would_under_cargo() {
@@ -113,13 +114,17 @@ fn the_files_of_a_path_dependency_are_those_that_cargo_would_have() {
     let script = r#"fn main() {
         println!("cargo:rerun-if-env-changed=LIMIT");
         let limit = std::env::var("LIMIT").unwrap();
-        if std::fs::read_to_string("../user/limit").ok() != Some(limit.clone()) {
-            std::fs::write("../user/limit", limit).unwrap();
+        if std::fs::read_to_string("limit").ok() != Some(limit.clone()) {
+            std::fs::write("limit", limit).unwrap();
         }
     }"#;
     let manifest =
         "package.name = 'user'\nworkspace = {}\ndependencies.sibling.path = '../sibling'";
+    // The file is outside the project, so only the ordinary build can tell that it is stale.
+    let test = r#"#[test] fn reads() { assert_eq!(std::fs::read_to_string("../sibling/limit").unwrap(), "1"); }"#;
+    bash(&top, "git init -q user").assert_exit(0, "");
     top.write("user/Cargo.toml", manifest)
+        .write("user/src/lib.rs", test)
         .write(
             "sibling/Cargo.toml",
             "package.name = 'sibling'\nworkspace = {}",
@@ -201,4 +206,26 @@ fn a_macro_that_writes_only_what_differs_leaves_no_stale_file() {
     let commands = r#"export LIMIT=2; cargo test --lib; "$TOOL" test --lib; LIMIT=1 cargo test --lib; "$TOOL" test --lib"#;
     run_in_user(&top, commands).assert_exit(101, r#"left: "2""#);
     assert_eq!(top.read("user/limit"), "2");
+}
+
+#[test]
+fn with_a_build_dir_no_command_makes_a_script_due() {
+    let top = Scratch::new("recorded-build-dir");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=.");
+        std::fs::write("../limit", "1").unwrap();
+    }"#;
+    let settings = "build.build-dir = '{workspace-root}/../builds/{workspace-path-hash}'";
+    top.write("user/Cargo.toml", "package.name = 'user'\nworkspace = {}")
+        .write("user/.cargo/config.toml", settings)
+        .write("user/build.rs", script)
+        .write("user/src/lib.rs", "#[test] fn passes() {}");
+    run_in_user(&top, "for _ in 1 2 3; do cargo test --lib; done").assert_exit(0, "");
+
+    top.write("limit", "21");
+    for command in ["check", "test --lib", "test --lib --explore"] {
+        let commands = format!(r#""$TOOL" {command} && cargo test --lib"#);
+        run_in_user(&top, &commands).assert_exit(0, "passes ... ok");
+        assert_eq!(top.read("limit"), "21", "{command}");
+    }
 }

@@ -79,6 +79,7 @@ pub(super) fn run(words: &[OsString]) -> io::Result<ExitStatus> {
     PrivateCopies::prepare(&Places {
         root: &std::env::current_dir()?,
         target: folder,
+        intermediates: None,
         tool: &launchers,
         build: folder,
     })?

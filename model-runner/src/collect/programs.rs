@@ -122,11 +122,18 @@ impl OrdinaryBuild<'_> {
 
     /// Returns `true` if an earlier build has left one of the `files` of any member's target, for any profile.
     fn has_built(&self, files: fn(&Target) -> Vec<String>) -> bool {
-        let mut builds = self.workspace.target.with_file_name("");
-        builds.extend(&self.workspace.flags.target);
+        let intermediates = self.workspace.target.with_file_name("");
+        let builds = [self.workspace.cargo_target.clone(), intermediates].map(|mut folder| {
+            folder.extend(&self.workspace.flags.target);
+            folder
+        });
         let targets = (self.workspace.packages.iter()).flat_map(|package| &package.targets);
         let names = Vec::from_iter(targets.flat_map(files));
-        let profiles = std::fs::read_dir(builds).into_iter().flatten().flatten();
+        let profiles = builds
+            .iter()
+            .flat_map(std::fs::read_dir)
+            .flatten()
+            .flatten();
         let mut folders = profiles
             .flat_map(|profile| ["", "deps", "examples"].map(|name| profile.path().join(name)));
         folders.any(|folder| names.iter().any(|name| folder.join(name).is_file()))

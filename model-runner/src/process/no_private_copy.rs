@@ -15,6 +15,7 @@ pub(crate) enum PrivateCopy {}
 pub(crate) struct Places<'a> {
     pub(crate) root: &'a Path,
     pub(crate) target: &'a Path,
+    pub(crate) intermediates: Option<&'a Path>,
     pub(crate) tool: &'a Path,
     pub(crate) build: &'a Path,
 }

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::UNIX_EPOCH;
 
-use interlock_source::internal::RealPath;
+use interlock_source::internal::{RealPath, tool_directory};
 
 use super::private_folder::{
     ANNOUNCED_LINK, CopyRequest, Expected, FOLDER_VARIABLE, Keeping, Part, PrivateFolder,
@@ -24,8 +24,10 @@ const FOLDERS: &str = "private";
 /// The directories of a workspace and of its build.
 pub(crate) struct Places<'a> {
     pub(crate) root: &'a Path,
-    /// Cargo's target directory, and the tool's own in that.
     pub(crate) target: &'a Path,
+    /// Cargo's `build.build-dir`.
+    pub(crate) intermediates: Option<&'a Path>,
+    /// The tool's own directory, in one of those two.
     pub(crate) tool: &'a Path,
     /// The directory of the instrumented build, which this command has locked.
     pub(crate) build: &'a Path,
@@ -49,7 +51,9 @@ pub(crate) struct PrivateCopy {
 impl PrivateCopies {
     /// Clears up after killed commands. A file that changes from now on is not written back.
     pub(crate) fn prepare(places: &Places<'_>) -> io::Result<PrivateCopies> {
-        journal::recover(&places.tool.join("undo"))?;
+        for tool in [places.tool, &tool_directory(places.target, None)] {
+            journal::recover(&tool.join("undo"))?;
+        }
         let build = places.build.real_path()?;
         let folders = build.join(FOLDERS);
         for entry in fs::read_dir(&folders).into_iter().flatten().flatten() {
@@ -59,12 +63,15 @@ impl PrivateCopies {
 
         let project = project_of(&places.root.real_path()?);
         let tool = places.tool.real_path()?;
-        // The target directory may be shared, and may even hold the project.
-        let target = places.target.real_path().ok();
-        let target = target.filter(|target| !project.starts_with(target));
+        // These directories may be shared, and may even hold the project.
+        let apart = |folder: &Path| {
+            let folder = folder.real_path().ok();
+            (folder.filter(|folder| !project.starts_with(folder))).unwrap_or_else(|| tool.clone())
+        };
         let since_1970 = UNIX_EPOCH.elapsed().unwrap_or_default();
         let request = CopyRequest {
-            target: target.unwrap_or_else(|| tool.clone()),
+            target: apart(places.target),
+            intermediates: apart(places.intermediates.unwrap_or(places.target)),
             project,
             build,
             caches: caches(),

@@ -70,6 +70,8 @@ pub(crate) struct CopyRequest {
     pub(crate) project: PathBuf,
     /// Cargo's target directory, which is no part of the project.
     pub(crate) target: PathBuf,
+    /// The same for cargo's intermediate files, if `build.build-dir` puts them elsewhere. Otherwise it is `target`.
+    pub(crate) intermediates: PathBuf,
     /// The directory of the instrumented build.
     pub(crate) build: PathBuf,
     /// The caches, such as those in cargo's home, of which nothing is worth keeping.
@@ -88,6 +90,13 @@ pub(crate) struct Expected {
     pub(crate) updated: BTreeSet<PathBuf>,
     /// Those that they have found, each with its inode.
     pub(crate) inputs: BTreeSet<(PathBuf, u64)>,
+}
+
+impl CopyRequest {
+    /// Returns `true` for a path in one of the two directories of cargo's builds.
+    pub(crate) fn is_built(&self, path: &Path) -> bool {
+        path.starts_with(&self.target) || path.starts_with(&self.intermediates)
+    }
 }
 
 impl Keeping {
@@ -157,6 +166,7 @@ impl PrivateFolder {
         let fixed = [
             &request.project,
             &request.target,
+            &request.intermediates,
             &request.build,
             &keeping,
             &request.replaced,
@@ -204,6 +214,7 @@ impl PrivateFolder {
             folder: self.0.clone(),
             project: next()?,
             target: next()?,
+            intermediates: next()?,
             build: next()?,
             keeping: match next()?.to_str() {
                 Some("Later") => Keeping::Later,

@@ -249,6 +249,7 @@ impl Binary {
         let copies = PrivateCopies::prepare(&Places {
             root: &self.folder,
             target: &private.folder,
+            intermediates: None,
             tool: scratch.path(),
             build: scratch.path(),
         })?;

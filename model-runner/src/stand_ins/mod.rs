@@ -144,11 +144,7 @@ pub fn overlay_with(
         .into_iter()
         .chain(also.iter().copied())
         .collect();
-    let root = metadata
-        .target_directory
-        .as_std_path()
-        .join("interlock")
-        .join("overlay");
+    let root = crate::suite::tool_directory_of(&metadata).join("overlay");
     let folders = packages
         .iter()
         .map(|package| (folder(package), folder_name(package)))

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 
 use cargo_metadata::{Dependency, DependencyKind, Metadata, Package, TargetKind};
 use interlock_source::LoadOptions;
+use interlock_source::internal::tool_directory;
 
 use crate::suite::cargo_flags::CargoFlags;
 use crate::suite::instrumented::Instrumented;
@@ -127,6 +128,12 @@ pub enum SuiteError {
     },
 }
 
+/// Returns the directory of the tool's own files for a workspace.
+pub(crate) fn tool_directory_of(metadata: &Metadata) -> PathBuf {
+    let build_directory = metadata.build_directory.as_ref().map(|it| it.as_std_path());
+    tool_directory(metadata.target_directory.as_std_path(), build_directory)
+}
+
 /// A workspace, as cargo describes it.
 #[derive(Clone, Debug)]
 pub struct ModelWorkspace {
@@ -137,6 +144,8 @@ pub struct ModelWorkspace {
     /// The flags of every build.
     #[doc(hidden)]
     pub flags: CargoFlags,
+    /// Cargo's own target directory.
+    pub(crate) cargo_target: PathBuf,
     pub(crate) packages: Vec<Package>,
     /// The original location of each package, by name, if this workspace was generated to rebuild
     /// them for the model checker.
@@ -164,7 +173,7 @@ impl ModelWorkspace {
         flags: CargoFlags,
     ) -> Result<ModelWorkspace, SuiteError> {
         let metadata: Metadata = flags.metadata_command(manifest).no_deps().exec()?;
-        let target = metadata.target_directory.as_std_path().join("interlock");
+        let target = tool_directory_of(&metadata);
         let mut default_members = Vec::new();
         if metadata.workspace_default_members.is_available() {
             for package in metadata.workspace_default_packages() {
@@ -181,6 +190,7 @@ impl ModelWorkspace {
             root: metadata.workspace_root.into(),
             target,
             flags,
+            cargo_target: metadata.target_directory.into(),
             packages: metadata.packages,
             overlaid: BTreeMap::new(),
             instrumented: None,
@@ -196,11 +206,7 @@ impl ModelWorkspace {
         overlaid: BTreeMap<String, OverlaidFrom>,
     ) -> Result<ModelWorkspace, SuiteError> {
         let generated = ModelWorkspace::load(Some(&root.join("Cargo.toml")))?;
-        let target = over
-            .target_directory
-            .as_std_path()
-            .join("interlock")
-            .join("overlaid");
+        let target = tool_directory_of(over).join("overlaid");
         let name = over
             .workspace_root
             .file_name()

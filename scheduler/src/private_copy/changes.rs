@@ -289,7 +289,7 @@ impl PrivateCopy {
         };
         let is_cached = match is_in_project {
             true => path != request.project && in_project.any(is_tagged),
-            false => path.starts_with(&request.target),
+            false => request.is_built(path),
         };
         let is_in_git = path
             .ancestors()

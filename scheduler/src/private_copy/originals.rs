@@ -21,8 +21,7 @@ pub(super) struct Original {
 
 /// The user's files, by their canonical paths.
 pub(super) struct Originals {
-    project: PathBuf,
-    target: PathBuf,
+    request: CopyRequest,
     /// `false` once the test has turned out to need what others write.
     remembers_project: bool,
     /// The remembered files, with `None` for a free name.
@@ -57,8 +56,7 @@ impl Original {
 impl Originals {
     pub(super) fn new(request: &CopyRequest) -> Originals {
         Originals {
-            project: request.project.clone(),
-            target: request.target.clone(),
+            request: request.clone(),
             remembers_project: true,
             known: HashMap::new(),
             listings: HashMap::new(),
@@ -67,7 +65,7 @@ impl Originals {
     }
 
     pub(super) fn is_in_project(&self, path: &Path) -> bool {
-        path.starts_with(&self.project) && !path.starts_with(&self.target)
+        path.starts_with(&self.request.project) && !self.request.is_built(path)
     }
 
     /// Returns `true` if the file at a path stays for the test as it was when the test first saw it.

@@ -36,6 +36,7 @@ impl Subject {
             folder: top.join("folder"),
             project: top.join("project"),
             target: top.join("project/target"),
+            intermediates: top.join("project/target"),
             replaced: top.join("replaced"),
             started_ns,
             keeping: Keeping::Now,

@@ -210,9 +210,9 @@ fn check_removals(steps: &[Step<'_>]) -> Result<(), Obstacle> {
 /// Fails unless the run would see the same files now, and has seen the versions that were explored.
 fn check_read_set(copy: &mut PrivateCopy) -> Result<(), Obstacle> {
     let read_set = copy.originals.read_set.take().ok_or(Obstacle::Damaged)?;
-    let target = copy.request.target.clone();
+    let request = copy.request.clone();
     let edited = read_set.newer_than(copy.request.started_ns).find(|path| {
-        !path.starts_with(&target) && matches!(copy.scope_of(path), Scope::Project | Scope::Outside)
+        !request.is_built(path) && matches!(copy.scope_of(path), Scope::Project | Scope::Outside)
     });
     let changed = edited.or_else(|| {
         read_set

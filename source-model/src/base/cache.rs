@@ -104,17 +104,17 @@ impl Cache {
         Cache::default()
     }
 
-    /// Opens the cache of the workspace at `root`. Any target directory other than the workspace's
-    /// own may be shared with other workspaces.
-    pub(crate) fn open(target_directory: &Path, root: &Path) -> Cache {
-        let name = match target_directory == root.join("target") {
+    /// Opens the cache of the workspace at `root`. Any directory other than the one in the workspace's
+    /// own `target` may be shared with other workspaces.
+    pub(crate) fn open(tool_directory: &Path, root: &Path) -> Cache {
+        let name = match tool_directory.parent() == Some(&root.join("target")) {
             true => "facts.pack".to_owned(),
             false => format!(
                 "facts-{}.pack",
                 &blake3::hash(root.as_os_str().as_encoded_bytes()).to_hex()[..16]
             ),
         };
-        Cache::at(target_directory.join("interlock").join(name))
+        Cache::at(tool_directory.join(name))
     }
 
     /// Opens a second pack, so that two builds do not replace each other's entries.

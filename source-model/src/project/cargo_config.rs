@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use toml::{Table, Value};
 
+use super::metadata::BUILD_DIR_VARIABLE;
 use super::{LoadOptions, manifest, platform};
 use crate::base::cfg::CfgSet;
 use crate::base::real_path::RealPath;
@@ -138,6 +139,24 @@ pub(super) fn target_directory(files: &[SettingsFile]) -> Option<PathBuf> {
         let given = file.table.get("build")?.get("target-dir")?.as_str()?;
         (!given.is_empty()).then(|| file.base.join(given))
     })
+}
+
+/// Returns `build.build-dir`, or the variable for it, as an absolute path that may have cargo's placeholders.
+pub(super) fn build_directory(files: &[SettingsFile]) -> Option<PathBuf> {
+    let (base, given) = match std::env::var(BUILD_DIR_VARIABLE) {
+        Ok(given) => (std::env::current_dir().ok()?, given),
+        Err(_) => files.iter().find_map(|file| {
+            let given = file.table.get("build")?.get("build-dir")?.as_str()?;
+            Some((file.base.clone(), given.to_owned()))
+        })?,
+    };
+    let is_rooted = ["{workspace-root}", "{cargo-cache-home}"]
+        .iter()
+        .any(|placeholder| given.starts_with(placeholder));
+    match is_rooted {
+        true => Some(given.into()),
+        false => (!given.is_empty()).then(|| base.join(given)),
+    }
 }
 
 /// Returns the files that hold in a directory, nearest first. A file precedes those that it

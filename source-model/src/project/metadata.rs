@@ -1,6 +1,6 @@
 //! Reads a workspace with `cargo metadata --no-deps`.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use cargo_metadata::{CargoOpt, Metadata, MetadataCommand, TargetKind as MetadataKind};
 
@@ -12,6 +12,20 @@ use crate::base::real_path::RealPath;
 /// The working directory of cargo and rustc. A toolchain file or a cargo configuration in or above
 /// it picks the program that runs, so neither the analysed tree nor a shared directory will do.
 pub(super) const NEUTRAL_FOLDER: &str = std::path::MAIN_SEPARATOR_STR;
+
+/// The variable for cargo's `build.build-dir`.
+pub(super) const BUILD_DIR_VARIABLE: &str = "CARGO_BUILD_BUILD_DIR";
+
+/// Has cargo fill in the placeholders of a `build.build-dir`. Returns `None` if it is too old for that setting.
+pub(super) fn build_directory(
+    manifest: &Path,
+    options: &LoadOptions,
+    template: &Path,
+) -> Option<PathBuf> {
+    let mut command = command(manifest, options);
+    let metadata = command.env(BUILD_DIR_VARIABLE, template).exec().ok()?;
+    metadata.build_directory.map(Into::into)
+}
 
 /// Runs `cargo metadata`. The error describes why it failed.
 pub(super) fn read(manifest: &Path, options: &LoadOptions) -> Result<Draft, String> {
@@ -61,7 +75,7 @@ fn reason(error: &cargo_metadata::Error) -> String {
     }
 }
 
-fn root(metadata: &Metadata) -> std::path::PathBuf {
+fn root(metadata: &Metadata) -> PathBuf {
     let root = metadata.workspace_root.as_std_path();
     root.real_path().unwrap_or_else(|_| root.to_owned())
 }

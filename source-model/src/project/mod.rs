@@ -83,6 +83,8 @@ pub struct Project {
     pub n_build_scripts: usize,
     /// Cargo's target directory.
     pub target_directory: PathBuf,
+    /// Cargo's `build.build-dir`, if that is set.
+    pub(crate) build_directory: Option<PathBuf>,
     /// The newest version of each crate in `Cargo.lock`, by crate name.
     pub locked: BTreeMap<String, Version>,
     /// The compiler's flags, from the environment or from cargo's configuration.
@@ -96,6 +98,20 @@ pub struct Project {
 }
 
 impl Project {
+    /// Returns the directory of the tool's own files.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn tool_directory(&self) -> PathBuf {
+        tool_directory(&self.target_directory, self.build_directory.as_deref())
+    }
+
+    /// Returns the place of that directory in 0.3.0, whose stored data may still be there.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn former_tool_directory(&self) -> PathBuf {
+        tool_directory(&self.target_directory, None)
+    }
+
     /// Removes the packages that the named ones do not depend on, directly or indirectly.
     pub(crate) fn keep_packages(&mut self, names: &[String]) {
         let mut kept: BTreeSet<String> = names.iter().cloned().collect();
@@ -345,6 +361,15 @@ pub enum LoadError {
     UnknownFeature(String),
 }
 
+/// Returns the directory of the tool's own files, which is among cargo's intermediate ones. With a `build.build-dir`,
+/// `cargo test` leaves the target directory alone, and a write there would be news to a build script that watches it.
+#[must_use]
+pub fn tool_directory(target_directory: &Path, build_directory: Option<&Path>) -> PathBuf {
+    build_directory
+        .unwrap_or(target_directory)
+        .join("interlock")
+}
+
 /// Loads the workspace of the given manifest, or of the nearest manifest in or above the start
 /// directory.
 pub fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
@@ -369,6 +394,8 @@ pub fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
     draft.settings = cargo_config::read(&draft.root, options, &mut draft.notes);
     draft.target_directory =
         cargo_config::target_directory(&draft.settings).or(draft.target_directory);
+    draft.build_directory = cargo_config::build_directory(&draft.settings)
+        .and_then(|template| metadata::build_directory(&path, options, &template));
     draft.rustflags = rustflags::of(&draft.settings, options);
     draft.cfgs = rustflags::cfgs(&draft.rustflags);
     match platform::processor_cfgs(&draft.rustflags, options) {
@@ -432,6 +459,7 @@ struct Draft {
     root: PathBuf,
     /// The target directory that Cargo reports. `None` means `target` under the root.
     target_directory: Option<PathBuf>,
+    build_directory: Option<PathBuf>,
     packages: Vec<PackageDraft>,
     notes: Vec<String>,
     rustflags: Vec<String>,
@@ -574,6 +602,7 @@ fn finish(draft: Draft, options: &LoadOptions) -> Project {
         notes,
         n_build_scripts,
         target_directory,
+        build_directory: draft.build_directory,
         locked: lock_file.newest(),
         rustflags: draft.rustflags,
         lock_file,

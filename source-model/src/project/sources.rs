@@ -220,7 +220,7 @@ impl Sources {
             .collect();
 
         let cache = if options.use_cache {
-            Cache::open(&project.target_directory, &project.root)
+            Cache::open(&project.tool_directory(), &project.root)
         } else {
             Cache::none()
         };

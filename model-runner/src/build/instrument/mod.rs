@@ -237,6 +237,7 @@ fn prepare_folder(
     let places = Places {
         root: &workspace.root,
         target: metadata.target_directory.as_std_path(),
+        intermediates: metadata.build_directory.as_ref().map(|it| it.as_std_path()),
         tool: build.parent().unwrap_or(build),
         build,
     };

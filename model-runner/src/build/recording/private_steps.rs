@@ -115,6 +115,7 @@ impl StepPlan {
             PrivateCopies::prepare(&Places {
                 root: &self.root,
                 target: parent.parent().unwrap_or(parent),
+                intermediates: None,
                 tool: folder,
                 build: folder,
             })?;

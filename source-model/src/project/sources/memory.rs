@@ -98,6 +98,7 @@ fn project(name: &str, root: PathBuf, text: &str) -> Project {
 
     Project {
         target_directory: root.join("target"),
+        build_directory: None,
         root,
         name: name.to_owned(),
         packages: vec![package],
