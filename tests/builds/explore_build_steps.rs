@@ -70,13 +70,18 @@ fn a_script_that_cargo_builds_elsewhere_is_refused() {
         println!("cargo:rerun-if-changed=build.rs");
         std::fs::write("limit", "1").unwrap();
     }"#;
-    let settings = "build.build-dir = '{workspace-root}/builds'";
+    let settings = format!("build.build-dir = '{}/builds'", top.0.display());
     top.write("{user}/Cargo.toml", "package.name = 'user'\nworkspace = {}")
         .write("{user}/.cargo/config.toml", settings)
         .write("{user}/build.rs", script)
         .write("{user}/src/lib.rs", "#[test] fn passes() {}");
     let command = r#"cd '{user}'; unset CARGO_TARGET_DIR; cargo test; echo 21 > limit; "$TOOL" test --explore"#;
-    bash(&top, command).assert_exit(101, "choose one without");
+    bash(&top, command).assert_exit(0, "passes ... ok");
+
+    // From here, cargo does not name that directory, so the tool's own has the brace.
+    let command =
+        r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore --manifest-path '{user}/Cargo.toml'"#;
+    bash(&top, command).assert_exit(101, "choose a `CARGO_TARGET_DIR` without one");
     assert_eq!(top.read("{user}/limit"), "21\n");
 }
 

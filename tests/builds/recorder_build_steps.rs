@@ -108,6 +108,14 @@ fn no_option_or_slip_lets_a_script_replace_an_edit() {
     assert_eq!(top.read("user/limit"), "21");
 }
 
+/// Checks that the tool's test reads a limit of 2 again, after a `build` for another one.
+fn assert_limit_is_renewed(top: &Scratch, build: &str) {
+    for limit in [2, 1] {
+        run_in_user(top, &format!("LIMIT={limit} {build}")).assert_exit(0, "");
+        run_in_user(top, r#"LIMIT=2 "$TOOL" test --lib"#).assert_exit(101, r#"left: "2""#);
+    }
+}
+
 #[test]
 fn the_files_of_a_path_dependency_are_those_that_cargo_would_have() {
     let top = project_with_writer("recorded-sibling", "nobody");
@@ -131,8 +139,7 @@ fn the_files_of_a_path_dependency_are_those_that_cargo_would_have() {
         )
         .write("sibling/src/lib.rs", "")
         .write("sibling/build.rs", script);
-    let commands = r#"export LIMIT=2; cargo build; "$TOOL" test --lib; LIMIT=1 cargo build; "$TOOL" test --lib"#;
-    run_in_user(&top, commands).assert_exit(101, r#"left: "2""#);
+    assert_limit_is_renewed(&top, "cargo build");
 }
 
 #[test]
@@ -203,8 +210,7 @@ fn a_macro_that_writes_only_what_differs_leaves_no_stale_file() {
         manifest("macros", "lib.proc-macro = true"),
     )
     .write("user/macros/src/lib.rs", macros);
-    let commands = r#"export LIMIT=2; cargo test --lib; "$TOOL" test --lib; LIMIT=1 cargo test --lib; "$TOOL" test --lib"#;
-    run_in_user(&top, commands).assert_exit(101, r#"left: "2""#);
+    assert_limit_is_renewed(&top, "cargo test --lib --no-run");
     assert_eq!(top.read("user/limit"), "2");
 }
 

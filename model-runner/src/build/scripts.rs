@@ -43,7 +43,7 @@ pub(super) fn install_stub(folder: &Path, rustc: &Invocation) -> io::Result<()> 
     if is_script && is_outside && std::env::var_os(SCHEDULER_VARIABLE).is_some() {
         return Err(io::Error::other(
             "cargo builds this script in your `build.build-dir`, where it would change your files; that setting \
-             cannot be replaced by a path with a brace, so choose one without",
+             cannot be replaced by a path with a brace, so choose a `CARGO_TARGET_DIR` without one",
         ));
     } else if !is_script || is_outside {
         return Ok(());
