@@ -77,10 +77,11 @@ fn a_script_that_cargo_builds_elsewhere_is_refused() {
         .write("{user}/src/lib.rs", "#[test] fn passes() {}");
     let command = r#"cd '{user}'; unset CARGO_TARGET_DIR; cargo test; echo 21 > limit; "$TOOL" test --explore"#;
     bash(&top, command).assert_exit(0, "passes ... ok");
+    assert_eq!(top.read("{user}/limit"), "21\n");
 
     // From here, cargo does not name that directory, so the tool's own has the brace.
-    let command =
-        r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore --manifest-path '{user}/Cargo.toml'"#;
+    let command = r#"unset CARGO_TARGET_DIR; from='--manifest-path {user}/Cargo.toml'
+        cargo test $from; echo 21 > '{user}/limit'; "$TOOL" model run --overlay $from"#;
     bash(&top, command).assert_exit(101, "choose a `CARGO_TARGET_DIR` without one");
     assert_eq!(top.read("{user}/limit"), "21\n");
 }
