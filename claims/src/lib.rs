@@ -82,8 +82,8 @@ pub mod internal {
     pub use crate::checks::outcome::CheckResult;
     pub use crate::checks::outcome::Outcome;
     pub use crate::controls::watch::{WatchState, Watched};
+    pub use crate::controls::watched_bugs::Acceptance;
     pub use crate::controls::{ControlResult, ControlVerdict};
-    pub use crate::draft::bug_list::Acceptance;
     pub use crate::draft::fix::DraftedFix;
     pub use crate::draft::history::{BlamedLines, Commit, Version};
     pub use crate::draft::other_changes::{

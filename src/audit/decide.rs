@@ -11,12 +11,14 @@ use interlock_claims::internal::{
 use interlock_claims::{
     Activity, ControlMode, Means, Progress, Record, Restoration, Runner, RunnerOptions,
 };
+use interlock_lints::internal::Finding;
 use interlock_model_runner::internal::CargoFlags;
 use interlock_reports::Provenance;
 use interlock_reports::internal::{AuditReport, counted};
 use interlock_source::internal::{RealPath, check_profile, profile_cfg};
 use interlock_source::{LoadError, LoadOptions, Sources, Workspace};
 
+use super::accepted::Accepted;
 use super::given_build::cargo_flags;
 use super::manifests::Loaded;
 use super::provenance::{self, Checkout};
@@ -226,7 +228,13 @@ pub(super) fn run(
         today: Some(&today),
     };
     let mut tell = |at: Progress<'_>| progress(args.quiet, &described(&at));
-    run_with_listings(manifest, builds, means, &mut tell)
+    // Settings that cannot be read accept nothing.
+    let accepts = |findings: &[Finding]| match Accepted::read(builds[0].sources(), builds[0].root())
+    {
+        Ok(accepted) => accepted.of(builds[0], findings),
+        Err(_) => vec![false; findings.len()],
+    };
+    run_with_listings(manifest, builds, (means, &accepts), &mut tell)
 }
 
 pub(super) fn finish(

@@ -174,6 +174,11 @@ fn show_verdicts((manifest, terms): &(Manifest, Terms), today: &Workspace, mut c
         copies: Some(&mut copies),
         ..Means::default()
     };
-    let (audit, _) = run_with_listings((manifest, terms), &[today], means, &mut |_| ());
+    let (audit, _) = run_with_listings(
+        (manifest, terms),
+        &[today],
+        (means, &|all| vec![false; all.len()]),
+        &mut |_| (),
+    );
     super::summarise(&audit, terms);
 }

@@ -508,7 +508,13 @@ fn a_finding_that_no_claim_rules_out_may_not_return_by_other_lines() {
             scratch.package(&source).run(&["audit", "out"])
         };
         later("shelf.len() < 200").assert_exit(0, "has been edited");
-        later("self.count() < 100").assert_exit(3, "has a finding again");
+        later("self.count() < 100").assert_exit(3, "a finding is back");
+
+        let moved =
+            source("put", "self.count() < 100", rest).replace("push(item)", "insert(0, item)");
+        (scratch.package(&moved).run(&["audit", "out"])).assert_exit(3, "a finding is back");
+        scratch.run(&["baseline"]).assert_exit(0, "");
+        (scratch.run(&["audit", "out"])).assert_exit(0, "not verified");
     }
 }
 
@@ -519,6 +525,7 @@ fn a_wake_up_of_the_wrong_waiters_is_known_under_any_names() {
             "use std::sync::{{Condvar, Mutex}};
             pub struct Queue {{ items: Mutex<Vec<u8>>, {awaited}: Condvar, {other}: Condvar }}
             impl Queue {{
+                pub fn wait_for_room(&self) {{ drop(self.{other}.wait(self.items.lock().unwrap())); }}
                 pub fn pop(&self) {{
                     let mut items = self.items.lock().unwrap();
                     while items.is_empty() {{ items = self.{awaited}.wait(items).unwrap(); }}
@@ -533,4 +540,7 @@ fn a_wake_up_of_the_wrong_waiters_is_known_under_any_names() {
     let later = |woken| scratch.package(&source(new, woken)).run(&["audit", "out"]);
     later(new.1).assert_exit(0, "has been edited");
     later(new.0).assert_exit(3, "from before the fix again");
+
+    let merged = source(new, new.0).replace("self.writable", "self.readable");
+    (scratch.package(&merged).run(&["audit", "out"])).assert_exit(0, "has been edited");
 }

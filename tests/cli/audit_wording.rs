@@ -99,7 +99,13 @@ fn decide(manifest: &str, record: Option<&Record>) -> Audit {
         is_recalled: record.is_some(),
         ..Means::default()
     };
-    run_with_listings((&manifest, &terms), &[&workspace()], means, &mut |_| ()).0
+    run_with_listings(
+        (&manifest, &terms),
+        &[&workspace()],
+        (means, &|all| vec![false; all.len()]),
+        &mut |_| (),
+    )
+    .0
 }
 
 fn verdicts(audit: &Audit) -> Vec<String> {

@@ -16,6 +16,7 @@ use interlock_source::{Coverage, Workspace};
 use crate::audit::listing::Listing;
 use crate::base::analysis::Analysis;
 use crate::controls::watch::{self, Watched};
+use crate::controls::watched_bugs::Acceptance;
 use crate::internal::{Manifest, Reading, Remark};
 use crate::manifest::{Terms, VerdictKind};
 use crate::record::{Recall, definition, moved_symbols};
@@ -151,7 +152,7 @@ fn exit_code(verdict: &Verdict, not_run: NotRunPolicy) -> u8 {
 pub fn run_with_listings(
     (manifest, terms): (&Manifest, &Terms),
     builds: &[&Workspace],
-    means: Means<'_>,
+    (means, accepts): (Means<'_>, Acceptance<'_>),
     progress: &mut dyn FnMut(Progress<'_>),
 ) -> (Audit, Vec<Listing>) {
     let policy = match terms.is_lenient {
@@ -168,7 +169,7 @@ pub fn run_with_listings(
     if let Some(fix) = &terms.fix {
         let is_decided =
             |edit: &Watched| audit.claims.iter().any(|it| old_code::outranks(it, edit));
-        audit.watched = watch::judge(builds[0], &fix.watches, &is_decided);
+        audit.watched = watch::judge(builds[0], &fix.watches, &is_decided, accepts);
     }
     if let Some(result) = old_code::refutation(&audit.watched) {
         audit.claims.push(result);

@@ -98,7 +98,7 @@ fn evidence(edit: &Watched) -> Evidence {
     let Watch { function, file, .. } = &edit.watch;
     if let Some(found) = &edit.returned_bug {
         let message = format!(
-            "`{function}` has a finding again, like one that the fix removed: {}",
+            "a finding is back like one that the fix removed from `{function}`: {}",
             found.message
         );
         return Evidence {

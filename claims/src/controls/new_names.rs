@@ -4,6 +4,8 @@
 //! `let k = self.cash.load(SeqCst);` do. Functions, types, variants and literals must be the same. A draft counts the lines
 //! that are alike to a removed one, so a neighbour that was always there is not taken for it, whatever its names are by now.
 
+use std::collections::BTreeSet;
+
 use interlock_source::internal::has_field;
 use interlock_source::{Function, Workspace};
 
@@ -122,6 +124,16 @@ impl Tokens {
 pub(crate) fn old_shape(old: &str, new: &str) -> Option<String> {
     let is_alike = Tokens::of(new).count_alike(&Tokens::of(old)) > 0;
     Some(shape(old)).filter(|old| is_alike && *old != shape(new))
+}
+
+/// Returns the number of different fields that some code uses.
+pub(crate) fn count_fields(code: &str) -> usize {
+    let tokens = Tokens::of(code);
+    let names = tokens.0.iter().filter_map(|token| match token {
+        Token::Field { name, .. } => Some(name),
+        _ => None,
+    });
+    BTreeSet::from_iter(names).len()
 }
 
 /// Returns a digest of a function in which each variable and field stands for the place of its first use.

@@ -7,7 +7,8 @@ use interlock_model_runner::internal::story::Site;
 use interlock_source::internal::Behaviour;
 use interlock_source::{Function, Workspace};
 
-use super::new_names::{Tokens, is_field_of, shape};
+use super::new_names::{Tokens, count_fields, is_field_of, shape};
+use super::watched_bugs::Acceptance;
 use crate::base::analysis::Analysis;
 use crate::base::callee::bare_name;
 use crate::base::evidence::Evidence;
@@ -67,6 +68,7 @@ pub(crate) fn judge(
     workspace: &Workspace,
     watches: &[Watch],
     is_decided: &dyn Fn(&Watched) -> bool,
+    accepts: Acceptance<'_>,
 ) -> Vec<Watched> {
     let mut all = Vec::from_iter(watches.iter().map(|watch| Watched::of(workspace, watch)));
     let is_reverted = all.iter().all(|edit| edit.state == WatchState::OldCode);
@@ -83,13 +85,24 @@ pub(crate) fn judge(
 
     let analysis = Analysis::of(workspace, None);
     for edit in all.iter_mut().filter(|it| !it.is_failure) {
-        edit.returned_bug = edit.watch.returned_bug(&analysis);
+        edit.returned_bug = edit.find_bug(&analysis, accepts);
         edit.is_failure = edit.returned_bug.is_some() && !is_decided(edit);
     }
     all
 }
 
 impl Watched {
+    fn find_bug(&self, analysis: &Analysis<'_>, accepts: Acceptance<'_>) -> Option<Evidence> {
+        let (workspace, watch) = (analysis.workspace, &self.watch);
+        let file = (self.state != WatchState::InPlace).then_some(watch.file.as_str());
+        let finding = watch.bugs.iter().find_map(|bug| {
+            let functions = watch.functions(workspace);
+            let paths = Vec::from_iter(functions.iter().map(|function| &*function.path));
+            bug.returned(analysis, (&paths, file), accepts)
+        })?;
+        Some(Evidence::of_finding(workspace, finding))
+    }
+
     pub(crate) fn of(workspace: &Workspace, watch: &Watch) -> Watched {
         let named = watch.functions(workspace).into_iter();
         let mut twins = Vec::from_iter(&watch.lookalikes);
@@ -139,15 +152,6 @@ impl Watch {
         self.file == site.file
             && !self.is_addition()
             && format!("::{}", self.function).ends_with(&format!("::{}", site.function))
-    }
-
-    fn returned_bug(&self, analysis: &Analysis<'_>) -> Option<Evidence> {
-        let workspace = analysis.workspace;
-        let finding = self.bugs.iter().find_map(|bug| {
-            let mut functions = self.functions(workspace).into_iter();
-            functions.find_map(|function| bug.returned(analysis, &function.path))
-        })?;
-        Some(Evidence::of_finding(workspace, finding))
     }
 
     /// Returns the functions that the watch may mean.
@@ -210,11 +214,16 @@ impl Watch {
                     && is_applied_with_new_names(diff, workspace, function)))
                 && count_inserted_calls(workspace, function, diff) <= self.n_old_calls
         };
+        // Code that uses one object in place of two has the old shape too.
+        let has_shape = |old: &String| {
+            *old == shape(text)
+                && count_fields(workspace.file(function.span.file).text()) >= self.n_fields
+        };
         if digest == self.new_digest {
             WatchState::InPlace
         } else if digest == self.old_digest
             || self.diff.as_ref().is_some_and(is_undone)
-            || (self.old_shape.as_ref()).is_some_and(|old| *old == shape(text))
+            || self.old_shape.as_ref().is_some_and(has_shape)
         {
             WatchState::OldCode
         } else {

@@ -10,18 +10,16 @@ use interlock_source::{Span, Workspace};
 use super::findings::{culprit, overlap};
 use super::progress::{BugId, BugPath, Edge, Progress, Side, progress, progress_of_aim};
 use super::renames::Renames;
+use super::routes::{Routes, callee};
 use super::scoping::Scoping;
 use crate::Place;
-use crate::base::analysis::{Analysis, INVERSION, LintGroup};
+use crate::base::analysis::{Analysis, INVERSION, LintGroup, REENTRIES};
 use crate::base::callee::bare_name;
 use crate::base::evidence::Evidence;
 use crate::base::nearest::field_name;
 use crate::base::points::points;
-use crate::controls::watched_bugs::kind_of;
+use crate::controls::watched_bugs::{Acceptance, kind_of};
 use crate::events::difference::FunctionChange;
-
-/// A function that tells for each finding of the fixed code whether the user's baseline or levels accept it.
-pub type Acceptance<'a> = &'a (dyn Fn(&[Finding]) -> Vec<bool> + Sync);
 
 /// A bug, with what the change has done to it.
 pub(super) struct ListedBug<'a> {
@@ -32,6 +30,7 @@ pub(super) struct ListedBug<'a> {
 }
 
 /// A path, with the finding that has it.
+#[derive(Clone)]
 pub(super) struct FoundPath<'a> {
     pub(super) record: BugPath,
     pub(super) finding: &'a Finding,
@@ -40,6 +39,8 @@ pub(super) struct FoundPath<'a> {
     steps: Vec<Span>,
     /// The code of the steps with their arguments, up to any closure or block.
     calls: Vec<String>,
+    /// The place at which it leaves the steps that its finding shows.
+    fork: Option<Evidence>,
 }
 
 /// Lists the bugs of the lints that warn by default.
@@ -79,6 +80,8 @@ pub(super) fn list<'a>(
         for old in &mut before {
             old.note_edits(&after, workspaces, differences);
         }
+        let forks = (before.iter()).filter_map(|old| old.lost_fork(&after, workspaces));
+        before.extend(Vec::from_iter(forks));
         let progress = unless_vague(progress(&side(&before), &side(&after)), &after);
         ListedBug {
             id,
@@ -194,6 +197,66 @@ impl BugId {
 }
 
 impl FoundPath<'_> {
+    /// Returns a path that the change removes, which began like this old one. This one is denied and stays.
+    fn lost_fork(
+        &self,
+        after: &[FoundPath<'_>],
+        (old, new): (&Workspace, &Workspace),
+    ) -> Option<Self> {
+        let own = &self.record;
+        let kept = (after.iter())
+            .filter(|it| (&it.record.function, &it.record.edge) == (&own.function, &own.edge));
+        let kept = Vec::from_iter(kept.filter(|it| it.calls == self.calls));
+        if own.level < Level::Deny {
+            return None;
+        }
+        let then = self.routes(old)?;
+        // Of several calls with the same code, the others may have had fewer routes all along.
+        let mut lost = kept.iter().map(|it| then.lost_in(&it.routes(new)?));
+        let (body, point) = lost.next()?.filter(|_| lost.all(|it| it.is_some()))?;
+
+        let class = self.wanted_lock()?;
+        let lock = field_name(&class);
+        let deed = match callee(point) {
+            Some(name) => format!("calls `{name}`, which locks `{lock}`,"),
+            None => format!("locks `{lock}`"),
+        };
+        let held = own.edge.as_ref().map_or(lock, |(held, _)| field_name(held));
+        let message = format!(
+            "`{}` {deed} while `{}` holds `{held}`",
+            body.item, own.function
+        );
+        let mut fork = self.clone();
+        fork.record.code += &message;
+        let place = Place::new(old, point.span, &body.item);
+        fork.fork = Some(Evidence::new(
+            self.finding.certainty.clone(),
+            place,
+            message,
+        ));
+        Some(fork)
+    }
+
+    /// Returns the class of the lock that the path waits for, if it is a second acquisition or an edge.
+    fn wanted_lock(&self) -> Option<String> {
+        match self.nesting {
+            Some(nesting) => Some(nesting.acquired.acquisition.lock.class.to_string()),
+            None if kind_of(self.finding) == REENTRIES[0] => self.finding.locks.first().cloned(),
+            None => None,
+        }
+    }
+
+    fn routes<'w>(&self, workspace: &'w Workspace) -> Option<Routes<'w>> {
+        let (call, class) = (*self.steps.get(1)?, self.wanted_lock()?);
+        Some(Routes::of(workspace, &self.record.function, call, &class))
+    }
+
+    /// Returns `true` if one of its steps or of the calls between them is at such a place.
+    pub(super) fn crosses(&self, is_wanted: &dyn Fn(Span) -> bool) -> bool {
+        let calls = self.nesting.iter().flat_map(|it| &it.acquired.chain);
+        (self.steps.iter().copied().chain(calls.map(|it| it.span))).any(is_wanted)
+    }
+
     /// Returns the first two steps: the acquisition, and the call or the wait under it.
     fn start(&self) -> Vec<Span> {
         self.steps.iter().take(2).copied().collect()
@@ -237,6 +300,9 @@ impl FoundPath<'_> {
 
     /// Returns the path as one statement about the line that a developer would edit.
     pub(super) fn summary(&self, workspace: &Workspace) -> Evidence {
+        if let Some(fork) = &self.fork {
+            return fork.clone();
+        }
         let (function, finding) = (&self.record.function, self.finding);
         let (span, message) = match self.nesting.zip(self.record.edge.as_ref()) {
             Some((nesting, (held, wanted))) => (
@@ -388,6 +454,7 @@ fn path_of<'a>(
         nesting,
         calls: steps.iter().map(call).collect(),
         steps,
+        fork: None,
     }
 }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use interlock_source::{Function, Name, Workspace, in_pool};
 
-use super::bug_list::{self, Acceptance, ListedBug};
+use super::bug_list::{self, ListedBug};
 use super::bugs::Bug;
 use super::fault_concern::concerns_faults;
 use super::history::{Blame, BlamedLines, History};
@@ -21,6 +21,7 @@ use super::trials::changes_locks;
 use super::{Draft, DraftControl, FixCommit, bugs, leads, prose, suspects, watches};
 use crate::base::analysis::Analysis;
 use crate::base::callee::bare_name;
+use crate::controls::watched_bugs::Acceptance;
 use crate::events::Role;
 use crate::events::changed_code::synchronises;
 use crate::events::difference::{FunctionChange, differences};
@@ -60,6 +61,7 @@ pub(super) struct Change<'a, 'w> {
     /// The functions that differ. Tests are left out.
     pub(super) differences: Vec<FunctionChange<'w>>,
     pub(super) bugs: Vec<ListedBug<'a>>,
+    pub(super) accepts: Acceptance<'a>,
     pub(super) history: History<'a>,
     /// The id of the commit before the change.
     pub(super) parent: &'a str,
@@ -117,7 +119,7 @@ impl<'a, 'w> Change<'a, 'w> {
         analyses: &'a [Analysis<'w>; 2],
         fix: &FixCommit<'a>,
         blame: Blame<'a>,
-        accepts: Acceptance<'_>,
+        accepts: Acceptance<'a>,
     ) -> Change<'a, 'w> {
         let [before, after] = analyses;
         let differences = differences(before.workspace, after.workspace);
@@ -127,6 +129,7 @@ impl<'a, 'w> Change<'a, 'w> {
             names: Names(analyses),
             bugs: bug_list::list((before, after), &differences, accepts),
             differences,
+            accepts,
             history: History::new((before.workspace, after.workspace), fix, blame),
             parent: fix.parent,
             whole: OnceCell::new(),

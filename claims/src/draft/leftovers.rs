@@ -122,8 +122,14 @@ impl Change<'_, '_> {
                 n_alike(&bug.after) < n_alike(&bug.before)
             };
             let is_near = |path: &&FoundPath<'_>| {
-                let is_changed =
-                    is_changed(&path.record.function) || is_changed(&path.finding.primary.item);
+                let is_changed = is_changed(&path.record.function)
+                    || is_changed(&path.finding.primary.item)
+                    || path.crosses(&|span| {
+                        self.differences
+                            .iter()
+                            .filter_map(|it| it.after)
+                            .any(|it| findings::overlap(it.span, span))
+                    });
                 let has_lost_path = bug.after.len() < bug.before.len() || has_thinned(path);
                 // A note is named if its like counts as a witness of the fix.
                 path.record.level >= Level::Warn && (is_changed || has_lost_path)

@@ -22,6 +22,7 @@ mod prose;
 pub(crate) mod range;
 mod reaching_tests;
 mod renames;
+mod routes;
 mod scoping;
 mod suspects;
 pub(crate) mod test_choice;

@@ -4,12 +4,13 @@
 use interlock_lints::Level;
 use interlock_source::{Workspace, in_pool};
 
-use super::bug_list::{Acceptance, ListedBug};
+use super::bug_list::ListedBug;
 use super::fix::{Change, DraftedFix};
 use super::history::BlamedLines;
 use super::progress::Progress;
 use super::{DraftClaim, FixCommit};
 use crate::base::analysis::Analysis;
+use crate::controls::watched_bugs::Acceptance;
 use crate::events::difference::differences;
 
 /// The versions of a workspace by which one commit of a range is judged.

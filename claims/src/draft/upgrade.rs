@@ -299,6 +299,7 @@ fn of_stored_diff(undo: &Undo) -> Option<Watch> {
         old_digest: None,
         new_digest: None,
         old_shape: None,
+        n_fields: 0,
         bugs: Vec::new(),
         diff: Some(diff.clone()),
         lookalikes: Vec::new(),

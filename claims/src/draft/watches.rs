@@ -2,17 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use interlock_lints::internal::Finding;
 use interlock_source::{Function, Span, Workspace};
 
-use super::findings::culprit;
 use super::fix::{Change, counterpart};
-use crate::base::analysis::{Analysis, LintGroup};
+use crate::base::analysis::LintGroup;
 use crate::base::callee::bare_name;
-use crate::controls::new_names::old_shape;
+use crate::controls::new_names::{count_fields, old_shape};
 use crate::controls::removed_lines::removed_lines;
 use crate::controls::watch::count_inserted_calls;
-use crate::controls::watched_bugs::{Part, parts};
+use crate::controls::watched_bugs::{Path, Warnings};
 use crate::events::Trace;
 use crate::events::difference::{ChangedPlace, EventChange, FunctionChange};
 use crate::manifest::diff::{code_digest, key};
@@ -67,33 +65,33 @@ pub(crate) fn watches(
 /// A new function answers for the removed ones of its file.
 pub(super) fn add_bugs(change: &Change<'_, '_>, claimed: &[&Place], watches: &mut [Watch]) {
     let (before, after) = change.workspaces();
-    let is_step = |place: &interlock_lints::Place| {
-        (claimed.iter()).any(|step| {
-            step.item == place.item && step.range.start.line == place.span.range.start.line
-        })
+    let groups = [LintGroup::Guards, LintGroup::Default];
+    let old_warnings = Warnings::of(change.before, &groups, &|all| vec![false; all.len()]);
+    let new_warnings = Warnings::of(change.after, &groups, change.accepts);
+    let is_step = |(item, span): &(&str, Span)| {
+        (claimed.iter()).any(|it| it.item == *item && it.range.start.line == span.range.start.line)
     };
-    let is_claimed = |finding: &Finding| is_step(culprit(finding)) && is_step(&finding.primary);
+    let is_claimed = |path: &Path<'_>| {
+        let mut ends = path.steps.first().into_iter().chain(path.steps.last());
+        ends.all(is_step)
+    };
+
     let removed = removed_functions((before, after), &change.differences);
     for watch in watches {
         let [new] = after.find_functions(&watch.function)[..] else {
             continue;
         };
         let edited = change.differences.iter().find(|it| it.after == Some(new));
-        let old_parts = match edited.and_then(|it| it.before) {
-            Some(old) => warnings_in(change.before, old),
+        let old_paths = match edited.and_then(|it| it.before) {
+            Some(old) => old_warnings.through(&old.path),
             None => (removed.iter().map(|(old, _)| *old))
                 .filter(|old| before.file(old.span.file).path == watch.file)
-                .flat_map(|old| warnings_in(change.before, old))
+                .flat_map(|old| old_warnings.through(&old.path))
                 .collect(),
         };
-        let new_parts = warnings_in(change.after, new);
-        watch.bugs = WatchedBug::lost((&old_parts, &new_parts), &is_claimed);
+        let now = (&new_warnings, &*new.path, watch.file.as_str());
+        watch.bugs = WatchedBug::lost(&old_paths, now, &is_claimed);
     }
-}
-
-fn warnings_in<'a>(analysis: &'a Analysis<'_>, function: &Function) -> Vec<Part<'a>> {
-    let groups = [LintGroup::Guards, LintGroup::Default];
-    parts(analysis, &groups, &function.path)
 }
 
 /// Gives the watch of a new function the lines that it lacks of a removed one, whose place it has taken.
@@ -227,6 +225,9 @@ fn of_function(
         watch.diff = Diff::between(after.text(new.span), before.text(old.span))
             .filter(|diff| (1..=N_DIFF_LINES_MAX).contains(&diff.n_lines()));
         watch.old_shape = old_shape(before.text(old.span), after.text(new.span));
+        if watch.old_shape.is_some() {
+            watch.n_fields = count_fields(after.file(new.span.file).text());
+        }
     }
     if !difference.changes.is_empty() {
         for (line, span) in removed_lines(workspaces, (old, new), &difference.touched) {
@@ -273,6 +274,7 @@ fn plain(
         old_digest: old_text.map(code_digest),
         new_digest: new_text.map(code_digest),
         old_shape: None,
+        n_fields: 0,
         bugs: Vec::new(),
         diff: None,
         removed_lines: Vec::new(),

@@ -70,6 +70,8 @@ pub struct Watch {
     pub new_digest: Option<String>,
     /// The digest of the old function without the names of its variables and fields, if the new one has another.
     pub old_shape: Option<String>,
+    /// With that digest, the number of different fields that the file used after the fix.
+    pub n_fields: usize,
     /// The bugs that the fix has removed from the function, and that no claim rules out.
     pub bugs: Vec<WatchedBug>,
     /// The lines that turn the new code into the old.
@@ -93,8 +95,12 @@ pub struct WatchedBug {
     pub lint: String,
     /// The level from which a finding counts.
     pub level: Level,
-    /// The number of such findings that the fix has left, without those that a comment accepts.
+    /// The lock classes of the removed findings.
+    pub locks: Vec<String>,
+    /// The number of such findings that the fix has left in the function, without accepted ones.
     pub n_kept: usize,
+    /// The same number for the whole file, and only these locks.
+    pub n_in_file: usize,
 }
 
 /// A line that synchronises, and that a fix has removed or changed.
@@ -293,7 +299,9 @@ fn read_watch(table: &Table<'_>) -> Watch {
                 Some(true) => Level::Warn,
                 _ => Level::Deny,
             },
+            locks: entry.texts("locks"),
             n_kept: entry.count("kept").unwrap_or(0),
+            n_in_file: entry.count("in_file").unwrap_or(0),
         };
         entry.reject_unknown_keys();
         bug
@@ -307,6 +315,7 @@ fn read_watch(table: &Table<'_>) -> Watch {
         old_digest: table.optional("old_digest"),
         new_digest: table.optional("new_digest"),
         old_shape: table.optional("old_shape"),
+        n_fields: table.count("fields").unwrap_or(0),
         bugs: Vec::from_iter(table.tables("bug", "`[[watch.bug]]`").iter().map(bug)),
         diff,
         removed_lines: table

@@ -57,6 +57,7 @@ pub fn audit_watches(watches: &[Watch]) -> String {
             text += &list("lookalikes", &watch.lookalikes);
         }
         for (name, count) in [
+            ("fields", watch.n_fields),
             ("old_calls", watch.n_old_calls),
             ("old_functions", watch.n_old_functions),
         ] {
@@ -74,7 +75,10 @@ pub fn audit_watches(watches: &[Watch]) -> String {
         for bug in &watch.bugs {
             text += &format!("\n[[watch.bug]]\n{}", key("lint", &bug.lint));
             text.extend((bug.level < Level::Deny).then_some("warnings = true\n"));
-            text.extend((bug.n_kept > 0).then(|| format!("kept = {}\n", bug.n_kept)));
+            text += &list("locks", &bug.locks);
+            for (name, count) in [("kept", bug.n_kept), ("in_file", bug.n_in_file)] {
+                text.extend((count > 0).then(|| format!("{name} = {count}\n")));
+            }
         }
         for line in &watch.removed_lines {
             text += &format!("\n[[watch.removed]]\n{}", paragraph("code", &line.code));

@@ -208,6 +208,13 @@ impl Workspace {
         &self.functions
     }
 
+    /// Returns the source that was analysed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn sources(&self) -> &Sources {
+        &self.sources
+    }
+
     /// Returns the acquisitions that happen at a point, directly or inside its calls.
     #[must_use]
     pub fn effects(&self, body: &Body, point: &Point) -> Vec<Effect> {

@@ -235,6 +235,11 @@ fn fixed(sections: &[Section<'_>]) -> String {
 
 /// Returns the summary's first sentences.
 fn finding(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
+    let watched = &page.report.audit.watched;
+    if sections.is_empty() && watched.iter().any(|it| !it.watch.bugs.is_empty()) {
+        return "A finding of the old code is gone, but no check proves the fix. This audit fails if one like it is back."
+            .to_owned();
+    }
     if sections.is_empty() {
         return "No finding or failing test of the old code was shown to be gone in the new."
             .to_owned();
@@ -250,7 +255,6 @@ fn finding(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
     if let [only] = sections
         && only.result.claim.methods == [Method::Watches]
     {
-        let watched = &page.report.audit.watched;
         return match watched.iter().any(|it| it.returned_bug.is_some()) {
             true => "The fix removed a finding, and today's code has one like it again.",
             false => "No bug was established for this fix, but code that it replaced is back.",
