@@ -196,6 +196,9 @@ pub(crate) struct WorkspaceArgs {
     /// The reserved cfgs for the members whose build decides the features, and for cargo's `--config`.
     #[arg(skip)]
     pub(crate) reserved: Vec<String>,
+    /// The place for the tool's files, if cargo's `--config` moves them out of the target directory.
+    #[arg(skip)]
+    pub(crate) own_directory: Option<PathBuf>,
     /// Analyse tests, benches and examples too
     #[arg(long)]
     pub(crate) all_targets: bool,
@@ -264,11 +267,13 @@ impl WorkspaceArgs {
             offline: self.cargo.offline,
             use_cache: !self.no_cache,
             // Make the path absolute, because cargo is run from a different directory.
-            target_directory: ["CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"]
-                .into_iter()
-                .filter_map(std::env::var_os)
-                .find(|dir| !dir.is_empty())
-                .map(|dir| here.join(dir)),
+            target_directory: self.own_directory.clone().or_else(|| {
+                let names = ["CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"].into_iter();
+                let given = names
+                    .filter_map(std::env::var_os)
+                    .find(|dir| !dir.is_empty());
+                given.map(|dir| here.join(dir))
+            }),
             rustflags: rustflags(),
             cargo_home: cargo_home(),
         }

@@ -106,9 +106,10 @@ fn execute(subcommand: &[&str], args: &RunArgs) -> anyhow::Result<Outcome> {
     let (prepared, _) = prepare(&check, Purpose::Command(subcommand, &args.build))?;
     // The record's folder may be in a package, whose script it would make due.
     prepared.make_users_build(subcommand, &args.build)?;
-    let folder = prepared
-        .store
-        .begin_run(args.record.as_deref(), &prepared.names)?;
+    let (folder, _lock) = match &args.record {
+        Some(chosen) => (Store::begin_run_in(chosen, &prepared.names)?, None),
+        None => (prepared.store.begin_run(&prepared.names)).map(|(it, lock)| (it, Some(lock)))?,
+    };
 
     let command = || {
         let mut cargo = prepared.cargo(subcommand, &args.build.cargo);

@@ -174,6 +174,11 @@ impl RecordedBuildArgs {
             .workspace
             .select_members(&std::mem::replace(&mut check.selection, whole));
         let settings = values(&arguments, "--config");
+        if !settings.is_empty() {
+            let manifest = check.workspace.manifest_path.as_deref();
+            check.workspace.own_directory =
+                ModelWorkspace::moved_tool_directory(manifest, &settings);
+        }
         check
             .workspace
             .reserved

@@ -9,6 +9,7 @@ use interlock_model_runner::internal::{Canary, RECORD_VARIABLE, TESTS_VARIABLE};
 use interlock_source::Workspace;
 
 use super::evidence::supported_findings;
+use super::store::Store;
 use super::{Prepared, Purpose, analysis, prepare, store};
 use crate::args::RecordedBuildArgs;
 
@@ -94,9 +95,7 @@ impl CanaryBuild<'_> {
         part: &str,
     ) -> anyhow::Result<bool> {
         let scratch = tempfile::tempdir_in(self.canary.folder())?;
-        let folder = prepared
-            .store
-            .begin_run(Some(scratch.path()), &prepared.names)?;
+        let folder = Store::begin_run_in(scratch.path(), &prepared.names)?;
         let output = self
             .cargo("run")
             .arg(part)

@@ -11,6 +11,7 @@ use interlock_lockgraph::LockGraph;
 use interlock_model_runner::{ModelWorkspace, TestTarget, TestVerdict};
 use interlock_source::Workspace;
 
+use super::store::Store;
 use super::{Prepared, Purpose, analysis, canary, prepare};
 use crate::args::RecordedBuildArgs;
 
@@ -65,7 +66,7 @@ impl Recording for RecordedTests {
 impl RecordedTests {
     fn verdict(&self, run: &dyn Fn(&Path) -> TestVerdict) -> anyhow::Result<TestVerdict> {
         let (store, scratch) = (&self.prepared.store, tempfile::tempdir()?);
-        let folder = store.begin_run(Some(scratch.path()), &self.prepared.names)?;
+        let folder = Store::begin_run_in(scratch.path(), &self.prepared.names)?;
         let verdict = run(&folder);
         let record = store.merge(std::slice::from_ref(&folder))?;
 

@@ -1,6 +1,7 @@
 //! The records of a workspace: the latest run in the target directory, or folders that the user names.
 
 use std::collections::BTreeSet;
+use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -64,16 +65,31 @@ impl Store {
         )
     }
 
-    /// Returns the folder for a new run. Without a chosen one, it removes the latest run.
-    pub(super) fn begin_run(&self, chosen: Option<&Path>, names: &str) -> anyhow::Result<PathBuf> {
-        let latest = self.parent.join(LATEST);
-        if chosen.is_none() && latest.exists() {
-            std::fs::remove_dir_all(&latest)
-                .with_context(|| format!("failed to remove {}", latest.display()))?;
-        }
-        let folder = std::path::absolute(chosen.unwrap_or(&latest))?;
+    /// Prepares a chosen folder for a new run, and returns its absolute path.
+    pub(super) fn begin_run_in(folder: &Path, names: &str) -> anyhow::Result<PathBuf> {
+        let folder = std::path::absolute(folder)?;
         write_file(&folder.join(NAMES), names)?;
         Ok(folder)
+    }
+
+    /// Returns the folder for a new latest run, and the lock that keeps other commands from it. While that run lasts, a
+    /// further one gets a numbered folder, and does not count as the latest.
+    pub(super) fn begin_run(&self, names: &str) -> anyhow::Result<(PathBuf, File)> {
+        std::fs::create_dir_all(&self.parent)?;
+        let mut folder = self.parent.join(LATEST);
+        for number in 2_u64.. {
+            let lock = File::create(folder.with_extension("lock"))?;
+            // A file system without locks cannot tell.
+            if !matches!(lock.try_lock(), Err(TryLockError::WouldBlock)) {
+                if folder.exists() {
+                    std::fs::remove_dir_all(&folder)
+                        .with_context(|| format!("failed to remove {}", folder.display()))?;
+                }
+                return Ok((Store::begin_run_in(&folder, names)?, lock));
+            }
+            folder.set_file_name(format!("{LATEST}-{number}"));
+        }
+        unreachable!("only running commands hold locks")
     }
 
     /// Reads the chosen records, or else the latest run. The second value says why that is not used.
@@ -205,12 +221,27 @@ mod tests {
         let [own, other] = ["own", "other"].map(|root| Store {
             root: root.into(),
             parent: target.path().to_owned(),
+            former_latest: PathBuf::new(),
         });
-        let folder = own.begin_run(None, "digest\nown\n").unwrap();
+        let (folder, _lock) = own.begin_run("digest\nown\n").unwrap();
         std::fs::write(folder.join("1.record"), "damaged\n").unwrap();
 
         let note = |store: &Store| store.read(&RecordChoice::default()).unwrap().1;
         assert!(note(&own).is_some());
         assert_eq!(note(&other), None);
+    }
+
+    #[test]
+    fn a_run_does_not_remove_the_records_of_one_that_lasts() {
+        let target = tempfile::tempdir().unwrap();
+        let store = Store {
+            root: "own".into(),
+            parent: target.path().to_owned(),
+            former_latest: PathBuf::new(),
+        };
+        let (first, _lock) = store.begin_run("first").unwrap();
+        let (second, _) = store.begin_run("second").unwrap();
+        let names = [first, second].map(|it| std::fs::read_to_string(it.join(NAMES)).unwrap());
+        assert_eq!(names, ["first", "second"]);
     }
 }

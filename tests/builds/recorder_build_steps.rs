@@ -234,4 +234,34 @@ fn with_a_build_dir_no_command_makes_a_script_due() {
         run_in_user(&top, &commands).assert_exit(0, "passes ... ok");
         assert_eq!(top.read("limit"), "21", "{command}");
     }
+
+    // Cargo takes the setting from the working directory, or from an option.
+    run_in_user(&top, "mkdir ../beside; mv .cargo ../beside").assert_exit(0, "");
+    for (folder, option) in [
+        ("../beside", "--manifest-path=../user/Cargo.toml"),
+        (".", "--config=../beside/.cargo/config.toml"),
+    ] {
+        let cargo = format!("cargo test --lib {option}");
+        let commands = format!(
+            r#"cd {folder}; {cargo}; echo 21 > ../limit; "$TOOL" test --lib {option}; {cargo}"#
+        );
+        run_in_user(&top, &commands).assert_exit(0, "passes ... ok");
+        assert_eq!(top.read("limit"), "21\n", "{option}");
+    }
+}
+
+#[test]
+fn checkouts_that_share_a_build_dir_keep_their_own_builds() {
+    let top = Scratch::new("recorded-shared-build-dir");
+    top.write(".cargo/config.toml", "build.build-dir = 'builds'");
+    for name in ["other", "user"] {
+        let test = format!(r#"#[test] fn is_user() {{ assert_eq!("{name}", "user"); }}"#);
+        top.write(
+            &format!("{name}/Cargo.toml"),
+            "package.name = 'same'\nworkspace = {}",
+        )
+        .write(&format!("{name}/src/lib.rs"), test);
+    }
+    run_in_user(&top, r#""$TOOL" test --lib"#).assert_exit(0, "is_user ... ok");
+    run_in_user(&top, r#"cd ../other; "$TOOL" test --lib"#).assert_exit(101, "is_user ... FAILED");
 }

@@ -56,7 +56,9 @@ pub(super) fn create(
         .ancestors()
         .find(|folder| folder.join(".git").exists())
         .unwrap_or(top);
-    link(top, mirror, &files, metadata.target_directory.as_std_path()).map_err(failed)?;
+    let builds = (metadata.build_directory.iter()).chain([&metadata.target_directory]);
+    let builds = Vec::from_iter(builds.map(|it| it.as_std_path()));
+    link(top, mirror, &files, &builds).map_err(failed)?;
     Ok(Some(
         mirror
             .join(root.strip_prefix(top).unwrap_or(root))
@@ -94,13 +96,13 @@ pub(super) fn original_variables() -> impl Iterator<Item = (&'static str, OsStri
     names.filter_map(|name| Some((name, original(std::env::var_os(name)?.as_ref())?.into())))
 }
 
-/// Mirrors the directory `from`, with the content of `files` replaced and without `target`. All that is
+/// Mirrors the directory `from`, with the content of `files` replaced and without the `builds`. All that is
 /// right already stays, because a build script is run again if a file of its package is newer.
 fn link(
     from: &Path,
     to: &Path,
     files: &BTreeMap<PathBuf, Vec<u8>>,
-    target: &Path,
+    builds: &[&Path],
 ) -> io::Result<()> {
     // A write must not reach the original through a link of an earlier mirror.
     if to.is_symlink() || !to.is_dir() {
@@ -122,8 +124,8 @@ fn link(
                 .open(to)?
                 .set_modified(std::fs::metadata(from)?.modified()?)?;
         } else if files.keys().any(|file| file.starts_with(&from)) {
-            link(&from, &to, files, target)?;
-        } else if from == target {
+            link(&from, &to, files, builds)?;
+        } else if builds.contains(&from.as_path()) {
             continue;
         } else if !to.read_link().is_ok_and(|old| old == from) {
             remove(&to)?;

@@ -51,7 +51,10 @@ pub(crate) struct PrivateCopy {
 impl PrivateCopies {
     /// Clears up after killed commands. A file that changes from now on is not written back.
     pub(crate) fn prepare(places: &Places<'_>) -> io::Result<PrivateCopies> {
-        for tool in [places.tool, &tool_directory(places.target, None)] {
+        for tool in [
+            places.tool,
+            &tool_directory(places.root, places.target, None),
+        ] {
             journal::recover(&tool.join("undo"))?;
         }
         let build = places.build.real_path()?;

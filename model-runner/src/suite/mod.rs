@@ -131,7 +131,8 @@ pub enum SuiteError {
 /// Returns the directory of the tool's own files for a workspace.
 pub(crate) fn tool_directory_of(metadata: &Metadata) -> PathBuf {
     let build_directory = metadata.build_directory.as_ref().map(|it| it.as_std_path());
-    tool_directory(metadata.target_directory.as_std_path(), build_directory)
+    let (root, target) = (&metadata.workspace_root, &metadata.target_directory);
+    tool_directory(root.as_std_path(), target.as_std_path(), build_directory)
 }
 
 /// A workspace, as cargo describes it.
@@ -196,6 +197,23 @@ impl ModelWorkspace {
             instrumented: None,
             private_cargo: None,
         })
+    }
+
+    /// Returns the directory of the tool's files, if these values of `--config` give it another one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn moved_tool_directory(manifest: Option<&Path>, settings: &[String]) -> Option<PathBuf> {
+        let with = |settings: &[String]| {
+            let mut cargo = CargoFlags::default().metadata_command(manifest);
+            cargo.other_options(Vec::from_iter(
+                settings.iter().map(|it| format!("--config={it}")),
+            ));
+            cargo.no_deps().exec().ok()
+        };
+        let (given, plain) = (with(settings)?, with(&[])?);
+        let has_own = given.build_directory.as_ref() != Some(&given.target_directory);
+        (has_own && given.build_directory != plain.build_directory)
+            .then(|| tool_directory_of(&given))
     }
 
     /// Loads the workspace that was generated in `root` to rebuild `over` for the model checker.

@@ -141,10 +141,13 @@ pub(super) fn target_directory(files: &[SettingsFile]) -> Option<PathBuf> {
     })
 }
 
-/// Returns `build.build-dir`, or the variable for it, as an absolute path that may have cargo's placeholders.
-pub(super) fn build_directory(files: &[SettingsFile]) -> Option<PathBuf> {
+/// Returns `build.build-dir`, or the variable for it, as an absolute path that may have cargo's placeholders. It
+/// must be the one of a `cargo` that is typed here, so the files are those of the working directory.
+pub(super) fn build_directory(options: &LoadOptions) -> Option<PathBuf> {
+    let here = std::env::current_dir().ok()?;
+    let files = read(&here, options, &mut Vec::new());
     let (base, given) = match std::env::var(BUILD_DIR_VARIABLE) {
-        Ok(given) => (std::env::current_dir().ok()?, given),
+        Ok(given) => (here, given),
         Err(_) => files.iter().find_map(|file| {
             let given = file.table.get("build")?.get("build-dir")?.as_str()?;
             Some((file.base.clone(), given.to_owned()))

@@ -102,14 +102,18 @@ impl Project {
     #[doc(hidden)]
     #[must_use]
     pub fn tool_directory(&self) -> PathBuf {
-        tool_directory(&self.target_directory, self.build_directory.as_deref())
+        tool_directory(
+            &self.root,
+            &self.target_directory,
+            self.build_directory.as_deref(),
+        )
     }
 
     /// Returns the place of that directory in 0.3.0, whose stored data may still be there.
     #[doc(hidden)]
     #[must_use]
     pub fn former_tool_directory(&self) -> PathBuf {
-        tool_directory(&self.target_directory, None)
+        tool_directory(&self.root, &self.target_directory, None)
     }
 
     /// Removes the packages that the named ones do not depend on, directly or indirectly.
@@ -361,13 +365,21 @@ pub enum LoadError {
     UnknownFeature(String),
 }
 
-/// Returns the directory of the tool's own files, which is among cargo's intermediate ones. With a `build.build-dir`,
-/// `cargo test` leaves the target directory alone, and a write there would be news to a build script that watches it.
+/// Returns the directory of the tool's own files for the workspace at `root`.
+///
+/// With a `build.build-dir`, `cargo test` leaves the target directory alone, and a write there would be news to a build
+/// script that watches it. So they go among cargo's intermediate files, a directory that many workspaces may share.
 #[must_use]
-pub fn tool_directory(target_directory: &Path, build_directory: Option<&Path>) -> PathBuf {
-    build_directory
-        .unwrap_or(target_directory)
-        .join("interlock")
+pub fn tool_directory(root: &Path, target: &Path, build_directory: Option<&Path>) -> PathBuf {
+    let real = |path: &Path| path.real_path().unwrap_or_else(|_| path.to_owned());
+    let is_within = || target.ancestors().any(|above| real(above) == real(root));
+    match build_directory.filter(|it| *it != target && is_within()) {
+        Some(builds) => {
+            let digest = blake3::hash(real(root).as_os_str().as_encoded_bytes());
+            builds.join(format!("interlock-{}", &digest.to_hex()[..16]))
+        }
+        None => target.join("interlock"),
+    }
 }
 
 /// Loads the workspace of the given manifest, or of the nearest manifest in or above the start
@@ -394,7 +406,7 @@ pub fn discover(options: &LoadOptions) -> Result<Project, LoadError> {
     draft.settings = cargo_config::read(&draft.root, options, &mut draft.notes);
     draft.target_directory =
         cargo_config::target_directory(&draft.settings).or(draft.target_directory);
-    draft.build_directory = cargo_config::build_directory(&draft.settings)
+    draft.build_directory = cargo_config::build_directory(options)
         .and_then(|template| metadata::build_directory(&path, options, &template));
     draft.rustflags = rustflags::of(&draft.settings, options);
     draft.cfgs = rustflags::cfgs(&draft.rustflags);
