@@ -67,7 +67,9 @@ impl CanaryBuild<'_> {
     fn judge(&self) -> anyhow::Result<()> {
         let manifest = self.canary.folder().join("Cargo.toml");
         let arguments = vec!["--quiet".into(), "--manifest-path".into(), manifest.into()];
-        let check = analysis(&["run"], &RecordedBuildArgs::of(arguments))?;
+        let mut check = analysis(&["run"], &RecordedBuildArgs::of(arguments))?;
+        // The cache would be in the user's target directory.
+        check.workspace.no_cache = true;
         let (prepared, workspace) = prepare(&check, Purpose::Below(self.canary.folder()))?;
 
         let mut libraries = vec![("std", "this compiler's `std`".to_owned())];

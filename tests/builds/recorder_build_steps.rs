@@ -237,13 +237,18 @@ fn with_a_build_dir_no_command_makes_a_script_due() {
 
     // Cargo takes the setting from the working directory, or from an option.
     run_in_user(&top, "mkdir ../beside; mv .cargo ../beside").assert_exit(0, "");
-    for (folder, option) in [
-        ("../beside", "--manifest-path=../user/Cargo.toml"),
-        (".", "--config=../beside/.cargo/config.toml"),
+    for (folder, option, mode) in [
+        ("../beside", "--manifest-path=../user/Cargo.toml", ""),
+        (
+            "../beside",
+            "--manifest-path=../user/Cargo.toml",
+            "--explore",
+        ),
+        (".", "--config=../beside/.cargo/config.toml", ""),
     ] {
         let cargo = format!("cargo test --lib {option}");
         let commands = format!(
-            r#"cd {folder}; {cargo}; echo 21 > ../limit; "$TOOL" test --lib {option}; {cargo}"#
+            r#"cd {folder}; {cargo}; echo 21 > ../limit; "$TOOL" test --lib {option} {mode}; {cargo}"#
         );
         run_in_user(&top, &commands).assert_exit(0, "passes ... ok");
         assert_eq!(top.read("limit"), "21\n", "{option}");

@@ -399,6 +399,10 @@ fn metadata(
     options: BuildOptions,
 ) -> Result<Metadata, SuiteError> {
     let mut command = flags.metadata_command(None);
+    if manifest.is_some() {
+        // Cargo runs elsewhere than the user's would, and may not know the `build.build-dir` for that cache.
+        command.env("CARGO_CACHE_RUSTC_INFO", "0");
+    }
     if let Some(manifest) = manifest {
         // Cargo finds vendored sources through the configuration of its working directory.
         let manifest = std::path::absolute(manifest).map_err(cargo_metadata::Error::Io)?;
