@@ -287,3 +287,23 @@ fn check(results: &Results, path: &str, expected: &str, text: &str) {
     assert_eq!(outcome, Some(expected), "{result}");
     assert!(result.to_string().contains(text), "{result}");
 }
+
+#[test]
+fn one_pass_in_the_ordinary_build_does_not_excuse_a_failure() {
+    // The server lets only the first run of the ordinary build pass.
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = server.local_addr().unwrap();
+    drop(std::thread::spawn(move || {
+        std::io::Write::write_all(&mut server.accept().unwrap().0, b"yes").unwrap();
+        server.incoming().for_each(drop);
+    }));
+    let scratch = Scratch::with_warm_target("explore-flaky-in-real-time");
+    scratch.package(&format!(
+        r#"#[test] fn is_flaky() {{
+            assert!(!std::env::current_exe().unwrap().to_str().unwrap().contains("instrumented-"));
+            let server = std::net::TcpStream::connect("{address}").unwrap();
+            assert_eq!(std::io::read_to_string(server).unwrap(), "yes");
+        }}"#
+    ));
+    (scratch.run(&["test", "--explore"])).assert_exit(1, "test is_flaky ... FAILED");
+}

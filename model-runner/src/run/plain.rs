@@ -17,6 +17,9 @@ use crate::process::interrupt::is_interrupted;
 use crate::protocol::note::{Note, NoteKind};
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
+/// The number of passes in the user's own build from which a failure is blamed on the tool's.
+const N_ORDINARY_RUNS: usize = 8;
+
 /// A function that builds a test's binary as `cargo test` would, and returns its path.
 pub(super) type BuildOrdinary<'a> = &'a dyn Fn(&FoundModel) -> io::Result<PathBuf>;
 
@@ -121,18 +124,20 @@ impl<'a> PlainRuns<'a> {
     ) -> (Option<Unexplored>, String) {
         let is_optimised = test.binary.is_optimised;
         let noun = test.subject().noun();
-        let ordinary = self.in_ordinary_build(test);
-        let text = match (
-            ordinary.map(|test| self.run_alone(&test, &mut result.cpu_ms)),
-            instrumented,
-        ) {
+        // One pass says little about a test that is flaky in real time.
+        let ordinary = self.in_ordinary_build(test).map(|test| {
+            let mut runs = (0..N_ORDINARY_RUNS).map(|_| self.run_alone(&test, &mut result.cpu_ms));
+            runs.find(|run| *run != Plain::Passes)
+                .unwrap_or(Plain::Passes)
+        });
+        let text = match (ordinary, instrumented) {
             (Some(Plain::Passes), _) => {
                 let difference = match is_optimised {
                     true => "which is never optimised, whatever the profile says",
                     false => "which is instrumented and has its own target directory",
                 };
                 let text = format!(
-                    "the test passes in the build of `cargo test`, but not in the tool's, {difference}"
+                    "the test has passed {N_ORDINARY_RUNS} times in the build of `cargo test`, and failed in the tool's, {difference}"
                 );
                 return (
                     Some(Unexplored::FailsOnlyWhenInstrumented { is_optimised }),
