@@ -163,6 +163,7 @@ impl<'w> FunctionChange<'w> {
         chosen.sort_by_cached_key(|edit| {
             let is_removal = matches!(edit, Edit::Removed(_));
             (
+                alignment.is_beside_new_branch(*edit),
                 Reverse(edit.event().strength()),
                 is_removal,
                 alignment.only_counts(*edit),

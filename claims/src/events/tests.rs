@@ -639,3 +639,30 @@ fn a_namesake_or_a_successor_does_not_stand_for_the_event() {
         ],
     );
 }
+
+#[test]
+fn an_effect_that_both_versions_have_is_not_told_as_the_change() {
+    let helpers = "@ fn finish(&self) { self.filled.notify_all(); self.quit.store(true, SeqCst); }
+        fn wake(&self) { self.filled.notify_all(); }";
+    let wake = "self.idle.notify_one();";
+    for (before, after, expected) in [
+        (
+            "self.filled.notify_all();",
+            "self.finish();",
+            "now calls Mill::finish, which calls store on quit",
+        ),
+        (
+            wake,
+            &format!("if n > 0 {{ self.open.store(0, SeqCst); }} else {{ {wake} }}"),
+            "now calls store on open",
+        ),
+    ] {
+        let [before, after] = [before, after].map(|body| version(&format!("{body}{helpers}")));
+        let function = differences(&before, &after).remove(0);
+        let mut told = function
+            .changes
+            .iter()
+            .filter_map(|it| it.predicate.as_ref());
+        assert_eq!(told.next().unwrap().replace('`', ""), expected);
+    }
+}

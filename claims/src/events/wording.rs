@@ -45,7 +45,36 @@ impl<'a, 't> Alignment<'a, 't> {
             Some(helper) if !self.before.frames.is_empty() => {
                 format!("now {}, {}", action_in_task(helper), by_helper(event))
             }
-            _ => format!("now {}", action_with_effect(event)),
+            _ => format!("now {}", self.with_own_effect(event, action_in_task)),
+        }
+    }
+
+    /// Describes an added or removed event, and for a call the most telling effect that the other version has less often.
+    fn with_own_effect(&self, event: Event<'a, 't>, words: fn(Event<'_, '_>) -> String) -> String {
+        let other = match std::ptr::eq(event.trace, self.after) {
+            true => self.before,
+            false => self.after,
+        };
+        let count = |version: &Trace<'t>, effect: Event<'_, 't>| version.named(effect.name()).len();
+        let effects = event.effects().into_iter();
+        let mut effects = effects.filter(|effect| *effect != event).peekable();
+        let first = effects.peek().copied();
+        if let Some(own) = effects
+            .find(|it| count(event.trace, *it) > count(other, *it))
+            .filter(|own| Some(*own) == first || std::ptr::eq(other, self.before))
+        {
+            return format!("{}, which {}", words(event), action_in_task(own));
+        }
+        // The other version has the first effect by another call.
+        let alike = first
+            .into_iter()
+            .flat_map(|effect| other.named(effect.name()));
+        let mut calls = alike.filter_map(|it| it.callers().last());
+        match calls.find(|call| event.trace.named(call.name()).is_empty()) {
+            Some(call) if std::ptr::eq(other, self.after) => {
+                format!("{}, but {}", words(event), action(call))
+            }
+            _ => words(event),
         }
     }
 
@@ -59,7 +88,7 @@ impl<'a, 't> Alignment<'a, 't> {
             _ if has_namesake && self.keeps_variable_of(event) => return None,
             Some(helper) => format!("no longer {}, {}", action(helper), by_helper(event)),
             None if has_like(self.after, event) => format!("no longer {} directly", action(event)),
-            None => format!("no longer {}", with_effect(event, action)),
+            None => format!("no longer {}", self.with_own_effect(event, action)),
         })
     }
 
@@ -75,6 +104,18 @@ impl<'a, 't> Alignment<'a, 't> {
             TestChange::Removed => format!("no longer tests {test} before it {action}"),
             TestChange::Inverted => format!("now {action} for another result of {test}"),
         })
+    }
+
+    /// Returns `true` if a kept event only depends on a new test because a branch with new events comes before it.
+    pub(super) fn is_beside_new_branch(&self, edit: Edit<'a, 't>) -> bool {
+        let Edit::Gained(_, gained) = edit else {
+            return false;
+        };
+        let circumstances = (self.added.iter())
+            .filter(|event| event.role().changes_state())
+            .flat_map(|event| event.circumstances());
+        let mut tests = circumstances.filter_map(|it| it.condition.as_ref());
+        (gained.condition.as_ref()).is_some_and(|own| tests.any(|test| test.is_opposite_of(own)))
     }
 
     /// Returns `true` if an edit adds or removes an event that the function has elsewhere too.
@@ -115,13 +156,13 @@ fn circumstance(circumstance: &Circumstance<'_>) -> String {
 
 /// Describes an event, and for a call the most telling thing that its callee does.
 pub(super) fn action_with_effect(event: Event<'_, '_>) -> String {
-    with_effect(event, action_in_task)
-}
-
-fn with_effect(event: Event<'_, '_>, words: fn(Event<'_, '_>) -> String) -> String {
     match event.effects().into_iter().find(|effect| *effect != event) {
-        Some(effect) => format!("{}, which {}", words(event), action_in_task(effect)),
-        None => words(event),
+        Some(effect) => format!(
+            "{}, which {}",
+            action_in_task(event),
+            action_in_task(effect)
+        ),
+        None => action_in_task(event),
     }
 }
 
