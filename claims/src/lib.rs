@@ -89,7 +89,7 @@ pub mod internal {
     pub use crate::draft::other_changes::{
         FixedFile, unguarded_in_dependencies, unguarded_in_file,
     };
-    pub use crate::draft::parting::Parting;
+    pub use crate::draft::parting::{MovedStep, Parting};
     pub use crate::draft::range::CommitInRange;
     pub use crate::draft::test_choice::{
         FixTests, FoundTest, TestFeatures, TestFile, TestRequest, TestTree,

@@ -498,3 +498,34 @@ fn adds() {
         .run(&["audit", "out"])
         .assert_exit(0, "audit result: ok\n");
 }
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn a_moved_statement_is_told_with_whoever_ran_between_its_places() {
+    let scratch = Scratch::with_warm_target("fix-by-a-move");
+    let source = |first: &str, second: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicBool, Ordering::SeqCst}};
+#[derive(Default)]
+pub struct Shop {{ is_open: AtomicBool, has_stock: AtomicBool }}
+impl Shop {{
+    pub fn open(&self) {{
+        self.{first}.store(true, SeqCst);
+        self.{second}.store(true, SeqCst);
+    }}
+    pub fn can_sell(&self) -> bool {{ !self.is_open.load(SeqCst) || self.has_stock.load(SeqCst) }}
+}}
+#[test]
+fn sells() {{
+    let shop = Shop::default();
+    std::thread::scope(|scope| {{ scope.spawn(|| shop.open()); assert!(shop.can_sell()) }});
+}}"
+        )
+    };
+    scratch.package(&source("is_open", "has_stock")).commit();
+    scratch.package(&source("has_stock", "is_open")).commit();
+    one_command(&scratch, "HEAD", &["--test", "sells", "--format=markdown"]).assert_exit(
+        0,
+        "between its two places: `has_stock` is false in `Shop::can_sell`",
+    );
+}

@@ -32,6 +32,14 @@ pub(crate) fn parting_sentences(parting: &Parting) -> String {
             );
         }
     }
+    if let Some(moved) = &parting.moved {
+        let [step, between] =
+            [moved.step, moved.between].map(|at| steps(&moved.run, &(at..at + 1)));
+        let direction = if moved.is_earlier { "earlier" } else { "later" };
+        text += &format!(
+            " The fixed code takes this step {direction}: {step}. In the old run, this came between its two places: {between}."
+        );
+    }
     text
 }
 
