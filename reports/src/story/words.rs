@@ -350,9 +350,21 @@ pub(super) fn awaited(story: &Story, at: usize, until: Awaited, object: &str) ->
         (Awaited::End, _) if !peers.is_empty() => format!("for {} to end", peers.join(" and ")),
         (Awaited::End, Some(call)) => format!("in {call}"),
         (_, Some(call)) if is_bare(story, step) => format!("in {call} on {object}"),
-        (_, Some(call)) => format!("for a wake-up at {call}"),
+        (_, Some(call)) => match own_poll(step) {
+            Some(poll) => format!("for a wake-up of {poll}"),
+            None => format!("for a wake-up at {call}"),
+        },
         (_, None) => "for a wake-up".to_owned(),
     }
+}
+
+/// Returns the hand-written `poll` in which a wait begins, unless that polls another future. The wait is then placed at its
+/// last use of the waker, which is not what it waits for.
+fn own_poll(step: &Step) -> Option<String> {
+    let site = step.calls.first()?;
+    let is_poll = last_segments(&site.function, 1).starts_with("poll");
+    let polls_another = site.code.as_ref()?.contains("poll");
+    (is_poll && !polls_another).then(|| code(&site.function))
 }
 
 /// Returns the step in which an actor has last stored or compared its waker before a wait.
@@ -388,6 +400,11 @@ fn is_bare(story: &Story, step: &Step) -> bool {
             .is_some_and(|at| story.objects[at].name.is_some())
 }
 
+/// Returns `true` if a step takes a lock without a call of its own, as inside the method of a sharded map.
+fn is_within_call(step: &Step) -> bool {
+    step.method.is_empty() && written_call(step).is_some()
+}
+
 pub(super) fn action(story: &Story, at: usize) -> String {
     let step = &story.steps[at];
     let object = short_object(story, step.object);
@@ -401,6 +418,7 @@ pub(super) fn action(story: &Story, at: usize) -> String {
         Action::Write { before, after } => {
             format!("{object}: {} -> {}", plain(before), plain(after))
         }
+        Action::Lock { brief: true, .. } if is_within_call(step) => call(step).unwrap_or_default(),
         Action::Lock { mode, brief } => {
             let verb = match mode {
                 Some(LockMode::Read | LockMode::RecursiveRead) => "read-locks",
@@ -572,5 +590,27 @@ mod tests {
             places(["src/pool.rs", "tests/pool.rs"]),
             ["src/pool.rs:1", "tests/pool.rs:1"]
         );
+    }
+
+    #[test]
+    fn a_hand_written_future_does_not_wait_for_its_last_use_of_the_waker() {
+        let words = |code: &str| {
+            let site = Site {
+                function: "Gate::poll".to_owned(),
+                code: Some(code.to_owned()),
+                ..Site::default()
+            };
+            let step = Step {
+                calls: vec![site],
+                ..Step::default()
+            };
+            let story = Story {
+                steps: vec![step],
+                ..Story::default()
+            };
+            awaited(&story, 0, Awaited::WakeUp, "")
+        };
+        assert_eq!(words("waiters.any(..)"), "for a wake-up of `Gate::poll`");
+        assert_eq!(words("rx.poll(cx)"), "for a wake-up at `rx.poll(cx)`");
     }
 }

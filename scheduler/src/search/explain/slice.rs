@@ -43,6 +43,8 @@ const LONG_ROUNDS_MAX: usize = 4;
 
 /// The number of rows of a followed function.
 const FOLLOWED_ROWS_MAX: usize = 500;
+/// The number of steps before such a row in which another participant's use of its object is looked for.
+const MEANWHILE_STEPS_MAX: usize = 2_000;
 
 /// The extent of a story.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -136,6 +138,7 @@ pub(super) fn rows(
             && step.participant == trace.steps[row.step].participant
             && continues(trace, row, step, next.n_hidden)
     });
+    remove_locks_within_calls(trace, &necessary, &mut rows);
     if length == Length::Long {
         rows = with_neighbours(trace, &all, rows);
     }
@@ -153,21 +156,44 @@ pub(super) fn rows(
     rows
 }
 
-/// Returns the first rows that are within some function.
+/// Returns the first rows that are within some function. If another participant uses the object of such a row since the
+/// one before, that comes too.
 pub(super) fn rows_within(trace: &Trace, is_followed: &dyn Fn(&Frame) -> bool) -> Vec<Row> {
     let focus = Focus::new(trace, &FinalState::default(), None);
+    // The calls of an end are those of the spawn.
+    let is_within = |step: &Step| step.action != Action::End && step.stack.iter().any(is_followed);
     // A repeated call keeps its rows, since a fix may wake three tasks in place of one.
-    let is_own = |step: &Step| {
-        !step.is_minor() && focus.n_hidden(step) == 0 && step.stack.iter().any(is_followed)
-    };
+    let is_own = |step: &Step| !step.is_minor() && focus.n_hidden(step) == 0 && is_within(step);
     let own = (0..trace.steps.len()).filter(|at| is_own(&trace.steps[*at]));
-    let (all, _) = group(trace, &focus, &own.take(FOLLOWED_ROWS_MAX).collect(), None);
-    let within = all.into_iter().filter(|row| {
-        let step = &trace.steps[row.step];
-        // The calls of an end are those of the spawn.
-        step.action != Action::End && step.stack.iter().any(is_followed)
-    });
+    let own = Vec::from_iter(own.take(FOLLOWED_ROWS_MAX));
+    let intruders =
+        BTreeSet::from_iter((0..own.len()).filter_map(|idx| intruder(trace, &own[..=idx])));
+
+    let necessary = own.iter().chain(&intruders).copied().collect();
+    let (all, _) = group(trace, &focus, &necessary, None);
+    let within = (all.into_iter())
+        .filter(|row| is_within(&trace.steps[row.step]) || intruders.contains(&row.step));
     within.take(FOLLOWED_ROWS_MAX).collect()
+}
+
+/// Returns the latest step of another participant between the last of `steps` and its participant's one before, if it
+/// uses an object of either.
+fn intruder(trace: &Trace, steps: &[usize]) -> Option<usize> {
+    let (last, earlier) = steps.split_last()?;
+    let participant = trace.steps[*last].participant;
+    let before = (earlier.iter()).rfind(|at| trace.steps[**at].participant == participant)?;
+    let meanwhile = || {
+        (*before..*last)
+            .rev()
+            .take(MEANWHILE_STEPS_MAX)
+            .filter(|at| {
+                let step = &trace.steps[*at];
+                step.participant != participant && !step.is_minor() && step.action != Action::Unlock
+            })
+    };
+    [*last, *before].into_iter().find_map(|own| {
+        meanwhile().find(|at| trace.steps[own].conflict_with(&trace.steps[*at]).is_some())
+    })
 }
 
 /// Adds the rows that are nearest in time to the chosen ones, as far as their participants get a column.
@@ -420,7 +446,8 @@ fn add_causes(
         let is_shown = chosen.contains(&at);
         let next = distance + if is_shown { TO_PREVIOUS } else { 0 };
         queue.extend(rows[at].previous.map(|row| (Reverse(next), row)));
-        if is_shown
+        // All that a spawn sees of others is the state of its runtime.
+        if (is_shown && !matches!(step(at).action, Action::Spawn(_)))
             || matches!(step(at).action, Action::Join(_))
             || trace.joined_task(step(at)).is_some()
         {
@@ -454,6 +481,19 @@ fn remove_parts_of_calls(
             _ => false,
         };
     }
+}
+
+/// Removes a brief lock, such as that of a sharded map, if the call that takes it has a row.
+fn remove_locks_within_calls(trace: &Trace, necessary: &BTreeSet<usize>, rows: &mut Vec<Row>) {
+    let mut last_of_participant = BTreeMap::<usize, Row>::new();
+    rows.retain(|row| {
+        let step = &trace.steps[row.step];
+        let last = last_of_participant.insert(step.participant, row.clone());
+        let is_told = last.is_some_and(|last| {
+            last.is_call(trace) && trace.steps[last.step].stack[last.n_hidden..] == step.stack[..]
+        });
+        !(is_told && row.is_brief) || necessary.contains(&row.step)
+    });
 }
 
 /// Adds the spawns of the participants that have rows, and the end of each that does nothing after them.
