@@ -30,7 +30,7 @@ impl Stock {
 }
 ";
 
-fn history(name: &str, before: &str, after: &str) -> Scratch {
+pub(super) fn history(name: &str, before: &str, after: &str) -> Scratch {
     let scratch = Scratch::new(&format!("verdicts-{name}"));
     scratch.package(before).commit();
     scratch.package(after).commit();
@@ -621,39 +621,4 @@ fn an_accepted_cycle_is_named_where_it_is_left() {
     scratch.package(&source("a", "b")).commit();
     one_command(&scratch, "HEAD", &["--format=markdown"])
         .assert_exit(0, "`Bank::total` locks `a` while it holds `b`");
-}
-
-#[test]
-fn a_fix_of_a_route_that_no_finding_shows_is_incomplete() {
-    for (held, other) in [
-        ("log", ""),
-        (
-            "file",
-            "pub fn flush(&self) { let _log = self.log.lock(); drop(self.file.lock()); }",
-        ),
-    ] {
-        let source = |second: &str| {
-            format!(
-                "pub struct Book {{ log: std::sync::Mutex<u32>, file: std::sync::Mutex<u32> }}
-                impl Book {{
-                    pub fn record(&self) {{ let _held = self.{held}.lock().unwrap(); self.trace(); }}
-                    fn trace(&self) {{ self.first(); {second} }}
-                    fn detail(&self) {{ self.last(); }}
-                    pub fn first(&self) -> u32 {{ *self.log.lock().unwrap() }}
-                    pub fn last(&self) -> u32 {{ *self.log.lock().unwrap() }}
-                    {other}
-                }}"
-            )
-        };
-        let audit = |name: &str, after: &str| {
-            let scratch = history(
-                &format!("{name}-{held}"),
-                &source("self.detail();"),
-                &source(after),
-            );
-            one_command(&scratch, "HEAD", &["--format=markdown"])
-        };
-        audit("route", "").assert_exit(3, "calls `detail`, which locks `log`");
-        audit("inlined", "self.last();").assert_exit(4, "were there before, and remain");
-    }
 }

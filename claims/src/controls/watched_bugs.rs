@@ -32,7 +32,7 @@ pub(crate) struct Warnings<'a> {
 
 impl Path<'_> {
     fn level(&self) -> Level {
-        Level::min(self.finding.level, self.finding.lint.level)
+        level_of(self.finding)
     }
 }
 
@@ -165,5 +165,14 @@ pub(crate) fn kind_of(finding: &Finding) -> &'static str {
     match finding.lint.id {
         lint if REENTRIES.contains(&lint) => REENTRIES[0],
         lint => lint,
+    }
+}
+
+/// Returns the level that `check` gives a finding. An audit runs its lints at `warn` at least.
+pub(crate) fn level_of(finding: &Finding) -> Level {
+    match finding.level.min(finding.lint.level) {
+        // That setting keeps a rule from raising it.
+        Level::Warn if finding.raised_by.is_some() => Level::Deny,
+        level => level,
     }
 }

@@ -18,7 +18,7 @@ use crate::base::callee::bare_name;
 use crate::base::evidence::Evidence;
 use crate::base::nearest::field_name;
 use crate::base::points::points;
-use crate::controls::watched_bugs::{Acceptance, kind_of};
+use crate::controls::watched_bugs::{Acceptance, kind_of, level_of};
 use crate::events::difference::FunctionChange;
 
 /// A bug, with what the change has done to it.
@@ -212,7 +212,9 @@ impl FoundPath<'_> {
         }
         let then = self.routes(old)?;
         // Of several calls with the same code, the others may have had fewer routes all along.
-        let mut lost = kept.iter().map(|it| then.lost_in(&it.routes(new)?));
+        let mut lost = kept
+            .iter()
+            .map(|it| then.lost_in(&it.routes(new)?, own.edge.is_some()));
         let (body, point) = lost.next()?.filter(|_| lost.all(|it| it.is_some()))?;
 
         let class = self.wanted_lock()?;
@@ -435,7 +437,7 @@ fn path_of<'a>(
         code: Vec::from_iter(steps.iter().map(operation)).join("\n"),
         function,
         edge: nesting.map(edge_of),
-        level: Level::min(finding.level, finding.lint.level),
+        level: level_of(finding),
         is_assumed: matches!(finding.certainty, Certainty::Assumed(_)),
         is_edited: false,
         is_accepted: false,

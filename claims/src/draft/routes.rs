@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use interlock_source::{Body, BodyId, Point, PointKind, Span, Workspace};
+use interlock_source::{Body, BodyId, Point, PointKind, Span, Wait, Workspace};
 
 use crate::base::callee::bare_name;
 use crate::base::points::points;
@@ -10,6 +10,7 @@ use crate::base::points::points;
 /// All routes from a call to the acquisitions of one lock class.
 pub(super) struct Routes<'w> {
     workspace: &'w Workspace,
+    class: String,
     n_routes: u64,
     /// The calls and acquisitions that lie on them, the outer ones first.
     points: Vec<(&'w Body, &'w Point)>,
@@ -22,14 +23,14 @@ impl<'w> Routes<'w> {
     pub(super) fn of(workspace: &'w Workspace, function: &str, call: Span, class: &str) -> Self {
         let mut routes = Routes {
             workspace,
+            class: class.to_owned(),
             n_routes: 0,
             points: Vec::new(),
             by_body: BTreeMap::new(),
         };
         for (body, point) in points(workspace, &workspace.find_functions(function)) {
             if point.span == call {
-                routes.n_routes =
-                    (routes.n_routes).saturating_add(routes.follow(body, point, class));
+                routes.n_routes = (routes.n_routes).saturating_add(routes.follow(body, point));
             }
         }
         routes
@@ -37,22 +38,35 @@ impl<'w> Routes<'w> {
 
     /// Returns a point at which a route is gone in the `later` version. Moving code into a helper or out of one keeps
     /// the number of routes.
-    pub(super) fn lost_in(&self, later: &Routes<'_>) -> Option<(&'w Body, &'w Point)> {
+    ///
+    /// The code of an edge is sound by itself, and is edited for other reasons too. So there a function must give up all
+    /// such calls, and none may have been a second acquisition.
+    pub(super) fn lost_in(
+        &self,
+        later: &Routes<'_>,
+        is_edge: bool,
+    ) -> Option<(&'w Body, &'w Point)> {
         let n_alike = |routes: &Routes<'_>, (body, point): (&Body, &Point)| {
             let alike = (routes.points.iter())
                 .filter(|(own, at)| own.item == body.item && callee(at) == callee(point));
             alike.count()
         };
+        let is_under_lock = |point: &Point| {
+            (point.held.iter()).any(|it| it.acquisition.lock.class.to_string() == self.class)
+        };
         let mut lost = (self.points.iter().copied())
             .filter(|point| n_alike(later, *point) < n_alike(self, *point));
-        lost.next().filter(|_| later.n_routes < self.n_routes)
+        let (body, point) = lost.next().filter(|_| later.n_routes < self.n_routes)?;
+        let is_other_edit = n_alike(later, (body, point)) > 0 || is_under_lock(point);
+        (!(is_edge && is_other_edit)).then_some((body, point))
     }
 
     /// Returns the number of routes from a point. Each body is read once, so a recursive call adds none.
-    fn follow(&mut self, body: &'w Body, point: &'w Point, class: &str) -> u64 {
+    fn follow(&mut self, body: &'w Body, point: &'w Point) -> u64 {
         let workspace = self.workspace;
-        let effects =
-            workspace.effects_where(body, point, |it, _| it.lock.class.to_string() == class);
+        let effects = workspace.effects_where(body, point, |it, _| {
+            it.wait != Wait::Never && it.lock.class.to_string() == self.class
+        });
         if effects.is_empty() {
             return 0;
         }
@@ -65,7 +79,7 @@ impl<'w> Routes<'w> {
             if !self.by_body.contains_key(id) {
                 self.by_body.insert(*id, 0);
                 let callee = workspace.body(*id);
-                let each = (callee.points.iter()).map(|inner| self.follow(callee, inner, class));
+                let each = (callee.points.iter()).map(|inner| self.follow(callee, inner));
                 let n_inner = each.fold(0, u64::saturating_add);
                 self.by_body.insert(*id, n_inner);
             }
