@@ -7,7 +7,7 @@ use std::cell::OnceCell;
 use std::sync::Arc;
 
 use crate::actor::{self, Actor, unrecorded};
-use crate::settings::{HANG_AFTER_VARIABLE, TESTS_VARIABLE};
+use crate::settings::TESTS_VARIABLE;
 use crate::{callers, internals};
 
 const N_LINES_MAX: usize = 40;
@@ -74,9 +74,7 @@ extern "C" fn watch_for_tests() {
     // This also runs in build scripts, macros and a test's child processes. It starts nothing there,
     // because their spawns go through the runtime, which then knows the spawning thread.
     unrecorded(|| {
-        if std::env::var_os(HANG_AFTER_VARIABLE).is_some()
-            && std::env::var_os(TESTS_VARIABLE).is_some()
-        {
+        if std::env::var_os(TESTS_VARIABLE).is_some() {
             internals::add_spawn_hook(actor::is_unknown_thread, begin_test);
         }
     });

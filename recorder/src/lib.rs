@@ -27,6 +27,7 @@ mod actor;
 mod callers;
 mod clock;
 mod diagnostics;
+mod ending;
 mod harness;
 mod history;
 mod internals;

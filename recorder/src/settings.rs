@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 
 pub(crate) const TESTS_VARIABLE: &str = "INTERLOCK_RECORDS_TESTS";
-pub(crate) const HANG_AFTER_VARIABLE: &str = "INTERLOCK_HANG_AFTER_MS";
+const HANG_AFTER_VARIABLE: &str = "INTERLOCK_HANG_AFTER_MS";
 const HANG_AFTER_MS: u64 = 30_000;
 
 pub(crate) static SETTINGS: LazyLock<Settings> = LazyLock::new(Settings::read);

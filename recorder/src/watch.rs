@@ -1,12 +1,13 @@
 //! The thread that keeps the time, and looks for deadlocks, hangs and long holds.
 
 use std::collections::BTreeSet;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::actor::{HandleState, State, Status, Target, unrecorded};
 use crate::callers::{self, Stacks};
+use crate::ending::Ending;
 use crate::hooks::{Probe, note_lost_failure};
 use crate::settings::SETTINGS;
 use crate::snapshot::{ActorState, Edge, Snapshot};
@@ -34,6 +35,8 @@ const FAILED: i32 = 101;
 /// Time is counted in ticks, so it stands still while the process is stopped.
 static N_TICKS: AtomicU32 = AtomicU32::new(0);
 static IS_EXITING: AtomicBool = AtomicBool::new(false);
+/// `true` once a test is stuck, so that the process fails even if the harness ends it.
+static HAS_FAILED: AtomicBool = AtomicBool::new(false);
 /// Held while a hang is explained, so that the process does not exit meanwhile. It comes first.
 static REPORTING: Mutex<()> = Mutex::new(());
 
@@ -41,6 +44,7 @@ static REPORTING: Mutex<()> = Mutex::new(());
 #[derive(Default)]
 struct Watch {
     deadlocked: BTreeSet<u32>,
+    ending: Ending,
     listed_ms: Option<u64>,
     /// The last tick in which the program used the processor.
     busy_ms: u64,
@@ -86,6 +90,9 @@ fn finish() {
     stacks::write();
     if SETTINGS.is_test && !IS_EXITING.swap(true, Relaxed) {
         outwait_cycle();
+        if HAS_FAILED.load(Relaxed) {
+            system::exit_at_once(FAILED);
+        }
     }
 }
 
@@ -128,6 +135,13 @@ impl Watch {
                 self.report_deadlocks(&snapshot);
                 self.report_hang(&snapshot);
                 note_overdue(&snapshot);
+                // The harness may have ended all its tests meanwhile.
+                if self.ending.has_begun()
+                    && (IS_EXITING.load(Relaxed)
+                        || self.ending.is_due(&snapshot, now_ms(), self.busy_ms))
+                {
+                    fail();
+                }
             }
         }
     }
@@ -167,7 +181,10 @@ impl Watch {
             }
         }
         if SETTINGS.is_test && !self.deadlocked.is_empty() {
-            fail();
+            HAS_FAILED.store(true, Relaxed);
+            let stuck = graph.stuck(|edge, stuck| snapshot.is_lasting(edge, stuck, is_closed));
+            let actors = stuck.keys().map(|id| &snapshot.actors[id]);
+            self.ending.give_up(actors, now_ms());
         }
 
         // A later tick reads the results of these probes.
@@ -194,8 +211,9 @@ impl Watch {
         let report = hang_report(snapshot, &hung, &Stacks::new());
         if SETTINGS.ends_hung_tests() {
             self.end_hung_test(snapshot, &hung, report);
+        } else {
+            record::print(&report);
         }
-        record::print(&report);
     }
 
     /// Returns the actors whose waits are to be explained, or `None` if there is no new hang.
@@ -240,17 +258,21 @@ impl Watch {
         now_ms() - since_ms > SETTINGS.hang_after_ms() && Some(since_ms) > self.listed_ms
     }
 
-    fn end_hung_test(&self, snapshot: &Snapshot, hung: &[u32], without_stacks: String) -> ! {
-        static PRINTED: std::sync::Once = std::sync::Once::new();
-        let reporting = locked(&REPORTING);
+    fn end_hung_test(&mut self, snapshot: &Snapshot, hung: &[u32], without_stacks: String) {
+        let is_printed = Arc::new(AtomicBool::new(false));
+        let _reporting = locked(&REPORTING);
+        HAS_FAILED.store(true, Relaxed);
         record::write("hang");
         stacks::write();
 
         // A thread that is stopped for its stack could hold a lock that the report or the exit needs.
+        let is_done = Arc::clone(&is_printed);
         let deadline = std::thread::Builder::new().spawn(move || {
             std::thread::sleep(TRACING_TIMEOUT);
-            unrecorded(|| PRINTED.call_once(|| record::print(&without_stacks)));
-            system::exit_at_once(FAILED)
+            if !is_done.swap(true, Relaxed) {
+                unrecorded(|| record::print(&without_stacks));
+                system::exit_at_once(FAILED)
+            }
         });
         let mut stacks = Stacks::new();
         if deadline.is_ok() {
@@ -261,9 +283,13 @@ impl Watch {
             stacks = callers::collect(asleep.take(N_TRACED_MAX));
         }
         let report = hang_report(snapshot, hung, &stacks);
-        PRINTED.call_once(|| record::print(&report));
-        drop(reporting);
-        fail()
+        if !is_printed.swap(true, Relaxed) {
+            record::print(&report);
+        }
+        // Without a hung actor, the whole process has stalled.
+        let actors = snapshot.actors.values();
+        let actors = actors.filter(|it| hung.is_empty() || hung.contains(&it.actor.id));
+        self.ending.give_up(actors, now_ms());
     }
 
     /// Returns `true` for an actor in the workspace's code that can be stopped for its stack.

@@ -180,3 +180,25 @@ fn a_vendored_tokio_is_recorded_offline_unless_its_patches_fail() {
     std::fs::remove_file(package.0.join("vendor/tokio/src/runtime/handle.rs")).unwrap();
     test("--config=profile.dev.debug=2").assert_exit(0, "the patch `runtime-handle` does not fit");
 }
+
+#[test]
+fn a_stuck_test_lets_the_others_clean_up() {
+    let scratch = Scratch::with_warm_target("recorded-clean-up");
+    scratch.package(
+        r#"#[test] fn deadlocks() {
+            let lock = std::sync::Mutex::new(());
+            let _first = lock.lock();
+            let _second = lock.lock();
+        }
+        #[test] fn swaps() {
+            let old = std::fs::read("settings").unwrap();
+            std::fs::write("settings", "the test's").unwrap();
+            std::thread::sleep(std::time::Duration::from_secs(3));
+            std::fs::write("settings", old).unwrap();
+        }"#,
+    );
+    scratch.write("settings", "mine");
+    let run = scratch.run(&["test", "--lib", "--", "--test-threads=2"]);
+    run.assert_exit(1, "test swaps ... ok");
+    assert_eq!(scratch.read("settings"), "mine");
+}
