@@ -9,6 +9,7 @@ mod steps;
 use std::path::Path;
 use std::time::Instant;
 
+use anyhow::Context;
 use interlock_claims::shell_word;
 use interlock_lints::ProofGoal;
 use interlock_lints::internal::{Finding, join_places, waiting_lines};
@@ -330,8 +331,32 @@ impl Attempt<'_> {
                     .collect();
                 text += &format!("\n#[test]\nfn trial() {{\n{calls}}}\n");
             }
+            self.keep_old_version(path, &text)?;
             write_report(path, &text)?;
         }
+        Ok(())
+    }
+
+    /// Copies a file that is about to get other `text`. It may have the user's own tests, or edits of exported ones.
+    fn keep_old_version(&self, path: &Path, text: &str) -> anyhow::Result<()> {
+        let old = records::regular_file(path.to_owned());
+        let Some(old) = old.filter(|old| !old.is_empty() && old != text.as_bytes()) else {
+            return Ok(());
+        };
+        let replaced = self.sources.project.tool_directory().join("replaced");
+        std::fs::create_dir_all(&replaced)?;
+        let folder = tempfile::Builder::new()
+            .prefix("export-")
+            .tempdir_in(replaced)?
+            .keep();
+        let copy = folder.join(path.file_name().unwrap_or_default());
+        std::fs::write(&copy, old)
+            .with_context(|| format!("failed to write {}", copy.display()))?;
+        print_stderr(&format!(
+            "note: {} is replaced; its old content is in {}",
+            path.display(),
+            copy.display()
+        ));
         Ok(())
     }
 

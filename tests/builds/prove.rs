@@ -127,7 +127,11 @@ fn year_end() {
 #[test]
 fn an_inversion_is_proven_only_by_a_test_that_reaches_it() {
     let scratch = package("bank", &BANK.replace("GATE", "year == 1999"));
-    prove(&scratch, &["--export-test=test.rs"]).assert_exit(4, "did not get stuck");
+    scratch.write("test.rs", "// mine");
+    let run = prove(&scratch, &["--export-test=test.rs"]);
+    run.assert_exit(4, "did not get stuck");
+    let (_, copy) = run.err.split_once("its old content is in ").unwrap();
+    assert_eq!(read(&scratch, copy.lines().next().unwrap()), "// mine");
     assert_ne!(finding(&scratch)["certainty"], "proven");
 
     let test = read(&scratch, "test.rs").replace("audit(1)", "audit(1999)");
