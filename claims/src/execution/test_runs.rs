@@ -354,8 +354,8 @@ fn build_binaries(
     let cargo_test =
         || recording.map_or_else(|| site.shared.cargo_test(&workspace), Recording::cargo_test);
     let mut binaries = TestBinaries::build_with(&workspace, target, options, &cargo_test)?;
-    // It also chooses the tests by itself, and runs each several times.
-    if site.is_drafting {
+    // It also chooses the tests by itself, and runs each several times. A copy has old code, which no `cargo test` would run.
+    if site.is_drafting || site.shared.is_for_copy() {
         binaries.make_runs_private(&workspace);
     }
     Ok(binaries)
