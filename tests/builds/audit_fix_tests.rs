@@ -529,3 +529,41 @@ fn sells() {{
         "between its two places: `has_stock` is false in `Shop::can_sell`",
     );
 }
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn a_caller_that_only_follows_a_new_signature_is_not_the_fix() {
+    let scratch = Scratch::with_warm_target("fix-with-a-new-signature");
+    let source = |result: &str, body: &str, field: &str| {
+        format!(
+            "use std::sync::{{Mutex, atomic::{{AtomicU32, Ordering::SeqCst}}}};
+#[derive(Default)]
+pub struct Desk {{ next: AtomicU32, ids: Mutex<std::collections::BTreeSet<u32>> }}
+impl Desk {{
+    fn next_id(&self) -> {result} {{
+        {body}
+    }}
+    pub fn register(&self) {{
+        let id = self.next_id();
+        self.ids.lock().unwrap().insert(id{field});
+    }}
+}}
+#[test]
+fn registers() {{
+    let desk = Desk::default();
+    std::thread::scope(|scope| {{ scope.spawn(|| desk.register()); desk.register() }});
+    assert_eq!(desk.ids.lock().unwrap().len(), 2);
+}}"
+        )
+    };
+    let split = "let id = self.next.load(SeqCst); self.next.store(id + 1, SeqCst); id";
+    scratch.package(&source("u32", split, "")).commit();
+    let fixed = source("(u32,)", "(self.next.fetch_add(1, SeqCst),)", ".0");
+    scratch.package(&fixed).commit();
+    one_command(
+        &scratch,
+        "HEAD",
+        &["--test", "registers", "--format=markdown"],
+    )
+    .assert_exit(0, "is fixed in `Desk::next_id`");
+}

@@ -45,13 +45,16 @@ impl Session<'_> {
             .as_ref()
             .and_then(|run| run.story.as_ref());
         edits.sort_by_key(|edit| {
-            let part = story.map(|story| part_in(story, after, edit.new));
-            Reverse((part, edit.changes_synchronisation))
+            let (n_racing, last) = story
+                .map(|it| part_in(it, after, edit.new))
+                .unwrap_or_default();
+            Reverse((n_racing, edit.changes_synchronisation, last))
         });
 
         let mut n_builds = 0;
         for edit in &edits {
-            let mut forms = vec![edit.undo.clone(), edit.with_neighbours(workspaces, &edits)];
+            let mut forms = vec![edit.undo.clone()];
+            forms.extend(edit.with_neighbours(workspaces, &edits));
             forms.dedup();
             for undo in forms {
                 if n_builds == N_BUILDS_MAX {
@@ -91,7 +94,12 @@ impl<'w> Edit<'w> {
     }
 
     /// Returns the control that also sets back this function's edited callers and callees, whose signatures it may need.
-    fn with_neighbours(&self, (before, _): (&Workspace, &Workspace), all: &[Edit<'_>]) -> Undo {
+    /// There is none if those would more likely be to blame for a failure.
+    fn with_neighbours(
+        &self,
+        (before, _): (&Workspace, &Workspace),
+        all: &[Edit<'_>],
+    ) -> Option<Undo> {
         let calls = |caller: &Edit<'_>, callee: &Edit<'_>| {
             callees(before, std::iter::once(caller.old.path.as_str())).contains(&callee.old.path)
         };
@@ -100,13 +108,16 @@ impl<'w> Edit<'w> {
             .iter()
             .filter(|other| other.new != self.new && (calls(self, other) || calls(other, self)))
         {
+            if other.changes_synchronisation && !self.changes_synchronisation {
+                return None;
+            }
             for edit in &other.undo.edits {
                 if !undo.edits.contains(edit) {
                     undo.edits.push(edit.clone());
                 }
             }
         }
-        undo
+        Some(undo)
     }
 }
 

@@ -9,12 +9,15 @@
 use std::mem::discriminant;
 use std::ops::Range;
 
-use interlock_model_runner::internal::story::{Site, Step, Story};
+use interlock_model_runner::internal::story::{Action, Site, Step, Story};
 use similar::{Algorithm, DiffOp, DiffTag, capture_diff_slices};
 
 use super::trials::Session;
 use crate::execution::Observed;
 use crate::{ControlMode, Method, Restoration};
+
+/// The length up to which a value is no address.
+const VALUE_CHARS_MAX: usize = 5;
 
 /// The first difference between the steps of a function in two runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,9 +94,16 @@ impl Parting {
             name.truncate(name.find(" #").unwrap_or(name.len()));
         }
 
+        // An object that only one version has may be renamed in the other.
+        let [old_names, new_names] = [&old, &new]
+            .map(|story| Vec::from_iter(story.objects.iter().filter_map(|it| it.name.clone())));
+        let mut common = old_names;
+        common.retain(|name| new_names.contains(name));
+        let deeds = |story: &Story| deeds(story, &common);
+
         new.steps.retain(is_own);
-        let moved =
-            (0..old.actors.len()).find_map(|actor| MovedStep::of(&old, &new, actor, is_own));
+        let moved = (0..old.actors.len())
+            .find_map(|actor| MovedStep::of((&old, &new), actor, is_own, &deeds));
         old.steps.retain(is_own);
 
         let edits = capture_diff_slices(Algorithm::Myers, &deeds(&old), &deeds(&new));
@@ -111,7 +121,12 @@ impl Parting {
 
 impl MovedStep {
     /// Compares the steps of one actor of the `old` run with those of its namesake.
-    fn of(old: &Story, new: &Story, actor: usize, is_own: &dyn Fn(&Step) -> bool) -> Option<Self> {
+    fn of(
+        (old, new): (&Story, &Story),
+        actor: usize,
+        is_own: &dyn Fn(&Step) -> bool,
+        deeds: &dyn Fn(&Story) -> Vec<String>,
+    ) -> Option<Self> {
         let [then, now] = [old, new].map(|story| {
             let is_actors = |(at, _): &(usize, String)| {
                 let step = &story.steps[*at];
@@ -145,15 +160,20 @@ impl MovedStep {
     }
 }
 
-/// Returns each step's kind, operation and object.
-fn deeds(story: &Story) -> Vec<String> {
+/// Returns each step's kind, operation, written value and object. Only the objects with these `names` are told apart.
+fn deeds(story: &Story, names: &[String]) -> Vec<String> {
     Vec::from_iter(story.steps.iter().map(|step| {
-        let object = step.object.and_then(|at| story.objects[at].name.as_deref());
-        format!(
-            "{:?} {} {object:?}",
-            discriminant(&step.action),
-            step.method
-        )
+        let object = step.object.and_then(|at| story.objects[at].name.as_ref());
+        let object = object.filter(|name| names.contains(name));
+        let value = match &step.action {
+            // A sum depends on the steps of others, and an address on the build.
+            Action::Write { after, .. } if !step.method.starts_with("fetch_") => {
+                Some(after).filter(|it| it.len() <= VALUE_CHARS_MAX)
+            }
+            _ => None,
+        };
+        let kind = discriminant(&step.action);
+        format!("{kind:?} {} {value:?} {object:?}", step.method)
     }))
 }
 
@@ -175,7 +195,11 @@ mod tests {
             actors: vec![actor("own"), actor("other")],
             steps: Vec::from_iter(methods.split_whitespace().map(|method| Step {
                 actor: usize::from(method.starts_with(char::is_uppercase)),
-                method: method.to_owned(),
+                method: method.split('=').next().unwrap().to_owned(),
+                action: Action::Write {
+                    before: String::new(),
+                    after: method.split('=').nth(1).unwrap_or_default().to_owned(),
+                },
                 ..Step::default()
             })),
             ..Story::default()
@@ -211,5 +235,9 @@ mod tests {
             Some([1..3, 1..2])
         );
         assert_eq!(parts("load store", "load store"), None);
+        assert_eq!(
+            parts("store=2 send", "store=1 send add"),
+            Some([0..1, 0..1])
+        );
     }
 }
