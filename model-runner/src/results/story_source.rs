@@ -103,7 +103,19 @@ impl Source<'_> {
         let own = text.lines().nth(line.checked_sub(1)? as usize)?;
         let before = own.get(..site.column.checked_sub(1)? as usize)?;
         let column = u32::try_from(before.chars().count()).ok()? + 1;
-        calls.at(LineCol { line, column })
+        let mut call = calls.at(LineCol { line, column })?;
+
+        // The parameter of a macro has another name at each use.
+        let start = call.range.start;
+        let first_line = text.lines().nth(start.line.saturating_sub(1) as usize);
+        let mut earlier = first_line?
+            .chars()
+            .take(start.column.saturating_sub(1) as usize);
+        if earlier.by_ref().last() == Some('$') {
+            call.code.insert(0, '$');
+            call.receiver = None;
+        }
+        Some(call)
     }
 
     /// Names a closure after the variable that has its handle, or else after the function that spawns it.
@@ -192,5 +204,32 @@ fn number_namesakes<'a>(names: impl Iterator<Item = &'a mut String>) {
         for (number, name) in (1..).zip(namesakes) {
             *name += &format!(" #{number}");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_parameter_of_a_macro_names_no_object() {
+        let text = "macro_rules! take { ($v:expr) => {\n$v.lock() } }\nfn set() {\nv.lock(); }";
+        let path = Path::new("lib.rs");
+        let source = Source {
+            files: BTreeMap::from([(path, (text, WrittenCalls::of(text)))]),
+        };
+        let name_at = |line, column| {
+            source.object_name(&[Site {
+                function: "set".to_owned(),
+                path: Some(path.to_owned()),
+                line,
+                column,
+                ..Site::default()
+            }])
+        };
+        assert_eq!(
+            [name_at(2, 4), name_at(4, 3)],
+            [None, Some("set::v".to_owned())]
+        );
     }
 }

@@ -73,7 +73,8 @@ fn key(test: &ExploredTest) -> Option<Vec<Calls<'_>>> {
     Some(key)
 }
 
-/// Returns `true` if the test makes both racing calls, and the race interrupts neither. Its mistake may then be the test's.
+/// Returns `true` if the test makes both racing calls, and the race interrupts neither, or if it has not waited for the
+/// late step. The mistake may then be in any of its earlier calls.
 fn is_ordered_by_the_test(story: &Story) -> bool {
     let Some(race) = story.race else { return false };
     let test_call = |at: usize| {
@@ -81,7 +82,9 @@ fn is_ordered_by_the_test(story: &Story) -> bool {
         Some((&site.file, site.line, site.column))
     };
     let late = test_call(race.late);
-    test_call(race.early).is_some() && late.is_some() && race.first_end.and_then(test_call) != late
+    let is_unawaited = story.steps[race.late].missing && race.first_end.is_none();
+    test_call(race.early).is_some()
+        && (is_unawaited || late.is_some() && race.first_end.and_then(test_call) != late)
 }
 
 fn story_of(test: &ExploredTest) -> Option<&Story> {
@@ -176,6 +179,18 @@ mod tests {
         ];
         let text = text(tests, false);
         assert!(text.contains("4 failed;"), "{text}");
+    }
+
+    #[test]
+    fn two_tests_that_do_not_wait_for_one_worker_are_two_causes() {
+        let tests = [("flushes", 100), ("closes", 110)].map(|(name, line)| {
+            let mut test = failed(name, [&[1, line], &[2]]);
+            let failure = test.result.run.failure.as_mut().unwrap();
+            failure.story.as_mut().unwrap().steps[1].missing = true;
+            test
+        });
+        let text = text(tests.to_vec(), false);
+        assert!(text.contains("2 failed;"), "{text}");
     }
 
     #[test]
