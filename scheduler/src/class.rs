@@ -19,6 +19,8 @@ const TRUSTED: [&str; 5] = [
 ];
 /// The crates whose atomics only filter log events, and are no steps.
 const LOGGERS: [&str; 3] = ["log", "tracing", "tracing_core"];
+/// The parts of their paths that mark a function which runs its caller's own work.
+const LOGGER_SCOPES: [&str; 3] = ["::instrument::", "::in_scope", "::with_default"];
 /// The crates that write log events, and the traits of other such writers. Their steps are not counted.
 const LOG_WRITERS: [&str; 4] = [
     "tracing_subscriber",
@@ -65,11 +67,13 @@ pub(crate) struct Class {
     pub(crate) source: Source,
 }
 
-/// A job of a function that, unlike a [`Role`], changes no step.
+/// A job of a function that, unlike a [`Role`], changes no step unless a plan asks for that.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Purpose {
     #[default]
     Other,
+    /// The making and filtering of a log event or span.
+    Logger,
     LogWriter,
     /// The layout of a log line, which the workspace may have written itself.
     LogFormat,
@@ -101,6 +105,12 @@ pub(crate) enum Hooking {
 }
 
 impl Class {
+    /// Returns `true` if the function needs no hook while a muted logger runs.
+    #[inline(always)]
+    pub(crate) fn can_be_muted(&self) -> bool {
+        self.source == Source::Other || self.purpose == Purpose::LogFormat
+    }
+
     #[cfg_attr(
         target_arch = "aarch64",
         expect(dead_code, reason = "nothing is patched")
@@ -111,6 +121,7 @@ impl Class {
             (Owner::Caller, Role::None) => Hooking::Omitted,
             (Owner::Library, Role::None | Role::Composite) => Hooking::PlainLibrary,
             _ if self.trace == TraceRole::MakesChannel => Hooking::Full,
+            _ if matches!(self.purpose, Purpose::LogWriter | Purpose::LogFormat) => Hooking::Full,
             (Owner::User, Role::None | Role::Combines) if self.lock == LockRole::None && !sends => {
                 Hooking::PlainUser
             }
@@ -340,6 +351,9 @@ impl Name {
             || LOG_WRITER_TRAITS.contains(&self.implemented.as_str())
         {
             Purpose::LogWriter
+        } else if LOGGERS.contains(&name) && !LOGGER_SCOPES.iter().any(|it| self.path.contains(it))
+        {
+            Purpose::Logger
         } else if EXECUTORS.iter().any(|path| self.path.starts_with(path)) {
             Purpose::Executor
         } else if matches!(

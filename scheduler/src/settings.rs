@@ -52,6 +52,8 @@ pub(crate) struct Settings {
     pub(crate) max_delay_ns: u64,
     /// `true` if tokio runtimes are built exactly as the test asks, and keep their order of tasks.
     pub(crate) keeps_runtime: bool,
+    /// `true` if loggers take no steps in most executions.
+    pub(crate) mutes_loggers: bool,
     /// The crates that are never treated as trusted libraries. The last one is the test's.
     pub(crate) tested_crates: Vec<String>,
     /// The directories whose files appear in steps, each with the prefix that replaces it. A
@@ -115,6 +117,7 @@ impl Settings {
             keeps_runtime: subject == Subject::Pair
                 || options["keep_runtime"] == true
                 || std::env::var_os(KEEP_ORDER).is_some(),
+            mutes_loggers: options["mutes_loggers"] == true,
             hints: std::env::var_os(HINTS).map(PathBuf::from),
             saved_traces: std::env::var_os(SAVED_TRACES).map(PathBuf::from),
             faults: fault_plan(&search)?,

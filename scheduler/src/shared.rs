@@ -256,6 +256,14 @@ pub(crate) struct Plan {
     pub(crate) varies_date: bool,
     /// `true` if a program may wait for ever (`execution/program.rs`).
     pub(crate) may_rest: bool,
+    /// `true` if the execution ends once its state repeats (`execution/repetition.rs`).
+    pub(crate) seeks_repetition: bool,
+    /// `true` if the test may wait for days while timers fire.
+    pub(crate) is_patient: bool,
+    /// The number of times that the time slice of a policy is doubled.
+    pub(crate) slice_shift: u8,
+    /// `true` if loggers take no steps.
+    pub(crate) mutes_loggers: bool,
     pub(crate) faults: FaultPlan,
     pub(crate) scenario: ScenarioPlan,
 }
@@ -488,6 +496,10 @@ pub(crate) struct Outcome {
     /// The threads of a pair's tests, in the order of their names, or zeros.
     pub(crate) pair_threads: [usize; 2],
     pub(crate) rest: Rest,
+    pub(crate) repetition: Repetition,
+    pub(crate) has_muted: bool,
+    /// The virtual time after the last wait for a timer.
+    pub(crate) now_ns: u64,
     /// `true` if a program was ended at a panic outside `main`.
     pub(crate) has_stray_panic: bool,
     /// The start function of a thread that foreign code started.
@@ -534,6 +546,16 @@ pub(crate) enum Rest {
     Signal,
 }
 
+/// The certainty that an execution's state has repeated in its last window.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum Repetition {
+    #[default]
+    None,
+    Possible,
+    Sure,
+}
+
 /// The certainty that only the threads and tasks of a cycle could end its waits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
@@ -560,6 +582,10 @@ pub(crate) enum Stop {
     Cycle,
     /// Timers keep firing, but the test does not go on.
     OnlyTimers,
+    /// Threads keep running, but their state repeats.
+    Spins,
+    /// The same, for threads that timers wake.
+    Ticks,
     /// No thread can run, but something outside the process might end the wait.
     WaitsOutside,
     Steps,

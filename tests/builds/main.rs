@@ -26,11 +26,15 @@ mod explore_build_steps;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_command;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_endless;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_files;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_generated_files;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_isolation;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_loggers;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_programs;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]

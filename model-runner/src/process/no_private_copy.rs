@@ -25,6 +25,8 @@ impl PrivateCopies {
         Ok(PrivateCopies)
     }
 
+    pub(crate) fn start_at(&mut self, _: std::time::SystemTime) {}
+
     pub(crate) fn for_build_steps(_: &Path) -> io::Result<PrivateCopies> {
         Ok(PrivateCopies)
     }

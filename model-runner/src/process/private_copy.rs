@@ -7,7 +7,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::UNIX_EPOCH;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use interlock_source::internal::{RealPath, tool_directory};
 
@@ -48,6 +48,11 @@ pub(crate) struct PrivateCopy {
     _owner: File,
 }
 
+fn since_1970_ns(time: SystemTime) -> u64 {
+    let elapsed = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX)
+}
+
 impl PrivateCopies {
     /// Clears up after killed commands. A file that changes from now on is not written back.
     pub(crate) fn prepare(places: &Places<'_>) -> io::Result<PrivateCopies> {
@@ -71,7 +76,6 @@ impl PrivateCopies {
             let folder = folder.real_path().ok();
             (folder.filter(|folder| !project.starts_with(folder))).unwrap_or_else(|| tool.clone())
         };
-        let since_1970 = UNIX_EPOCH.elapsed().unwrap_or_default();
         let request = CopyRequest {
             target: apart(places.target),
             intermediates: apart(places.intermediates.unwrap_or(places.target)),
@@ -80,7 +84,7 @@ impl PrivateCopies {
             caches: caches(),
             keeping: Keeping::Later,
             replaced: tool.join("replaced"),
-            started_ns: u64::try_from(since_1970.as_nanos()).unwrap_or(u64::MAX),
+            started_ns: since_1970_ns(SystemTime::now()),
             ..CopyRequest::default()
         };
         PrivateFolder::at(&request.build).write_request(&request)?;
@@ -115,6 +119,11 @@ impl PrivateCopies {
         let mut places = self.request.caches.clone();
         places.push(self.request.build.clone());
         places
+    }
+
+    /// Keeps a file from being written back that has changed since this earlier time.
+    pub(crate) fn start_at(&mut self, time: SystemTime) {
+        self.request.started_ns = since_1970_ns(time);
     }
 
     /// Keeps even passing tests from changing the project.

@@ -27,7 +27,7 @@ const SKEW_MAX_NS: u64 = 1_000_000;
 
 /// The time that a fast machine takes for a step of unoptimised code with the calls before it, to start
 /// a thread, to wake one, and for a call on a file or socket.
-const REAL_STEP_NS: u64 = 200;
+pub(super) const REAL_STEP_NS: u64 = 200;
 const THREAD_NS: u64 = 20_000;
 const WAKE_NS: u64 = 4_000;
 const IO_NS: u64 = 1_000;
@@ -190,10 +190,11 @@ impl Execution {
     /// Returns the time, and `true` if the reader polls the clock and should yield.
     pub(crate) fn read_clock(&mut self, me: usize) -> (u64, bool) {
         let frame = *self.top(me);
+        self.note_clock_in_window(me);
         if frame.is_user && !frame.is_logging {
             self.require_running_clock();
         }
-        if self.shared.outcome.is_clock_paused {
+        if self.shared.outcome.is_clock_paused || frame.is_muted {
             return (self.clock.now_ns, false);
         }
         let mut passes_ns = STEP_NS;
@@ -257,6 +258,7 @@ impl Execution {
         self.clock.n_waiting_steps = 0;
         self.clock.idle_ns += jump_ns;
         self.advance_to(deadline_ns);
+        self.shared.outcome.now_ns = self.clock.now_ns;
     }
 
     /// Sets the clock, and ends the waits whose deadline has passed.

@@ -6,7 +6,7 @@
 //! byte below its caller's, and lasts until the next hook.
 
 use super::Execution;
-use super::frames::Frame;
+use super::frame::Frame;
 use crate::class::Class;
 use crate::shared::Granularity;
 use crate::sys::{self, FastPath, ShadowStack};
@@ -30,7 +30,7 @@ impl Frame {
 impl Execution {
     /// Keeps the patched code, unless this execution must see every call.
     pub(super) fn choose_code(&mut self) {
-        if self.is_traced {
+        if self.is_traced || self.seeks_repetition() {
             sys::restore_code(&self.symbols);
         } else if sys::is_code_patched() {
             self.code = Code::Patched;
@@ -93,7 +93,7 @@ impl Execution {
             return;
         };
         let is_coarse = self.shared.plan.granularity != Granularity::Inside;
-        if is_coarse && !top.is_implied() && top.includes_general_code() {
+        if top.is_muted || (is_coarse && !top.is_implied() && top.includes_general_code()) {
             return;
         }
         let stack = top.stack + usize::from(top.is_implied());
@@ -117,6 +117,8 @@ impl Execution {
         let frame = self.top(me);
         let path = if frame.context.has_callbacks() || frame.stack == 0 {
             FastPath::None
+        } else if frame.is_muted {
+            FastPath::Muted
         } else if frame.is_user {
             FastPath::DefersUser
         } else if self.shared.plan.granularity == Granularity::Inside {

@@ -3,144 +3,18 @@
 
 use super::cancel::Await;
 use super::deferred::Code;
-use super::locks::LockContext;
+use super::frame::Frame;
 use super::objects::OUTSIDE;
 use super::threads::{Pause, Wait, step, yield_now};
 use super::{Execution, block, switch, with};
 use crate::class::{Class, Owner, Purpose, Role};
 use crate::faults::FaultKind;
 use crate::shared::{EventKind, Granularity, Seen, Stop};
-use crate::source::Source;
 use crate::sys::with_stale_frames;
 use crate::trace_roles::{End, TraceRole, Use};
 
 /// The number of atomic accesses after which an operation is taken to be spinning.
 const ACCESSES_MAX: u32 = 2_000;
-
-/// A running function.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Frame {
-    /// The stack pointer, by which frames that a panic unwound are recognised.
-    pub(super) stack: usize,
-    /// A hash of the call sites that lead here.
-    pub(super) site: u64,
-    /// `true` if this is the code under test, or general code that it called.
-    pub(super) is_user: bool,
-    /// `true` if this function or a caller is code under test.
-    pub(super) has_user: bool,
-    /// `true` if the only code under test on the stack is the test's own function.
-    is_in_test: bool,
-    /// `true` on a worker thread of tokio.
-    pub(super) is_in_worker: bool,
-    /// `true` if the function itself is code under test.
-    pub(super) is_owned: bool,
-    /// The return address in the innermost caller that is code under test.
-    pub(super) user_call: usize,
-    /// `true` if the function itself is in the workspace.
-    is_in_workspace: bool,
-    /// The position in the code of the innermost call that the workspace makes.
-    pub(super) workspace_call: u32,
-    /// `true` in a dependency that writes a log event, and in the formatter of one.
-    pub(super) is_logging: bool,
-    /// `true` if atomic accesses are to the test's objects, and not to a runtime's or a logger's.
-    pub(super) touches: bool,
-    pub(super) context: LockContext,
-    /// `true` if this function began that context.
-    begins_context: bool,
-    /// The tokio task that is being polled, or 0.
-    pub(super) task: usize,
-    pub(super) role: Role,
-    pub(super) purpose: Purpose,
-    /// The number of operations that the thread had performed when the function was entered.
-    pub(super) n_operations: u32,
-}
-
-impl Frame {
-    /// The parent of a thread's first frame.
-    const ROOT: Frame = Frame {
-        stack: 0,
-        site: 0,
-        is_user: false,
-        has_user: false,
-        is_in_test: false,
-        is_in_worker: false,
-        is_owned: false,
-        user_call: 0,
-        is_in_workspace: false,
-        workspace_call: 0,
-        is_logging: false,
-        touches: false,
-        context: LockContext::None,
-        begins_context: false,
-        task: 0,
-        role: Role::None,
-        purpose: Purpose::Other,
-        n_operations: 0,
-    };
-
-    /// Makes a copy of a frame into that of its callee. `offset` is the position of `caller` in the code.
-    #[inline(always)]
-    fn descend(&mut self, callee: &Class, caller: usize, offset: usize) {
-        let is_owned = callee.owner == Owner::User;
-        let begun = LockContext::begun_by(callee, self);
-        self.begins_context = begun.is_some();
-        match begun {
-            Some(context) => self.context = context,
-            None if is_owned && self.context.has_callbacks() => self.context = LockContext::None,
-            None => {}
-        }
-
-        // The first caller is in the C library, whose address differs between machines.
-        let offset = if self.stack == 0 { 0 } else { offset };
-        self.site = (self.site.rotate_left(5) ^ offset as u64).wrapping_mul(0x517c_c1b7_2722_0a95);
-        if self.is_owned {
-            self.user_call = caller;
-        }
-        if self.is_in_workspace {
-            self.workspace_call = offset as u32;
-        }
-        self.is_in_workspace = callee.source != Source::Other;
-        self.is_logging = callee.purpose == Purpose::LogFormat
-            || (!self.is_in_workspace && (self.is_logging || callee.purpose == Purpose::LogWriter));
-        if is_owned {
-            self.is_in_test = callee.role == Role::Test && (self.is_in_test || !self.has_user);
-            self.is_user = true;
-            self.has_user = true;
-            self.touches = true;
-        } else {
-            self.is_user &= callee.owner == Owner::Caller;
-            self.touches &= !matches!(
-                callee.role,
-                Role::Logs | Role::Manages | Role::Scopes | Role::SpawnsScoped | Role::PollsTask
-            );
-        }
-        self.is_in_worker |= callee.role == Role::RunsWorker;
-        self.is_owned = is_owned;
-        self.role = callee.role;
-        self.purpose = callee.purpose;
-    }
-
-    /// Returns `true` for the closure through which a `Once` runs its initialiser.
-    pub(super) fn is_initialiser(&self) -> bool {
-        self.begins_context && self.context == LockContext::None
-    }
-
-    pub(super) fn includes_general_code(&self) -> bool {
-        !self.is_owned && self.role != Role::UsesOutside
-    }
-
-    /// Returns `true` if a callee needs no frame, because it would inherit everything. Most do.
-    #[inline(always)]
-    fn includes(&self, callee: &Class) -> bool {
-        match (callee.owner, callee.role) {
-            (Owner::Caller, Role::None) => self.includes_general_code(),
-            (Owner::Library, Role::None | Role::Composite) => {
-                !self.is_user && !self.context.is_interested_in(callee.lock)
-            }
-            _ => false,
-        }
-    }
-}
 
 /// A summary of the innermost frame of the thread that last changed its frames. It spares most hooks
 /// the chain of loads that leads to that frame. The default one applies to no call.
@@ -286,6 +160,9 @@ extern "C" fn leave_slow(stack: usize) {
 /// and the values of the atomic.
 #[inline]
 pub(crate) fn access<T>(address: usize, kind: Access, perform: impl FnOnce() -> (T, Values)) -> T {
+    if with_stale_frames(Execution::skips_access) == Some(true) {
+        return perform().0;
+    }
     match with(Execution::before_access) {
         Some(Then::Step) => step(),
         then => Then::run(then),
@@ -328,8 +205,8 @@ impl Execution {
         if self.code == Code::Patched {
             return self.publish_frame(me);
         }
-        // A trace and a dry run look at every call.
-        if self.is_traced || self.shared.changes.are_watched {
+        // These executions look at every call.
+        if self.is_traced || self.shared.changes.are_watched || self.seeks_repetition() {
             return;
         }
         let frame = self.top(me);
@@ -374,6 +251,9 @@ impl Execution {
         if self.shared.changes.are_watched {
             self.shared.changes.note_entry(address);
         }
+        if self.seeks_repetition() {
+            self.note_entry_in_window(me, address, stack);
+        }
         if self.io_errors.injected.is_some() {
             self.follow_error(me, caller, address, stack);
         }
@@ -385,6 +265,7 @@ impl Execution {
         let class = self.symbols.class(address);
         let is_coarse = self.shared.plan.granularity != Granularity::Inside;
         match self.threads[me].frames.last() {
+            Some(parent) if parent.is_muted && class.can_be_muted() => Then::GoOn,
             Some(parent) if is_coarse && parent.includes(class) => Then::GoOn,
             _ => self.push_frame(me, caller, address, stack),
         }
@@ -396,6 +277,10 @@ impl Execution {
         let mut frame = *self.top(me);
         let thread = &mut self.threads[me];
         frame.descend(class, caller, caller.wrapping_sub(self.symbols.start));
+        if self.shared.plan.mutes_loggers {
+            frame.mute_if_logging();
+            self.shared.outcome.has_muted |= frame.is_muted;
+        }
         frame.stack = stack;
         frame.n_operations = thread.n_operations;
         thread.frames.push(frame);
@@ -570,6 +455,9 @@ impl Execution {
         if self.is_traced {
             self.trace_return(me, stack);
         }
+        if self.seeks_repetition() {
+            self.note_return_in_window(me, stack);
+        }
         match self.threads[me].frames.last() {
             Some(frame) if frame.stack == stack => self.pop_frame(me, stack),
             _ => Then::GoOn,
@@ -619,9 +507,23 @@ impl Execution {
         }
     }
 
+    /// Returns `true` for an access of a muted logger, unless that may be spinning.
+    #[inline(always)]
+    fn skips_access(&mut self, me: usize) -> bool {
+        if !self.top(me).is_muted {
+            return false;
+        }
+        let n_accesses = &mut self.threads[me].operation.n_accesses;
+        *n_accesses = n_accesses.wrapping_add(1);
+        !n_accesses.is_multiple_of(ACCESSES_MAX)
+    }
+
     #[inline]
     fn before_access(&mut self, me: usize) -> Then {
         let frame = *self.top(me);
+        if frame.is_muted {
+            return Then::Yield;
+        }
         let operation = &mut self.threads[me].operation;
         if frame.is_user {
             *operation = Operation::default();
@@ -646,6 +548,9 @@ impl Execution {
     fn after_access(&mut self, me: usize, address: usize, kind: Access, values: Values) -> Then {
         if values.has_changed() {
             self.n_quiet_steps = 0;
+            if self.seeks_repetition() {
+                self.note_change_in_window(me, address, values);
+            }
         }
         if let Some(poll) = self.threads[me].operation.names_task.take() {
             self.name_task(me, address, poll);

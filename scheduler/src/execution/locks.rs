@@ -4,7 +4,7 @@
 //! acquisition touches, and an async lock is the semaphore that tokio reports. Any change of that
 //! atomic outside an acquisition counts as a release, so an unknown method can only hide a cycle.
 
-use super::frames::Frame;
+use super::frame::Frame;
 use super::threads::Wait;
 use super::{Execution, Values};
 use crate::class::{Class, Role};

@@ -14,6 +14,7 @@ mod details;
 mod entropy;
 mod events;
 mod faults;
+mod frame;
 mod frames;
 mod holding;
 mod io_errors;
@@ -25,6 +26,7 @@ mod pair;
 mod policy;
 mod program;
 mod ranks;
+mod repetition;
 mod roster;
 mod sampler;
 mod scenario;
@@ -47,6 +49,7 @@ pub(crate) use decisions::DEVIATIONS_MAX;
 pub(crate) use faults::reads_variable;
 pub(crate) use frames::{Access, Values, access, enter, leave};
 pub(crate) use io_errors::step_in_failed_call;
+pub(crate) use policy::{SLICE_SHIFT_MAX, SLICE_STEPS, slice_shift_for};
 pub(crate) use program::PANIC_CODE;
 use sampler::Sampler;
 pub(crate) use scenario::{add_call_event, run_scenario};
@@ -110,6 +113,7 @@ pub(crate) struct Execution {
     /// The number of steps that waits for timers count as.
     n_timer_steps: u64,
     watchdog: waits::Watchdog,
+    window: repetition::Window,
     pub(crate) clock: Clock,
     run_stack: policy::RunStack,
     sampler: Sampler,
@@ -187,6 +191,7 @@ impl Execution {
             n_waits: 0,
             next_check_of_work: 0,
             watchdog: waits::Watchdog::default(),
+            window: repetition::Window::default(),
             clock: Clock::new(plan.seed),
             run_stack: policy::RunStack::new(&plan),
             sampler: Sampler::new(&plan),

@@ -9,14 +9,19 @@
 use std::collections::HashSet;
 use std::hash::BuildHasherDefault;
 
+use super::clock::REAL_STEP_NS;
 use super::objects::AddressHasher;
 use crate::random::{Random, mix};
 use crate::shared::{Plan, Policy};
 
 /// The bounds of a time slice. It halves whenever it runs out, since the threads may be polling for a
 /// starved one. It starts afresh at a new call site, which shows that they were not.
-const SLICE_MAX: u64 = 2_048 * STEP_COST;
+const SLICE_MAX: u64 = SLICE_STEPS * STEP_COST;
 const SLICE_MIN: u64 = 256 * STEP_COST;
+/// The number of usual steps in the longest slice.
+pub(crate) const SLICE_STEPS: u64 = 2_048;
+/// The most times that a plan may double the slice.
+pub(crate) const SLICE_SHIFT_MAX: u8 = 9;
 /// The parts of a slice that a step uses: usually, shortly after I/O, and while no value changes.
 const STEP_COST: u64 = 16;
 const IO_STEP_COST: u64 = 1;
@@ -34,6 +39,8 @@ pub(super) struct RunStack {
     threads: Vec<usize>,
     /// The number of threads at the bottom that were passed over. No woken thread goes below them.
     n_demoted: usize,
+    /// The length with which a slice starts.
+    slice_max: u64,
     slice: u64,
     slice_left: u64,
     n_io_steps_left: u32,
@@ -42,15 +49,25 @@ pub(super) struct RunStack {
     sites: HashSet<u64, BuildHasherDefault<AddressHasher>>,
 }
 
+/// Returns the `slice_shift` with which a thread that was passed over waits for about `delay_ns` of real time.
+pub(crate) fn slice_shift_for(delay_ns: u64) -> u8 {
+    let n_slices = delay_ns / REAL_STEP_NS / SLICE_STEPS;
+    n_slices
+        .checked_ilog2()
+        .map_or(0, |shift| shift.min(SLICE_SHIFT_MAX.into()) as u8)
+}
+
 impl RunStack {
     pub(super) fn new(plan: &Plan) -> RunStack {
+        let slice_max = SLICE_MAX << plan.slice_shift;
         RunStack {
             policy: plan.policy,
             random: Random(mix(plan.seed, 3)),
             threads: Vec::new(),
             n_demoted: 0,
-            slice: SLICE_MAX,
-            slice_left: SLICE_MAX,
+            slice_max,
+            slice: slice_max,
+            slice_left: slice_max,
             n_io_steps_left: 0,
             n_yields: 0,
             sites: HashSet::default(),
@@ -113,8 +130,8 @@ impl RunStack {
     /// Counts a step at a call site to the time slice, and demotes the top thread at its end.
     pub(super) fn count_step(&mut self, site: u64, is_spinning: bool) {
         if self.sites.insert(site) {
-            self.slice = SLICE_MAX;
-            self.slice_left = SLICE_MAX;
+            self.slice = self.slice_max;
+            self.slice_left = self.slice_max;
         }
         let cost = if self.n_io_steps_left > 0 {
             self.n_io_steps_left -= 1;

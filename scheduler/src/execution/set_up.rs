@@ -28,6 +28,8 @@ impl Plan {
             policy: Policy::RoundRobin,
             granularity: Granularity::Operations,
             max_delay_ns: 0,
+            slice_shift: 0,
+            mutes_loggers: false,
             ..self
         }
     }
@@ -75,6 +77,7 @@ impl Execution {
             && outcome.n_panics == 0
             && !outcome.has_salted_numbers
             && plan.recording == Recording::Off
+            && !plan.seeks_repetition
             && plan.faults.kinds.is_empty()
             && !outcome.seen.has_any(&[Seen::PROCESS, Seen::SOCKET]);
         self.shared.plan = plan;

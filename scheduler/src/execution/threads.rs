@@ -1,10 +1,12 @@
 //! The threads of an execution, and the choice of the next one to run.
 
 use super::branches::BranchPolls;
-use super::frames::{Frame, Operation};
+use super::frame::Frame;
+use super::frames::Operation;
 use super::locks::LockState;
 use super::loops::SAMPLE_STEPS;
 use super::objects::OUTSIDE;
+use super::repetition::Round;
 use super::tasks::Batch;
 use super::tracer::Tracer;
 use super::{Access, Execution, switch, with};
@@ -57,6 +59,7 @@ pub(super) struct Thread {
     pub(super) branch_polls: BranchPolls,
     pub(super) locks: LockState,
     pub(super) tracer: Tracer,
+    pub(super) round: Round,
     pub(super) handle: sys::ThreadHandle,
     /// The value that the thread's start function returned.
     pub(super) result: usize,
@@ -334,6 +337,9 @@ impl Execution {
         outcome.was_waiting = 2 * (self.n_timer_steps + self.n_quiet_steps) > outcome.n_steps;
         self.stop_at_limit();
         self.stop_at_cycle();
+        if self.seeks_repetition() {
+            self.step_in_window(me);
+        }
         if self.injects(FaultKind::Cancel) {
             self.limit_cancel();
         }

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use super::frames::Frame;
+use super::frame::Frame;
 use super::locks::LockContext;
 use super::{Access, Execution, Values};
 use crate::class::Purpose;

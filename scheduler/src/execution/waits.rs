@@ -12,6 +12,8 @@ pub(super) const WAIT_MAX_NS: u64 = 600 * 1_000_000_000;
 const TIMERS_MAX: u32 = 1_000;
 /// The virtual time beyond which a timer is taken never to fire: one day.
 const NEVER_NS: u64 = 86_400 * 1_000_000_000;
+/// The time for which the test's thread may wait under a patient plan.
+const PATIENT_WAIT_MAX_NS: u64 = 2 * NEVER_NS;
 /// The number of steps that a wait for a timer counts as, because it takes about as long.
 const TIMER_STEPS: u64 = 50;
 /// The real time for which an execution waits for the world outside before it gives up, and before it
@@ -207,6 +209,9 @@ impl Execution {
         if self.wake_settled() {
             return;
         }
+        if self.window.only_ticks {
+            self.stop(Stop::Ticks);
+        }
         let sleeps_beside_child = self.sleeps_beside_child();
         self.shared.outcome.sleeps_beside_child |= sleeps_beside_child;
         let outruns_child = sleeps_beside_child && self.shared.plan.has_slow_children;
@@ -295,7 +300,11 @@ impl Execution {
     /// Returns `true` if the test has waited for so long, while timers fired, that it counts as hanging.
     fn is_stalled(&self) -> bool {
         let waited_ns = self.clock.now_ns - self.watchdog.since_ns;
-        (self.watchdog.n_timers >= TIMERS_MAX && waited_ns >= WAIT_MAX_NS)
+        let limit_ns = match self.shared.plan.is_patient {
+            true => PATIENT_WAIT_MAX_NS,
+            false => WAIT_MAX_NS,
+        };
+        (self.watchdog.n_timers >= TIMERS_MAX && waited_ns >= limit_ns)
             || waited_ns > 7 * NEVER_NS
             || (self.shared.plan.hang_after_ns).is_some_and(|limit_ns| waited_ns > limit_ns)
     }

@@ -1,9 +1,11 @@
 //! Each thread's calls that have no frame yet. Most return before the scheduler looks at the thread.
 
 use std::cell::Cell;
+use std::ops::Range;
 
 use super::arch;
 use super::linux::c;
+use crate::random::mix;
 
 /// The number of calls that can be deferred.
 const CALLS_MAX: usize = 24;
@@ -25,6 +27,7 @@ pub(crate) enum FastPath {
     DefersUser,
     DefersLibrary,
     SkipsLibrary,
+    Muted,
 }
 
 /// The state that the stubs of `patch/stubs.rs` share with the scheduler. It starts as zero bytes,
@@ -36,6 +39,7 @@ pub(crate) struct ShadowStack {
     pub(super) user_limit: Cell<usize>,
     pub(super) library_limit: Cell<usize>,
     pub(super) skips_library: Cell<bool>,
+    pub(super) is_muted: Cell<bool>,
     /// The addresses of the thread's real stack.
     start: Cell<usize>,
     end: Cell<usize>,
@@ -60,7 +64,9 @@ impl ShadowStack {
             .set(limit * usize::from(path == FastPath::DefersUser));
         self.library_limit
             .set(limit * usize::from(path == FastPath::DefersLibrary));
-        self.skips_library.set(path == FastPath::SkipsLibrary);
+        self.skips_library
+            .set(matches!(path, FastPath::SkipsLibrary | FastPath::Muted));
+        self.is_muted.set(path == FastPath::Muted);
         self.calls[0].set(DeferredCall {
             stack,
             ..DeferredCall::default()
@@ -92,6 +98,15 @@ impl ShadowStack {
         // SAFETY: the word is aligned, and between two frames of this thread.
         (is_in_use && stack.is_multiple_of(align_of::<usize>()))
             .then(|| unsafe { (stack as *const usize).read_volatile() })
+    }
+
+    /// Returns a hash of a part of the thread's stack, and of its position, unless it is not in use.
+    pub(crate) fn digest(&self, part: Range<usize>) -> Option<u64> {
+        self.return_address(part.end)?;
+        let mut words = part.clone().step_by(size_of::<usize>());
+        words.try_fold(part.start as u64, |hash, at| {
+            Some(mix(hash, self.return_address(at)? as u64))
+        })
     }
 
     /// Notes the stack of the first thread, for which pthread_getattr_np(3) would read a file.

@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::process::Command;
+use std::time::SystemTime;
 
 use cargo_metadata::{Metadata, Package, PackageId};
 use interlock_source::internal::{RealPath, configured_program};
@@ -111,6 +112,8 @@ pub fn instrument_in(
         "optimised": has_computing && !optimises_nothing,
         "max_delay_ns": u64::try_from(tools.max_delay.as_nanos()).unwrap_or(u64::MAX),
         "keep_runtime": tools.keeps_runtime,
+        // A dependency that the user asks for may be a logger, or run inside one.
+        "mutes_loggers": request.also.is_empty(),
         "crates": graph::crate_names(&shown),
         "sources": graph::sources(&metadata, &built, &shown, &tests),
         "symbolizer": tools.symbolizer(),
@@ -125,8 +128,11 @@ pub fn instrument_in(
     workspace
         .target
         .push(name + if optimises_nothing { "-all" } else { "" });
+    // The user may save a file while this waits for another command.
+    let started = SystemTime::now();
     let lock = stand_ins::lock(&workspace.target, waits)?;
     let mut copies = prepare_folder(&workspace, &metadata)?;
+    copies.start_at(started);
     // Only audits choose a directory. They run a test many times, and on old code too.
     if target.is_some() {
         copies.keep_nothing();

@@ -38,6 +38,11 @@ pub(crate) enum Note {
     NotAllFailures,
     OpenPanic(String),
     LongLoop(Listing),
+    /// The lines of a loop in which no change is seen.
+    IdleLoop(Listing),
+    /// The virtual time after which a test had not ended, and that after which one had.
+    StillRunning(Duration),
+    LongWait(Duration),
     TimedLoop(Listing, [u64; 2]),
     CutExecutions {
         n_truncated: u64,
@@ -145,6 +150,9 @@ impl Note {
             Note::OpenPanic(message) => ("open-panic", format!("a thread panicked, and the {noun} ran on for longer than --steps allows: {message}")),
             Note::FewSetUps(n) => ("few-set-ups", format!("the set-up is long, so its random numbers and hash keys were drawn only {}; --seed gives others", if *n == 1 { "once".to_owned() } else { format!("{n} times") })),
             Note::LongLoop(lines) => ("long-loop", format!("to let the {noun} end, shorten the loop around {}", lines.text())),
+            Note::IdleLoop(lines) => ("idle-loop", format!("no change is seen in the loop around {}, but the variables of tasks, the clock or the world outside may still end it", lines.text())),
+            Note::StillRunning(time) => ("still-running", format!("the {noun} was still running after {} of simulated time", roughly(*time))),
+            Note::LongWait(time) => ("long-wait", format!("the {noun} waits for {} of simulated time, while timers fire", roughly(*time))),
             Note::TimedLoop(lines, [usual, most]) => ("timed-loop", format!("a timer ends the loop around {}, which got only about {usual} operations in most executions, and {most} in a few; a fixed number of rounds would run whole", lines.text())),
             Note::NoLines(problem) => ("no-lines", problem.clone()),
             Note::LateFailure(account) => ("late-failure", account.clone()),
@@ -223,5 +231,14 @@ impl std::fmt::Display for LimitReached {
             LimitReached::Budget => "used up its budget",
             LimitReached::TimeLimit => "reached the time limit",
         })
+    }
+}
+
+/// Returns a long time in whole hours, minutes or seconds.
+fn roughly(time: Duration) -> String {
+    match time.as_secs() {
+        seconds @ 7_200.. => format!("{} hours", seconds / 3_600),
+        seconds @ 120.. => format!("{} minutes", seconds / 60),
+        seconds => format!("{seconds} seconds"),
     }
 }

@@ -8,13 +8,15 @@
 //! The seed may be followed by `x`, for the extended emulations; by `n` for new random numbers, with
 //! their salt if the failure needs it; and by a dot and the day of the date, or `r` for the real one.
 //! Before it, `o` marks a build with optimised libraries, and the seed of a shared set-up ends in `+`.
-//! After the `o`, `t` varies the time of day, and `w` lets a program wait for ever.
+//! After the `o`, `t` varies the time of day, and `w` lets a program wait for ever. `v` ends an execution whose state
+//! repeats, `p` lets a test wait for days, `m` mutes loggers, and `l` with a digit is the plan's `slice_shift`.
 //! Then comes a scenario, between `s` and `_`; one with the long timeout begins with `S`.
 //!
 //! A schedule with faults has a fifth field, `<kinds>[m][t],<fault>,..`. It has a letter for each kind whose
 //! points count, and `t` if the test tolerates faults. A fault is `<kind><index>.<variant>`.
 //! Without `m`, the points are counted as if a module such as `load_test` were test code.
 
+use crate::execution::SLICE_SHIFT_MAX;
 use crate::faults::{Fault, FaultKind, FaultPlan};
 use crate::script::Scenario;
 use crate::shared::{
@@ -90,11 +92,18 @@ impl Schedule {
         let build = if self.plan.is_optimised { "o" } else { "" };
         let date = if self.plan.varies_date { "t" } else { "" };
         let rest = if self.plan.may_rest { "w" } else { "" };
+        let repetition = if self.plan.seeks_repetition { "v" } else { "" };
+        let patience = if self.plan.is_patient { "p" } else { "" };
+        let loggers = if self.plan.mutes_loggers { "m" } else { "" };
+        let slice = match self.plan.slice_shift {
+            0 => String::new(),
+            shift => format!("l{shift}"),
+        };
         let scenario = format_scenario(&self.plan.scenario);
         let system = format_surroundings(&self.plan);
         let faults = format_faults(&self.plan.faults);
         format!(
-            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{date}{rest}{scenario}{set_up}{seed:x}{system}:{}{faults}",
+            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{date}{rest}{repetition}{patience}{loggers}{slice}{scenario}{set_up}{seed:x}{system}:{}{faults}",
             GRANULARITIES[granularity as usize].1,
             deviations.join(",")
         )
@@ -123,6 +132,10 @@ impl Schedule {
         let (is_optimised, seed) = letter(&[(true, 'o')], seed).unwrap_or((false, seed));
         let (varies_date, seed) = letter(&[(true, 't')], seed).unwrap_or((false, seed));
         let (may_rest, seed) = letter(&[(true, 'w')], seed).unwrap_or((false, seed));
+        let (seeks_repetition, seed) = letter(&[(true, 'v')], seed).unwrap_or((false, seed));
+        let (is_patient, seed) = letter(&[(true, 'p')], seed).unwrap_or((false, seed));
+        let (mutes_loggers, seed) = letter(&[(true, 'm')], seed).unwrap_or((false, seed));
+        let (slice_shift, seed) = split_slice_shift(seed)?;
         let (scenario, seed) = split_scenario(seed)?;
         let (set_up_seed, seed) = match seed.split_once('+') {
             Some((set_up, seed)) => (Some(u64::from_str_radix(set_up, 16).ok()?), seed),
@@ -135,6 +148,10 @@ impl Schedule {
             is_optimised,
             varies_date,
             may_rest,
+            seeks_repetition,
+            is_patient,
+            mutes_loggers,
+            slice_shift,
             emulation,
             numbers,
             day,
@@ -189,6 +206,15 @@ fn split_policy_and_shift(mode: &str) -> Option<(&str, Policy, u8)> {
         }
     }
     Some((letters, Policy::RoundRobin, shift))
+}
+
+fn split_slice_shift(seed: &str) -> Option<(u8, &str)> {
+    let Some(rest) = seed.strip_prefix('l') else {
+        return Some((0, seed));
+    };
+    let (digit, rest) = rest.split_at_checked(1)?;
+    let shift = digit.parse().ok();
+    Some((shift.filter(|it| (1..=SLICE_SHIFT_MAX).contains(it))?, rest))
 }
 
 fn format_scenario(plan: &ScenarioPlan) -> String {
@@ -340,6 +366,10 @@ mod tests {
                 day: random.among(&[0, 20_817, REAL_DAY]),
                 granularity: random.among(&GRANULARITIES).0,
                 is_optimised: random.one_in(2),
+                seeks_repetition: random.one_in(2),
+                is_patient: random.one_in(2),
+                mutes_loggers: random.one_in(2),
+                slice_shift: random.among(&[0, 3, SLICE_SHIFT_MAX]),
                 is_parallel,
                 may_pause_clock: is_parallel && random.one_in(2),
                 is_unlimited: random.one_in(2),

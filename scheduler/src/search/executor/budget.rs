@@ -131,7 +131,9 @@ impl Budget {
             return true;
         }
         let mut enough = stage.enough().iter();
-        enough.any(|&(n, work)| spent.n_complete >= n && spent.work >= work)
+        // A larger `--steps` buys as many more executions.
+        let factor = (self.steps / WORK_MAX).max(1);
+        enough.any(|&(n, work)| spent.n_complete >= n && spent.work >= work.saturating_mul(factor))
             || (stage == Stage::Samples && spent.is_long_after(novel))
             || CHECKPOINTS
                 .get(at + 1)
@@ -181,6 +183,18 @@ mod tests {
         assert_eq!(
             works.map(|work| n_executions(&request, Stage::Samples, work, u64::MAX)),
             [400, 100, 100, 30, 10, 6].map(Some)
+        );
+    }
+
+    #[test]
+    fn the_number_of_executions_grows_with_the_limit_on_steps() {
+        let request = ExploreRequest {
+            steps: Some(10 * WORK_MAX),
+            ..ExploreRequest::default()
+        };
+        assert_eq!(
+            n_executions(&request, Stage::OwnSites, 900_000, u64::MAX),
+            Some(30)
         );
     }
 

@@ -36,6 +36,8 @@ pub(crate) enum Ending {
     Killed(Signal),
     Deadlock,
     OnlyTimers,
+    Spins,
+    Ticks,
     WaitsOutside,
     Steps,
     Threads,
@@ -46,7 +48,12 @@ pub(crate) enum Ending {
 impl Ending {
     /// Returns `true` if a failure with this ending is that the test never ends.
     pub(crate) fn is_hang(self) -> bool {
-        matches!(self, Ending::Deadlock | Ending::OnlyTimers | Ending::Steps)
+        self.repeats() || matches!(self, Ending::Deadlock | Ending::OnlyTimers | Ending::Steps)
+    }
+
+    /// Returns `true` if the threads kept running, but their state repeated.
+    pub(crate) fn repeats(self) -> bool {
+        matches!(self, Ending::Spins | Ending::Ticks)
     }
 }
 
@@ -85,7 +92,11 @@ impl Run {
                 .collect(),
             ..schedule.plan.faults
         };
-        let needs_set_up_seed = shared.outcome.forked_work > 0 || !schedule.plan.continues_set_up();
+        let given = Plan {
+            mutes_loggers: shared.outcome.has_muted,
+            ..schedule.plan
+        };
+        let needs_set_up_seed = shared.outcome.forked_work > 0 || !given.continues_set_up();
         // The deviations hold all that the sampler decided, so a replay needs no sampler.
         let plan = Plan {
             emulation,
@@ -103,7 +114,7 @@ impl Run {
             work_max: 0,
             counted_steps_max: 0,
             set_up_seed: schedule.plan.set_up_seed.filter(|_| needs_set_up_seed),
-            ..schedule.plan
+            ..given
         };
         Run {
             schedule: Schedule {
@@ -142,7 +153,7 @@ impl Run {
 }
 
 pub(super) fn ending(outcome: &Outcome, status: std::process::ExitStatus) -> Ending {
-    let is_endless = outcome.stop == Stop::OnlyTimers
+    let is_endless = matches!(outcome.stop, Stop::OnlyTimers | Stop::Spins | Stop::Ticks)
         || (outcome.stop == Stop::Steps
             && !outcome.is_cut
             && outcome.cycle_step < outcome.n_steps / 2);
@@ -158,6 +169,8 @@ pub(super) fn ending(outcome: &Outcome, status: std::process::ExitStatus) -> End
             Ending::NeedsCurrentThread
         }
         (Stop::OnlyTimers, _) => Ending::OnlyTimers,
+        (Stop::Spins, _) => Ending::Spins,
+        (Stop::Ticks, _) => Ending::Ticks,
         (Stop::WaitsOutside, _) => Ending::WaitsOutside,
         (Stop::Steps, _) => Ending::Steps,
         (Stop::Unsupported, _) => Ending::Unsupported,

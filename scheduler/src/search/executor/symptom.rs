@@ -39,6 +39,8 @@ enum Kind {
     Deadlock,
     OnlyTimers,
     Livelock,
+    Spins,
+    Ticks,
     /// A signal, with the last words of a process that aborted.
     Killed(Signal, Option<String>),
     MissingPanic,
@@ -58,6 +60,8 @@ impl Symptom {
             (Ending::Deadlock, ..) => Kind::Deadlock,
             (Ending::OnlyTimers, ..) => Kind::OnlyTimers,
             (Ending::Steps, ..) => Kind::Livelock,
+            (Ending::Spins, ..) => Kind::Spins,
+            (Ending::Ticks, ..) => Kind::Ticks,
             (Ending::Killed(signal), ..) => {
                 let last = output.lines().rfind(|line| !line.trim().is_empty());
                 Kind::Killed(
@@ -119,7 +123,7 @@ impl Symptom {
                 harm: Harm::Stranded | Harm::Hang,
                 ..
             }) => "deadlock",
-            Kind::OnlyTimers | Kind::Livelock => "livelock",
+            Kind::OnlyTimers | Kind::Livelock | Kind::Spins | Kind::Ticks => "livelock",
             Kind::Killed(..) => "signal",
             Kind::Error(_) => "error",
             Kind::Panic(_) => "panic",
@@ -153,6 +157,12 @@ impl Symptom {
                 format!(
                     "{subject} never ends: threads keep running, though other schedules end early"
                 )
+            }
+            Kind::Spins => {
+                format!("{subject} never ends: its threads spin or wait, and nothing changes")
+            }
+            Kind::Ticks => {
+                format!("{subject} never ends: only timers keep it running, and nothing changes")
             }
             Kind::Killed(signal, None) => format!("the process died of {}", signal_name(*signal)),
             Kind::Killed(signal, Some(last)) => {

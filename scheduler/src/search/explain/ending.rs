@@ -16,6 +16,9 @@ use crate::waits::internal::ActorStatus;
 const FOLLOWED_MAX: usize = 8;
 /// The number of participants that are added on suspicion.
 const SUSPECTS_MAX: usize = 3;
+/// The number of a hang's last steps among which a participant must have so many to count as spinning.
+const LATEST_STEPS: usize = 4_000;
+const SPINNING_STEPS_MIN: usize = 100;
 
 /// The end of a failing execution.
 #[derive(Default)]
@@ -198,7 +201,7 @@ fn may_be_given_away(trace: &Trace, wait: &FinalWait) -> bool {
     wait.signal.is_some() || steps.any(|at| trace.steps[at].callee.method.ends_with("_owned"))
 }
 
-/// Returns the user's threads and tasks that have failed, and then those that wait. One that has a timer
+/// Returns the user's threads and tasks that have failed, that keep running, and that wait. One that has a timer
 /// goes on by itself, so it does not hang.
 fn suspects(trace: &Trace) -> Vec<usize> {
     let is_own = |at: usize| {
@@ -211,7 +214,15 @@ fn suspects(trace: &Trace) -> Vec<usize> {
     let mut by_actor = Vec::from_iter(trace.participants.iter().enumerate());
     by_actor.sort_by_key(|(_, participant)| participant.actor);
 
-    let (mut failed, mut waiting) = (Vec::new(), Vec::new());
+    // A thread that was only ready to run has no part in the end.
+    let latest = trace.steps.len().saturating_sub(LATEST_STEPS)..trace.steps.len();
+    let spins = |participant: usize| {
+        let own = latest
+            .clone()
+            .filter(|at| trace.steps[*at].participant == participant && is_own(*at));
+        own.count() >= SPINNING_STEPS_MIN
+    };
+    let (mut failed, mut running, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
     for (participant, fate) in by_actor
         .iter()
         .filter_map(|(at, it)| Some((*at, it.fate.as_ref()?)))
@@ -220,6 +231,7 @@ fn suspects(trace: &Trace) -> Vec<usize> {
             ActorStatus::Ended(_) if fate.failures.iter().copied().any(is_own) => {
                 failed.push(participant)
             }
+            ActorStatus::Running if spins(participant) => running.push(participant),
             ActorStatus::Waiting
                 if fate.waits.iter().any(|it| is_own(it.step))
                     && !fate.waits.iter().any(is_timer) =>
@@ -230,7 +242,7 @@ fn suspects(trace: &Trace) -> Vec<usize> {
         }
     }
     failed.truncate(SUSPECTS_MAX - 1);
-    [failed, waiting].concat()
+    [failed, running, waiting].concat()
 }
 
 /// Returns the wait of the future for which an executor such as `block_on` parks its thread.

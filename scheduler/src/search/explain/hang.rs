@@ -1,5 +1,9 @@
 //! The account of a hang without a lock cycle. `waits/src/explanation.rs` has its frame, and this file
-//! the names and the details that the trace adds.
+//! the names and the details that the trace adds. It is the `explanation` of the JSON.
+//!
+//! The hang is replayed with a trace, from which the wait-for graph is built again. The account starts at the test's wait,
+//! and goes from each wait to those who could end it. If the test waits for a message, and the only task that has used a
+//! sender has failed at a `?`, it names the wait, that task, and the failed call.
 
 use std::cell::RefCell;
 use std::io;

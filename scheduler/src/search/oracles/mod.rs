@@ -22,6 +22,8 @@ pub(crate) struct Oracle<'a> {
     has_lasting_names: bool,
     /// `true` if the default schedule of a failed test does not end.
     pub(crate) seems_endless: bool,
+    /// The virtual time for which a test that repeats itself has run at first, or 0.
+    pub(crate) simulated_ns: u64,
     /// The wait after which an execution that examines a hang beside timers is taken to hang too.
     pub(crate) hang_after_ns: Option<u64>,
     /// The way in which the test fails merely because its tasks run on other threads.
@@ -36,6 +38,7 @@ impl<'a> Oracle<'a> {
             control: None,
             has_lasting_names: false,
             seems_endless: false,
+            simulated_ns: 0,
             hang_after_ns: None,
             moved_failure: None,
             scenarios: Knowledge::default(),

@@ -35,12 +35,14 @@ impl Search<'_> {
         self.conclude(&conclusion);
         self.oracle.runs.deadline = self.oracle.runs.deadline.max(deadline);
 
-        // A cycle of waits is a bug even if every schedule has it, and a test that never ends has no pass.
+        // A cycle of waits or of states is a bug even if every schedule has it, and a test that never ends has no pass.
         // The exit code of a plain run would not show a stray panic.
-        let n_tried =
-            (!failed.has_cycle() && !failed.outcome.has_stray_panic && !self.oracle.seems_endless)
-                .then(|| self.seek_control(failed))
-                .flatten();
+        let n_tried = (!failed.has_cycle()
+            && !failed.ending.repeats()
+            && !failed.outcome.has_stray_panic
+            && !self.oracle.seems_endless)
+            .then(|| self.seek_control(failed))
+            .flatten();
         let line = match (self.oracle.control.take(), n_tried) {
             (Some(control), _) => {
                 json!({"line": "control", "token": self.oracle.passing_schedule(&control).token()})

@@ -3,6 +3,7 @@
 mod checks;
 mod control;
 mod dry_run;
+mod endless;
 mod faults;
 mod partial_runs;
 mod paused;

@@ -3,11 +3,13 @@
 //!
 //! A stress test of a million rounds usually has its bug in every round. So many short runs under different
 //! schedules find more than one long execution would. Their lengths go 1, 2, 1, 4, 1, 2, 1, 8, which gives each
-//! length an equal part of the budget. They can show a failure, but no pass.
+//! length an equal part of the budget. They can show a failure, but no pass. A test that ends, but only a few times within the
+//! budget, gets some first.
 
 use super::stages::NO_LIMIT_SHIFT;
 use super::verdict::TruncationReason;
 use super::{Halt, Search};
+use crate::random::Random;
 use crate::search::base::notes::Listing;
 use crate::search::base::token::Schedule;
 use crate::search::executor::budget::N_COMPLETE_MIN;
@@ -30,12 +32,58 @@ const N_RESTS_MAX: u64 = 300;
 /// The number of lines that a note names.
 const N_LINES: usize = 3;
 
+/// The work of an execution from which a test gets too few whole ones, and has its beginnings searched first.
+const EXPENSIVE_WORK: u64 = 20_000;
+/// The work for those beginnings: that of so many whole executions, and at most this part of the budget.
+const BEGINNINGS_FACTOR: u64 = 6;
+const BEGINNINGS_DIVISOR: u64 = 12;
+/// The work of the shortest beginning, and the number of times that it is doubled.
+const BEGINNING_WORK: u64 = 2_000;
+const BEGINNING_SHIFT_MAX: u32 = 5;
+
 impl Search<'_> {
+    /// Gives the beginning of an expensive test the samples that a short test would get. The rest of the search is as it
+    /// would be without them.
+    pub(super) fn search_beginnings(&mut self, first: &Run) -> Result<(), Halt> {
+        let work = first.outcome.work();
+        // An execution that is cut never cleans up in another program.
+        if work < EXPENSIVE_WORK
+            || self.budget.n_executions.is_some()
+            || self.settings.search.preemptions.is_some()
+            || first.outcome.rest != Rest::None
+            || first.outcome.seen.has(Seen::PROCESS)
+            || first.outcome.has_salted_numbers
+        {
+            return Ok(());
+        }
+        let (spent, totals, work_max) = (self.spent(), self.totals, self.work_max);
+        let random = std::mem::replace(&mut self.random, Random(first.schedule.plan.seed));
+        let until =
+            spent.work + (BEGINNINGS_FACTOR * work).min(self.budget.steps / BEGINNINGS_DIVISOR);
+        let mut n = 0_u64;
+        while self.oracle.runs.work < until {
+            n += 1;
+            self.work_max = BEGINNING_WORK << n.trailing_zeros().min(BEGINNING_SHIFT_MAX);
+            let plan = self.draw_beginning(first, n);
+            let run = self.run_and_check(&Schedule::of(plan))?;
+            if run.outcome.n_panics > first.outcome.n_panics {
+                self.follow_panic(&run)?;
+            }
+        }
+
+        self.oracle.runs.n_executions -= n;
+        self.oracle.runs.server.shared().forget_executions();
+        (self.oracle.runs.work, self.oracle.runs.counted_steps) = (spent.work, spent.counted_steps);
+        (self.totals, self.work_max, self.random, self.novel) = (totals, work_max, random, spent);
+        Ok(())
+    }
+
     /// Spends the budget on partial runs, and returns the reason why that is no pass.
     pub(super) fn search_partial_runs(&mut self, first: &Run) -> Result<TruncationReason, Halt> {
         let rest = first.outcome.rest;
         self.coverage.long_loop = self.busy_lines(first).filter(|_| rest == Rest::None);
-        self.totals.wants_more = !first.outcome.was_waiting;
+        self.coverage.may_repeat = self.may_repeat(first)?;
+        self.totals.wants_more = !first.outcome.was_waiting && !self.coverage.may_repeat;
         // A test may compute for a long time between two steps.
         let work_per_step = (first.outcome.work() / first.outcome.counted_steps()).max(1);
         let shortest = self
@@ -57,6 +105,12 @@ impl Search<'_> {
             .outcome
             .seen
             .has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]);
+        if is_concurrent {
+            self.search_beginnings(first)?;
+            if self.totals.wants_more {
+                self.search_end(first)?;
+            }
+        }
         while is_concurrent && self.wants_partial_run(n, until, rest) {
             n += 1;
             // Each length gets an equal part of the budget, since the bug may be at any depth.
@@ -91,6 +145,7 @@ impl Search<'_> {
         Ok(match first.ending {
             _ if rest != Rest::None => TruncationReason::Rest(rest, self.totals.n_truncated),
             Ending::Threads => TruncationReason::Threads,
+            _ if self.coverage.may_repeat => TruncationReason::MayRepeat,
             _ => TruncationReason::Work(self.budget.needed_for(first.outcome.counted_steps())),
         })
     }

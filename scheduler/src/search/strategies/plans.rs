@@ -5,7 +5,7 @@
 //! the later ones draw a strategy, a granularity and a delay at random.
 
 use super::{Search, sweep};
-use crate::execution::{DEVIATIONS_MAX, LONG_CHOICES};
+use crate::execution::{DEVIATIONS_MAX, LONG_CHOICES, SLICE_STEPS, slice_shift_for};
 use crate::search::executor::budget::N_COMPLETE_MIN;
 use crate::search::executor::run::Run;
 use crate::shared::{Granularity, Plan, Policy, Seen, Sites, StallPlan, Strategy};
@@ -16,6 +16,9 @@ pub(super) const PROBED_DELAYS_NS: [u64; 3] = [50_000_000, 2_000_000_000, 100_00
 const HELD_NS: u64 = 86_400_000_000_000;
 /// The policies that put the threads into an extreme order.
 const EXTREME_POLICIES: [Policy; 3] = [Policy::Newest, Policy::Eager, Policy::Oldest];
+pub(super) const N_EXTREME: usize = EXTREME_POLICIES.len();
+/// One in so many samples with stalls lets them outlast a loop of the other threads.
+const LONG_STALL_PERIOD: u64 = 3;
 
 /// The first samples of a search, which may be all that an expensive test gets. Each aims at a kind
 /// of race that those before it miss.
@@ -69,6 +72,7 @@ impl Search<'_> {
             seed,
             set_up_seed: Some(seed),
             granularity: Granularity::Operations,
+            mutes_loggers: self.settings.mutes_loggers,
             keeps_order: self.oracle.runs.keeps_order(),
             ..Plan::default()
         }
@@ -163,6 +167,30 @@ impl Search<'_> {
         self.draw_fitted(first, Sample::Sweep(sites, policy, first.outcome.work()))
     }
 
+    /// Draws the sample with this number for the first steps of a long test. Every other one also switches just after
+    /// each operation, as between an atomic write and the plain one that it announces.
+    pub(super) fn draw_beginning(&mut self, first: &Run, number: u64) -> Plan {
+        let sample = match self.random.below(4) {
+            0 => Sample::Stalls,
+            1 => Sample::Exclusive(self.draw_policy(), self.random.among(&[1, 2, 4])),
+            _ => Sample::Portfolio,
+        };
+        let mut plan = self.draw_sample(sample);
+        // The lengths depend on the number's last bits.
+        if number % 3 != 2 {
+            plan.granularity = Granularity::Around;
+        }
+        plan.max_delay_ns = plan.max_delay_ns.min(self.settings.max_delay_ns);
+        plan.n_choices = plan.n_choices.min(self.work_max);
+        plan.set_up_seed = first.schedule.plan.set_up_seed;
+        self.fitted(first, plan)
+    }
+
+    /// Draws the extreme order with this index.
+    pub(super) fn draw_extreme(&mut self, first: &Run, idx: usize) -> Plan {
+        self.draw_fitted(first, Sample::Extreme(EXTREME_POLICIES[idx]))
+    }
+
     pub(super) fn draw_aimed(&mut self, first: &Run) -> Plan {
         self.draw_fitted(first, Sample::Aimed)
     }
@@ -223,12 +251,27 @@ impl Search<'_> {
             }
             _ => {}
         }
+        self.fitted(first, plan)
+    }
+
+    fn fitted(&self, first: &Run, plan: Plan) -> Plan {
+        let has_long_stalls = plan.strategy == Strategy::Stalls
+            && plan.stalls.is_exclusive
+            && plan.seed.is_multiple_of(LONG_STALL_PERIOD)
+            && first.outcome.n_steps > SLICE_STEPS;
         Plan {
+            slice_shift: match has_long_stalls {
+                true => slice_shift_for(self.settings.max_delay_ns),
+                false => 0,
+            },
+            // The samples that look inside the trusted libraries look at loggers too.
+            mutes_loggers: self.settings.mutes_loggers && plan.granularity != Granularity::Inside,
+            is_patient: first.schedule.plan.is_patient,
             may_rest: first.schedule.plan.may_rest,
             // A shared set-up has one date.
             varies_date: first.outcome.seen.has(Seen::CLOCK_SEED) && plan.set_up_seed.is_none(),
             is_unlimited: first.schedule.plan.is_unlimited,
-            has_steady_clock: first.schedule.plan.has_steady_clock,
+            has_steady_clock: first.schedule.plan.has_steady_clock || self.needs_steady_clock,
             limit_shift: first.schedule.plan.limit_shift,
             ..plan
         }

@@ -1,10 +1,12 @@
 //! The stages of a test's search. Its budget is counted, and no decision reads the clock, so a seed gives
 //! the same executions on any machine and under any load.
 //!
-//! The stages go from the cheapest bet to the most expensive: saved failures, the default schedule twice, a few
+//! The stages go from the cheapest bet to the most expensive: saved failures, the default schedule, its beginnings, a few
 //! extreme orders, a sweep of the call sites, a systematic search if the test is small, and random samples. A test
 //! that can afford only ten executions so still tries each kind of race once, and one that can afford a thousand
 //! also tries each line.
+
+use std::time::Duration;
 
 use super::checks::limit_shift_for;
 use super::plans::{N_OPENING, PROBED_DELAYS_NS};
@@ -67,6 +69,7 @@ impl Search<'_> {
             return Err(Halt::CutOff(self.search_partial_runs(&first)?));
         }
 
+        self.search_beginnings(&first)?;
         self.repeat(&first)?;
         if let Some(bound) = request.preemptions {
             return self.systematic(&first, Granularity::Around, bound, u64::MAX);
@@ -77,6 +80,9 @@ impl Search<'_> {
             halt => return halt,
         }
         self.stage = None;
+        if !self.coverage.is_complete() {
+            self.finish_small_test(&first)?;
+        }
         self.prolong_timed_loop(&first)?;
         self.search_paused_with_workers(&first)?;
         self.inject_faults(&first)
@@ -151,6 +157,7 @@ impl Search<'_> {
     /// Returns `true` if an old schedule's execution is a failure under today's settings.
     fn is_regression(&self, run: &Run) -> bool {
         let has_failed = match run.ending {
+            Ending::Spins | Ending::Ticks => true,
             Ending::Failed(_) | Ending::Killed(_) | Ending::Deadlock | Ending::OnlyTimers => {
                 !run.outcome.seen.has(Seen::CLOCK_SKEW)
             }
@@ -175,7 +182,15 @@ impl Search<'_> {
             .steps
             .max(WORK_MAX)
             .saturating_mul(UNCOUNTED_FACTOR);
-        let mut run = self.run_default(plan)?;
+        let mut run = match self.run_default(plan) {
+            Err(Halt::Failed(failed)) if failed.ending == Ending::OnlyTimers => {
+                let patient = self.pass_with_patience(plan)?.ok_or(Halt::Failed(failed))?;
+                self.coverage.long_wait = Some(Duration::from_nanos(patient.outcome.now_ns));
+                plan.is_patient = true;
+                self.run_default(plan)?
+            }
+            result => result?,
+        };
         let is_concurrent = run.outcome.seen.has(Seen::CONCURRENCY);
         if !matches!(run.ending, Ending::Passed | Ending::Threads)
             && run.outcome.rest == Rest::None

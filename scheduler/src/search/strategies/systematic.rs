@@ -17,6 +17,8 @@ use crate::shared::{Decision, Deviation, Granularity, Plan, Seen, Strategy};
 
 /// The number of schedules of the coarse systematic search, unless the number of executions is given.
 const N_SYSTEMATIC: u64 = 150;
+/// The work with which that search is taken further after the samples.
+const FURTHER_WORK: u64 = 1_000_000;
 /// The number of schedules that may wait to be run.
 const WAITING_MAX: u64 = 4_000_000;
 
@@ -47,6 +49,8 @@ pub(super) struct Frontier {
     n_left: u64,
     /// The fewest preemptions of any schedule that was dropped.
     dropped: Option<u32>,
+    /// The numbers of known schedules by their preemptions, dropped or not.
+    n_known: Vec<u64>,
 }
 
 impl Search<'_> {
@@ -72,6 +76,27 @@ impl Search<'_> {
                 .map_or(2 * n, |n| n.saturating_sub(n_complete));
             self.systematic(first, Granularity::Around, u32::MAX, n_left)?;
         }
+        Ok(())
+    }
+
+    /// Goes on where the coarse search has stopped, with one more preemption at a time, while all such schedules are cheap.
+    pub(super) fn finish_small_test(&mut self, first: &Run) -> Result<(), Halt> {
+        let mut n_left = FURTHER_WORK / first.outcome.total_work().max(1);
+        while let Some((bound, n)) = self.coverage.next_bound.take()
+            && n <= n_left
+            && self.budget.n_executions.is_none()
+        {
+            let n_complete = self.totals.n_complete;
+            // Some are found only on the way.
+            match self.systematic(first, Granularity::Reduced, bound, 2 * n) {
+                // The user has not asked for a bound.
+                Err(Halt::CutOff(TruncationReason::Steps)) => break,
+                result => result?,
+            }
+            n_left = n_left.saturating_sub(n.max(self.totals.n_complete - n_complete));
+            self.coverage.next_bound.take_if(|(next, _)| *next <= bound);
+        }
+        self.coverage.searched = Searched::Part;
         Ok(())
     }
 
@@ -107,6 +132,9 @@ impl Search<'_> {
             }
             frontier.extend(&run.decisions);
             self.coverage.searched = frontier.searched();
+            if granularity == Granularity::Reduced {
+                self.coverage.next_bound = frontier.next_bound();
+            }
             // The samples cover the fine granularity better than a part of its search would.
             if granularity == Granularity::Around && frontier.is_overfull() {
                 break;
@@ -129,6 +157,7 @@ impl Frontier {
             bound,
             n_left: n,
             dropped: None,
+            n_known: vec![1],
         }
     }
 
@@ -171,6 +200,8 @@ impl Frontier {
 
     fn add(&mut self, node: Node) {
         let level = node.n_preemptions as usize;
+        self.n_known.resize(self.n_known.len().max(level + 1), 0);
+        self.n_known[level] += 1;
         self.waiting
             .resize_with(self.waiting.len().max(level + 1), VecDeque::new);
         let n_before: usize = self.waiting[..=level].iter().map(VecDeque::len).sum();
@@ -179,6 +210,16 @@ impl Frontier {
         } else {
             self.waiting[level].push_back(node);
         }
+    }
+
+    /// Returns the lowest bound that is not searched yet, and the number of known schedules within it. That is most of them,
+    /// since those with one preemption less have run.
+    fn next_bound(&self) -> Option<(u32, u64)> {
+        let Searched::UpTo(done) = self.searched() else {
+            return None;
+        };
+        let bound = done + 1;
+        Some((bound, self.n_known.iter().take(bound as usize + 1).sum()))
     }
 
     /// Returns `true` if more schedules are known than may still be run.

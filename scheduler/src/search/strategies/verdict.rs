@@ -52,7 +52,11 @@ pub(super) struct Coverage {
     pub(super) has_unswept_sites: bool,
     /// The lines at which a test that is too long spends its steps.
     pub(super) long_loop: Option<Listing>,
-    /// The same for a loop that a timer ends, with the steps of a usual execution and of a prolonged one.
+    /// `true` if no change is seen in that loop.
+    pub(super) may_repeat: bool,
+    /// The virtual time for which the test waits, if that would usually count as a hang.
+    pub(super) long_wait: Option<Duration>,
+    /// The lines of a loop that a timer ends, with the steps of a usual execution and of a prolonged one.
     pub(super) timed_loop: Option<(Listing, [u64; 2])>,
     /// The message of a panic after which the test has not ended within the budget.
     pub(super) open_panic: Option<String>,
@@ -60,6 +64,8 @@ pub(super) struct Coverage {
     pub(super) n_further_set_ups: u64,
     pub(super) lacks_set_ups: bool,
     pub(super) searched: Searched,
+    /// The lowest bound that the coarse search has not finished, and about its number of schedules.
+    pub(super) next_bound: Option<(u32, u64)>,
     /// `true` if the systematic search was not offered every choice.
     pub(super) is_pruned: bool,
     /// `true` if one schedule gave two different executions.
@@ -93,6 +99,8 @@ pub(super) enum TruncationReason {
     /// The search needs this value of `--steps`.
     Work(u64),
     Threads,
+    /// The test has not ended, and its state may only repeat.
+    MayRepeat,
     /// Another process or a foreign thread wakes the test's threads.
     Outside,
     TaskOrder,
@@ -123,6 +131,7 @@ impl TruncationReason {
             TruncationReason::Executions => "executions".into(),
             TruncationReason::Steps | TruncationReason::Work(_) => "steps".into(),
             TruncationReason::Threads => "threads".into(),
+            TruncationReason::MayRepeat => "it keeps running, and may never end".into(),
             TruncationReason::Outside => gap(coverage),
             TruncationReason::TaskOrder => {
                 "the order of tasks on one thread was not explored".into()
@@ -366,7 +375,12 @@ impl Search<'_> {
                 .map(Note::NoLines),
         );
         notes.extend(self.coverage.open_panic.clone().map(Note::OpenPanic));
-        notes.extend(self.coverage.long_loop.clone().map(Note::LongLoop));
+        let of_loop = match self.coverage.may_repeat {
+            true => Note::IdleLoop,
+            false => Note::LongLoop,
+        };
+        notes.extend(self.coverage.long_loop.clone().map(of_loop));
+        notes.extend(self.coverage.long_wait.map(Note::LongWait));
         notes.extend(
             self.coverage
                 .timed_loop

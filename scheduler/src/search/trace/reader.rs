@@ -18,6 +18,8 @@ use crate::trace_roles::{End, Use};
 
 /// The number of locations that are kept of one operation.
 const TOUCHES_MAX: usize = 64;
+/// The number of steps in which the previous poll of a future is looked for.
+const POLL_STEPS_MAX: usize = 2_000;
 
 /// An execution, and the step of each entry of its trace.
 pub(crate) struct Reading {
@@ -378,6 +380,19 @@ impl Reader<'_, '_> {
             self.trace.steps[kept].stack = step.stack;
             return kept;
         }
+        // A second poll of tokio's `Notified` begins at an atomic of that future, and not of the `Notify`.
+        let mut earlier = self.trace.steps.iter().rev().take(POLL_STEPS_MAX);
+        let last = earlier.find(|it| it.participant == step.participant && !it.is_minor());
+        let awaited = match (
+            awaited,
+            last.filter(|it| it.stack == step.stack).map(|it| it.action),
+        ) {
+            (
+                Awaited::Signal(Use::AwaitNotify, _),
+                Some(Action::Wait(first @ Awaited::Signal(Use::AwaitNotify, _))),
+            ) => first,
+            _ => awaited,
+        };
         let object = match awaited {
             Awaited::Lock(lock, _) => Some(Object::at(lock)),
             Awaited::Signal(_, object) => Some(object),

@@ -44,7 +44,7 @@ impl Kind {
             Ending::Killed(_) => Kind::Signal,
             Ending::Deadlock if run.has_cycle() => Kind::Cycle,
             Ending::Deadlock | Ending::OnlyTimers => Kind::Wait,
-            Ending::Steps => Kind::Livelock,
+            Ending::Steps | Ending::Spins | Ending::Ticks => Kind::Livelock,
             _ => return None,
         })
     }

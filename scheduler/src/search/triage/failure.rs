@@ -87,7 +87,7 @@ pub(crate) fn begin_report(oracle: &mut Oracle<'_>, run: &Run, n_truncated: u64)
     if oracle.runs.settings.token.is_some() && run.harm().is_none() {
         one_thread::learn_for_replay(oracle, run);
     }
-    if run.harm().is_some() || run.ending == Ending::Steps {
+    if run.harm().is_some() || run.ending == Ending::Steps || run.ending.repeats() {
         return;
     }
     limit_waits(oracle, run);
@@ -254,6 +254,11 @@ pub(crate) fn write(oracle: &mut Oracle<'_>, run: &Run, output: &str, table: Tab
             .may_have_further_failures
             .then_some(Note::NotAllFailures),
     );
+    if run.ending == Ending::Ticks && oracle.simulated_ns > 0 {
+        notes.push(Note::StillRunning(Duration::from_nanos(
+            oracle.simulated_ns,
+        )));
+    }
     notes.extend(run.outcome.has_stray_panic.then_some(Note::StrayPanic));
     notes.extend(seen.has(Seen::INPUT).then_some(Note::EmptyInput));
     notes.extend(task_order::change(run).map(Note::ChangedOrder));

@@ -192,13 +192,20 @@ impl Patcher<'_> {
     fn patch_call(&mut self, hook: Hook, end: usize, previous: &[u8]) {
         let loads_argument =
             matches!(previous, [0x48, 0x8b, operand, ..] if operand & 0x38 == 0x38);
-        match (hook, self.symbols.class(end - 1).hooking()) {
+        let class = self.symbols.class(end - 1);
+        let mutes = class.can_be_muted();
+        match (hook, class.hooking()) {
             (Hook::Entry, Hooking::Omitted) if loads_argument => {
                 let length = previous.len() + NOP.len();
                 self.copy[end - self.start - length..][..length].fill(PADDING);
                 self.write(end, [INCREMENT, self.counter.to_le_bytes()].as_flattened());
             }
             (Hook::Coverage, _) | (_, Hooking::Omitted) => self.write(end, &NOP),
+            (Hook::Entry, Hooking::Full) if mutes => self.redirect(end, stubs::MUTABLE_FULL_ENTRY),
+            (Hook::Entry, Hooking::PlainUser) if mutes => {
+                self.redirect(end, stubs::MUTABLE_USER_ENTRY)
+            }
+            (Hook::Exit, Hooking::Full) if mutes => self.redirect(end, stubs::EXIT),
             (_, Hooking::Full) => {}
             (Hook::Entry, Hooking::PlainUser) => self.redirect(end, stubs::USER_ENTRY),
             (Hook::Entry, Hooking::PlainLibrary) => self.redirect(end, stubs::LIBRARY_ENTRY),

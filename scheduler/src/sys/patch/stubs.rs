@@ -13,7 +13,9 @@ use crate::sys::shadow_stack::{DeferredCall, ShadowStack};
 pub(super) const LIBRARY_ENTRY: usize = 64;
 pub(super) const USER_ENTRY: usize = 128;
 pub(super) const EXIT: usize = 256;
-const N_BYTES: usize = 320;
+pub(super) const MUTABLE_USER_ENTRY: usize = 320;
+pub(super) const MUTABLE_FULL_ENTRY: usize = 384;
+const N_BYTES: usize = 448;
 
 global_asm!(
     ".pushsection .rodata.interlock_stubs,\"a\"",
@@ -29,6 +31,7 @@ global_asm!(
     "mov rax, [rip + .Lshadow_stack]",
     "cmp byte ptr fs:[rax + {skips_library}], 0",
     "je .Lnot_skipped",
+    ".Lskipped:",
     "mov rax, [rip + .Lcounter]",
     "inc qword ptr [rax]",
     "ret",
@@ -41,6 +44,7 @@ global_asm!(
 
     ".org {user_entry}",
     "mov rax, [rip + .Lshadow_stack]",
+    ".Luser_entry:",
     "mov rcx, fs:[rax + {top}]",
     "cmp rcx, fs:[rax + {user_limit}]",
     "jae .Lfull_entry",
@@ -69,8 +73,23 @@ global_asm!(
     "ret",
     ".Lfull_exit:",
     "jmp [rip + .Lexit_hook]",
+
+    ".org {mutable_user_entry}",
+    "mov rax, [rip + .Lshadow_stack]",
+    "cmp byte ptr fs:[rax + {is_muted}], 0",
+    "jne .Lskipped",
+    "jmp .Luser_entry",
+
+    ".org {mutable_full_entry}",
+    "mov rax, [rip + .Lshadow_stack]",
+    "cmp byte ptr fs:[rax + {is_muted}], 0",
+    "jne .Lskipped",
+    "jmp [rip + .Lentry_hook]",
     ".org {n_bytes}",
     ".popsection",
+    mutable_user_entry = const MUTABLE_USER_ENTRY,
+    mutable_full_entry = const MUTABLE_FULL_ENTRY,
+    is_muted = const offset_of!(ShadowStack, is_muted),
     library_entry = const LIBRARY_ENTRY,
     user_entry = const USER_ENTRY,
     exit = const EXIT,

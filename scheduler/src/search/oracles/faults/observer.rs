@@ -106,6 +106,7 @@ fn is_at_limit(run: &Run) -> bool {
     let is_skewed = run.outcome.seen.has(Seen::CLOCK_SKEW);
     match run.ending {
         Ending::Passed => false,
+        Ending::Spins | Ending::Ticks => false,
         Ending::Steps => run.outcome.is_cut || (is_skewed && run.schedule.plan.limit_shift > 0),
         Ending::Failed(_) | Ending::Killed(_) | Ending::Deadlock | Ending::OnlyTimers => is_skewed,
         Ending::WaitsOutside

@@ -1,0 +1,77 @@
+//! The further looks at a test whose first execution has not ended.
+//!
+//! It may be stuck, be slow in simulated time, or just be long. A test whose state repeats has failed, although no
+//! schedule has passed. One that waits for a day-long lease gets that day. One that is long is run to its end in a few
+//! extreme orders, since a race at shutdown is in no beginning.
+
+use super::plans::N_EXTREME;
+use super::{Halt, Search};
+use crate::search::base::token::Schedule;
+use crate::search::executor::run::{Ending, Run};
+use crate::shared::{Plan, Repetition, Rest};
+use crate::subject::Subject;
+
+/// The part of the budget for an execution that looks for a repetition. It sees every call, and so is slow.
+const REPETITION_DIVISOR: u64 = 32;
+/// The part for each execution that tries to reach the end.
+const END_DIVISOR: u64 = 3;
+
+impl Search<'_> {
+    /// Runs a plan again that has waited for long while timers fired, and returns the execution if more time lets it pass.
+    pub(super) fn pass_with_patience(&mut self, plan: Plan) -> Result<Option<Run>, Halt> {
+        let schedule = Schedule::of(Plan {
+            is_patient: true,
+            work_max: self.work_max,
+            ..plan
+        });
+        let spent = (self.oracle.runs.work, self.oracle.runs.counted_steps);
+        let run = self.oracle.run(&schedule).ok_or(Halt::OutOfTime)?;
+        (self.oracle.runs.work, self.oracle.runs.counted_steps) = spent;
+        Ok(Some(run).filter(|run| run.ending == Ending::Passed))
+    }
+
+    /// Fails if the state of a test repeats. Returns `true` if it may do so.
+    pub(super) fn may_repeat(&mut self, first: &Run) -> Result<bool, Halt> {
+        if first.ending != Ending::Steps || first.outcome.rest != Rest::None {
+            return Ok(false);
+        }
+        let schedule = Schedule::of(Plan {
+            seeks_repetition: true,
+            counted_steps_max: self.budget.steps.div_ceil(REPETITION_DIVISOR),
+            ..first.schedule.plan
+        });
+        let run = self.oracle.run(&schedule).ok_or(Halt::OutOfTime)?;
+        // A program may tick for ever on purpose.
+        let is_program = self.settings.subject == Subject::Program;
+        match run.ending {
+            Ending::Ticks if is_program => Ok(false),
+            Ending::Spins | Ending::Ticks => {
+                self.oracle.simulated_ns = first.outcome.now_ns;
+                Err(Halt::Failed(Box::new(run)))
+            }
+            _ => Ok(run.outcome.repetition == Repetition::Possible && !is_program),
+        }
+    }
+
+    /// Runs the extreme orders for longer than the first execution, as long as they reach the test's end.
+    pub(super) fn search_end(&mut self, first: &Run) -> Result<(), Halt> {
+        if first.ending != Ending::Steps || first.outcome.rest != Rest::None {
+            return Ok(());
+        }
+        let counted_steps_max = self.budget.steps.div_ceil(END_DIVISOR);
+        self.work_max = self.budget.steps;
+        let (totals, work) = (self.totals, self.oracle.runs.work);
+        for idx in 0..N_EXTREME {
+            let plan = Plan {
+                counted_steps_max,
+                ..self.draw_extreme(first, idx)
+            };
+            if self.run_and_check(&Schedule::of(plan))?.ending != Ending::Passed {
+                break;
+            }
+        }
+        // The verdict stays that of a test which does not fit, and its partial runs keep their budget.
+        (self.totals.n_complete, self.oracle.runs.work) = (totals.n_complete, work);
+        Ok(())
+    }
+}

@@ -1,0 +1,155 @@
+//! Tests of tests that are long or never end.
+
+use super::harness::{Run, Scratch};
+
+const HEAD: &str = "#![allow(unused)]
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
+use std::sync::{Arc, Mutex, mpsc};
+use std::{thread, time::Duration};
+";
+
+/// A budget at which an execution is cut soon.
+const SMALL: &str = "--steps=1200000";
+
+fn explore(name: &str, tests: &str, arguments: &[&str]) -> Run {
+    let scratch = Scratch::with_warm_target(&format!("endless-{name}"));
+    scratch.package(&format!("{HEAD}{tests}"));
+    scratch.run(&[&["test", "--explore"], arguments].concat())
+}
+
+#[test]
+fn a_thread_that_spins_for_ever_fails_the_test_with_its_line() {
+    let tests = "
+    #[test] fn on_a_flag() {
+        let is_ready = AtomicBool::new(false);
+        let (_done, finished) = mpsc::channel::<()>();
+        thread::scope(|scope| {
+            scope.spawn(|| while !is_ready.load(SeqCst) { thread::yield_now() });
+            finished.recv().unwrap();
+        });
+    }
+    #[test] fn on_a_lock() {
+        let is_ready = Mutex::new(false);
+        thread::scope(|scope| drop(scope.spawn(|| while !*is_ready.lock().unwrap() {})));
+    }";
+    explore("spins", tests, &[SMALL])
+        .assert_exit(1, "test on_a_flag ... FAILED")
+        .assert_exit(1, "test on_a_lock ... FAILED")
+        .assert_exit(1, "its threads spin or wait, and nothing changes")
+        .assert_exit(1, "is_ready is false");
+}
+
+#[test]
+fn a_loop_whose_state_moves_is_only_long() {
+    let tests = "
+    fn beside(work: fn(&AtomicBool)) { thread::spawn(move || work(&AtomicBool::new(false))).join().unwrap() }
+    #[test] fn counts_on_its_stack() { beside(|quit| (0..u32::MAX).for_each(|_| _ = quit.load(SeqCst))) }
+    #[test] fn counts_under_a_lock() {
+        beside(|_| { let n = Box::new(Mutex::new(0)); while *n.lock().unwrap() < u32::MAX { *n.lock().unwrap() += 1 } })
+    }
+    #[test] fn counts_in_an_atomic() {
+        beside(|_| { let n = Box::new(AtomicU64::new(0)); while n.load(SeqCst) < 1 << 32 { n.fetch_add(1, SeqCst); } })
+    }
+    #[test] fn has_a_deadline() {
+        let quit = AtomicBool::new(false);
+        thread::scope(|scope| {
+            scope.spawn(|| while !quit.load(SeqCst) { thread::sleep(Duration::from_millis(1)) });
+            thread::sleep(Duration::from_secs(80_000));
+            quit.store(true, SeqCst);
+        });
+    }";
+    explore("moves", tests, &[SMALL]).assert_exit(4, "0 failed; 4 not explored");
+}
+
+#[test]
+fn a_ticker_keeps_no_test_alive_but_may_end_a_long_wait() {
+    let tests = r#"
+    #[test] fn listens() {
+        let (beats, inbox) = mpsc::channel();
+        thread::spawn(move || while beats.send(()).is_ok() { thread::sleep(Duration::from_secs(1)) });
+        for () in inbox {}
+    }
+    #[test] fn outlasts_a_lease() {
+        let (expiry, expired) = mpsc::channel();
+        thread::spawn(move || {
+            for _ in 0..24 * 60 { thread::sleep(Duration::from_secs(60)) }
+            expiry.send(()).unwrap();
+        });
+        expired.recv().unwrap();
+    }"#;
+    explore("ticker", tests, &[SMALL])
+        .assert_exit(1, "test listens ... FAILED")
+        .assert_exit(1, "only timers keep it running")
+        .assert_exit(1, "hours of simulated time")
+        .assert_exit(1, "test outlasts_a_lease ... ok");
+}
+
+#[test]
+fn the_beginning_and_the_end_of_a_long_test_are_searched() {
+    let tests = "
+    #[test] fn announces_first() {
+        static mut CELLS: [u8; 20_000] = [0; 20_000];
+        let len = AtomicU64::new(0);
+        thread::scope(|scope| {
+            scope.spawn(|| for at in 0..20_000 { len.store(at as u64 + 1, SeqCst); unsafe { CELLS[at] = 1 } });
+            for at in 0..20_000 {
+                while len.load(SeqCst) <= at as u64 { thread::yield_now() }
+                assert_eq!(unsafe { CELLS[at] }, 1);
+            }
+        });
+    }
+    #[test] fn does_not_join() {
+        let (rows, busy) = (&AtomicU64::new(0), &AtomicBool::new(true));
+        let (done, finished) = mpsc::channel();
+        thread::scope(|scope| {
+            scope.spawn(move || {
+                for _ in 0..2_000_000 { rows.fetch_add(1, SeqCst); }
+                done.send(()).unwrap();
+                busy.store(false, SeqCst);
+            });
+            finished.recv().unwrap();
+            assert!(!busy.load(SeqCst));
+        });
+    }";
+    explore("long", tests, &[SMALL])
+        .assert_exit(1, "test announces_first ... FAILED")
+        .assert_exit(1, "test does_not_join ... FAILED");
+}
+
+#[test]
+fn a_stall_outlasts_a_loop_of_the_other_thread() {
+    let tests = "
+    #[test] fn reads_in_a_gap() {
+        let (is_whole, rounds) = (AtomicBool::new(true), AtomicU64::new(0));
+        let (start, started) = mpsc::channel();
+        thread::scope(|scope| {
+            scope.spawn(|| { is_whole.store(false, SeqCst); start.send(()).unwrap(); is_whole.store(true, SeqCst) });
+            started.recv().unwrap();
+            for _ in 0..9_000 { rounds.fetch_add(1, SeqCst); }
+            assert!(is_whole.load(SeqCst));
+        });
+    }";
+    explore("stall", tests, &[]).assert_exit(1, "test reads_in_a_gap ... FAILED");
+}
+
+#[test]
+fn a_small_test_gets_every_schedule_with_few_preemptions() {
+    let tests = "
+    #[test] fn all_count() {
+        let n = AtomicU64::new(0);
+        let work = || {
+            let seen = n.load(SeqCst);
+            if n.compare_exchange(seen, seen + 1, SeqCst, SeqCst).is_err() { n.store(n.load(SeqCst) + 1, SeqCst) }
+            n.fetch_add(1, SeqCst)
+        };
+        thread::scope(|scope| { scope.spawn(work); scope.spawn(work); });
+        assert_eq!(n.load(SeqCst), 4);
+    }";
+    let scratch = Scratch::with_warm_target("endless-small");
+    scratch.package(&format!("{HEAD}{tests}"));
+    for seed in 0..10 {
+        let _ = std::fs::remove_file(scratch.0.join("interlock-regressions.toml"));
+        let run = scratch.run(&["test", "--explore", &format!("--seed={seed}")]);
+        run.assert_exit(1, "test all_count ... FAILED");
+    }
+}

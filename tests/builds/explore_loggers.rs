@@ -1,0 +1,72 @@
+//! Tests that a logger takes no steps, except in its calls back into the workspace.
+
+use super::explore_build_steps::run_in_user;
+use super::harness::Scratch;
+use super::support::recipe::bash;
+
+/// A dependency with the name of a logger.
+const LOGGER: &str = "use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+static N_BYTES: AtomicU64 = AtomicU64::new(0);
+pub fn write(value: &dyn std::fmt::Debug, out: &mut dyn std::io::Write) {
+    for _ in 0..500 { N_BYTES.fetch_add(1, SeqCst); }
+    write!(out, \"{value:?}\").unwrap();
+}";
+
+const TESTS: &str = r#"#![cfg(test)]
+use std::sync::{Arc, Mutex};
+use std::{fmt, io, thread};
+#[derive(Default)] struct Stock(Mutex<u32>);
+impl fmt::Debug for Stock {
+    fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result { write!(out, "{}", self.0.lock().unwrap()) }
+}
+#[derive(Clone, Default)] struct Buffer(Arc<Mutex<Vec<u8>>>);
+impl io::Write for Buffer {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> { self.0.lock().unwrap().write(bytes) }
+    fn flush(&mut self) -> io::Result<()> { Ok(()) }
+}
+fn beside(work: impl Fn() + Sync) { thread::scope(|scope| { scope.spawn(&work); work() }) }
+
+#[test] fn logs_a_lot() { beside(|| (0..100).for_each(|n| env_logger::write(&n, &mut io::sink()))) }
+#[test] fn logs_under_its_lock() {
+    let stock = Stock::default();
+    beside(|| { let _held = stock.0.lock(); env_logger::write(&stock, &mut Vec::new()) });
+}
+#[test] fn logs_to_a_full_disk() { beside(|| env_logger::write(&1, &mut &mut [][..])) }
+#[test] fn reads_its_log_too_early() {
+    let buffer = Buffer::default();
+    thread::scope(|scope| {
+        scope.spawn(|| env_logger::write(&1, &mut buffer.clone()));
+        assert!(buffer.0.lock().unwrap().is_empty());
+    });
+}"#;
+
+#[test]
+fn a_logger_has_no_steps_but_its_callbacks_have() {
+    let top = Scratch::new("explore-loggers");
+    let manifest = format!(
+        "package = {{ name = 'user', edition = '2021' }}\nworkspace = {{}}\ndependencies.env_logger.git = 'file://{}/logger'",
+        top.0.display()
+    );
+    top.write("user/Cargo.toml", manifest)
+        .write("user/src/lib.rs", TESTS)
+        .write(
+            "logger/Cargo.toml",
+            "package = { name = 'env_logger', edition = '2021' }",
+        )
+        .write("logger/src/lib.rs", LOGGER);
+    let commit = "cd logger; git init -q; git add .; git -c user.name=test -c user.email=test@localhost commit -qm logger";
+    bash(&top, commit).assert_exit(0, "");
+
+    run_in_user(&top, r#""$TOOL" test --explore --lib"#)
+        .assert_exit(1, "test logs_a_lot ... ok")
+        .assert_exit(1, "test logs_under_its_lock ... FAILED")
+        .assert_exit(1, "`Stock::fmt`")
+        .assert_exit(1, "test logs_to_a_full_disk ... FAILED")
+        .assert_exit(1, "test reads_its_log_too_early ... FAILED");
+
+    // A replay lists every step.
+    let replay = r#""$TOOL" test --explore --lib --replay reads_its_log_too_early --trace steps || grep -c . steps"#;
+    let run = run_in_user(&top, replay);
+    let n_lines: usize = run.out.lines().last().unwrap().parse().unwrap();
+    assert!(n_lines < 100, "{n_lines}");
+}
