@@ -141,12 +141,18 @@ case!(old);
 #[test]
 fn a_test_that_fails_only_sometimes_serves_as_a_control() {
     let scratch = Scratch::new("fix-flaky");
-    // Without the fix, every other run fails.
-    let mark = scratch.0.join("target/mark");
+    // Without the fix, every other run fails. A file could not count them, since each has a private copy.
+    let counter = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = counter.local_addr().unwrap();
+    std::thread::spawn(move || {
+        for (run, answer) in counter.incoming().zip(["yes", "no"].into_iter().cycle()) {
+            _ = std::io::Write::write_all(&mut run.unwrap(), answer.as_bytes());
+        }
+    });
     let flaky = format!(
-        "pub fn works() -> bool {{
-            std::fs::remove_dir({mark:?}).is_ok() || std::fs::create_dir({mark:?}).is_err()
-        }}"
+        r#"pub fn works() -> bool {{
+            std::io::read_to_string(std::net::TcpStream::connect("{address}").unwrap()).unwrap() == "yes"
+        }}"#
     );
     let parent = scratch.package(&flaky).commit();
     scratch.package("pub fn works() -> bool { true }");
@@ -159,8 +165,29 @@ fn a_test_that_fails_only_sometimes_serves_as_a_control() {
         "audit.toml",
         format!("[target]\npath = '.'\n{claim}\n{control}"),
     );
-    std::fs::create_dir_all(&mark).unwrap();
     scratch.run(&["audit"]).assert_exit(0, "VERIFIED ");
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn the_old_code_of_a_control_changes_no_file() {
+    let scratch = Scratch::new("fix-old-code");
+    let notes = scratch.0.join("notes.txt");
+    let harmful =
+        format!(r#"pub fn works() -> bool {{ std::fs::write({notes:?}, "lost").is_err() }}"#);
+    let parent = scratch.package(&harmful).commit();
+    scratch.package("pub fn works() -> bool { true }");
+    let test = "#[test]\nfn works() { assert!(sample::works()) }";
+    scratch.write("tests/works.rs", test).commit();
+
+    let control = format!("[[claim.control]]\ncommit = '{parent}'\nkeep_tests = true");
+    let claim = "[[claim]]\nid = 'a'\ntitle = 'a'\n[[claim.check]]\nkind = 'test'\ntest = 'works'";
+    let manifest = format!("[target]\npath = '.'\n{claim}\n{control}");
+    scratch
+        .write("audit.toml", manifest)
+        .write("notes.txt", "mine");
+    scratch.run(&["audit"]).assert_exit(0, "VERIFIED ");
+    assert_eq!(scratch.read("notes.txt"), "mine");
 }
 
 #[test]

@@ -596,3 +596,19 @@ impl Subject {
         assert!(test.output().unwrap().status.success());
     }
 }
+
+#[test]
+fn a_file_that_is_saved_while_the_command_waits_for_another_stays() {
+    let package = Scratch::new("explore-waiting");
+    package.package(r#"#[test] fn updates() { std::fs::write("snapshot", "new").unwrap() }"#);
+    package.write("snapshot", "old").run(&["test", "--explore"]);
+    assert_eq!(package.read("snapshot"), "new");
+
+    package.write("snapshot", "old");
+    let script = "exec 9> $(echo target/interlock/instrumented-*)/lock; flock 9
+        cargo-interlock test --explore > target/log 2>&1 9>&- &
+        timeout 200 sh -c 'until grep -qi waiting target/log; do sleep 0.1; done'
+        echo -n mine > snapshot; sleep 0.1; flock -u 9; wait";
+    bash(&package, script);
+    assert_eq!(package.read("snapshot"), "mine");
+}

@@ -193,7 +193,7 @@ fn a_shared_budget_goes_where_orders_matter() {
             // Three of these try long delays.
             ("sampled", Some(23)),
             failed,
-            ("cut-off", None),
+            failed,
             failed,
             failed,
             failed

@@ -234,11 +234,12 @@ impl std::fmt::Display for LimitReached {
     }
 }
 
-/// Returns a long time in whole hours, minutes or seconds.
+/// Returns a time in the largest unit of which it has at least two.
 fn roughly(time: Duration) -> String {
     match time.as_secs() {
         seconds @ 7_200.. => format!("{} hours", seconds / 3_600),
         seconds @ 120.. => format!("{} minutes", seconds / 60),
-        seconds => format!("{seconds} seconds"),
+        seconds @ 2.. => format!("{seconds} seconds"),
+        _ => format!("{} ms", time.as_millis()),
     }
 }

@@ -82,6 +82,14 @@ impl Search<'_> {
     pub(super) fn search_partial_runs(&mut self, first: &Run) -> Result<TruncationReason, Halt> {
         let rest = first.outcome.rest;
         self.coverage.long_loop = self.busy_lines(first).filter(|_| rest == Rest::None);
+        let is_concurrent = first
+            .outcome
+            .seen
+            .has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]);
+        // A stress test may loop for ever on purpose. Its race then says more than that it never ends.
+        if is_concurrent {
+            self.search_beginnings(first)?;
+        }
         self.coverage.may_repeat = self.may_repeat(first)?;
         self.totals.wants_more = !first.outcome.was_waiting && !self.coverage.may_repeat;
         // A test may compute for a long time between two steps.
@@ -101,15 +109,8 @@ impl Search<'_> {
         let mut n = 0;
         self.follow_panic(first)?;
         // A single thread that polls for ever has only one order.
-        let is_concurrent = first
-            .outcome
-            .seen
-            .has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]);
-        if is_concurrent {
-            self.search_beginnings(first)?;
-            if self.totals.wants_more {
-                self.search_end(first)?;
-            }
+        if is_concurrent && self.totals.wants_more {
+            self.search_end(first)?;
         }
         while is_concurrent && self.wants_partial_run(n, until, rest) {
             n += 1;
