@@ -128,7 +128,7 @@ pub mod internal {
     pub use crate::project::sources::enabling::{
         LineState, Switches, TestedModule, compile_errors, line_states, tested_module,
     };
-    pub use crate::project::tool_directory;
+    pub use crate::project::tool_directory::tool_directory;
     pub use crate::syntax::call_at::{WrittenCall, WrittenCalls};
     pub use crate::syntax::ir::INITIALISER;
     pub use crate::verify::orders::{

@@ -11,6 +11,7 @@ pub(crate) mod symbols;
 mod users_runner;
 
 use std::collections::BTreeSet;
+use std::fs::File;
 use std::io;
 use std::path::Path;
 use std::process::Command;
@@ -128,11 +129,7 @@ pub fn instrument_in(
     workspace
         .target
         .push(name + if optimises_nothing { "-all" } else { "" });
-    // The user may save a file while this waits for another command.
-    let started = SystemTime::now();
-    let lock = stand_ins::lock(&workspace.target, waits)?;
-    let mut copies = prepare_folder(&workspace, &metadata)?;
-    copies.start_at(started);
+    let (lock, mut copies) = take_folder(&workspace, &metadata, waits)?;
     // Only audits choose a directory. They run a test many times, and on old code too.
     if target.is_some() {
         copies.keep_nothing();
@@ -175,6 +172,20 @@ pub fn instrument_in(
         notes,
         lock,
     })
+}
+
+/// Waits for the lock of the build's folder, and prepares that.
+fn take_folder(
+    workspace: &ModelWorkspace,
+    metadata: &Metadata,
+    waits: &dyn Fn(),
+) -> Result<(File, PrivateCopies), InstrumentError> {
+    // The user may save a file while this waits for another command.
+    let started = SystemTime::now();
+    let lock = stand_ins::lock(&workspace.target, waits)?;
+    let mut copies = prepare_folder(workspace, metadata)?;
+    copies.start_at(started);
+    Ok((lock, copies))
 }
 
 /// Plans the user's build, and makes it if it is known to be needed.
