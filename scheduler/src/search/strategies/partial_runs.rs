@@ -46,9 +46,12 @@ impl Search<'_> {
     /// would be without them.
     pub(super) fn search_beginnings(&mut self, first: &Run) -> Result<(), Halt> {
         let work = first.outcome.work();
+        // A number of executions means whole ones, of which an endless test has none.
+        let is_counted = self.budget.n_executions.is_some()
+            && (first.ending == Ending::Passed || self.settings.subject == Subject::Program);
         // An execution that is cut never cleans up in another program.
         if work < EXPENSIVE_WORK
-            || self.budget.n_executions.is_some()
+            || is_counted
             || self.settings.search.preemptions.is_some()
             || first.outcome.rest != Rest::None
             || first.outcome.seen.has(Seen::PROCESS)
