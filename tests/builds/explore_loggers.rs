@@ -64,9 +64,14 @@ fn a_logger_has_no_steps_but_its_callbacks_have() {
         .assert_exit(1, "test logs_to_a_full_disk ... FAILED")
         .assert_exit(1, "test reads_its_log_too_early ... FAILED");
 
-    // A replay lists every step.
-    let replay = r#""$TOOL" test --explore --lib --replay reads_its_log_too_early --trace steps || grep -c . steps"#;
-    let run = run_in_user(&top, replay);
-    let n_lines: usize = run.out.lines().last().unwrap().parse().unwrap();
-    assert!(n_lines < 100, "{n_lines}");
+    // A trace lists every step. The call of the logger would be one.
+    run_in_user(
+        &top,
+        r#""$TOOL" test --explore --lib --replay reads_its_log_too_early --trace steps"#,
+    );
+    let steps = top.read("user/steps");
+    assert!(
+        steps.contains("takes\tlock") && !steps.contains("does\twrite"),
+        "{steps}"
+    );
 }
