@@ -15,6 +15,18 @@ pub(crate) fn at_exit(handler: extern "C" fn()) {
     unsafe { atexit(handler) };
 }
 
+/// Changes the exit code from within an exit handler. Only glibc allows a second exit(3), and then runs the other handlers.
+pub(crate) fn exit_from_handler(code: c_int) -> ! {
+    extern "C" {
+        fn exit(code: c_int) -> !;
+    }
+    if cfg!(all(target_os = "linux", target_env = "gnu")) {
+        // SAFETY: this is the thread that is exiting already.
+        unsafe { exit(code) }
+    }
+    exit_at_once(code)
+}
+
 /// Ends the process without its exit handlers, which may wait for a lock; see _exit(2).
 pub(crate) fn exit_at_once(code: c_int) -> ! {
     extern "C" {

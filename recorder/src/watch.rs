@@ -91,7 +91,7 @@ fn finish() {
     if SETTINGS.is_test && !IS_EXITING.swap(true, Relaxed) {
         outwait_cycle();
         if HAS_FAILED.load(Relaxed) {
-            system::exit_at_once(FAILED);
+            system::exit_from_handler(FAILED);
         }
     }
 }
@@ -103,7 +103,7 @@ fn outwait_cycle() {
         let suspects = snapshot
             .deadlock_graph(now_ms())
             .stuck(|edge, stuck| snapshot.is_lasting(edge, stuck, may_be_closed));
-        if suspects.is_empty() {
+        if suspects.is_empty() || HAS_FAILED.load(Relaxed) {
             return;
         }
         std::thread::sleep(Duration::from_millis(TICK_MS));
@@ -135,10 +135,9 @@ impl Watch {
                 self.report_deadlocks(&snapshot);
                 self.report_hang(&snapshot);
                 note_overdue(&snapshot);
-                // The harness may have ended all its tests meanwhile.
+                let is_exiting = IS_EXITING.load(Relaxed);
                 if self.ending.has_begun()
-                    && (IS_EXITING.load(Relaxed)
-                        || self.ending.is_due(&snapshot, now_ms(), self.busy_ms))
+                    && (self.ending).is_due(&snapshot, now_ms(), self.busy_ms, is_exiting)
                 {
                     fail();
                 }

@@ -202,3 +202,29 @@ fn a_stuck_test_lets_the_others_clean_up() {
     run.assert_exit(1, "test swaps ... ok");
     assert_eq!(scratch.read("settings"), "mine");
 }
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn a_test_that_outlives_its_stuck_worker_cleans_up_and_fails() {
+    let scratch = Scratch::with_warm_target("recorded-watchdog");
+    scratch.package(
+        r#"#![cfg(test)]
+        unsafe extern "C" { safe fn atexit(handler: extern "C" fn()) -> i32; }
+        extern "C" fn last() { std::fs::write("handler", "ran").unwrap() }
+        extern "C" fn first() { atexit(last); }
+        #[used] #[unsafe(link_section = ".init_array")] static FIRST: extern "C" fn() = first;
+        #[test] fn gives_up() {
+            std::thread::spawn(|| {
+                let lock = std::sync::Mutex::new(());
+                let _first = lock.lock();
+                let _second = lock.lock();
+            });
+            std::thread::sleep(std::time::Duration::from_secs(3));
+        }"#,
+    );
+    scratch
+        .run(&["test", "--lib"])
+        .assert_exit(1, "test gives_up ... ok")
+        .assert_exit(1, "error: test failed");
+    assert_eq!(scratch.read("handler"), "ran");
+}
