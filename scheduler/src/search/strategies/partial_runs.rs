@@ -29,6 +29,8 @@ const N_TIMED: u64 = 4;
 const EXPENSIVE_TIMED_FACTOR: u64 = 2;
 /// The number of executions of a program that comes to rest.
 const N_RESTS_MAX: u64 = 300;
+/// The part of the budget for the partial runs of a test whose state repeats.
+const STUCK_DIVISOR: u64 = 8;
 /// The number of lines that a note names.
 const N_LINES: usize = 3;
 
@@ -89,11 +91,13 @@ impl Search<'_> {
             .outcome
             .seen
             .has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]);
-        // A stress test may loop for ever on purpose. Its race then says more than that it never ends.
         if is_concurrent {
             self.search_beginnings(first)?;
         }
-        self.coverage.may_repeat = self.may_repeat(first)?;
+        // A stress test may loop for ever on purpose. Its race then says more, so it gets a few partial runs first.
+        let repetition = self.may_repeat(first);
+        let is_stuck = is_concurrent && matches!(repetition, Err(Halt::Failed(_)));
+        self.coverage.may_repeat = is_stuck || repetition?;
         self.totals.wants_more = !first.outcome.was_waiting && !self.coverage.may_repeat;
         // A test may compute for a long time between two steps.
         let work_per_step = (first.outcome.work() / first.outcome.counted_steps()).max(1);
@@ -103,12 +107,11 @@ impl Search<'_> {
             .div_ceil(SHORTEST_DIVISOR)
             .saturating_mul(work_per_step);
         // The attempt to reach the end was a partial run too.
-        let until = self
-            .oracle
-            .runs
-            .work
-            .saturating_add(self.budget.steps / 2)
-            .max(self.budget.steps);
+        let (work, steps) = (self.oracle.runs.work, self.budget.steps);
+        let until = match is_stuck {
+            true => work.saturating_add(steps / STUCK_DIVISOR),
+            false => work.saturating_add(steps / 2).max(steps),
+        };
         let mut n = 0;
         self.follow_panic(first)?;
         // A single thread that polls for ever has only one order.
@@ -145,6 +148,9 @@ impl Search<'_> {
             if run.outcome.n_panics > first.outcome.n_panics {
                 self.follow_panic(&run)?;
             }
+        }
+        if is_stuck {
+            self.may_repeat(first)?;
         }
         Ok(match first.ending {
             _ if rest != Rest::None => TruncationReason::Rest(rest, self.totals.n_truncated),
