@@ -65,6 +65,7 @@ pub mod internal {
     pub use crate::build::canary::Canary;
     pub use crate::build::instrument::instrument_in;
     pub use crate::build::instrument::lacks_scheduler;
+    pub use crate::build::private_run::{PrivateRuns, WithoutCopy};
     pub use crate::build::recording::private_steps::StepPlan;
     pub use crate::build::recording::{
         RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs,
@@ -100,6 +101,7 @@ pub mod internal {
     pub use crate::run::pairs::{PairCounts, PairSearch};
     pub use crate::run::replay::{Debugger, ReplaySteps, Replayed, replay_test};
     pub use crate::run::sequence::SerialRuns;
+    pub use crate::run::test_run::ordinary_cargo_test;
     pub use crate::run::updates::{CargoTest, keep_updates};
     pub use crate::run::{
         RunEvent, Runs, describe_all, replay, run_all, run_in_rounds, run_without_twins,

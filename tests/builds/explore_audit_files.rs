@@ -166,3 +166,32 @@ fn the_plain_and_recorded_trials_of_a_draft_change_no_file() {
     assert!(package.read("out/audit.toml").contains("recorded = true"));
     assert_eq!([package.read("api"), package.read("report")], ["mine"; 2]);
 }
+
+#[test]
+fn a_named_test_changes_no_file_with_its_bug_switched_on_or_when_it_is_killed() {
+    let package = Scratch::new("explore-named-tests");
+    package.package(
+        r#"#[test] fn opens() {
+            let has_bug = std::env::var_os("BUG").is_some();
+            std::fs::File::options().write(true).truncate(has_bug).open("store").unwrap();
+            assert_eq!(std::fs::read_to_string("store").unwrap(), "mine");
+        }
+        #[test] fn idles() {
+            std::fs::write("store", "borrowed").unwrap();
+            std::thread::sleep(std::time::Duration::from_secs(600));
+            std::fs::write("store", "mine").unwrap();
+        }"#,
+    );
+    for (test, options, code, text) in [
+        ("opens", "", 0, "VERIFIED"),
+        ("idles", "--hang-after 1s", 4, "hung"),
+    ] {
+        let manifest = format!(
+            "target = {{ path = '.', bug_variable = 'BUG' }}\n[[claim]]\nid = 'a'\ntitle = 'A'\n\
+             check = [{{ kind = 'test', test = '{test}' }}]\ncontrol = [{{ bug = 'truncate' }}]"
+        );
+        package.write("store", "mine").write("audit.toml", manifest);
+        bash(&package, &format!(r#""$TOOL" audit {options}"#)).assert_exit(code, text);
+        assert_eq!(package.read("store"), "mine");
+    }
+}

@@ -154,7 +154,12 @@ fn build(site: &Site, package: Option<&str>) -> Result<Vec<FoundModel>, String> 
     let suites = suites(&site.workspace, &request, &site.options.suites)
         .map_err(|error| error.to_string())?;
     let discovery = discover(&site.workspace, &suites, site.options.build);
-    Ok(discovery.map_err(|error| error.to_string())?.models)
+    let mut models = discovery.map_err(|error| error.to_string())?.models;
+    let private = site.private_runs().map_err(|error| error.to_string())?;
+    for model in &mut models {
+        model.make_runs_private(private.as_ref());
+    }
+    Ok(models)
 }
 
 pub(super) fn execution(site: &Site, run: &ModelRun, check: &ModelCheck) -> Execution {

@@ -7,7 +7,9 @@ use std::process::Command;
 use std::time::Duration;
 
 use interlock_lints::internal::SourceLines;
-use interlock_model_runner::internal::{CargoFlags, Reach, ReachingTest, SharedFolder};
+use interlock_model_runner::internal::{
+    CargoFlags, PrivateRuns, Reach, ReachingTest, SharedFolder, WithoutCopy,
+};
 use interlock_model_runner::{
     BuildOptions, Instrumentation, ModelWorkspace, RunOptions, Shard, Suite, TestTarget,
     can_instrument,
@@ -420,6 +422,20 @@ impl Site {
             budget: self.search_limit,
             ..self.run.clone()
         }
+    }
+
+    /// Returns the means to keep plain tests and models from the user's files, if there are any here.
+    pub(super) fn private_runs(&self) -> std::io::Result<Option<PrivateRuns>> {
+        let Some(tools) = &self.overlay else {
+            return Ok(None);
+        };
+        // A draft chooses the tests by itself, and runs each several times. A copy has old code.
+        let without_copy = if self.is_drafting || self.shared.is_for_copy() {
+            WithoutCopy::NoResult
+        } else {
+            WithoutCopy::RealFiles
+        };
+        PrivateRuns::prepare(&self.workspace, tools, self.options.build, without_copy)
     }
 
     fn load(root: &Path, options: RunnerOptions, target: Option<PathBuf>) -> Result<Site, String> {

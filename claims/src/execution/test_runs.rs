@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use interlock_model_runner::internal::ordinary_cargo_test;
 use interlock_model_runner::{RunOptions, TestBinaries, TestTarget, TestVerdict};
 
 use super::runner::Site;
@@ -340,10 +341,17 @@ fn build_binaries(
     recording: Option<&dyn Recording>,
 ) -> std::io::Result<TestBinaries> {
     let (mut workspace, options) = (site.workspace.clone(), site.options.build);
+    let private = site.private_runs()?;
     // The builds of a temporary copy are private already.
     if !site.shared.is_for_copy() {
         if !site.is_drafting && recording.is_none() {
-            return TestBinaries::build(&workspace, target, None, options);
+            return TestBinaries::build_with(
+                &workspace,
+                target,
+                options,
+                private.as_ref(),
+                &ordinary_cargo_test,
+            );
         } else if let Some(tools) = &site.overlay {
             workspace.make_users_build(target, options)?;
             workspace.make_builds_private(tools, &site.shared.path, options)?;
@@ -353,10 +361,5 @@ fn build_binaries(
     // A draft always builds a copy too, so both sides share their dependencies.
     let cargo_test =
         || recording.map_or_else(|| site.shared.cargo_test(&workspace), Recording::cargo_test);
-    let mut binaries = TestBinaries::build_with(&workspace, target, options, &cargo_test)?;
-    // It also chooses the tests by itself, and runs each several times. A copy has old code, which no `cargo test` would run.
-    if site.is_drafting || site.shared.is_for_copy() {
-        binaries.make_runs_private(&workspace);
-    }
-    Ok(binaries)
+    TestBinaries::build_with(&workspace, target, options, private.as_ref(), &cargo_test)
 }

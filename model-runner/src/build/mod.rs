@@ -17,6 +17,7 @@ mod macros;
 mod mirror;
 pub(crate) mod patches;
 mod private_cargo;
+pub(crate) mod private_run;
 pub(crate) mod private_step;
 pub(crate) mod recording;
 mod scripts;
@@ -32,6 +33,7 @@ use cargo_metadata::{Artifact, BuildScript, Message, Package};
 use interlock_source::internal::configured_environment;
 
 use crate::build::instrument::environment::{self, Environment};
+use crate::build::private_run::PrivateRuns;
 use crate::process::private_copy::{PrivateCopies, PrivateCopy};
 use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
 use crate::suite::instrumented::UsersBuild;
@@ -104,6 +106,8 @@ pub(crate) struct TestBinary {
     /// The private copies of its tests, and the scheduler's library, if it is instrumented.
     pub(crate) copies: Option<PrivateCopies>,
     pub(crate) scheduler: PathBuf,
+    /// The private copies of its tests, if it is not instrumented and belongs to an audit.
+    pub(crate) private_runs: Option<PrivateRuns>,
     pub(crate) users_build: Option<UsersBuild>,
     /// `true` if the user's profile optimises the binary or one of its libraries.
     pub(crate) is_optimised: bool,

@@ -17,7 +17,6 @@ use crate::process::private_copy::{Places, PrivateCopies};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::{Instrumentation, PrivateCargo};
-use crate::suite::platform::Platform;
 
 /// The first argument with which this command runs cargo on a private copy.
 pub(super) const CARGO_ARGUMENT: &str = "--interlock-private-cargo";
@@ -35,20 +34,10 @@ impl ModelWorkspace {
         folder: &Path,
         options: BuildOptions,
     ) -> io::Result<()> {
-        let platform = Platform::of(&self.root, None)?;
-        if !scheduler::is_available(&self.root, &platform) {
-            return Ok(());
-        }
-        scheduler::install(
-            &tools.scheduler,
-            &platform,
-            scheduler::Destination::of(self),
-            options,
-        )?;
-
-        self.private_cargo = Some(PrivateCargo {
+        let scheduler = scheduler::install_for_host(self, tools, options)?;
+        self.private_cargo = scheduler.map(|scheduler| PrivateCargo {
             wrapper: tools.wrapper.clone(),
-            scheduler: scheduler::library(&self.target, &platform.host),
+            scheduler,
             folder: folder.to_owned(),
         });
         Ok(())

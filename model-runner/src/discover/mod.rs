@@ -11,6 +11,7 @@ use cargo_metadata::Package;
 
 use crate::build::TestBinary;
 use crate::build::instrument::environment::Environment;
+use crate::build::private_run::PrivateRuns;
 use crate::process::child::{self, Limits, Liveness, Termination};
 use crate::protocol::Description;
 use crate::protocol::explore_request::PROGRAM_VARIABLE;
@@ -156,6 +157,12 @@ impl FoundModel {
     #[must_use]
     pub fn build_may_write_files(&self) -> bool {
         (self.binary.users_build.as_ref()).is_some_and(|build| build.may_write_files())
+    }
+
+    /// Gives each run of a model that is not instrumented a private copy of the user's files.
+    #[doc(hidden)]
+    pub fn make_runs_private(&mut self, private: Option<&PrivateRuns>) {
+        self.binary.private_runs = private.cloned();
     }
 
     /// Makes the test run even if it is marked `#[ignore]`.

@@ -24,8 +24,9 @@ use std::time::{Duration, Instant};
 use self::isolation::perform;
 use crate::build::BUILD_VARIABLE;
 use crate::build::instrument::OPTIONS_VARIABLE;
+use crate::build::private_run::run_privately;
 use crate::discover::{FoundModel, ModelId};
-use crate::process::child::{self, Limits, Liveness};
+use crate::process::child::{self, Ended, Limits, Liveness};
 use crate::process::interrupt::is_interrupted;
 use crate::process::notice::{FileNotice, as_shown};
 use crate::process::workspace_copy::WorkspaceCopy;
@@ -451,7 +452,6 @@ fn run_one(
     let name = run.full_name();
     let budget_ms = u64::try_from(options.budget.as_millis()).unwrap_or(u64::MAX);
     let file = scratch_file(options, &format!("{at}.jsonl"));
-    let _ = std::fs::remove_file(&file);
     let uses_protocol = run.kind != ModelKind::OwnTest;
     let trace_file = scratch_file(options, &format!("{at}.told"));
 
@@ -490,33 +490,18 @@ fn run_one(
     };
 
     let mut transcript = Transcript::default();
-    let liveness = if uses_protocol {
-        Liveness::Lines
-    } else {
-        Liveness::Processor
-    };
-    let ended = child::run(
-        &mut command,
-        uses_protocol.then_some(file.as_path()),
-        limits(options, run.kind),
-        liveness,
-        &mut |line| {
-            transcript.add_line(&line);
-            if let Line::Progress {
-                bound,
-                executions,
-                elapsed_ms,
-            } = line
-            {
-                report(RunEvent::Progress {
-                    name: name.clone(),
-                    bound,
-                    executions,
-                    elapsed_ms,
-                });
-            }
-        },
-    );
+    let private = job.model.binary.private_runs.as_ref();
+    let ended = run_privately(private, &mut command, Some(&options.folder), |command| {
+        let ended;
+        (ended, transcript) = follow(
+            command,
+            uses_protocol.then_some(&file),
+            limits(options, run.kind),
+            &name,
+            report,
+        );
+        ended
+    });
     // A search gives the reason for a stop in its lines.
     let _ = copy.map(|copy| copy.finish(false));
     run.notes
@@ -524,6 +509,10 @@ fn run_one(
     for file in [&file, &trace_file] {
         let _ = std::fs::remove_file(file);
     }
+    let ended = match ended {
+        Ok(ended) => ended,
+        Err(reason) => return run.cut_off(CutReason::Other(reason)),
+    };
 
     // A process that only describes its model exits without a verdict.
     let is_described = job.ask == RequestKind::Describe && transcript.description.is_some();
@@ -538,6 +527,41 @@ fn run_one(
         run.verdict = Verdict::NotRun;
     }
     run
+}
+
+/// Runs the process of the model `name`, and reads the protocol that it writes to `file`, if it has one.
+fn follow(
+    command: &mut Command,
+    file: Option<&Path>,
+    limits: Limits,
+    name: &str,
+    report: &dyn Fn(RunEvent<'static>),
+) -> (Ended, Transcript) {
+    let liveness = match file {
+        Some(file) => {
+            let _ = std::fs::remove_file(file);
+            Liveness::Lines
+        }
+        None => Liveness::Processor,
+    };
+    let mut transcript = Transcript::default();
+    let ended = child::run(command, file, limits, liveness, &mut |line| {
+        transcript.add_line(&line);
+        if let Line::Progress {
+            bound,
+            executions,
+            elapsed_ms,
+        } = line
+        {
+            report(RunEvent::Progress {
+                name: name.to_owned(),
+                bound,
+                executions,
+                elapsed_ms,
+            });
+        }
+    });
+    (ended, transcript)
 }
 
 /// Tells the user which files a program would have changed, and returns that as a note.

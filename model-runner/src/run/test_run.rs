@@ -7,17 +7,14 @@ use std::process::{Command, Stdio};
 
 use cargo_metadata::Message;
 
-use crate::build::launcher::{LAUNCHER, launcher_variables, without_scheduler};
-use crate::build::private_step::{REAL_FILES_VARIABLE, launched_by, may_use_real_files};
+use crate::build::private_run::{PrivateRuns, WithoutCopy, run_privately};
 use crate::build::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
-use crate::build::{BUILD_DIR_VARIABLE, TestBinary, build_in, env_table};
+use crate::build::{BUILD_DIR_VARIABLE, build_in, env_table};
 use crate::discover::LIST_LIMITS;
 use crate::process::child::{self, Ended, Limits, Liveness, Stop, Termination};
-use crate::process::private_copy::{Places, PrivateCopies};
 use crate::run::{KEPT_BYTES, RunOptions};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
-use crate::suite::instrumented::PrivateCargo;
 use crate::suite::test_target::TestTarget;
 
 /// The line that the test harness prints if exactly one test ran and passed.
@@ -40,7 +37,7 @@ struct Binary {
     variables: BTreeMap<String, String>,
     tests: BTreeSet<String>,
     /// `None` if its tests work on the real files.
-    private: Option<PrivateCargo>,
+    private: Option<PrivateRuns>,
 }
 
 /// The result of running one test.
@@ -74,10 +71,8 @@ impl TestBinaries {
         target_directory: Option<&Path>,
         options: BuildOptions,
     ) -> std::io::Result<TestBinaries> {
-        TestBinaries::build_with(workspace, target, options, &|| {
-            let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
-            let mut command = Command::new(cargo);
-            command.arg("test");
+        TestBinaries::build_with(workspace, target, options, None, &|| {
+            let mut command = ordinary_cargo_test();
             if let Some(folder) = target_directory {
                 build_in(&mut command, folder);
             }
@@ -85,12 +80,13 @@ impl TestBinaries {
         })
     }
 
-    /// Builds `target` with a prepared `cargo test`.
+    /// Builds `target` with a prepared `cargo test`. With `private`, each run gets a private copy of the user's files.
     #[doc(hidden)]
     pub fn build_with(
         workspace: &ModelWorkspace,
         target: &TestTarget,
         options: BuildOptions,
+        private: Option<&PrivateRuns>,
         cargo_test: &dyn Fn() -> Command,
     ) -> std::io::Result<TestBinaries> {
         let mut child = for_target(cargo_test(), workspace, target, options)
@@ -145,20 +141,12 @@ impl TestBinaries {
                 executable: executable.into(),
                 folder: folder.into(),
                 tests: BTreeSet::new(),
-                private: None,
+                private: private.cloned(),
             };
-            binary.tests = binary.listed(workspace.private_cargo.as_ref());
+            binary.tests = binary.listed();
             binaries.push(binary);
         }
         Ok(TestBinaries(binaries))
-    }
-
-    /// Gives each run a private copy of the user's files, if the builds of `workspace` have one.
-    #[doc(hidden)]
-    pub fn make_runs_private(&mut self, workspace: &ModelWorkspace) {
-        for binary in &mut self.0 {
-            binary.private.clone_from(&workspace.private_cargo);
-        }
     }
 
     /// Returns the name of every test, with its package.
@@ -215,15 +203,14 @@ impl TestBinaries {
         let run = |command: &mut Command| {
             child::run(command, None, limits, Liveness::Processor, &mut |_| ())
         };
-        let Some(private) = &binary.private else {
-            return verdict(&run(&mut command), options);
+        // No `cargo test` switches a bug on.
+        let private = match variable {
+            Some(_) => binary.private_with(WithoutCopy::NoResult),
+            None => binary.private.clone(),
         };
-        match binary.run_on_copy(private, &command, record, run) {
+        match run_privately(private.as_ref(), &mut command, record, run) {
             Ok(ended) => verdict(&ended, options),
-            Err(_) if may_use_real_files() => verdict(&run(&mut command), options),
-            Err(reason) => TestVerdict::NoResult(format!(
-                "it has no result on a private copy, because {reason}; set {REAL_FILES_VARIABLE}=1 to run it several times on your files"
-            )),
+            Err(reason) => TestVerdict::NoResult(reason),
         }
     }
 }
@@ -235,42 +222,14 @@ impl Binary {
         command
     }
 
-    /// Runs one of its commands on a private copy, in which only `record` and a new `TMPDIR` are real.
-    fn run_on_copy(
-        &self,
-        private: &PrivateCargo,
-        command: &Command,
-        record: Option<&Path>,
-        run: impl FnOnce(&mut Command) -> Ended,
-    ) -> std::io::Result<Ended> {
-        let scratch = tempfile::tempdir()?;
-        let temporary = scratch.path().join("tmp");
-        std::fs::create_dir(&temporary)?;
-        let copies = PrivateCopies::prepare(&Places {
-            root: &self.folder,
-            target: &private.folder,
-            intermediates: None,
-            tool: scratch.path(),
-            build: scratch.path(),
-        })?;
-        let binary = TestBinary {
-            scheduler: private.scheduler.clone(),
-            environment: self.variables.clone(),
-            copies: Some(copies.keep_changes_in(record)?),
-            ..TestBinary::default()
-        };
-
-        let variables = launcher_variables(&binary).ok_or(std::io::ErrorKind::InvalidFilename)?;
-        let mut launcher = launched_by(Command::new(LAUNCHER), command);
-        launcher.envs(variables).env("TMPDIR", temporary);
-        let copy = without_scheduler(&binary, &mut launcher)?;
-        let ended = run(&mut launcher);
-        copy.finish(matches!(ended.ending, Termination::Ended(status) if status.success()))
-            .map_err(std::io::Error::other)?;
-        Ok(ended)
+    fn private_with(&self, without_copy: WithoutCopy) -> Option<PrivateRuns> {
+        self.private.clone().map(|private| PrivateRuns {
+            without_copy,
+            ..private
+        })
     }
 
-    fn listed(&self, private: Option<&PrivateCargo>) -> BTreeSet<String> {
+    fn listed(&self) -> BTreeSet<String> {
         let mut command = self.command();
         command
             .args(["--list", "--format", "terse"])
@@ -279,13 +238,20 @@ impl Binary {
         let list = |command: &mut Command| {
             child::run(command, None, LIST_LIMITS, Liveness::Lines, &mut |_| ())
         };
-        let on_copy =
-            private.and_then(|private| self.run_on_copy(private, &command, None, list).ok());
-        let ended = on_copy.unwrap_or_else(|| list(&mut command));
-        let text = ended.stdout_text();
+        let private = self.private_with(WithoutCopy::RealFiles);
+        let ended = run_privately(private.as_ref(), &mut command, None, list);
+        let text = ended.map(|ended| ended.stdout_text()).unwrap_or_default();
         let names = text.lines().filter_map(|line| line.strip_suffix(": test"));
         names.map(str::to_owned).collect()
     }
+}
+
+/// Returns the user's own `cargo test`.
+#[must_use]
+pub fn ordinary_cargo_test() -> Command {
+    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.arg("test");
+    command
 }
 
 /// Adds the arguments that select `target` to a `cargo test`.

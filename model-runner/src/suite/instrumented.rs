@@ -99,7 +99,7 @@ pub(crate) struct UsersProducts {
     pub(crate) stamps: Vec<(String, String)>,
 }
 
-/// The means to run cargo and its tests on a private copy (`build/private_cargo.rs`).
+/// The means to run cargo on a private copy (`build/private_cargo.rs`).
 #[derive(Clone, Debug)]
 pub(crate) struct PrivateCargo {
     /// This command, and the scheduler's library.

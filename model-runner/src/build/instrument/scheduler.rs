@@ -11,6 +11,7 @@ use crate::build::files::{digest, lock, replace, shared_folder};
 use crate::build::{build_in, cargo, use_own_package};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::instrumented::Instrumentation;
 use crate::suite::platform::{Platform, SCHEDULED_PLATFORMS};
 
 const LIBRARY: &str = "libinterlock_scheduler.so";
@@ -66,6 +67,25 @@ pub(crate) fn install(
         &library(destination.target, &platform.triple),
         &std::fs::read(built)?,
     )
+}
+
+/// Installs the library for a workspace's ordinary builds, and returns its path, unless it is unavailable.
+pub(crate) fn install_for_host(
+    workspace: &ModelWorkspace,
+    tools: &Instrumentation,
+    options: BuildOptions,
+) -> io::Result<Option<PathBuf>> {
+    let platform = Platform::of(&workspace.root, None)?;
+    if !is_available(&workspace.root, &platform) {
+        return Ok(None);
+    }
+    install(
+        &tools.scheduler,
+        &platform,
+        Destination::of(workspace),
+        options,
+    )?;
+    Ok(Some(library(&workspace.target, &platform.host)))
 }
 
 /// Returns the place of the library in a target directory.

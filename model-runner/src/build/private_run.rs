@@ -1,0 +1,130 @@
+//! The runs of an audit that have no scheduler: plain tests, recorded tests and models.
+//!
+//! An audit switches bugs on, runs old code, and kills what reaches a limit. So each of its processes works on a
+//! private copy of the user's files.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use super::TestBinary;
+use super::instrument::scheduler;
+use super::launcher::{LAUNCHER, launcher_variables, without_scheduler};
+use super::private_step::{REAL_FILES_VARIABLE, launched_by, may_use_real_files};
+use crate::process::child::{Ended, Termination};
+use crate::process::private_copy::{Places, PrivateCopies};
+use crate::suite::ModelWorkspace;
+use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::instrumented::Instrumentation;
+
+/// The means to run a workspace's ordinary binaries on a private copy.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PrivateRuns {
+    /// The scheduler's library.
+    pub(crate) scheduler: PathBuf,
+    /// Cargo's target directory.
+    pub(crate) target: PathBuf,
+    pub(crate) without_copy: WithoutCopy,
+}
+
+/// The fate of a process that can have no private copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum WithoutCopy {
+    /// It runs on the real files, because the user has named it, and `cargo test` would run it too.
+    RealFiles,
+    /// It gives no result, unless the user allows the real files.
+    NoResult,
+}
+
+impl PrivateRuns {
+    /// Returns the means for this workspace, wherever the scheduler is available.
+    ///
+    /// # Errors
+    /// The scheduler does not build.
+    pub fn prepare(
+        workspace: &ModelWorkspace,
+        tools: &Instrumentation,
+        options: BuildOptions,
+        without_copy: WithoutCopy,
+    ) -> io::Result<Option<PrivateRuns>> {
+        let scheduler = scheduler::install_for_host(workspace, tools, options)?;
+        Ok(scheduler.map(|scheduler| PrivateRuns {
+            scheduler,
+            target: workspace.cargo_target.clone(),
+            without_copy,
+        }))
+    }
+
+    /// Runs a command through `start`, on a private copy in which only the folder `kept` and a new `TMPDIR` are real.
+    /// `start` is called again if the command then needs the real files.
+    ///
+    /// # Errors
+    /// It has no result, for this reason.
+    pub(crate) fn run(
+        &self,
+        command: &mut Command,
+        kept: Option<&Path>,
+        mut start: impl FnMut(&mut Command) -> Ended,
+    ) -> Result<Ended, String> {
+        match self.run_on_copy(command, kept, &mut start) {
+            Ok(ended) => Ok(ended),
+            Err(_) if self.without_copy == WithoutCopy::RealFiles || may_use_real_files() => {
+                Ok(start(command))
+            }
+            Err(reason) => Err(format!(
+                "it has no result on a private copy, because {reason}; set {REAL_FILES_VARIABLE}=1 to run it on your files"
+            )),
+        }
+    }
+
+    fn run_on_copy(
+        &self,
+        command: &Command,
+        kept: Option<&Path>,
+        start: impl FnOnce(&mut Command) -> Ended,
+    ) -> io::Result<Ended> {
+        let scratch = tempfile::tempdir()?;
+        let temporary = scratch.path().join("tmp");
+        std::fs::create_dir(&temporary)?;
+        let copies = PrivateCopies::prepare(&Places {
+            root: command.get_current_dir().unwrap_or(Path::new(".")),
+            target: &self.target,
+            intermediates: None,
+            tool: scratch.path(),
+            build: scratch.path(),
+        })?;
+        let environment = command.get_envs().filter_map(|(name, value)| {
+            Some((name.to_str()?.to_owned(), value?.to_str()?.to_owned()))
+        });
+        let binary = TestBinary {
+            scheduler: self.scheduler.clone(),
+            environment: environment.collect(),
+            copies: Some(copies.keep_changes_in(kept)?),
+            ..TestBinary::default()
+        };
+
+        let variables = launcher_variables(&binary).ok_or(io::ErrorKind::InvalidFilename)?;
+        let mut launcher = launched_by(Command::new(LAUNCHER), command);
+        launcher.envs(variables).env("TMPDIR", temporary);
+        let copy = without_scheduler(&binary, &mut launcher)?;
+        let ended = start(&mut launcher);
+        copy.finish(matches!(ended.ending, Termination::Ended(status) if status.success()))
+            .map_err(io::Error::other)?;
+        Ok(ended)
+    }
+}
+
+/// Runs a command as [`PrivateRuns::run`] does, or on the real files if there are no such means.
+pub(crate) fn run_privately(
+    private: Option<&PrivateRuns>,
+    command: &mut Command,
+    kept: Option<&Path>,
+    mut start: impl FnMut(&mut Command) -> Ended,
+) -> Result<Ended, String> {
+    match private {
+        Some(private) => private.run(command, kept, start),
+        None => Ok(start(command)),
+    }
+}
