@@ -82,7 +82,7 @@ pub mod internal {
     pub use crate::checks::outcome::CheckResult;
     pub use crate::checks::outcome::Outcome;
     pub use crate::controls::watch::{WatchState, Watched};
-    pub use crate::controls::watched_bugs::Acceptance;
+    pub use crate::controls::watched_bugs::{Acceptance, Accepts, AcceptsNothing};
     pub use crate::controls::{ControlResult, ControlVerdict};
     pub use crate::draft::fix::DraftedFix;
     pub use crate::draft::history::{BlamedLines, Commit, Version};
@@ -105,8 +105,8 @@ pub mod internal {
     };
     pub use crate::manifest::VerdictKind;
     pub use crate::manifest::{
-        Account, AlikeLines, Build, FixOutline, Leads, Manifest, PublicFunction, RemovedLine,
-        SearchOptions, Terms, Unguarded, Watch, WatchedBug, parse_with_terms,
+        Account, AlikeLines, Build, FixOutline, Leads, LeftFindings, Manifest, PublicFunction,
+        RemovedLine, SearchOptions, Terms, Unguarded, Watch, WatchedBug, parse_with_terms,
     };
     pub use crate::manifest::{Diff, OldCode, Undo, UndoEdit};
     pub use crate::record::reading::Reading;

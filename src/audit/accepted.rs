@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use interlock_claims::internal::Accepts;
 use interlock_lints::internal::{Finding, Report};
 use interlock_lints::{Baseline, Level};
 use interlock_source::internal::SecondPass;
@@ -54,9 +55,14 @@ impl Accepted {
         };
         findings.flat_map(second_pass::spans).map(line).collect()
     }
+}
 
-    /// Tells for each finding whether it is accepted.
-    pub(super) fn of(&self, workspace: &Workspace, findings: &[Finding]) -> Vec<bool> {
+impl Accepts for Accepted {
+    fn skipped_features(&self) -> &[String] {
+        &self.settings.skipped_features
+    }
+
+    fn accepts(&self, workspace: &Workspace, findings: &[Finding]) -> Vec<bool> {
         let positions = self.baseline.as_ref().map(|known| {
             let mut found = Baseline::of_findings(workspace, findings);
             // An audit has levels of its own, so a higher one does not make a finding new.

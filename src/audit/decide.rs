@@ -6,12 +6,12 @@ use std::time::Instant;
 
 use anyhow::Context;
 use interlock_claims::internal::{
-    Audit, Build, FixCoverage, Listing, Manifest, SavedSchedules, Terms, run_with_listings,
+    Acceptance, AcceptsNothing, Audit, Build, FixCoverage, Listing, Manifest, SavedSchedules,
+    Terms, run_with_listings,
 };
 use interlock_claims::{
     Activity, ControlMode, Means, Progress, Record, Restoration, Runner, RunnerOptions,
 };
-use interlock_lints::internal::Finding;
 use interlock_model_runner::internal::CargoFlags;
 use interlock_reports::Provenance;
 use interlock_reports::internal::{AuditReport, counted};
@@ -229,12 +229,12 @@ pub(super) fn run(
     };
     let mut tell = |at: Progress<'_>| progress(args.quiet, &described(&at));
     // Settings that cannot be read accept nothing.
-    let accepts = |findings: &[Finding]| match Accepted::read(builds[0].sources(), builds[0].root())
-    {
-        Ok(accepted) => accepted.of(builds[0], findings),
-        Err(_) => vec![false; findings.len()],
+    let accepted = Accepted::read(builds[0].sources(), builds[0].root());
+    let accepts: Acceptance<'_> = match &accepted {
+        Ok(accepted) => accepted,
+        Err(_) => &AcceptsNothing,
     };
-    run_with_listings(manifest, builds, (means, &accepts), &mut tell)
+    run_with_listings(manifest, builds, (means, accepts), &mut tell)
 }
 
 pub(super) fn finish(

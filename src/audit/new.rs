@@ -4,7 +4,9 @@ use std::io::Write;
 use std::path::Path;
 
 use anyhow::Context;
-use interlock_claims::internal::{Build, Manifest, Terms, parse_with_terms, run_with_listings};
+use interlock_claims::internal::{
+    AcceptsNothing, Build, Manifest, Terms, parse_with_terms, run_with_listings,
+};
 use interlock_claims::{Draft, Head, Means};
 use interlock_lints::internal::join_places;
 use interlock_reports::internal::{NextCommand, audit_draft};
@@ -177,7 +179,7 @@ fn show_verdicts((manifest, terms): &(Manifest, Terms), today: &Workspace, mut c
     let (audit, _) = run_with_listings(
         (manifest, terms),
         &[today],
-        (means, &|all| vec![false; all.len()]),
+        (means, &AcceptsNothing),
         &mut |_| (),
     );
     super::summarise(&audit, terms);

@@ -5,7 +5,6 @@ use std::rc::Rc;
 
 use anyhow::Context;
 use interlock_claims::internal::{Build, DraftedFix};
-use interlock_lints::internal::Finding;
 use interlock_source::Workspace;
 use interlock_source::internal::{LineState, Switches};
 
@@ -89,15 +88,14 @@ impl Reading {
                 let name = relative(top, &normalised(&fixed_root.join(file)));
                 blamed_lines(change, version, &name)
             };
-            let accepts = |findings: &[Finding]| accepted.of(&after, findings);
-            drafted = DraftedFix::of((before, &after), &change.commit(), limit, &blame, &accepts);
+            drafted = DraftedFix::of((before, &after), &change.commit(), limit, &blame, &accepted);
             let range = Range {
                 change,
                 start: before,
                 end: &after,
                 copies: [new_copies(), new_copies()],
             };
-            range.add_bugs(&mut drafted, limit, &accepts);
+            range.add_bugs(&mut drafted, limit, &accepted);
         }
 
         tree.add_unguarded(change, (&after, &needed.states), &mut drafted);

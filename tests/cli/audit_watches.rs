@@ -544,3 +544,62 @@ fn a_wake_up_of_the_wrong_waiters_is_known_under_any_names() {
     let merged = source(new, new.0).replace("self.writable", "self.readable");
     (scratch.package(&merged).run(&["audit", "out"])).assert_exit(0, "has been edited");
 }
+
+#[test]
+fn a_finding_may_not_return_in_a_helper_under_a_new_name_or_behind_a_feature() {
+    let source = |name: &str, lock: &str, body: &str, rest: &str| {
+        format!(
+            "pub struct Depot {{ {lock}: std::sync::Mutex<Vec<u32>> }}
+            impl Depot {{
+                pub fn {name}(&self, item: u32) {{
+                    {body}
+                }}
+                pub fn is_full(&self) -> bool {{ self.{lock}.lock().unwrap().len() >= 100 }}
+                pub fn count(&self) -> usize {{ self.{lock}.lock().unwrap().len() }}
+            }}
+            pub struct Till {{ cash: std::sync::Mutex<u32> }}
+            impl Till {{
+                pub fn old(&self) {{ let _a = self.cash.lock(); let _b = self.cash.lock(); }}
+                #[cfg(feature = \"extra\")]
+                pub fn older(&self) {{ let _a = self.cash.lock(); let _b = self.cash.lock(); }}
+            }}
+            {rest}"
+        )
+    };
+    let push_if = |lock: &str, condition: &str| {
+        format!("let mut all = self.{lock}.lock().unwrap();\nif {condition} {{ all.push(item); }}")
+    };
+    let fixed = push_if("shelf", "all.len() < 100");
+    let scratch = Scratch::new("watches-elsewhere");
+    let write = |source: String| {
+        let manifest = scratch.package(&source).read("Cargo.toml");
+        scratch.write("Cargo.toml", manifest + "\n[features]\nextra = []")
+    };
+    write(source(
+        "restock",
+        "shelf",
+        &push_if("shelf", "!self.is_full()"),
+        "",
+    ))
+    .commit();
+    write(source("refill", "shelf", &fixed, "")).commit();
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
+    let later =
+        |lock, body: &str, rest| write(source("refill", lock, body, rest)).run(&["audit", "out"]);
+
+    for (condition, code, text) in [
+        ("all.len() < 200", 0, "not verified"),
+        ("self.count() < 100", 3, "a finding is back"),
+    ] {
+        let helper = push_if("rack", condition);
+        scratch.write(
+            "src/put.rs",
+            format!("impl crate::Depot {{ pub fn put(&self, item: u32) {{ {helper} }} }}"),
+        );
+        later("rack", "self.put(item)", "mod put;").assert_exit(code, text);
+
+        let optional =
+            format!("{fixed}\n#[cfg(feature = \"extra\")] if {condition} {{ all.push(0); }}");
+        later("shelf", &optional, "").assert_exit(code, text);
+    }
+}

@@ -1,7 +1,7 @@
 //! Tests that no verdict, count, digest or exit code of an audit depends on a message's wording.
 
 use interlock_claims::internal::{
-    Audit, ControlVerdict, Verdict, parse_with_terms, run_with_listings,
+    AcceptsNothing, Audit, ControlVerdict, Verdict, parse_with_terms, run_with_listings,
 };
 use interlock_claims::{self as released, Means, NotRunPolicy, Record, Status};
 use interlock_reports::internal::{
@@ -102,7 +102,7 @@ fn decide(manifest: &str, record: Option<&Record>) -> Audit {
     run_with_listings(
         (&manifest, &terms),
         &[&workspace()],
-        (means, &|all| vec![false; all.len()]),
+        (means, &AcceptsNothing),
         &mut |_| (),
     )
     .0

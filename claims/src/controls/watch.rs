@@ -8,13 +8,13 @@ use interlock_source::internal::Behaviour;
 use interlock_source::{Function, Workspace};
 
 use super::new_names::{Tokens, count_fields, is_field_of, shape};
-use super::watched_bugs::Acceptance;
+use super::watched_bugs::{Acceptance, Scope, with_other_features};
 use crate::base::analysis::Analysis;
 use crate::base::callee::bare_name;
 use crate::base::evidence::Evidence;
 use crate::events::{Role, Trace};
-use crate::manifest::Watch;
 use crate::manifest::diff::{N_KNOWN_CHARS_MIN, code_digest, key};
+use crate::manifest::{LeftFindings, Watch, WatchedBug};
 use crate::upkeep::rename::relocation::{has_code_of, meant_functions};
 use crate::{Diff, OldCode, Place, UndoEdit};
 
@@ -83,22 +83,43 @@ pub(crate) fn judge(
         }
     }
 
-    let analysis = Analysis::of(workspace, None);
+    let has_bugs = watches.iter().any(|watch| !watch.bugs.is_empty());
+    let wider = has_bugs
+        .then(|| with_other_features(workspace, accepts))
+        .flatten();
+    let (audited, wider) = (
+        Analysis::of(workspace, None),
+        wider.as_ref().map(|it| Analysis::of(it, None)),
+    );
     for edit in all.iter_mut().filter(|it| !it.is_failure) {
-        edit.returned_bug = edit.find_bug(&analysis, accepts);
+        edit.returned_bug = edit
+            .find_bug(&audited, |bug| bug.left, accepts)
+            .or_else(|| edit.find_bug(wider.as_ref()?, |bug| bug.left_with_features, accepts));
         edit.is_failure = edit.returned_bug.is_some() && !is_decided(edit);
     }
     all
 }
 
 impl Watched {
-    fn find_bug(&self, analysis: &Analysis<'_>, accepts: Acceptance<'_>) -> Option<Evidence> {
+    /// Returns a finding that is back. `left` gives the findings that the fix has left in this build.
+    fn find_bug(
+        &self,
+        analysis: &Analysis<'_>,
+        left: fn(&WatchedBug) -> LeftFindings,
+        accepts: Acceptance<'_>,
+    ) -> Option<Evidence> {
         let (workspace, watch) = (analysis.workspace, &self.watch);
-        let file = (self.state != WatchState::InPlace).then_some(watch.file.as_str());
         let finding = watch.bugs.iter().find_map(|bug| {
             let functions = watch.functions(workspace);
-            let paths = Vec::from_iter(functions.iter().map(|function| &*function.path));
-            bug.returned(analysis, (&paths, file), accepts)
+            let is_edited = !functions
+                .iter()
+                .any(|it| watch.state_of(workspace, it) == WatchState::InPlace);
+            bug.returned(
+                analysis,
+                (&watch.scope(workspace), is_edited),
+                left(bug),
+                accepts,
+            )
         })?;
         Some(Evidence::of_finding(workspace, finding))
     }
@@ -172,6 +193,10 @@ impl Watch {
                 .filter(|it| workspace.file(it.span.file).path == self.file),
         );
         functions
+    }
+
+    pub(crate) fn scope<'a>(&'a self, workspace: &'a Workspace) -> Scope<'a> {
+        Scope::of(workspace, &self.functions(workspace), &self.file)
     }
 
     /// Returns the value of [`Watch::lookalikes`]. `fixed` is the watched function, unless it is removed.

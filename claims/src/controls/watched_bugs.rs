@@ -2,19 +2,41 @@
 //!
 //! A second, accepted path or a renamed function leaves a fix without a claim. Its bug may come back by other lines than
 //! the old ones, so the watch counts the findings of that kind which lead through its function. The code may have left
-//! the function by then, so it also counts those of the same locks in its file.
+//! the function by then, so it also counts those nearby: in its file, or in the functions that it runs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lints::internal::Finding;
 use interlock_lints::{Level, lints};
-use interlock_source::{Span, Workspace};
+use interlock_source::internal::SecondPass;
+use interlock_source::{Function, Span, Workspace};
 
 use crate::base::analysis::{Analysis, INVERSION, LintGroup, REENTRIES};
-use crate::manifest::WatchedBug;
+use crate::manifest::{LeftFindings, WatchedBug};
 
-/// A function that tells for each finding of the newer code whether the user's baseline or levels accept it.
-pub type Acceptance<'a> = &'a (dyn Fn(&[Finding]) -> Vec<bool> + Sync);
+/// The user's settings that keep a finding from counting.
+pub trait Accepts: Sync {
+    /// Tells for each finding in a workspace whether the baseline or the levels accept it.
+    fn accepts(&self, workspace: &Workspace, findings: &[Finding]) -> Vec<bool>;
+
+    /// Returns the patterns of the features whose code is not read unasked.
+    fn skipped_features(&self) -> &[String];
+}
+
+/// The settings that hold for the newer code.
+pub type Acceptance<'a> = &'a dyn Accepts;
+
+/// The settings of a user who has none.
+pub struct AcceptsNothing;
+
+/// The surroundings of a watched function.
+pub(crate) struct Scope<'a> {
+    /// The paths of the functions that the watch may mean.
+    functions: Vec<&'a str>,
+    /// The paths of the functions that those run.
+    callees: BTreeSet<&'a str>,
+    file: &'a str,
+}
 
 /// One path of a warning.
 pub(crate) struct Path<'a> {
@@ -30,6 +52,31 @@ pub(crate) struct Warnings<'a> {
     paths: Vec<Path<'a>>,
 }
 
+impl Accepts for AcceptsNothing {
+    fn accepts(&self, _: &Workspace, findings: &[Finding]) -> Vec<bool> {
+        vec![false; findings.len()]
+    }
+
+    fn skipped_features(&self) -> &[String] {
+        &[]
+    }
+}
+
+impl<'a> Scope<'a> {
+    pub(crate) fn of(
+        workspace: &'a Workspace,
+        functions: &[&'a Function],
+        file: &'a str,
+    ) -> Scope<'a> {
+        let bodies = functions.iter().flat_map(|it| workspace.reach(it).bodies);
+        Scope {
+            functions: functions.iter().map(|it| &*it.path).collect(),
+            callees: bodies.map(|id| &*workspace.body(id).item).collect(),
+            file,
+        }
+    }
+}
+
 impl Path<'_> {
     fn level(&self) -> Level {
         level_of(self.finding)
@@ -43,7 +90,10 @@ impl<'a> Warnings<'a> {
         accepts: Acceptance<'_>,
     ) -> Warnings<'a> {
         let found = Vec::from_iter(groups.iter().flat_map(|it| analysis.findings_of(*it)));
-        let accepted = accepts(&Vec::from_iter(found.iter().map(|it| it.0.clone())));
+        let accepted = accepts.accepts(
+            analysis.workspace,
+            &Vec::from_iter(found.iter().map(|it| it.0.clone())),
+        );
         let mut paths = Vec::new();
         for ((finding, suppression), is_accepted) in found.into_iter().zip(accepted) {
             let is_accepted = is_accepted || suppression.is_some();
@@ -67,21 +117,23 @@ impl<'a> Warnings<'a> {
         self.paths.iter().filter(has_step).collect()
     }
 
-    fn in_file(&self, file: &str, locks: &[String]) -> Vec<&Path<'a>> {
-        let is_in_file = |span: &Span| self.workspace.file(span.file).path == file;
-        Vec::from_iter(self.paths.iter().filter(|path| {
-            path.finding.locks.iter().any(|lock| locks.contains(lock))
-                && path.steps.iter().any(|(_, span)| is_in_file(span))
-        }))
+    fn nearby(&self, scope: &Scope<'_>) -> Vec<&Path<'a>> {
+        let is_near = |(item, span): &(&str, Span)| {
+            scope.callees.contains(item) || self.workspace.file(span.file).path == scope.file
+        };
+        self.paths
+            .iter()
+            .filter(|path| path.steps.iter().any(is_near))
+            .collect()
     }
 }
 
 impl WatchedBug {
-    /// Returns the bugs of which a `function` in a `file` has fewer paths `after` a fix than it had `before`.
+    /// Returns the bugs of which the function of a `scope` has fewer paths `after` a fix than it had `before`.
     /// Those that `is_claimed` are left out.
     pub(crate) fn lost(
         before: &[&Path<'_>],
-        (after, function, file): (&Warnings<'_>, &str, &str),
+        (after, scope): (&Warnings<'_>, &Scope<'_>),
         is_claimed: &dyn Fn(&Path<'_>) -> bool,
     ) -> Vec<WatchedBug> {
         let mut bugs = BTreeMap::<&str, WatchedBug>::new();
@@ -91,48 +143,91 @@ impl WatchedBug {
                 lint: lint.to_owned(),
                 level: Level::Deny,
                 locks: Vec::new(),
-                n_kept: 0,
-                n_in_file: 0,
+                left: LeftFindings::default(),
+                left_with_features: LeftFindings::default(),
             });
             bug.level = path.level().min(bug.level);
             bug.locks.extend(path.finding.locks.iter().cloned());
         }
 
-        let left = after.through(function);
+        let left = Vec::from_iter(scope.functions.iter().flat_map(|it| after.through(it)));
         let mut bugs = Vec::from_iter(bugs.into_values());
         bugs.retain(|bug| bug.among(&left).count() < bug.among(before).count());
         for bug in &mut bugs {
             bug.locks.sort();
             bug.locks.dedup();
-            bug.n_kept = bug.open_among(&left).count();
-            bug.n_in_file = bug.open_among(&after.in_file(file, &bug.locks)).count();
+            bug.left = bug.count(after, scope);
+            bug.left_with_features = bug.left;
         }
         bugs
     }
 
-    /// Returns a finding of this bug, if one of the `functions` or the `file` has more than the fix has left.
+    pub(crate) fn count(&self, warnings: &Warnings<'_>, scope: &Scope<'_>) -> LeftFindings {
+        LeftFindings::of(self.open(warnings, scope).map(|paths| paths.len()))
+    }
+
+    /// Returns a finding of this bug, if there are more than the fix has `left`. Those that are only nearby count if the
+    /// function `is_edited`.
     pub(crate) fn returned<'a>(
         &self,
         analysis: &'a Analysis<'_>,
-        (functions, file): (&[&str], Option<&str>),
+        (scope, is_edited): (&Scope<'_>, bool),
+        left: LeftFindings,
         accepts: Acceptance<'_>,
     ) -> Option<&'a Finding> {
         let lint = lints().find(|lint| lint.id == self.lint)?;
         let warnings = Warnings::of(analysis, &[LintGroup::of(lint)], accepts);
-        let in_functions = (functions.iter()).map(|it| (warnings.through(it), self.n_kept));
-        let in_file = file.map(|it| (warnings.in_file(it, &self.locks), self.n_in_file));
-        (in_functions.chain(in_file))
-            .find_map(|(paths, n_kept)| self.open_among(&paths).nth(n_kept).map(|it| it.finding))
+        let names = BTreeSet::from_iter(analysis.locks().keys().map(ToString::to_string));
+        let may_be_renamed = self.locks.iter().any(|lock| !names.contains(lock));
+        let applies = [true, is_edited, is_edited && may_be_renamed];
+
+        let found = self.open(&warnings, scope).into_iter().zip(left.counts());
+        found.zip(applies).find_map(|((paths, n_left), applies)| {
+            paths
+                .get(n_left)
+                .filter(|_| applies)
+                .map(|path| path.finding)
+        })
     }
 
-    fn among<'p, 'a>(&self, paths: &'p [&Path<'a>]) -> impl Iterator<Item = &'p Path<'a>> {
+    /// Returns the paths of this kind that are not accepted: through the function, nearby with these locks, and nearby.
+    fn open<'p, 'a>(
+        &self,
+        warnings: &'p Warnings<'a>,
+        scope: &Scope<'_>,
+    ) -> [Vec<&'p Path<'a>>; 3] {
+        let open = |paths: Vec<&'p Path<'a>>| {
+            Vec::from_iter(self.among(&paths).filter(|it| !it.is_accepted))
+        };
+        let through = scope.functions.iter().map(|it| open(warnings.through(it)));
+        let nearby = open(warnings.nearby(scope));
+        let mut of_locks = nearby.clone();
+        of_locks.retain(|path| {
+            path.finding
+                .locks
+                .iter()
+                .any(|lock| self.locks.contains(lock))
+        });
+        [
+            through.max_by_key(Vec::len).unwrap_or_default(),
+            of_locks,
+            nearby,
+        ]
+    }
+
+    fn among<'p, 'a>(&self, paths: &[&'p Path<'a>]) -> impl Iterator<Item = &'p Path<'a>> {
         let is_own = |it: &&Path<'a>| kind_of(it.finding) == self.lint && it.level() >= self.level;
         paths.iter().copied().filter(is_own)
     }
+}
 
-    fn open_among<'p, 'a>(&self, paths: &'p [&Path<'a>]) -> impl Iterator<Item = &'p Path<'a>> {
-        self.among(paths).filter(|path| !path.is_accepted)
-    }
+/// Analyses a workspace with its other features on, if it has code behind those.
+pub(crate) fn with_other_features(
+    workspace: &Workspace,
+    accepts: Acceptance<'_>,
+) -> Option<Workspace> {
+    let pass = SecondPass::of(workspace, accepts.skipped_features());
+    pass.analyse_whole().or(pass.workspace)
 }
 
 /// Returns the steps of each path of a finding. That of a cycle shows only one of the places that make each edge.

@@ -66,7 +66,10 @@ pub(super) fn list<'a>(
         new.chunk_by_mut(|(_, one), (_, next)| std::ptr::eq(one.finding, next.finding)),
     );
     let findings = Vec::from_iter(by_finding.iter().map(|paths| paths[0].1.finding.clone()));
-    for (paths, is_accepted) in by_finding.into_iter().zip(accepts(&findings)) {
+    for (paths, is_accepted) in by_finding
+        .into_iter()
+        .zip(accepts.accepts(after.workspace, &findings))
+    {
         paths
             .iter_mut()
             .for_each(|(_, path)| path.record.is_accepted |= is_accepted);

@@ -21,7 +21,7 @@ use super::trials::changes_locks;
 use super::{Draft, DraftControl, FixCommit, bugs, leads, prose, suspects, watches};
 use crate::base::analysis::Analysis;
 use crate::base::callee::bare_name;
-use crate::controls::watched_bugs::Acceptance;
+use crate::controls::watched_bugs::{Acceptance, AcceptsNothing};
 use crate::events::Role;
 use crate::events::changed_code::synchronises;
 use crate::events::difference::{FunctionChange, differences};
@@ -82,7 +82,7 @@ impl Draft {
             fix,
             limit,
             &|_, _| BlamedLines::new(),
-            &|findings| vec![false; findings.len()],
+            &AcceptsNothing,
         )
         .draft;
         draft.claims.retain(|claim| !claim.account.is_incomplete);

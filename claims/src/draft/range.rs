@@ -10,7 +10,7 @@ use super::history::BlamedLines;
 use super::progress::Progress;
 use super::{DraftClaim, FixCommit};
 use crate::base::analysis::Analysis;
-use crate::controls::watched_bugs::Acceptance;
+use crate::controls::watched_bugs::{Acceptance, AcceptsNothing};
 use crate::events::difference::differences;
 
 /// The versions of a workspace by which one commit of a range is judged.
@@ -46,9 +46,7 @@ impl DraftedFix {
             };
             let (to_commit, to_end) = (analyses(step.after), analyses(step.end));
             // The user's baseline is about the end.
-            let own = Change::new(&to_commit, &step.commit, &blame, &|all| {
-                vec![false; all.len()]
-            });
+            let own = Change::new(&to_commit, &step.commit, &blame, &AcceptsNothing);
             let aims = Vec::from_iter(
                 own.bugs
                     .iter()

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use interlock_source::{Function, Span, Workspace};
 
 use super::fix::{Change, counterpart};
-use crate::base::analysis::LintGroup;
+use crate::base::analysis::{Analysis, LintGroup};
 use crate::base::callee::bare_name;
 use crate::controls::new_names::{count_fields, old_shape};
 use crate::controls::removed_lines::removed_lines;
 use crate::controls::watch::count_inserted_calls;
-use crate::controls::watched_bugs::{Path, Warnings};
+use crate::controls::watched_bugs::{AcceptsNothing, Path, Scope, Warnings, with_other_features};
 use crate::events::Trace;
 use crate::events::difference::{ChangedPlace, EventChange, FunctionChange};
 use crate::manifest::diff::{code_digest, key};
@@ -66,7 +66,7 @@ pub(crate) fn watches(
 pub(super) fn add_bugs(change: &Change<'_, '_>, claimed: &[&Place], watches: &mut [Watch]) {
     let (before, after) = change.workspaces();
     let groups = [LintGroup::Guards, LintGroup::Default];
-    let old_warnings = Warnings::of(change.before, &groups, &|all| vec![false; all.len()]);
+    let old_warnings = Warnings::of(change.before, &groups, &AcceptsNothing);
     let new_warnings = Warnings::of(change.after, &groups, change.accepts);
     let is_step = |(item, span): &(&str, Span)| {
         (claimed.iter()).any(|it| it.item == *item && it.range.start.line == span.range.start.line)
@@ -77,7 +77,7 @@ pub(super) fn add_bugs(change: &Change<'_, '_>, claimed: &[&Place], watches: &mu
     };
 
     let removed = removed_functions((before, after), &change.differences);
-    for watch in watches {
+    for watch in &mut *watches {
         let [new] = after.find_functions(&watch.function)[..] else {
             continue;
         };
@@ -89,8 +89,22 @@ pub(super) fn add_bugs(change: &Change<'_, '_>, claimed: &[&Place], watches: &mu
                 .flat_map(|old| old_warnings.through(&old.path))
                 .collect(),
         };
-        let now = (&new_warnings, &*new.path, watch.file.as_str());
-        watch.bugs = WatchedBug::lost(&old_paths, now, &is_claimed);
+        let scope = Scope::of(after, &[new], &watch.file);
+        watch.bugs = WatchedBug::lost(&old_paths, (&new_warnings, &scope), &is_claimed);
+    }
+
+    if watches.iter().any(|watch| !watch.bugs.is_empty())
+        && let Some(wider) = with_other_features(after, change.accepts)
+    {
+        let analysis = Analysis::of(&wider, None);
+        let warnings = Warnings::of(&analysis, &groups, change.accepts);
+        for watch in watches {
+            let mut bugs = std::mem::take(&mut watch.bugs);
+            for bug in &mut bugs {
+                bug.left_with_features = bug.count(&warnings, &watch.scope(&wider));
+            }
+            watch.bugs = bugs;
+        }
     }
 }
 

@@ -22,8 +22,8 @@ pub use method::{
     Method, ModelCheck, OrderRule, Restoration, RestoredBug, SearchOptions, TestCheck,
 };
 pub use terms::{
-    Account, AlikeLines, FixOutline, Leads, PublicFunction, RemovedLine, Terms, Unguarded, Watch,
-    WatchedBug, parse_with_terms,
+    Account, AlikeLines, FixOutline, Leads, LeftFindings, PublicFunction, RemovedLine, Terms,
+    Unguarded, Watch, WatchedBug, parse_with_terms,
 };
 pub use undo::{OldCode, Undo, UndoEdit};
 pub use verdict_kind::VerdictKind;

@@ -97,10 +97,47 @@ pub struct WatchedBug {
     pub level: Level,
     /// The lock classes of the removed findings.
     pub locks: Vec<String>,
-    /// The number of such findings that the fix has left in the function, without accepted ones.
+    /// The findings that the fix has left in the audited build.
+    pub left: LeftFindings,
+    /// Those in a build with the other features on.
+    pub left_with_features: LeftFindings,
+}
+
+/// The numbers of findings of one kind that a fix has left, without accepted ones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LeftFindings {
+    /// Those with a step in the watched function.
     pub n_kept: usize,
-    /// The same number for the whole file, and only these locks.
+    /// Those of the bug's locks in its file or its callees.
     pub n_in_file: usize,
+    /// Those of all locks there.
+    pub n_of_any_lock: usize,
+}
+
+impl LeftFindings {
+    /// The keys of the numbers in a manifest.
+    pub const KEYS: [&str; 3] = ["kept", "in_file", "any_lock"];
+    /// Their keys for a build with the other features on.
+    pub const KEYS_WITH_FEATURES: [&str; 3] = [
+        "kept_with_features",
+        "in_file_with_features",
+        "any_lock_with_features",
+    ];
+
+    /// Returns the numbers in the order of [`LeftFindings::KEYS`].
+    #[must_use]
+    pub fn counts(self) -> [usize; 3] {
+        [self.n_kept, self.n_in_file, self.n_of_any_lock]
+    }
+
+    pub(crate) fn of([n_kept, n_in_file, n_of_any_lock]: [usize; 3]) -> LeftFindings {
+        LeftFindings {
+            n_kept,
+            n_in_file,
+            n_of_any_lock,
+        }
+    }
 }
 
 /// A line that synchronises, and that a fix has removed or changed.
@@ -293,6 +330,7 @@ fn read_watch(table: &Table<'_>) -> Watch {
             let message = format!("there is no lint `{}`", lint.value);
             entry.document.problem(lint.line, message);
         }
+        let left = LeftFindings::KEYS.map(|key| entry.count(key).unwrap_or(0));
         let bug = WatchedBug {
             lint: lint.value,
             level: match entry.flag("warnings") {
@@ -300,8 +338,12 @@ fn read_watch(table: &Table<'_>) -> Watch {
                 _ => Level::Deny,
             },
             locks: entry.texts("locks"),
-            n_kept: entry.count("kept").unwrap_or(0),
-            n_in_file: entry.count("in_file").unwrap_or(0),
+            left: LeftFindings::of(left),
+            left_with_features: LeftFindings::of(std::array::from_fn(|idx| {
+                entry
+                    .count(LeftFindings::KEYS_WITH_FEATURES[idx])
+                    .unwrap_or(left[idx])
+            })),
         };
         entry.reject_unknown_keys();
         bug

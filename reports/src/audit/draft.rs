@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use interlock_claims::internal::{Build, FixOutline, ListedLine, Undo, Watch};
+use interlock_claims::internal::{Build, FixOutline, LeftFindings, ListedLine, Undo, Watch};
 use interlock_claims::{
     Assumed, Bound, CheckKind, Draft, DraftClaim, DraftControl, EventRule, Method, OrderRule,
 };
@@ -76,8 +76,16 @@ pub fn audit_watches(watches: &[Watch]) -> String {
             text += &format!("\n[[watch.bug]]\n{}", key("lint", &bug.lint));
             text.extend((bug.level < Level::Deny).then_some("warnings = true\n"));
             text += &list("locks", &bug.locks);
-            for (name, count) in [("kept", bug.n_kept), ("in_file", bug.n_in_file)] {
-                text.extend((count > 0).then(|| format!("{name} = {count}\n")));
+            for (keys, counts, usual) in [
+                (LeftFindings::KEYS, bug.left.counts(), [0; 3]),
+                (
+                    LeftFindings::KEYS_WITH_FEATURES,
+                    bug.left_with_features.counts(),
+                    bug.left.counts(),
+                ),
+            ] {
+                let unusual = (0..keys.len()).filter(|idx| counts[*idx] != usual[*idx]);
+                text.extend(unusual.map(|idx| format!("{} = {}\n", keys[idx], counts[idx])));
             }
         }
         for line in &watch.removed_lines {
