@@ -45,6 +45,8 @@ pub(crate) struct Settings {
     pub(crate) tolerates_faults: Vec<String>,
     /// The number of pairs of tests that are explored together, if the budget does not decide.
     pub(crate) n_pairs: Option<usize>,
+    /// `false` if no stress loop follows a thin search.
+    pub(crate) has_stress_loop: bool,
     /// The limits of single tests, by their names.
     pub(crate) test_limits: BTreeMap<String, TestLimits>,
     /// The patterns of the features that the second pass leaves off.
@@ -87,6 +89,8 @@ struct RawConfig {
     #[serde(default, rename = "tolerate-faults")]
     tolerates_faults: Vec<String>,
     pairs: Option<usize>,
+    #[serde(rename = "stress-loop")]
+    has_stress_loop: Option<bool>,
     #[serde(default, rename = "skip-features")]
     skipped_features: Vec<String>,
     #[serde(rename = "lints-as-of")]
@@ -167,7 +171,7 @@ struct Metadata {
 /// The tables of a manifest whose `metadata.interlock` may hold the configuration.
 const SECTIONS: [&str; 2] = ["workspace", "package"];
 
-const KEYS: [&str; 13] = [
+const KEYS: [&str; 14] = [
     "keep-task-order",
     "lints",
     "fail-on",
@@ -179,6 +183,7 @@ const KEYS: [&str; 13] = [
     "package",
     "pairs",
     "skip-features",
+    "stress-loop",
     "test",
     "tolerate-faults",
 ];
@@ -338,6 +343,7 @@ fn settings_from_raw(mut written: RawConfig, text: &str, file: &Path) -> anyhow:
         keeps_task_order: written.keeps_task_order,
         tolerates_faults: written.tolerates_faults,
         n_pairs: written.pairs,
+        has_stress_loop: written.has_stress_loop != Some(false),
         test_limits: single_tests::limits(&written.test, file)?,
         skipped_features: written.skipped_features,
     })

@@ -302,6 +302,7 @@ fn search_options(
         limits: limits_of_tests(request, &built.discovery.models, notes)?,
         first: regressions.schedules_of(&searched),
         all_failures: request.explore.all_failures,
+        has_stress_loop: config::load(&request.workspace.root)?.has_stress_loop,
         faults: request.faults(),
         tolerating: tolerating_tests(request, &built.discovery.models, notes)?,
         ..ExploreOptions::default()

@@ -85,12 +85,14 @@ mod tasks {
         runtime.block_on(on_two_tasks(count_locked, count_locked));
     }
 
-    /// Returns a runtime that keeps its one thread, because the test function does not build it.
+    /// Returns a runtime that keeps its one thread, because the test's thread does not build it.
     fn one_thread() -> Runtime {
         let mut builder = Builder::new_current_thread();
         #[cfg(feature = "time")]
         builder.enable_time();
-        builder.build().unwrap()
+        std::thread::spawn(move || builder.build().unwrap())
+            .join()
+            .unwrap()
     }
 
     #[test]

@@ -73,6 +73,9 @@ pub(crate) struct Shared {
     pub(crate) meetings: HashBits,
     /// The call sites at which a sweep has stalled a thread.
     pub(crate) tried_stalls: HashBits,
+    /// The gaps between two of the workspace's calls at which a thread could have stalled alone, and those at which one has.
+    pub(crate) met_gaps: HashBits,
+    pub(crate) stalled_gaps: HashBits,
     pub(crate) acquisitions: Acquisitions,
     pub(crate) roll_call: RollCall,
     /// The methods of locks that had an effect, but neither have a row nor called one that has.
@@ -114,6 +117,14 @@ impl HashBits {
 
     pub(crate) fn insert(&mut self, hash: u64) {
         self.0[hash as usize / 64 % HASH_WORDS] |= 1 << (hash % 64);
+    }
+
+    /// Returns the number of hashes that `other` lacks.
+    pub(crate) fn count_without(&self, other: &HashBits) -> u64 {
+        let words = self.0.iter().zip(&other.0);
+        words
+            .map(|(own, other)| u64::from((own & !other).count_ones()))
+            .sum()
     }
 
     pub(crate) fn clear(&mut self) {
@@ -212,6 +223,11 @@ pub(crate) struct Plan {
     pub(crate) is_parallel: bool,
     /// `true` if that holds for a runtime with `start_paused` too (`execution/clock.rs`).
     pub(crate) may_pause_clock: bool,
+    /// `true` if a runtime that a helper of the test builds gets workers too, and a paused one keeps them after a
+    /// blocking task and through a hang.
+    pub(crate) keeps_workers: bool,
+    /// `true` if the tasks of a paused runtime may interrupt the test's calls of the code under test.
+    pub(crate) interrupts_calls: bool,
     /// `true` if the tasks of one thread run in tokio's own order, and yield only where they must.
     pub(crate) keeps_order: bool,
     /// The number of steps after which the execution is cut, or 0 for the general limit.
@@ -526,6 +542,14 @@ pub(crate) struct Outcome {
     pub(crate) starts_paused: bool,
     /// `true` if virtual time stands in for the paused clock of a runtime.
     pub(crate) is_clock_paused: bool,
+    /// `true` if the execution has ended where the test's own thread pauses or advances tokio's clock.
+    pub(crate) has_steered_clock: bool,
+    /// `true` if a helper of the test has built a runtime that got workers.
+    pub(crate) has_helper_runtime: bool,
+    /// `true` if test code has built a current-thread runtime on another thread than the test's.
+    pub(crate) has_further_runtime: bool,
+    /// `true` if a task could have interrupted one of the test's calls of the code under test, but did not.
+    pub(crate) has_kept_head_start: bool,
     /// The day of the virtual date if the test has read that, or else 0.
     pub(crate) day: u16,
     /// `true` if the test used the virtual date, and then met a process that has the real one.

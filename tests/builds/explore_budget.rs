@@ -113,10 +113,17 @@ fn a_test_on_one_thread_runs_once_or_with_a_few_seeds() {
 #[test]
 fn a_paused_clock_has_workers_unless_the_test_could_tell() {
     check_says("paused::correct_count", " executions)");
-    for name in ["advance", "real_time", "real_sleep", "year", "long_ticking"] {
-        let path = format!("paused::correct_{name}");
-        check_says(&path, "executions on one thread");
-        check_says(&path, "tokio's paused clock");
+    for name in ["advance", "real_sleep", "year"] {
+        check_says(
+            &format!("paused::correct_{name}"),
+            "executions, partly on one thread",
+        );
+    }
+    for name in ["real_time", "long_ticking"] {
+        check_says(
+            &format!("paused::correct_{name}"),
+            "executions on one thread",
+        );
     }
     let token = result("paused::racy_count")["replay"].as_str().unwrap();
     let replay = explore(&copy(), &["--replay", token]);

@@ -48,7 +48,11 @@ mod explore_since;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod explore_speed;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_stress_loop;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_system;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_workers;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod faults_cancel;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]

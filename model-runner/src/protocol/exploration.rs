@@ -20,6 +20,7 @@ use serde::{Deserialize, Deserializer};
 
 use crate::protocol::dry_run::DryRun;
 use crate::protocol::explore_result::ExploreResult;
+use crate::protocol::failure::Failure;
 use crate::protocol::faults::FaultSearch;
 
 /// The result of writing a passing run's changes to the user's files.
@@ -56,6 +57,7 @@ pub struct Exploration {
     pub(crate) is_overdue: bool,
     /// `true` if the search was repeated alone, because it had met another test.
     pub(crate) ran_in_turn: bool,
+    pub(crate) stress_loop: StressLoop,
     /// The paths that the test changes, if every pass has changed a file of the project.
     pub(crate) updates: Vec<PathBuf>,
     /// Those of them that were taken before.
@@ -64,6 +66,15 @@ pub struct Exploration {
     pub(crate) inputs: Vec<(PathBuf, u64)>,
     /// The new paths in the project, after a pass that has changed no older file.
     pub(crate) created: Vec<PathBuf>,
+}
+
+/// The result of running a test several times without the scheduler.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct StressLoop {
+    /// The number of runs that have ended.
+    pub(crate) n_runs: u64,
+    /// The failure of the last one.
+    pub(crate) failure: Option<Box<Failure>>,
 }
 
 /// The result of looking for a schedule under which a failing test passes.

@@ -8,6 +8,9 @@ use std::str::FromStr;
 /// fewer, a whole kind of race has not been tried.
 pub(crate) const N_COMPLETE_MIN: u64 = 6;
 
+/// The default of `--steps`.
+pub(crate) const WORK_MAX: u64 = 10_000_000;
+
 /// The extent and the end of a search, without the executions that examine a failure.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ExploreResult {
@@ -24,6 +27,10 @@ pub(crate) struct ExploreResult {
     pub(crate) is_regression: bool,
     /// `true` if a larger budget would go to sites or orders that were not tried.
     pub(crate) wants_more: bool,
+    /// The number of call sites at which the budget has left no stall.
+    pub(crate) n_unswept_sites: u64,
+    /// The length of the stress loop that should follow.
+    pub(crate) n_plain_runs: u64,
 }
 
 /// The reason why a search ended.
@@ -79,6 +86,8 @@ impl Display for ExploreResult {
         writeln!(f, "counted_steps {}", self.counted_steps)?;
         writeln!(f, "work {}", self.work)?;
         writeln!(f, "is_regression {}", self.is_regression)?;
+        writeln!(f, "n_unswept_sites {}", self.n_unswept_sites)?;
+        writeln!(f, "n_plain_runs {}", self.n_plain_runs)?;
         writeln!(f, "wants_more {}", self.wants_more)
     }
 }
@@ -112,6 +121,8 @@ impl ExploreResult {
             "counted_steps" => self.counted_steps = value.parse().ok()?,
             "work" => self.work = value.parse().ok()?,
             "is_regression" => self.is_regression = value.parse().ok()?,
+            "n_unswept_sites" => self.n_unswept_sites = value.parse().ok()?,
+            "n_plain_runs" => self.n_plain_runs = value.parse().ok()?,
             "wants_more" => self.wants_more = value.parse().ok()?,
             _ => return None,
         }
@@ -136,6 +147,8 @@ mod tests {
                 work: u64::MAX,
                 is_regression: true,
                 wants_more: true,
+                n_unswept_sites: 5,
+                n_plain_runs: 6,
             };
             assert_eq!(result.to_string().parse(), Ok(result));
         }

@@ -71,6 +71,8 @@ pub enum Unexplored {
     DependsOnOtherTests,
     /// The test passes without the scheduler, and failed under every schedule that was tried.
     FailsOnlyWhenScheduled,
+    /// The test has failed in the stress loop, but in no run of the user's own build.
+    FailedInLoop,
     /// The test passes in the user's own build, and fails in the tool's even without the scheduler.
     FailsOnlyWhenInstrumented {
         /// `true` if the user's build is optimised, which the tool's never is.
@@ -132,6 +134,22 @@ impl TestResult {
         Some(self.run.exploration.result?.n_scenarios).filter(|n| *n > 0)
     }
 
+    /// Returns the number of call sites at which the budget has left no stall.
+    #[must_use]
+    pub fn n_unswept_sites(&self) -> u64 {
+        self.run
+            .exploration
+            .result
+            .unwrap_or_default()
+            .n_unswept_sites
+    }
+
+    /// Returns the number of runs of the stress loop.
+    #[must_use]
+    pub fn n_plain_runs(&self) -> u64 {
+        self.run.exploration.stress_loop.n_runs
+    }
+
     /// Returns the budget that a test needs, if it was too long to be explored.
     #[must_use]
     pub fn needed_steps(&self) -> Option<u64> {
@@ -168,6 +186,7 @@ impl Unexplored {
             Unexplored::DependsOnOtherTests => "depends-on-other-tests",
             Unexplored::FailsOnlyWhenScheduled => "fails-only-when-scheduled",
             Unexplored::FailsOnlyWhenInstrumented { .. } => "fails-only-when-instrumented",
+            Unexplored::FailedInLoop => "failed-in-loop",
             Unexplored::Stalled => "stalled",
             Unexplored::OutOfMemory => "out-of-memory",
             Unexplored::Other(_) => "other",
@@ -195,6 +214,7 @@ impl std::fmt::Display for Unexplored {
             Unexplored::FailsOnlyWhenInstrumented { .. } => {
                 "it passes only in the build of `cargo test`"
             }
+            Unexplored::FailedInLoop => "it failed once without the scheduler, and not again",
             Unexplored::Stalled => "it blocks or loops in code that the tool cannot schedule",
             Unexplored::OutOfMemory => "out of memory",
             Unexplored::Other(text) => text,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::dry_run::Reach;
 use super::plain::{BuildOrdinary, PlainRuns, n_tried_in_vain};
-use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job, updates};
+use super::{Job, RunEvent, RunOptions, is_wanted, isolation, job, stress_loop, updates};
 use crate::discover::{FoundModel, ModelId};
 use crate::protocol::explore_request::ExploreRequest;
 use crate::protocol::explore_result::N_COMPLETE_MIN;
@@ -42,6 +42,8 @@ pub struct ExploreOptions {
     pub variables: BTreeMap<String, String>,
     /// `true` if no test is run without the scheduler, to judge its failure or to keep its updates.
     pub skips_plain_runs: bool,
+    /// `true` if a stress loop follows a thin search.
+    pub has_stress_loop: bool,
     /// `true` if the results are to be searched for pairs.
     pub lists_uses: bool,
     /// `true` if a search of scenarios goes on after a failure.
@@ -124,7 +126,8 @@ pub fn explore(
         results.insert(test.id.clone(), result);
     }
 
-    let mut never_passed = BTreeMap::new();
+    // These results wait for plain runs, beside which no other test may run.
+    let mut unsettled = BTreeMap::new();
     let has_new_failure = Cell::new(false);
     let mut on_run_event = |event: RunEvent<'_>| match event {
         RunEvent::Started { name } => on_event(ExploreEvent::Started { name }),
@@ -148,10 +151,10 @@ pub fn explore(
                 result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason));
             }
             result.run.notes.extend(advice(&result));
-            if let Some(n_tried) = n_tried_in_vain(&result).filter(|_| !search.skips_plain_runs) {
+            if search.needs_plain_runs(&result) {
                 let name = result.run.name.clone();
                 on_event(ExploreEvent::Paused { name });
-                never_passed.insert(id, (result, n_tried));
+                unsettled.insert(id, result);
             } else if search.makes_update(&result) {
                 let name = result.run.name.clone();
                 on_event(ExploreEvent::Paused { name });
@@ -172,12 +175,18 @@ pub fn explore(
 
     let selected = Vec::from_iter(tests.iter().filter(|test| is_wanted(test)));
     let mut plain_runs = PlainRuns::new(&selected, options, ordinary);
-    for test in tests {
-        if let Some((mut result, n_tried)) = never_passed.remove(&test.id) {
+    for test in &searched {
+        let Some(mut result) = unsettled.remove(&test.id) else {
+            continue;
+        };
+        stress_loop::settle(&search.job_for(test), &mut plain_runs, options, &mut result);
+        if let Some(n_tried) = n_tried_in_vain(&result) {
             plain_runs.judge(test, &mut result, n_tried);
-            on_event(ExploreEvent::Finished(&mut result));
-            results.insert(test.id.clone(), result);
         }
+        if !search.makes_update(&result) {
+            on_event(ExploreEvent::Finished(&mut result));
+        }
+        results.insert(test.id.clone(), result);
     }
 
     (tests.iter().filter_map(|test| results.remove(&test.id))).collect()
@@ -201,6 +210,11 @@ impl ExploreOptions {
         self.limits.get(test).copied().unwrap_or_default()
     }
 
+    fn needs_plain_runs(&self, result: &TestResult) -> bool {
+        let has_failed_in_loop = result.run.exploration.stress_loop.failure.is_some();
+        !self.skips_plain_runs && (has_failed_in_loop || n_tried_in_vain(result).is_some())
+    }
+
     /// Returns `true` if a result waits for a last run, whose changes to the project are kept.
     fn makes_update(&self, result: &TestResult) -> bool {
         !self.skips_plain_runs && updates::is_updating(result)
@@ -222,13 +236,18 @@ impl ExploreOptions {
                 .get(&test.id)
                 .filter(|_| self.excused_failures.is_some());
             let wave = reaching.map_or(0, |it| WAVE_WORK.partition_point(|work| *work < it.work));
-            waves.entry(wave).or_default().push(Job {
-                search: self.request_for(&test.id),
-                time_limit: self.limits_of(&test.id).time_limit,
-                ..job(test, &ModelRun::default(), None, Shard::WHOLE)
-            });
+            waves.entry(wave).or_default().push(self.job_for(test));
         }
         waves.into_values()
+    }
+
+    fn job_for<'t>(&self, test: &'t FoundModel) -> Job<'t> {
+        Job {
+            search: self.request_for(&test.id),
+            time_limit: self.limits_of(&test.id).time_limit,
+            loops: self.has_stress_loop && !self.skips_plain_runs,
+            ..job(test, &ModelRun::default(), None, Shard::WHOLE)
+        }
     }
 
     fn request_for(&self, test: &ModelId) -> ExploreRequest {

@@ -12,6 +12,7 @@ mod confirm;
 mod isolation;
 mod plain;
 mod rounds;
+mod stress_loop;
 pub(crate) mod updates;
 
 use std::io;
@@ -133,6 +134,8 @@ struct Job<'a> {
     /// The outer limit on this job's time, if not that of all jobs, and the time at which all end.
     time_limit: Option<Duration>,
     deadline: Option<Instant>,
+    /// `true` if a stress loop follows a thin search.
+    loops: bool,
 }
 
 /// A way to run jobs.
@@ -359,6 +362,7 @@ fn job<'a>(
         },
         time_limit: None,
         deadline: None,
+        loops: false,
     }
 }
 
@@ -439,7 +443,11 @@ fn start(
     report(RunEvent::Started {
         name: job.run.full_name(),
     });
-    run_one(at, job, &options, report)
+    let mut run = run_one(at, job, &options, report);
+    if job.loops {
+        stress_loop::follow_search(job.model, &mut run, &options);
+    }
+    run
 }
 
 fn run_one(

@@ -158,7 +158,7 @@ impl<'a> PlainRuns<'a> {
     }
 
     /// Returns a test as it is in the user's own build, with the scheduler's library for the private copy.
-    fn in_ordinary_build(&mut self, test: &FoundModel) -> Option<FoundModel> {
+    pub(super) fn in_ordinary_build(&mut self, test: &FoundModel) -> Option<FoundModel> {
         let build = self
             .build_ordinary
             .filter(|_| !is_interrupted() && test.binary.program.is_none())?;
@@ -255,7 +255,7 @@ impl<'a> PlainRuns<'a> {
     fn run_on_copy(
         &self,
         test: &FoundModel,
-        mut command: Command,
+        command: Command,
         time_limit: Duration,
     ) -> io::Result<Ended> {
         let limits = Limits {
@@ -264,13 +264,24 @@ impl<'a> PlainRuns<'a> {
             memory_bytes: self.options.memory_bytes,
             ..LIST_LIMITS
         };
-        command.env("RUST_BACKTRACE", "0");
-        let copy = without_scheduler(&test.binary, &mut command)?;
-        let ended = child::run_as_group(&mut command, limits);
-        let has_passed = matches!(ended.ending, Termination::Ended(status) if status.success());
-        self.doubt.replace(copy.finish(has_passed).err());
+        let (ended, doubt) = run_unscheduled(test, command, limits)?;
+        self.doubt.replace(doubt);
         Ok(ended)
     }
+}
+
+/// Runs a command of a test's binary without the scheduler, on a private copy. Also returns the reason why the result means
+/// nothing, if that is the copy.
+pub(super) fn run_unscheduled(
+    test: &FoundModel,
+    mut command: Command,
+    limits: Limits,
+) -> io::Result<(Ended, Option<String>)> {
+    command.env("RUST_BACKTRACE", "0");
+    let copy = without_scheduler(&test.binary, &mut command)?;
+    let ended = child::run_as_group(&mut command, limits);
+    let has_passed = matches!(ended.ending, Termination::Ended(status) if status.success());
+    Ok((ended, copy.finish(has_passed).err()))
 }
 
 /// Returns whether a test has passed, if libtest's output has its result. A logger may write between the

@@ -6,7 +6,7 @@ use serde::Serialize;
 use crate::explore::report::{
     ExploreReport, ExploredTest, SuiteStatus, TestStatus, UnreachedFunction,
 };
-use crate::explore::words::{outcome_id, verdict};
+use crate::explore::words::{limits_of_a_pass, outcome_id, verdict};
 use crate::model::json::{DiagnosisObject, FailureObject, diagnosis_object, failure_object};
 use crate::text::visible::json_text;
 
@@ -41,6 +41,9 @@ struct TestLine<'a> {
     concurrent: Option<bool>,
     whole_executions: u64,
     cut_executions: u64,
+    plain_runs: u64,
+    not_varied: Vec<&'static str>,
+    sites_left: u64,
     steps: u64,
     cpu_ms: u64,
     elapsed_ms: u64,
@@ -203,6 +206,9 @@ fn test_line(test: &ExploredTest) -> TestLine<'_> {
         concurrent: result.is_concurrent,
         whole_executions: result.n_complete,
         cut_executions: result.n_cut,
+        plain_runs: result.n_plain_runs(),
+        not_varied: Vec::from_iter(limits_of_a_pass(test).into_iter().map(|(topic, _)| topic)),
+        sites_left: result.n_unswept_sites(),
         steps: result.n_steps,
         cpu_ms: result.cpu_ms,
         elapsed_ms: run.elapsed_ms,

@@ -18,8 +18,12 @@ use crate::text::visible::{visible, visible_line};
 const WARNINGS: [NoteKind; 2] = [NoteKind::LateFailure, NoteKind::LeftCycle];
 
 /// The topics of the notes that a passing test's own line mentions, and their words there.
-const LIMITS_OF_A_PASS: [(&str, &str); 3] = [
+const LIMITS_OF_A_PASS: [(&str, &str); 7] = [
     ("one-thread", " on one thread, which the test needs"),
+    ("workers-in-part", ", partly on one thread"),
+    ("head-start", ", in which no task interrupted the test"),
+    ("kept-order", ", in tokio's own order of tasks"),
+    ("few-set-ups", ", with few set-ups"),
     ("one-order", ", in which nothing could vary"),
     ("timed-loop", ", with few rounds of a timed loop"),
 ];
@@ -78,10 +82,6 @@ pub(crate) fn verdict(test: &ExploredTest) -> String {
 pub(super) fn qualifier(test: &ExploredTest) -> String {
     let result = &test.result;
     let faults = result.failing_faults();
-    let has_note = |topic: &str| {
-        let kind = NoteKind::Topic(topic.to_owned());
-        result.run.notes.iter().any(|it| it.kind == kind)
-    };
     let mut text = match &result.outcome {
         TestOutcome::Passed if result.n_complete == 1 => "1 execution".to_owned(),
         TestOutcome::Passed => format!("{} executions", result.n_complete),
@@ -97,7 +97,7 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
         TestOutcome::Failed if result.run.assumes_order() => {
             "assumes the order of tasks".to_owned()
         }
-        TestOutcome::Failed if has_note("may-assume-order") => {
+        TestOutcome::Failed if has_note(test, "may-assume-order") => {
             "only in another order of tasks".to_owned()
         }
         TestOutcome::Failed | TestOutcome::Ignored => return String::new(),
@@ -118,17 +118,37 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
     if let Some(n_scenarios) = result.n_scenarios().filter(|_| result.has_passed()) {
         text += &format!(" of {}", counted(n_scenarios as usize, "scenario"));
     }
-    for (topic, limit) in LIMITS_OF_A_PASS {
-        if result.outcome == TestOutcome::Passed && has_note(topic) {
-            text += limit;
-        }
-    }
+    text.extend(limits_of_a_pass(test).into_iter().map(|(_, words)| words));
     if result.has_passed()
         && let Some(search) = &result.faults
     {
         text += &format!("; {search}");
     }
     format!(" ({})", visible_line(&text))
+}
+
+/// Returns the things that the search of a passing test has not varied, each with its topic and its words.
+pub(super) fn limits_of_a_pass(test: &ExploredTest) -> Vec<(&'static str, String)> {
+    if test.result.outcome != TestOutcome::Passed {
+        return Vec::new();
+    }
+    let noted = LIMITS_OF_A_PASS
+        .into_iter()
+        .filter(|(topic, _)| has_note(test, topic));
+    let mut limits = Vec::from_iter(noted.map(|(topic, words)| (topic, words.to_owned())));
+    let n_sites = test.result.n_unswept_sites() as usize;
+    if n_sites > 0 {
+        limits.push((
+            "unswept-sites",
+            format!(", {} left", counted(n_sites, "call site")),
+        ));
+    }
+    limits
+}
+
+fn has_note(test: &ExploredTest, topic: &str) -> bool {
+    let kind = NoteKind::Topic(topic.to_owned());
+    test.result.run.notes.iter().any(|it| it.kind == kind)
 }
 
 /// Returns the account of a test that a document has, which ends with the command that replays it.
@@ -215,7 +235,7 @@ pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
     for kind in &WARNINGS {
         notes.extend(warning(report, TestStatus::Ok, kind));
     }
-    for topic in ["timed-loop", "unswept-sites", "few-set-ups"] {
+    for topic in ["real-timeout", "timed-loop", "unswept-sites", "few-set-ups"] {
         notes.extend(warning(
             report,
             TestStatus::Ok,

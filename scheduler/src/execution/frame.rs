@@ -23,8 +23,8 @@ pub(super) struct Frame {
     pub(super) is_owned: bool,
     /// The return address in the innermost caller that is code under test.
     pub(super) user_call: usize,
-    /// `true` if the function itself is in the workspace.
-    is_in_workspace: bool,
+    /// The part of the build that the function itself belongs to.
+    pub(super) source: Source,
     /// The position in the code of the innermost call that the workspace makes.
     pub(super) workspace_call: u32,
     /// `true` in a dependency that writes a log event, and in the formatter of one.
@@ -55,7 +55,7 @@ impl Frame {
         is_in_worker: false,
         is_owned: false,
         user_call: 0,
-        is_in_workspace: false,
+        source: Source::Other,
         workspace_call: 0,
         is_logging: false,
         is_muted: false,
@@ -86,12 +86,13 @@ impl Frame {
         if self.is_owned {
             self.user_call = caller;
         }
-        if self.is_in_workspace {
+        if self.is_in_workspace() {
             self.workspace_call = offset as u32;
         }
-        self.is_in_workspace = callee.source != Source::Other;
+        self.source = callee.source;
         self.is_logging = callee.purpose == Purpose::LogFormat
-            || (!self.is_in_workspace && (self.is_logging || callee.purpose == Purpose::LogWriter));
+            || (!self.is_in_workspace()
+                && (self.is_logging || callee.purpose == Purpose::LogWriter));
         if is_owned {
             self.is_in_test = callee.role == Role::Test && (self.is_in_test || !self.has_user);
             self.is_user = true;
@@ -110,13 +111,17 @@ impl Frame {
         self.purpose = callee.purpose;
     }
 
+    fn is_in_workspace(&self) -> bool {
+        self.source != Source::Other
+    }
+
     /// Mutes the frame of a logger that has just been entered.
     #[inline(always)]
     pub(super) fn mute_if_logging(&mut self) {
-        self.is_logging |= self.purpose == Purpose::Logger && !self.is_in_workspace;
+        self.is_logging |= self.purpose == Purpose::Logger && !self.is_in_workspace();
         self.is_muted = self.is_logging;
         if self.is_muted {
-            (self.is_user, self.is_owned, self.is_in_workspace) = (false, false, false);
+            (self.is_user, self.is_owned, self.source) = (false, false, Source::Other);
             (self.touches, self.begins_context) = (false, false);
             self.context = LockContext::None;
         }

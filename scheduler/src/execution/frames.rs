@@ -10,6 +10,7 @@ use super::{Execution, block, switch, with};
 use crate::class::{Class, Owner, Purpose, Role};
 use crate::faults::FaultKind;
 use crate::shared::{EventKind, Granularity, Seen, Stop};
+use crate::source::Source;
 use crate::sys::with_stale_frames;
 use crate::trace_roles::{End, TraceRole, Use};
 
@@ -430,6 +431,7 @@ impl Execution {
                 return if settles { Then::Settle } else { Then::Yield };
             }
             Role::PausesTime if self.has_seen(Seen::MADE_PARALLEL) => {
+                self.shared.outcome.has_steered_clock = self.is_test_thread(me);
                 self.stop(Stop::NeedsCurrentThread)
             }
             Role::Composite | Role::JoinsTask | Role::CancelsTasks if parent.is_user => {
@@ -582,6 +584,18 @@ impl Execution {
 
     pub(super) fn runs_test_function(&self, me: usize) -> bool {
         let frame = *self.top(me);
-        self.is_test_thread(me) && frame.task == 0 && frame.is_in_test
+        // The helper that has built the runtime may also drive the test's future.
+        let is_in_test = frame.is_in_test
+            || (self.shared.outcome.has_helper_runtime && self.runs_only_test_code(me));
+        self.is_test_thread(me) && frame.task == 0 && is_in_test
+    }
+
+    /// Returns `true` if a thread is in the test or its helpers, and in no function of the workspace or its dependencies.
+    pub(super) fn runs_only_test_code(&self, me: usize) -> bool {
+        let mut owned = self.threads[me]
+            .frames
+            .iter()
+            .filter(|frame| frame.is_owned);
+        self.top(me).has_user && owned.all(|frame| frame.source == Source::Test)
     }
 }

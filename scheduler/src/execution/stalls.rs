@@ -19,6 +19,8 @@ const ACTOR_HALF_LIFE: u8 = 2;
 struct Visit {
     site: u64,
     actor: u64,
+    /// A hash of the workspace's last two calls, whatever sites the plan has.
+    gap: u64,
 }
 
 /// The stalls of one execution. They allocate nothing, since a replay must have the same addresses.
@@ -33,8 +35,8 @@ pub(super) struct Stalls {
     stalled: Option<usize>,
     /// The visit at which the running task or joined future should yield.
     due_yield: Option<Visit>,
-    /// The site of the stall that the last decision has made.
-    taken: Option<u64>,
+    /// The stall that the last decision has made.
+    taken: Option<Visit>,
 }
 
 impl Execution {
@@ -46,6 +48,10 @@ impl Execution {
             !self.top(me).is_logging
         };
         let is_eligible = is_eligible && self.is_aimed_at(me);
+        if is_eligible && self.shared.plan.stalls.needs_meeting && self.roster.runnable().len() > 1
+        {
+            self.shared.met_gaps.insert(mix(self.gap(me), 0));
+        }
         let visit = is_eligible.then(|| self.draw_visit(me, self.site_of_stall(me)));
         let stalls = &mut self.sampler.stalls;
         stalls.stalled.take_if(|stalled| *stalled == me);
@@ -77,24 +83,28 @@ impl Execution {
 
     /// Notes the stall that a decision may have made, so that the sweep goes on to other sites.
     pub(super) fn note_stall(&mut self) {
-        if let Some(site) = self.sampler.stalls.taken.take()
-            && self.shared.plan.stalls.n_new_sites > 0
-            && !self.shared.tried_stalls.contains(site)
-        {
+        let Some(Visit { site, gap, .. }) = self.sampler.stalls.taken.take() else {
+            return;
+        };
+        if self.shared.plan.stalls.is_exclusive {
+            self.shared.stalled_gaps.insert(gap);
+        }
+        if self.shared.plan.stalls.n_new_sites > 0 && !self.shared.tried_stalls.contains(site) {
             self.shared.tried_stalls.insert(site);
             self.shared.outcome.n_new_stalls += 1;
         }
     }
 
     pub(super) fn site_of_stall(&self, me: usize) -> u64 {
-        let frame = self.top(me);
         match self.shared.plan.stalls.sites {
-            Sites::Stacks => frame.site,
-            Sites::Gaps => {
-                u64::from(self.threads[me].last_workspace_call) << 32
-                    | u64::from(frame.workspace_call)
-            }
+            Sites::Stacks => self.top(me).site,
+            Sites::Gaps => self.gap(me),
         }
+    }
+
+    fn gap(&self, me: usize) -> u64 {
+        u64::from(self.threads[me].last_workspace_call) << 32
+            | u64::from(self.top(me).workspace_call)
     }
 
     fn draw_visit(&mut self, me: usize, site: u64) -> Option<Visit> {
@@ -104,6 +114,7 @@ impl Execution {
             // The threads that can overtake depend on the policy.
             site: mix(site, self.shared.plan.policy as u64),
             actor: (task << 16 | thread) as u64,
+            gap: mix(self.gap(me), 0),
         };
         let stalls = &mut self.sampler.stalls;
         let is_open = match stalls.plan.n_new_sites {
@@ -172,7 +183,7 @@ impl Stalls {
     }
 
     fn count(&mut self, visit: Visit) {
-        self.taken = Some(visit.site);
+        self.taken = Some(visit);
         for counter in self.counters(visit) {
             self.n_stalls[counter] = self.n_stalls[counter].saturating_add(1);
         }

@@ -99,33 +99,61 @@ impl Execution {
     }
 
     /// Returns the number of workers for a current-thread runtime that is being built, or 0 to leave
-    /// it as it is. Only the test's own runtime is changed, because a library may rely on its kind.
+    /// it as it is. Only a runtime of test code is changed, because a library may rely on its kind.
     pub(crate) fn workers_for_runtime(&mut self, me: usize, starts_paused: bool) -> usize {
         // A second runtime has a clock of its own.
         self.require_running_clock();
-        if !self.shared.plan.is_parallel || !self.runs_test_function(me) {
+        if !self.shared.plan.is_parallel {
             return 0;
+        }
+        let is_of_helper = !self.runs_test_function(me);
+        if is_of_helper {
+            if !self.shared.plan.keeps_workers || !self.runs_only_test_code(me) {
+                return 0;
+            }
+            // Each thread of a test may have its own runtime, and they are parallel already.
+            if !self.is_test_thread(me) || self.top(me).task > 0 {
+                self.shared.outcome.has_further_runtime = true;
+                return 0;
+            }
         }
         self.shared.outcome.starts_paused |= starts_paused;
         if starts_paused && !self.shared.plan.may_pause_clock {
             return 0;
         }
+        self.shared.outcome.has_helper_runtime |= is_of_helper;
         self.shared.outcome.is_clock_paused = starts_paused;
         self.saw(Seen::MADE_PARALLEL);
         N_PROCESSORS
     }
 
     /// Returns `true` if the test's function goes on, although workers could run. A test pauses the clock
-    /// to be exact, and relies on no task getting in between two of its `await`s.
-    pub(super) fn keeps_head_start(&self, runnable: &[usize]) -> bool {
+    /// to be exact, and may rely on no task getting in between two of its `await`s.
+    pub(super) fn keeps_head_start(&mut self, runnable: &[usize]) -> bool {
         let test = self.shared.outcome.test_thread;
-        self.shared.outcome.is_clock_paused
+        let is_ahead = self.shared.outcome.is_clock_paused
             && self.last == test
             && self.is_runnable(test)
             && self.yielding.is_none()
             && runnable
                 .iter()
-                .all(|thread| *thread == test || self.top(*thread).is_in_worker)
+                .all(|thread| *thread == test || self.top(*thread).is_in_worker);
+        let mut frames = self.threads[test].frames.iter();
+        if !is_ahead || !frames.any(|frame| frame.source.is_tested()) {
+            return is_ahead;
+        }
+        let is_kept = !self.shared.plan.interrupts_calls;
+        self.shared.outcome.has_kept_head_start |= is_kept && runnable.len() > 1;
+        is_kept
+    }
+
+    /// Returns `true` if tokio's paused clock would wait for a blocking task.
+    pub(super) fn awaits_blocking_task(&self) -> bool {
+        let runs_one = |thread| {
+            self.is_within(thread, Role::RunsBlockingTask) && !self.top(thread).is_in_worker
+        };
+        self.has_seen(Seen::BLOCKING_TASKS)
+            && (!self.shared.plan.keeps_workers || (0..self.threads.len()).any(runs_one))
     }
 
     pub(super) fn vary(&mut self, kind: Choice, me: usize, n_options: usize) -> usize {

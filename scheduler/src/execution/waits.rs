@@ -233,7 +233,7 @@ impl Execution {
         // Tokio's paused clock jumps to any deadline, however far. It waits for a blocking task, even one
         // that is blocked, and for nothing outside.
         if self.next_deadline_ns().is_some()
-            && (deadline_ns.is_none() || is_open || self.has_seen(Seen::BLOCKING_TASKS))
+            && (deadline_ns.is_none() || is_open || self.awaits_blocking_task())
         {
             self.require_running_clock();
         }

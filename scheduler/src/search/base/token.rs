@@ -9,7 +9,8 @@
 //! their salt if the failure needs it; and by a dot and the day of the date, or `r` for the real one.
 //! Before it, `o` marks a build with optimised libraries, and the seed of a shared set-up ends in `+`.
 //! After the `o`, `t` varies the time of day, and `w` lets a program wait for ever. `v` ends an execution whose state
-//! repeats, `p` lets a test wait for days, `m` mutes loggers, and `l` with a digit is the plan's `slice_shift`.
+//! repeats, `p` lets a test wait for days, `m` mutes loggers, `k` is the plan's `keeps_workers`, `i` its
+//! `interrupts_calls`, and `l` with a digit is the plan's `slice_shift`.
 //! Then comes a scenario, between `s` and `_`; one with the long timeout begins with `S`.
 //!
 //! A schedule with faults has a fifth field, `<kinds>[m][t],<fault>,..`. It has a letter for each kind whose
@@ -95,6 +96,8 @@ impl Schedule {
         let repetition = if self.plan.seeks_repetition { "v" } else { "" };
         let patience = if self.plan.is_patient { "p" } else { "" };
         let loggers = if self.plan.mutes_loggers { "m" } else { "" };
+        let workers = if self.plan.keeps_workers { "k" } else { "" };
+        let calls = if self.plan.interrupts_calls { "i" } else { "" };
         let slice = match self.plan.slice_shift {
             0 => String::new(),
             shift => format!("l{shift}"),
@@ -103,7 +106,7 @@ impl Schedule {
         let system = format_surroundings(&self.plan);
         let faults = format_faults(&self.plan.faults);
         format!(
-            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{date}{rest}{repetition}{patience}{loggers}{slice}{scenario}{set_up}{seed:x}{system}:{}{faults}",
+            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{date}{rest}{repetition}{patience}{loggers}{workers}{calls}{slice}{scenario}{set_up}{seed:x}{system}:{}{faults}",
             GRANULARITIES[granularity as usize].1,
             deviations.join(",")
         )
@@ -135,6 +138,8 @@ impl Schedule {
         let (seeks_repetition, seed) = letter(&[(true, 'v')], seed).unwrap_or((false, seed));
         let (is_patient, seed) = letter(&[(true, 'p')], seed).unwrap_or((false, seed));
         let (mutes_loggers, seed) = letter(&[(true, 'm')], seed).unwrap_or((false, seed));
+        let (keeps_workers, seed) = letter(&[(true, 'k')], seed).unwrap_or((false, seed));
+        let (interrupts_calls, seed) = letter(&[(true, 'i')], seed).unwrap_or((false, seed));
         let (slice_shift, seed) = split_slice_shift(seed)?;
         let (scenario, seed) = split_scenario(seed)?;
         let (set_up_seed, seed) = match seed.split_once('+') {
@@ -151,6 +156,8 @@ impl Schedule {
             seeks_repetition,
             is_patient,
             mutes_loggers,
+            keeps_workers,
+            interrupts_calls,
             slice_shift,
             emulation,
             numbers,
@@ -369,6 +376,8 @@ mod tests {
                 seeks_repetition: random.one_in(2),
                 is_patient: random.one_in(2),
                 mutes_loggers: random.one_in(2),
+                keeps_workers: random.one_in(2),
+                interrupts_calls: random.one_in(2),
                 slice_shift: random.among(&[0, 3, SLICE_SHIFT_MAX]),
                 is_parallel,
                 may_pause_clock: is_parallel && random.one_in(2),

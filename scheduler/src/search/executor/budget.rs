@@ -2,11 +2,9 @@
 
 use super::judge::LIVELOCK_FACTOR;
 use crate::explore_request::ExploreRequest;
-pub(crate) use crate::explore_result::N_COMPLETE_MIN;
+pub(crate) use crate::explore_result::{N_COMPLETE_MIN, WORK_MAX};
 use crate::settings::Settings;
 
-/// The default of `--steps`.
-pub(crate) const WORK_MAX: u64 = 10_000_000;
 /// The factor by which a sample of an expensive test may cost more than the default schedule.
 const SAMPLE_FACTOR: u64 = 8;
 /// The numbers of whole executions at which a search decides whether to go on. Work varies a little
@@ -16,6 +14,8 @@ const CHECKPOINTS: [u64; 27] = [
     N_COMPLETE_MIN, 8, 10, 12, 15, 20, 25, 30, 40, 50, 60, 70, 85, 100, 125, 150, 200, 250, 300, 400, 500, 700,
     1_000, 1_250, 1_500, 2_000, 3_000,
 ];
+/// The least number of whole or partial runs of a test that has call sites left.
+const N_UNSWEPT_RUNS: u64 = 20;
 /// The work without a new order after which a search ends.
 const STALE_WORK: u64 = 80_000;
 
@@ -52,6 +52,15 @@ pub(crate) struct Budget {
     total_steps: u64,
     /// `true` if the sweep aims at changed functions.
     is_aimed: bool,
+    /// The partial runs of the test's beginning, which come on top.
+    pub(crate) beginnings: Beginnings,
+}
+
+/// The number and the cost of some partial runs.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Beginnings {
+    pub(crate) n_runs: u64,
+    pub(crate) work: u64,
 }
 
 impl Stage {
@@ -91,6 +100,7 @@ impl Budget {
             .max(1);
         Budget {
             is_aimed: request.changes.is_some(),
+            beginnings: Beginnings::default(),
             n_executions: request.executions,
             steps: request.steps.unwrap_or(WORK_MAX),
             total_steps: request.steps.unwrap_or(WORK_MAX.saturating_mul(n_shares)),
@@ -130,7 +140,9 @@ impl Budget {
         if self.is_aimed && stage == Stage::Samples {
             return true;
         }
-        let mut enough = stage.enough().iter();
+        let has_few_runs =
+            stage == Stage::OwnSites && spent.n_complete + self.beginnings.n_runs < N_UNSWEPT_RUNS;
+        let mut enough = stage.enough().iter().filter(|_| !has_few_runs);
         // A larger `--steps` buys as many more executions.
         let factor = (self.steps / WORK_MAX).max(1);
         enough.any(|&(n, work)| spent.n_complete >= n && spent.work >= work.saturating_mul(factor))
@@ -195,6 +207,15 @@ mod tests {
         assert_eq!(
             n_executions(&request, Stage::OwnSites, 900_000, u64::MAX),
             Some(30)
+        );
+    }
+
+    #[test]
+    fn a_test_with_sites_left_gets_twenty_runs() {
+        let request = ExploreRequest::default();
+        assert_eq!(
+            n_executions(&request, Stage::OwnSites, 400_000, u64::MAX),
+            Some(20)
         );
     }
 

@@ -108,6 +108,8 @@ impl Run {
             held_back: None,
             hang_after_ns: None,
             may_pause_clock: shared.outcome.is_clock_paused,
+            keeps_workers: given.keeps_workers
+                && (shared.outcome.is_clock_paused || shared.outcome.has_helper_runtime),
             max_delay_ns: 0,
             n_choices: 0,
             steps_max: 0,
@@ -164,8 +166,8 @@ pub(super) fn ending(outcome: &Outcome, status: std::process::ExitStatus) -> End
         (Stop::None, Some(code)) => Ending::Failed(code),
         (Stop::None, None) => Ending::Killed(Signal::of(status)),
         (Stop::Deadlock | Stop::Cycle, _) => Ending::Deadlock,
-        // Tokio's own clock would go on beside a busy thread, and through any number of timers.
-        (Stop::OnlyTimers | Stop::Steps, _) if outcome.is_clock_paused && !outcome.is_cut => {
+        // Tokio's own clock would go on beside a busy thread.
+        (Stop::Steps, _) if outcome.is_clock_paused && !outcome.is_cut => {
             Ending::NeedsCurrentThread
         }
         (Stop::OnlyTimers, _) => Ending::OnlyTimers,

@@ -173,7 +173,9 @@ impl<'p, 'a> Probes<'p, 'a> {
             ending => ending == Ending::Threads,
         };
         let n_panics_max = self.failed.outcome.n_panics.saturating_sub(1);
-        let is_well_past = self.is_endless && has_run_on && outcome.n_panics <= n_panics_max;
+        // A failure with workers comes before the test steers the clock.
+        let is_past = (self.is_endless && has_run_on) || outcome.has_steered_clock;
+        let is_well_past = is_past && outcome.n_panics <= n_panics_max;
         run.ending == Ending::Passed || is_well_past
     }
 }

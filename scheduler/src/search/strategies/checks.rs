@@ -109,6 +109,8 @@ impl Search<'_> {
         let coverage = &mut self.coverage;
         coverage.seen.add(run.outcome.seen);
         coverage.starts_paused |= run.outcome.starts_paused;
+        coverage.has_further_runtime |=
+            run.outcome.has_further_runtime && run.outcome.seen.has(Seen::LOCAL_TASKS);
         coverage.has_rested |= run.outcome.rest != Rest::None;
         coverage.foreign_start = coverage.foreign_start.max(run.outcome.foreign_start);
         coverage.copes_with_taken_port |=
@@ -150,6 +152,7 @@ impl Search<'_> {
             Judgement::NeedsCurrentThread => {
                 self.is_parallel = false;
                 self.coverage.needs_own_clock = true;
+                self.coverage.has_had_workers |= run.outcome.seen.has(Seen::CONCURRENCY);
             }
             Judgement::Unsupported => {
                 let call = run.outcome.unsupported.name();

@@ -13,6 +13,7 @@ mod sequential;
 mod set_ups;
 mod shrinking;
 mod stages;
+mod stress_loop;
 mod sweep;
 mod systematic;
 mod verdict;

@@ -12,7 +12,7 @@ use super::{Halt, Search};
 use crate::random::Random;
 use crate::search::base::notes::Listing;
 use crate::search::base::token::Schedule;
-use crate::search::executor::budget::N_COMPLETE_MIN;
+use crate::search::executor::budget::{Beginnings, N_COMPLETE_MIN};
 use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::symptom::Symptom;
 use crate::shared::{Plan, Rest, Seen};
@@ -76,6 +76,10 @@ impl Search<'_> {
             }
         }
 
+        self.budget.beginnings = Beginnings {
+            n_runs: n,
+            work: self.oracle.runs.work - spent.work,
+        };
         self.oracle.runs.n_executions -= n;
         self.oracle.runs.server.shared().forget_executions();
         (self.oracle.runs.work, self.oracle.runs.counted_steps) = (spent.work, spent.counted_steps);

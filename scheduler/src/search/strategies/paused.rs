@@ -1,13 +1,15 @@
-//! The further search of a test with `start_paused`, in which its tasks run in parallel. It has a budget
+//! The further search of a test with a paused clock, in which its tasks run in parallel. It has a budget
 //! of its own, so that it takes nothing from the orders that `cargo test` can have.
 //!
 //! On one thread, no task can be interrupted between a `load` and a `store` without an `await`. A server with
 //! workers can. Tokio pauses its clock only on one thread, so these executions have an ordinary runtime, and
-//! virtual time only jumps.
+//! virtual time only jumps. They end where the test could tell, as at its first `advance` or `pause`.
 
+use super::plans::{N_EXTREME, N_OPENING};
 use super::sweep::Sweep;
 use super::{Halt, Search};
-use crate::search::executor::run::Run;
+use crate::search::base::token::Schedule;
+use crate::search::executor::run::{Ending, Run};
 use crate::shared::{Plan, Seen};
 
 /// The number of samples, and the number to which a sweep may raise it.
@@ -15,19 +17,28 @@ const N_SAMPLES: u64 = 60;
 const N_SAMPLES_MAX: u64 = 400;
 /// The part of `--steps` that their work may take.
 const WORK_DIVISOR: u64 = 8;
+/// The work of each sample of the opening that exceeds that: a part of `--steps`, and enough to start the workers.
+const OPENING_DIVISOR: u64 = 32;
+const OPENING_WORK_MIN: u64 = 20_000;
 
 impl Search<'_> {
     pub(super) fn search_paused_with_workers(&mut self, first: &Run) -> Result<(), Halt> {
-        if !self.coverage.starts_paused || !self.coverage.seen.has(Seen::TASKS) {
+        let coverage = &self.coverage;
+        let has_part_with_workers = coverage.starts_paused || coverage.has_had_workers;
+        if !has_part_with_workers || !coverage.seen.has(Seen::TASKS) {
             return Ok(());
         }
         let (spent, n_truncated, work_max) = (self.spent(), self.totals.n_truncated, self.work_max);
         let n_sampled = std::mem::take(&mut self.coverage.n_sampled);
-        self.work_max = (self.budget.steps / WORK_DIVISOR).max(1);
+        let is_parallel = self.is_parallel;
         self.sample_paused(first)?;
 
-        // The pass claims nothing about workers if an execution with them has not ended.
-        self.coverage.needs_own_clock |= self.totals.n_truncated > n_truncated;
+        // The pass claims nothing about the part of the test that no execution with workers has reached.
+        if self.totals.n_truncated > n_truncated {
+            (self.coverage.needs_own_clock, self.coverage.has_had_workers) = (true, true);
+        }
+        self.is_parallel =
+            is_parallel && !self.coverage.needs_own_clock && !self.coverage.needs_one_thread;
         self.coverage.n_sampled = n_sampled;
         (self.totals.n_complete, self.totals.n_truncated) = (spent.n_complete, n_truncated);
         (
@@ -40,26 +51,74 @@ impl Search<'_> {
 
     fn sample_paused(&mut self, first: &Run) -> Result<(), Halt> {
         let given = self.budget.n_executions;
+        let share = (self.budget.steps / WORK_DIVISOR).max(OPENING_WORK_MIN);
         let n_shares = given.map_or(1, |n| n.div_ceil(N_SAMPLES_MAX));
-        let work_max = self
-            .oracle
-            .runs
-            .work
-            .saturating_add(self.work_max.saturating_mul(n_shares));
+        let until = (self.oracle.runs.work).saturating_add(share.saturating_mul(n_shares));
         self.sweep = Sweep::default();
+        // `None` until an execution has come to a call that a task could interrupt.
+        let mut may_interrupt = None;
+
         for n_sampled in 0..given.unwrap_or(N_SAMPLES_MAX) {
+            let is_spent = self.oracle.runs.work >= until;
+            self.work_max = match is_spent {
+                true => (self.budget.steps / OPENING_DIVISOR).max(OPENING_WORK_MIN),
+                false => share,
+            };
+            self.coverage.n_sampled = n_sampled;
             let plan = match self.sweep.next().filter(|_| self.is_past_opening()) {
-                _ if !self.is_parallel || self.oracle.runs.work >= work_max => break,
+                _ if self.coverage.needs_one_thread || (is_spent && n_sampled >= N_OPENING) => {
+                    break;
+                }
                 Some((sites, policy)) => self.draw_sweep(first, sites, policy),
                 None if n_sampled >= given.unwrap_or(N_SAMPLES) => break,
                 None => self.draw_plan(first),
             };
-            self.run_sample(Plan {
-                is_parallel: true,
-                may_pause_clock: true,
-                ..plan
-            })?;
+            let plan = with_workers(plan, may_interrupt == Some(true));
+            let run = self.run_and_check(&Schedule::of(plan))?;
+            self.n_choices[plan.granularity as usize] = run.outcome.n_choices;
+            self.sweep.note(&plan, run.outcome.n_new_stalls);
+
+            if run.ending == Ending::NeedsCurrentThread && !run.outcome.seen.has(Seen::CONCURRENCY)
+            {
+                break;
+            } else if run.outcome.has_kept_head_start && may_interrupt.is_none() {
+                may_interrupt = Some(self.bears_interruptions(first)?);
+            }
         }
+        self.coverage.needs_head_start = may_interrupt == Some(false);
         Ok(())
+    }
+
+    /// Returns `false` if the test fails as soon as whole tasks may overtake its calls. It then relies on its head start,
+    /// as one does that sends a message and counts the queue.
+    fn bears_interruptions(&mut self, first: &Run) -> Result<bool, Halt> {
+        for idx in 0..N_EXTREME {
+            let plan = Plan {
+                work_max: self.work_max,
+                ..with_workers(self.draw_extreme(first, idx), true)
+            };
+            let run = self
+                .oracle
+                .run(&Schedule::of(plan))
+                .ok_or(Halt::OutOfTime)?;
+            let has_failed = !matches!(
+                run.ending,
+                Ending::Passed | Ending::NeedsCurrentThread | Ending::Steps
+            );
+            // The samples report a cycle of locks, which is a bug in any order.
+            if has_failed && !run.has_cycle() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+fn with_workers(plan: Plan, interrupts_calls: bool) -> Plan {
+    Plan {
+        is_parallel: true,
+        may_pause_clock: true,
+        interrupts_calls,
+        ..plan
     }
 }

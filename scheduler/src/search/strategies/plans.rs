@@ -141,6 +141,7 @@ impl Search<'_> {
             keeps_order: self.oracle.runs.keeps_order(),
             granularity,
             is_parallel: self.is_parallel && !random.one_in(3),
+            keeps_workers: true,
             max_delay_ns,
             n_choices: self.n_choices[granularity as usize],
             ..Plan::default()

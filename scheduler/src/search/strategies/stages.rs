@@ -11,6 +11,7 @@ use std::time::Duration;
 use super::checks::limit_shift_for;
 use super::plans::{N_OPENING, PROBED_DELAYS_NS};
 use super::set_ups::SharedSetUp;
+use super::stress_loop::plain_work;
 use super::verdict::TruncationReason;
 use super::{Halt, Search};
 use crate::search::base::token::Schedule;
@@ -48,6 +49,7 @@ impl Search<'_> {
         self.begin_dry_run()?;
         let first = self.measure()?;
         self.end_dry_run(&first);
+        self.coverage.plain_work = plain_work(&first);
         if first.scenario_run.is_some() && first.ending == Ending::Passed {
             self.search_scenarios(&first)?;
             return self.try_regressions(later);
@@ -384,9 +386,12 @@ impl Search<'_> {
         let is_spent = self
             .stage
             .is_some_and(|stage| self.budget.is_spent(stage, spent, self.novel));
-        self.coverage.has_unswept_sites = is_spent
+        let is_unswept = is_spent
             && self.budget.n_executions.is_none()
             && matches!(self.sweep.next(), Some((Sites::Gaps, _)));
+        let shared = self.oracle.runs.server.shared();
+        self.coverage.n_unswept_sites =
+            is_unswept.then(|| shared.met_gaps.count_without(&shared.stalled_gaps));
         self.totals.wants_more =
             is_spent && (self.sweep.next().is_some() || !spent.is_long_after(self.novel));
 

@@ -41,6 +41,12 @@ pub(super) struct Coverage {
     pub(super) starts_paused: bool,
     /// `true` if the test uses a paused clock in a way that rules out workers.
     pub(super) needs_own_clock: bool,
+    /// `true` if tasks have had workers before that.
+    pub(super) has_had_workers: bool,
+    /// `true` if a paused test fails whenever tasks overtake its own calls.
+    pub(super) needs_head_start: bool,
+    /// `true` if tasks have run on a current-thread runtime that test code has built on a further thread.
+    pub(super) has_further_runtime: bool,
     /// `true` if an execution has passed although another process had one of its ports.
     pub(super) copes_with_taken_port: bool,
     /// `true` if a program has come to rest.
@@ -48,8 +54,10 @@ pub(super) struct Coverage {
     pub(super) n_sampled: u64,
     /// `true` if any execution had a choice of threads, tasks or futures, random numbers or a delay.
     pub(super) has_varied: bool,
-    /// `true` if the budget has ended the sweep of the workspace's call sites.
-    pub(super) has_unswept_sites: bool,
+    /// The number of the workspace's call sites that have had no stall, if the budget has ended their sweep.
+    pub(super) n_unswept_sites: Option<u64>,
+    /// The cost of a run without the scheduler, if a loop of those is harmless.
+    pub(super) plain_work: Option<u64>,
     /// The lines at which a test that is too long spends its steps.
     pub(super) long_loop: Option<Listing>,
     /// `true` if no change is seen in that loop.
@@ -212,6 +220,8 @@ impl Search<'_> {
             work: runs.work,
             is_regression: self.is_regression,
             wants_more: self.totals.wants_more,
+            n_unswept_sites: self.coverage.n_unswept_sites.unwrap_or(0),
+            n_plain_runs: self.n_plain_runs(),
         };
         let mut line =
             protocol::end_line(self.settings, runs.n_executions, runs.started, conclusion);
@@ -336,9 +346,22 @@ impl Search<'_> {
             ),
             (self.coverage.needs_one_thread, Note::OneThread),
             (
-                self.coverage.needs_own_clock && seen.has(Seen::TASKS),
+                self.coverage.needs_own_clock
+                    && !self.coverage.has_had_workers
+                    && seen.has(Seen::TASKS),
                 Note::PausedClock,
             ),
+            (
+                self.coverage.needs_own_clock
+                    && self.coverage.has_had_workers
+                    && !self.coverage.needs_one_thread,
+                Note::WorkersInPart,
+            ),
+            (
+                self.coverage.needs_head_start && !self.coverage.needs_one_thread,
+                Note::HeadStart,
+            ),
+            (self.coverage.has_further_runtime, Note::FurtherRuntime),
             (
                 self.coverage.lacks_set_ups,
                 Note::FewSetUps(1 + self.coverage.n_further_set_ups),
@@ -351,7 +374,7 @@ impl Search<'_> {
                 self.oracle.scenarios.n_undecided > 0,
                 Note::UndecidedScenarios(self.oracle.scenarios.n_undecided),
             ),
-            (self.coverage.has_unswept_sites, Note::UnsweptSites),
+            (self.coverage.n_unswept_sites.is_some(), Note::UnsweptSites),
             (
                 self.totals.n_truncated > 0
                     && self.coverage.long_loop.is_none()

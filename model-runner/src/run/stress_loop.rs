@@ -1,0 +1,242 @@
+//! The stress loop: some runs of a test without the scheduler, after a search that was thin or gave no answer.
+//!
+//! The scheduler switches threads only at its hooks, and can afford few executions of a long test. Real threads have
+//! neither limit. The search decides how many runs there are (`scheduler/src/search/strategies/stress_loop.rs`).
+
+use std::time::{Duration, Instant};
+
+use super::plain::{PlainRuns, run_unscheduled};
+use super::{Job, RunOptions, run_confirmed, start};
+use crate::discover::FoundModel;
+use crate::process::child::{Ended, Limits, Stop, Termination};
+use crate::process::interrupt::is_interrupted;
+use crate::protocol::exploration::StressLoop;
+use crate::protocol::explore_result::WORK_MAX;
+use crate::protocol::failure::{Diagnosis, Failure, FailureKind};
+use crate::protocol::note::Note;
+use crate::protocol::step::StepKind;
+use crate::protocol::verdict::Verdict;
+use crate::results::model_run::ModelRun;
+use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
+
+/// The part of the search's processor time after which a loop ends in any case, and the least such time. It takes over
+/// a second to be sure of a standstill.
+const TIME_DIVISOR: u64 = 3;
+const TIME_MIN: Duration = Duration::from_secs(2);
+/// The limits of the loop that confirms a failure. An optimised or uninstrumented test may fail less often.
+const N_CONFIRMING_RUNS: u64 = 1_000;
+const CONFIRMING_TIME: Duration = Duration::from_secs(20);
+/// The factor by which the search for a replay may be larger than the first.
+const SEARCH_FACTOR: u64 = 3;
+/// The search for a failure that only needs a slow thread.
+const SLOW_DELAY_NS: u64 = 100_000_000_000;
+const N_SLOW_EXECUTIONS: u64 = 200;
+/// The lower-case words in which `std` and tokio report a timeout.
+const TIMEOUT_WORDS: [&str; 3] = ["elapsed(", "timeout", "timed out"];
+
+/// Runs the loop that a search has asked for, unless that has failed.
+pub(super) fn follow_search(test: &FoundModel, run: &mut ModelRun, options: &RunOptions) {
+    let exploration = &mut run.exploration;
+    let n_runs = exploration.result.unwrap_or_default().n_plain_runs;
+    let is_open = matches!(run.verdict, Verdict::Sampled(_) | Verdict::CutOff { .. });
+    if is_open && exploration.unsupported.is_none() && !test.binary.lacks_runner {
+        let time = TIME_MIN.max(Duration::from_millis(exploration.cpu_ms / TIME_DIVISOR));
+        exploration.stress_loop = repeat(test, (n_runs, time), options, &mut exploration.cpu_ms);
+    }
+}
+
+/// Corrects the result of a test that has failed in its loop. No other test may run meanwhile.
+pub(super) fn settle(
+    job: &Job<'_>,
+    plain_runs: &mut PlainRuns<'_>,
+    options: &RunOptions,
+    result: &mut TestResult,
+) {
+    let seen = result.run.exploration.stress_loop.clone();
+    let Some(first) = &seen.failure else {
+        return;
+    };
+    let searched = search_again(job, options);
+    result.cpu_ms += searched.cpu_ms;
+    if searched.outcome == TestOutcome::Failed {
+        *result = TestResult {
+            cpu_ms: result.cpu_ms,
+            ..searched
+        };
+        result.run.exploration.stress_loop = seen;
+        return;
+    }
+
+    let slowed = search_with_slow_threads(job, options);
+    result.cpu_ms += slowed.exploration.cpu_ms;
+    let may_be_timeout = |failure: &Failure| may_be_timeout(failure, slowed.failure.as_ref());
+    let noun = job.model.subject().noun();
+    if may_be_timeout(first) {
+        let text = format!(
+            "the {noun} failed in a run on the real clock, which may only have been too slow: {}",
+            first.message
+        );
+        return result.run.notes.push(Note::about("real-timeout", text));
+    }
+
+    let ordinary = plain_runs.in_ordinary_build(job.model);
+    let test = ordinary.as_ref().unwrap_or(job.model);
+    let again = repeat(
+        test,
+        (N_CONFIRMING_RUNS, CONFIRMING_TIME),
+        options,
+        &mut result.cpu_ms,
+    );
+    let build = if ordinary.is_some() {
+        " in the build of `cargo test`"
+    } else {
+        ""
+    };
+    let text = match again.failure.filter(|failure| !may_be_timeout(failure)) {
+        Some(failure) => {
+            (result.outcome, result.run.verdict) = (TestOutcome::Failed, Verdict::Failed);
+            result.run.failure = Some(*failure);
+            result.run.notes.clear();
+            format!(
+                "the {noun} failed in run {} without the scheduler, and alone in run {}{build}. There is no replay, because no \
+                 schedule fails: the race may be in plain memory, in weak ordering, or inside a library that only --also explores",
+                seen.n_runs, again.n_runs
+            )
+        }
+        None => {
+            result.outcome = TestOutcome::NotExplored(Unexplored::FailedInLoop);
+            format!(
+                "the {noun} failed in run {} without the scheduler, and then passed {} runs alone{build}: {}",
+                seen.n_runs, again.n_runs, first.message
+            )
+        }
+    };
+    result.run.notes.insert(0, Note::about("stress-loop", text));
+}
+
+/// Searches a test with other seeds and a larger budget.
+fn search_again(job: &Job<'_>, options: &RunOptions) -> TestResult {
+    let mut job = without_extras(job);
+    job.search.seed = !job.search.seed;
+    job.search.steps = Some(
+        job.search
+            .steps
+            .unwrap_or(WORK_MAX)
+            .saturating_mul(SEARCH_FACTOR),
+    );
+    let run = run_confirmed(0, &job, options, &|_| ());
+    TestResult::of(run, job.time_limit.unwrap_or(options.budget))
+}
+
+/// Searches a test while any of its timeouts can elapse.
+fn search_with_slow_threads(job: &Job<'_>, options: &RunOptions) -> ModelRun {
+    let mut job = without_extras(job);
+    job.search.max_delay_ns = Some(SLOW_DELAY_NS);
+    job.search.executions = Some(N_SLOW_EXECUTIONS);
+    job.search.steps = job.search.steps.or(Some(WORK_MAX));
+    start(0, &job, options, &|_| ())
+}
+
+fn without_extras<'a>(job: &Job<'a>) -> Job<'a> {
+    let mut job = job.clone();
+    job.loops = false;
+    job.search.faults.clear();
+    job
+}
+
+/// Returns `true` if a failure names a timeout, or panics where the test does with slow threads, as in `slowed`.
+fn may_be_timeout(failure: &Failure, slowed: Option<&Failure>) -> bool {
+    let message = failure.message.to_lowercase();
+    let is_like_slowed = slowed.is_some_and(|slowed| panics_alike(failure, slowed));
+    !matches!(failure.kind, FailureKind::Deadlock | FailureKind::Signal)
+        && (is_like_slowed || TIMEOUT_WORDS.iter().any(|word| message.contains(word)))
+}
+
+/// Returns `true` if the first panic of a plain run is at a line at which an execution has panicked, or if neither has.
+fn panics_alike(plain: &Failure, scheduled: &Failure) -> bool {
+    let Some((_, place)) = plain.diagnosis.output.split_once(" panicked at ") else {
+        return scheduled.kind != FailureKind::Panic;
+    };
+    let panics = scheduled
+        .steps
+        .iter()
+        .filter(|step| step.kind == StepKind::Panic);
+    let mut lines = panics.filter_map(|step| step.file.as_ref().zip(step.line));
+    lines.any(|(file, line)| place.starts_with(&format!("{file}:{line}:")))
+}
+
+/// Runs a test until it fails, at most `n_runs` times and for about `time`.
+fn repeat(
+    test: &FoundModel,
+    (n_runs, time): (u64, Duration),
+    options: &RunOptions,
+    cpu_ms: &mut u64,
+) -> StressLoop {
+    let began = Instant::now();
+    let mut done = StressLoop::default();
+    while done.n_runs < n_runs
+        && done.failure.is_none()
+        && began.elapsed() < time
+        && !is_interrupted()
+    {
+        let limits = Limits {
+            time: time.saturating_sub(began.elapsed()).max(TIME_MIN),
+            // Only a standstill is a hang, however slow the machine is.
+            silence: Duration::MAX,
+            memory_bytes: options.memory_bytes,
+            kept_bytes: super::KEPT_BYTES,
+        };
+        let Ok((ended, None)) = run_unscheduled(test, test.command(), limits) else {
+            break;
+        };
+        *cpu_ms += ended.cpu_ms;
+        let (kind, message) = match &ended.ending {
+            Termination::Ended(status) if status.success() => {
+                done.n_runs += 1;
+                continue;
+            }
+            Termination::Ended(status) => match (status.code(), ended.first_panic()) {
+                (None, _) => (
+                    FailureKind::Signal,
+                    format!("the process crashed with {status}"),
+                ),
+                (Some(_), Some(panic)) => (FailureKind::Panic, panic),
+                (Some(_), None) => (
+                    FailureKind::Exit,
+                    format!("the process ended with {status}"),
+                ),
+            },
+            Termination::Stopped(Stop::Silent { .. }) => (
+                FailureKind::Deadlock,
+                "deadlock! every thread waits, and nothing can wake one".to_owned(),
+            ),
+            _ => break,
+        };
+        done.n_runs += 1;
+        done.failure = Some(Box::new(failure(kind, message, done.n_runs, &ended)));
+    }
+    done
+}
+
+fn failure(kind: FailureKind, message: String, execution: u64, ended: &Ended) -> Failure {
+    Failure {
+        kind,
+        message,
+        execution,
+        diagnosis: Diagnosis {
+            output: without_harness(&ended.stdout_text()).to_owned() + &ended.stderr_text(),
+            ..Diagnosis::default()
+        },
+        ..Failure::default()
+    }
+}
+
+/// Returns what a test has printed between the lines of libtest.
+fn without_harness(stdout: &str) -> &str {
+    let Some(report) = stdout.strip_prefix("\nrunning 1 test\n") else {
+        return stdout;
+    };
+    let own = report.split_once(" ... ").map_or(report, |(_, own)| own);
+    own.rsplit_once("FAILED\n\nfailures:")
+        .map_or(own, |(own, _)| own)
+}

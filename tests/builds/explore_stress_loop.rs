@@ -1,0 +1,96 @@
+//! Tests of the plain runs that follow a thin search, and of the sites that such a search leaves.
+
+use super::harness::{Run, Scratch};
+
+/// A real race would not show in a given run on every machine. So these tests ask who has started them: an execution is
+/// the child of a fork server.
+const HEAD: &str = r#"#![allow(unused)]
+use std::{sync::mpsc, thread, time::Duration};
+fn is_plain() -> bool {
+    let parent = std::fs::read_to_string(format!("/proc/{}/comm", std::os::unix::process::parent_id()));
+    !parent.unwrap().starts_with("sample")
+}
+fn is_ordinary() -> bool { !std::env::args().next().unwrap().contains("instrumented") }
+fn beside(work: fn()) { thread::scope(|scope| { scope.spawn(|| ()); work() }) }
+"#;
+
+fn package(name: &str, tests: &str) -> Scratch {
+    let scratch = Scratch::with_warm_target(&format!("stress-{name}"));
+    scratch.package(&format!("{HEAD}{tests}"));
+    scratch
+}
+
+fn explore(package: &Scratch, arguments: &[&str]) -> Run {
+    package.run(&[&["test", "--explore"], arguments].concat())
+}
+
+#[test]
+fn a_failure_that_only_real_threads_show_is_never_green() {
+    let tests = r#"
+    #[test] fn panics() {
+        beside(|| if is_plain() { std::fs::write("data", "lost").unwrap(); println!("last words"); panic!("torn") })
+    }
+    #[test] fn has_a_deadline_too() {
+        beside(|| {
+            let start = std::time::Instant::now();
+            assert!(!is_plain());
+            assert!(start.elapsed().as_secs() < 1);
+        })
+    }
+    #[test] fn crashes() { beside(|| if is_plain() { std::process::abort() }) }
+    #[test] fn hangs() { beside(|| while is_plain() { thread::park() }) }
+    #[test] fn fails_once() { beside(|| assert!(!is_plain() || is_ordinary(), "rare")) }"#;
+    let package = package("fails", tests);
+    package.write("data", "mine");
+    explore(&package, &[])
+        .assert_exit(1, "test panics ... FAILED")
+        .assert_exit(1, "last words")
+        .assert_exit(
+            1,
+            "alone in run 1 in the build of `cargo test`. There is no replay",
+        )
+        .assert_exit(1, "test has_a_deadline_too ... FAILED")
+        .assert_exit(1, "test crashes ... FAILED")
+        .assert_exit(1, "test hangs ... FAILED")
+        .assert_exit(
+            1,
+            "test fails_once ... not explored (it failed once without the scheduler",
+        );
+    assert_eq!(package.read("data"), "mine");
+
+    package.write("interlock.toml", "stress-loop = false");
+    explore(&package, &[]).assert_exit(0, "5 passed");
+}
+
+#[test]
+fn a_real_timeout_fails_nothing_and_some_tests_get_no_loop() {
+    let tests = r#"
+    #[test] fn times_out() {
+        beside(|| if is_plain() { let (_sender, receiver) = mpsc::channel::<()>(); receiver.recv_timeout(Duration::ZERO).unwrap() })
+    }
+    #[test] fn is_late() {
+        beside(|| { let start = std::time::Instant::now(); assert!(!is_plain() && start.elapsed().as_secs() < 1, "slow") })
+    }
+    #[test] fn starts_a_program() {
+        beside(|| { std::process::Command::new("true").status().unwrap(); assert!(!is_plain()) })
+    }
+    #[test] fn sleeps() { beside(|| { assert!(!is_plain()); thread::sleep(Duration::from_secs(60)) }) }"#;
+    explore(&package("passes", tests), &[])
+        .assert_exit(0, "4 passed")
+        .assert_exit(0, "which may only have been too slow");
+}
+
+#[test]
+fn a_pass_counts_the_call_sites_at_which_no_thread_was_held_up() {
+    let calls = "count.fetch_add(1, std::sync::atomic::Ordering::SeqCst);".repeat(200);
+    let tests = format!(
+        "#[test] fn wide() {{
+            let count = std::sync::atomic::AtomicU64::new(0);
+            let add = || {{ {calls} }};
+            thread::scope(|scope| {{ scope.spawn(add); add() }});
+        }}"
+    );
+    let package = package("sites", &tests);
+    explore(&package, &["--steps=30000"]).assert_exit(0, " call sites left)");
+    explore(&package, &[]).assert_exit(0, " executions)");
+}

@@ -1,0 +1,170 @@
+//! Tests that a current-thread runtime of test code keeps its workers for as long as the test cannot tell.
+
+use std::sync::LazyLock;
+
+use serde_json::{Value, json};
+
+use super::harness::{Scratch, interlock_with};
+use super::model_command::{lines, scratch};
+
+const SOURCE: &str = r#"
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+use std::sync::{Arc, Mutex};
+use tokio::{runtime::{Builder, Runtime}, sync::Notify};
+
+pub fn add(count: &AtomicU32) { count.store(count.load(SeqCst) + 1, SeqCst) }
+pub fn own_runtime() -> Runtime { Builder::new_current_thread().build().unwrap() }
+
+#[derive(Default)]
+pub struct Queue { items: Mutex<Vec<u8>>, filled: Notify }
+impl Queue {
+    pub fn push(&self) { self.items.lock().unwrap().push(1); self.filled.notify_one() }
+    pub fn len(&self) -> usize { self.items.lock().unwrap().len() }
+    pub async fn pop(&self) { self.filled.notified().await; self.items.lock().unwrap().pop(); }
+    pub async fn wait(&self) { if self.len() == 0 { self.filled.notified().await } }
+    pub fn push_for_all(&self) { self.items.lock().unwrap().push(1); self.filled.notify_waiters() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::time::{self, Duration};
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    async fn two_tasks_add() {
+        let count = Arc::new(AtomicU32::new(0));
+        for task in [count.clone(), count.clone()].map(|own| tokio::spawn(async move { add(&own) })) {
+            task.await.unwrap();
+        }
+        assert_eq!(count.load(SeqCst), 2);
+    }
+    fn runtime() -> Runtime { Builder::new_current_thread().build().unwrap() }
+    fn run(test: impl std::future::Future<Output = ()>) { runtime().block_on(test) }
+
+    #[tokio::test(start_paused = true)]
+    async fn racy_before_an_advance() { two_tasks_add().await; time::advance(SECOND).await }
+    #[tokio::test]
+    async fn racy_before_a_pause() { two_tasks_add().await; time::pause() }
+    #[tokio::test(start_paused = true)]
+    async fn racy_after_a_blocking_task() {
+        tokio::task::spawn_blocking(|| ()).await.unwrap();
+        time::sleep(SECOND).await;
+        two_tasks_add().await
+    }
+    #[tokio::test(start_paused = true)]
+    async fn racy_with_the_test() {
+        let count = Arc::new(AtomicU32::new(0));
+        let other = count.clone();
+        let task = tokio::spawn(async move { add(&other) });
+        add(&count);
+        task.await.unwrap();
+        assert_eq!(count.load(SeqCst), 2);
+    }
+    #[tokio::test(start_paused = true)]
+    async fn racy_hang_beside_a_ticker() {
+        tokio::spawn(async { loop { time::sleep(SECOND).await } });
+        let queue = Arc::new(Queue::default());
+        let other = queue.clone();
+        let waiter = tokio::spawn(async move { other.wait().await });
+        tokio::spawn(async move { queue.push_for_all() });
+        waiter.await.unwrap();
+    }
+    #[tokio::test(start_paused = true)]
+    async fn racy_and_expensive() {
+        two_tasks_add().await;
+        let queue = Queue::default();
+        (0..20_000).for_each(|_| _ = queue.len());
+    }
+    #[test]
+    fn racy_in_a_helpers_runtime() { run(two_tasks_add()) }
+
+    #[test]
+    fn in_the_products_runtime() { own_runtime().block_on(two_tasks_add()) }
+    #[test]
+    fn on_a_further_thread() { std::thread::spawn(|| run(two_tasks_add())).join().unwrap() }
+    #[test]
+    fn yields_in_a_helpers_runtime() {
+        run(async {
+            let task = tokio::spawn(async {});
+            tokio::task::yield_now().await;
+            assert!(task.is_finished());
+        })
+    }
+    #[tokio::test(start_paused = true)]
+    async fn counts_the_queue_first() {
+        let queue = Arc::new(Queue::default());
+        let other = queue.clone();
+        let consumer = tokio::spawn(async move { other.pop().await });
+        queue.push();
+        assert_eq!(queue.len(), 1);
+        consumer.await.unwrap();
+    }
+    #[tokio::test(start_paused = true)]
+    async fn waits_for_a_blocking_task() {
+        let blocking = tokio::task::spawn_blocking(|| std::thread::sleep(SECOND / 10));
+        tokio::spawn(async {});
+        time::timeout(SECOND / 100, blocking).await.unwrap().unwrap();
+    }
+}
+"#;
+
+static RESULTS: LazyLock<Vec<Value>> = LazyLock::new(|| {
+    let package = Scratch::lasting("explore-workers").with_fixture("search");
+    let manifest = package
+        .read("Cargo.toml")
+        .replace("\"search\"", "\"workers\"");
+    package
+        .write("Cargo.toml", manifest)
+        .write("src/lib.rs", SOURCE)
+        .write(
+            "interlock.toml",
+            "test.'tests::racy_and_expensive'.steps = 100_000",
+        );
+    let variables = [("CARGO_TARGET_DIR", &*scratch("target"))];
+    let run = interlock_with(
+        &package.0,
+        &variables,
+        &["test", "--explore", "--format=json"],
+    );
+    lines(&run.assert_exit(1, "racy_").out)
+});
+
+fn result(name: &str) -> &'static Value {
+    let path = format!("tests::{name}");
+    RESULTS.iter().find(|line| line["path"] == *path).unwrap()
+}
+
+#[test]
+fn a_race_between_tasks_is_found_and_named() {
+    for name in [
+        "before_an_advance",
+        "before_a_pause",
+        "after_a_blocking_task",
+        "with_the_test",
+        "hang_beside_a_ticker",
+        "and_expensive",
+        "in_a_helpers_runtime",
+    ] {
+        let test = result(&format!("racy_{name}"));
+        assert!(test["failure"]["story"]["race"].is_object(), "{test}");
+    }
+}
+
+#[test]
+fn a_test_that_may_rely_on_one_thread_passes_and_says_what_was_not_varied() {
+    for (name, not_varied) in [
+        ("in_the_products_runtime", json!([])),
+        ("yields_in_a_helpers_runtime", json!([])),
+        ("on_a_further_thread", json!(["workers-in-part"])),
+        ("counts_the_queue_first", json!(["head-start"])),
+        ("waits_for_a_blocking_task", json!(["workers-in-part"])),
+    ] {
+        let test = result(name);
+        assert_eq!(
+            (&test["outcome"], &test["not_varied"]),
+            (&json!("ok"), &not_varied),
+            "{test}"
+        );
+    }
+}
