@@ -195,3 +195,26 @@ fn a_named_test_changes_no_file_with_its_bug_switched_on_or_when_it_is_killed() 
         assert_eq!(package.read("store"), "mine");
     }
 }
+
+#[test]
+fn a_named_test_that_can_have_no_copy_gets_the_real_files_only_on_request() {
+    let package = Scratch::new("explore-named-without-copy");
+    let test = r#"#[test] fn appends() {
+        use std::io::Write;
+        std::fs::File::options().append(true).open("large").unwrap().write_all(b"x").unwrap();
+        assert!(std::env::var_os("BUG").is_none());
+    }"#;
+    let manifest = "target = { path = '.', bug_variable = 'BUG' }\n[[claim]]\nid = 'a'\ntitle = 'A'\n\
+                    check = [{ kind = 'test', test = 'appends' }]\ncontrol = [{ bug = 'any' }]";
+    let n_bytes = 257 << 20;
+    package
+        .package(test)
+        .write("audit.toml", manifest)
+        .write("large", vec![1; n_bytes]);
+    let length = || package.0.join("large").metadata().unwrap().len() as usize;
+
+    bash(&package, r#""$TOOL" audit"#).assert_exit(4, "set INTERLOCK_REAL_FILES=1");
+    assert_eq!(length(), n_bytes);
+    bash(&package, r#"INTERLOCK_REAL_FILES=1 "$TOOL" audit"#).assert_exit(0, "VERIFIED");
+    assert_eq!(length(), n_bytes + 2);
+}

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use interlock_lints::internal::SourceLines;
 use interlock_model_runner::internal::{
-    CargoFlags, PrivateRuns, Reach, ReachingTest, SharedFolder, WithoutCopy,
+    CargoFlags, PrivateRuns, Reach, ReachingTest, SharedFolder,
 };
 use interlock_model_runner::{
     BuildOptions, Instrumentation, ModelWorkspace, RunOptions, Shard, Suite, TestTarget,
@@ -86,6 +86,8 @@ pub(super) struct Site {
     pub(super) timeout: Option<Duration>,
     /// `true` if the runs choose the tests for a manifest.
     pub(super) is_drafting: bool,
+    /// `true` if the workspace is a copy in which a control has put a bug back.
+    has_bug: bool,
     /// `true` if cargo prints nothing about changed copies, whose errors are not the user's.
     hides_builds_of_copies: bool,
 }
@@ -303,6 +305,7 @@ impl Runner {
             site.timeout = today.max().map(|own| TIMEOUT_MIN.max(own * TIMEOUT_FACTOR));
         }
         if let Ok(site) = &mut runner.site {
+            site.has_bug = bug.is_some();
             site.workspace.flags.is_silent = site.hides_builds_of_copies;
         }
         runner.prepare(methods, ControlMode::Skip);
@@ -429,13 +432,11 @@ impl Site {
         let Some(tools) = &self.overlay else {
             return Ok(None);
         };
-        // A draft chooses the tests by itself, and runs each several times. A copy has old code.
-        let without_copy = if self.is_drafting || self.shared.is_for_copy() {
-            WithoutCopy::NoResult
-        } else {
-            WithoutCopy::RealFiles
-        };
-        PrivateRuns::prepare(&self.workspace, tools, self.options.build, without_copy)
+        let mut private = PrivateRuns::prepare(&self.workspace, tools, self.options.build)?;
+        if let Some(private) = &mut private {
+            private.has_bug = self.has_bug;
+        }
+        Ok(private)
     }
 
     fn load(root: &Path, options: RunnerOptions, target: Option<PathBuf>) -> Result<Site, String> {
@@ -472,6 +473,7 @@ impl Site {
             recorder: None,
             timeout: None,
             is_drafting: false,
+            has_bug: false,
             hides_builds_of_copies: false,
         })
     }

@@ -229,6 +229,9 @@ impl Tests {
         match found[..] {
             [(_, package)] => Ok((built, package)),
             [] => {
+                if let Some(why) = built.binaries.unlisted() {
+                    return Err(format!("a binary did not list its tests: {why}"));
+                }
                 let all = || built.binaries.tests().map(|(own, _)| own);
                 let suffix = format!("::{name}");
                 let mut near: Vec<&str> = all().filter(|own| own.ends_with(&suffix)).collect();

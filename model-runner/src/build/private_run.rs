@@ -6,6 +6,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Mutex;
 
 use super::TestBinary;
 use super::instrument::scheduler;
@@ -25,18 +26,12 @@ pub struct PrivateRuns {
     pub(crate) scheduler: PathBuf,
     /// Cargo's target directory.
     pub(crate) target: PathBuf,
-    pub(crate) without_copy: WithoutCopy,
+    /// `true` if the runs have a bug put back. Their failure counts only beside a pass without it, on the same kind of copy.
+    pub has_bug: bool,
 }
 
-/// The fate of a process that can have no private copy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum WithoutCopy {
-    /// It runs on the real files, because the user has named it, and `cargo test` would run it too.
-    RealFiles,
-    /// It gives no result, unless the user allows the real files.
-    NoResult,
-}
+/// The turn of a process that works on the real files, where the static locks of other tests would not exclude it.
+static REAL_FILES: Mutex<()> = Mutex::new(());
 
 impl PrivateRuns {
     /// Returns the means for this workspace, wherever the scheduler is available.
@@ -47,18 +42,17 @@ impl PrivateRuns {
         workspace: &ModelWorkspace,
         tools: &Instrumentation,
         options: BuildOptions,
-        without_copy: WithoutCopy,
     ) -> io::Result<Option<PrivateRuns>> {
         let scheduler = scheduler::install_for_host(workspace, tools, options)?;
         Ok(scheduler.map(|scheduler| PrivateRuns {
             scheduler,
             target: workspace.cargo_target.clone(),
-            without_copy,
+            has_bug: false,
         }))
     }
 
     /// Runs a command through `start`, on a private copy in which only the folder `kept` and a new `TMPDIR` are real.
-    /// `start` is called again if the command then needs the real files.
+    /// `start` is called again if it can have none, and the user allows the real files.
     ///
     /// # Errors
     /// It has no result, for this reason.
@@ -70,7 +64,8 @@ impl PrivateRuns {
     ) -> Result<Ended, String> {
         match self.run_on_copy(command, kept, &mut start) {
             Ok(ended) => Ok(ended),
-            Err(_) if self.without_copy == WithoutCopy::RealFiles || may_use_real_files() => {
+            Err(_) if may_use_real_files() => {
+                let _turn = REAL_FILES.lock();
                 Ok(start(command))
             }
             Err(reason) => Err(format!(
@@ -110,7 +105,8 @@ impl PrivateRuns {
         launcher.envs(variables).env("TMPDIR", temporary);
         let copy = without_scheduler(&binary, &mut launcher)?;
         let ended = start(&mut launcher);
-        copy.finish(matches!(ended.ending, Termination::Ended(status) if status.success()))
+        let has_passed = matches!(ended.ending, Termination::Ended(status) if status.success());
+        copy.finish(has_passed || self.has_bug)
             .map_err(io::Error::other)?;
         Ok(ended)
     }

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 
 use cargo_metadata::Message;
 
-use crate::build::private_run::{PrivateRuns, WithoutCopy, run_privately};
+use crate::build::private_run::{PrivateRuns, run_privately};
 use crate::build::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
 use crate::build::{BUILD_DIR_VARIABLE, build_in, env_table};
 use crate::discover::LIST_LIMITS;
@@ -36,6 +36,8 @@ struct Binary {
     executable: PathBuf,
     variables: BTreeMap<String, String>,
     tests: BTreeSet<String>,
+    /// The reason why it has not listed its tests.
+    unlisted: Option<String>,
     /// `None` if its tests work on the real files.
     private: Option<PrivateRuns>,
 }
@@ -141,9 +143,13 @@ impl TestBinaries {
                 executable: executable.into(),
                 folder: folder.into(),
                 tests: BTreeSet::new(),
+                unlisted: None,
                 private: private.cloned(),
             };
-            binary.tests = binary.listed();
+            match binary.listed() {
+                Ok(tests) => binary.tests = tests,
+                Err(reason) => binary.unlisted = Some(reason),
+            }
             binaries.push(binary);
         }
         Ok(TestBinaries(binaries))
@@ -155,6 +161,13 @@ impl TestBinaries {
             let tests = binary.tests.iter();
             tests.map(|test| (test.as_str(), binary.package.as_str()))
         })
+    }
+
+    /// Returns the reason why a binary has not listed its tests, if one has not.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unlisted(&self) -> Option<&str> {
+        self.0.iter().find_map(|binary| binary.unlisted.as_deref())
     }
 
     /// Runs the test called `name`, with `variable` set in its environment if one is given.
@@ -203,11 +216,10 @@ impl TestBinaries {
         let run = |command: &mut Command| {
             child::run(command, None, limits, Liveness::Processor, &mut |_| ())
         };
-        // No `cargo test` switches a bug on.
-        let private = match variable {
-            Some(_) => binary.private_with(WithoutCopy::NoResult),
-            None => binary.private.clone(),
-        };
+        let private = binary.private.clone().map(|private| PrivateRuns {
+            has_bug: private.has_bug || variable.is_some(),
+            ..private
+        });
         match run_privately(private.as_ref(), &mut command, record, run) {
             Ok(ended) => verdict(&ended, options),
             Err(reason) => TestVerdict::NoResult(reason),
@@ -222,27 +234,18 @@ impl Binary {
         command
     }
 
-    fn private_with(&self, without_copy: WithoutCopy) -> Option<PrivateRuns> {
-        self.private.clone().map(|private| PrivateRuns {
-            without_copy,
-            ..private
-        })
-    }
-
-    fn listed(&self) -> BTreeSet<String> {
+    fn listed(&self) -> Result<BTreeSet<String>, String> {
         let mut command = self.command();
         command
             .args(["--list", "--format", "terse"])
             .env(RECORD_VARIABLE, "");
-        // A constructor runs even for a listing. Where no copy can be had, that is as under `cargo test -- --list`.
+        // A constructor runs even for a listing, and so does all of a test without the usual harness.
         let list = |command: &mut Command| {
             child::run(command, None, LIST_LIMITS, Liveness::Lines, &mut |_| ())
         };
-        let private = self.private_with(WithoutCopy::RealFiles);
-        let ended = run_privately(private.as_ref(), &mut command, None, list);
-        let text = ended.map(|ended| ended.stdout_text()).unwrap_or_default();
+        let text = run_privately(self.private.as_ref(), &mut command, None, list)?.stdout_text();
         let names = text.lines().filter_map(|line| line.strip_suffix(": test"));
-        names.map(str::to_owned).collect()
+        Ok(names.map(str::to_owned).collect())
     }
 }
 
