@@ -13,7 +13,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 const N_ROUNDS: usize = 3;
-/// The numbers of executions of a short test, and of the long one.
+/// The numbers of executions of a short test, and of a long one.
 const N_SHORT: u32 = 500;
 const N_LONG: u32 = 30;
 /// The unit of the times in proc_pid_stat(5).
@@ -29,6 +29,9 @@ path = "subject.rs"
 [dependencies]
 loom = { version = "=0.7.2", optional = true }
 shuttle = { version = "=0.9.9", optional = true }
+tokio = { version = "1", features = ["macros", "rt", "sync", "time"] }
+tracing = { version = "0.1", default-features = false, features = ["std"] }
+tracing-subscriber = { version = "0.3", default-features = false, features = ["fmt", "std"] }
 "#;
 
 fn main() -> Result<()> {
@@ -36,22 +39,24 @@ fn main() -> Result<()> {
     std::fs::create_dir_all(&package)?;
     std::fs::write(package.join("Cargo.toml"), MANIFEST)?;
     std::fs::write(package.join("subject.rs"), include_str!("subject.rs"))?;
+    std::fs::write(package.join("cluster.rs"), include_str!("cluster.rs"))?;
     std::env::set_current_dir(package)?;
     let plain = build("")?;
     let loom = build("loom")?;
     let shuttle = build("shuttle")?;
 
     println!("| test | plain | `--explore` | loom | shuttle |\n| --- | --- | --- | --- | --- |");
-    for test in ["tiny", "locks", "store", "long"] {
+    for test in ["tiny", "locks", "store", "long", "cluster"] {
+        let is_long = matches!(test, "long" | "cluster");
         let mut rounds = Vec::new();
         for _ in 0..N_ROUNDS {
-            let n_executions = if test == "long" { N_LONG } else { N_SHORT };
+            let n_executions = if is_long { N_LONG } else { N_SHORT };
             let mut rates = vec![
                 plain_rate(&plain, test, n_executions)?,
                 explore_rate(test, n_executions)?,
             ];
-            // The long test is beyond loom's limit on steps, and would take shuttle minutes.
-            if test != "long" {
+            // A long test is beyond loom's limit on steps, and would take shuttle minutes.
+            if !is_long {
                 rates.extend([checker_rate(&loom, test)?, checker_rate(&shuttle, test)?]);
             }
             rounds.push(rates);

@@ -1,5 +1,8 @@
 //! The tests that every tool runs. A feature chooses the threads and locks, and the way to repeat a test.
 
+#[cfg(not(any(feature = "loom", feature = "shuttle")))]
+mod cluster;
+
 use std::collections::BTreeMap;
 #[cfg(not(any(feature = "loom", feature = "shuttle")))]
 use std::{sync, thread};
