@@ -274,6 +274,8 @@ pub(crate) struct Plan {
     pub(crate) may_rest: bool,
     /// `true` if the execution ends once its state repeats (`execution/repetition.rs`).
     pub(crate) seeks_repetition: bool,
+    /// `true` if the test counts as waiting for as long as it stays in one call, and has no deadline of its own.
+    pub(crate) watches_call: bool,
     /// `true` if the test may wait for days while timers fire.
     pub(crate) is_patient: bool,
     /// The number of times that the time slice of a policy is doubled.

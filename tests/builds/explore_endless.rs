@@ -85,6 +85,23 @@ fn a_ticker_keeps_no_test_alive_but_may_end_a_long_wait() {
 }
 
 #[test]
+fn a_call_that_only_counts_the_beats_of_a_ticker_has_two_days_to_return() {
+    let tests = r#"
+    pub fn count_beats(n_max: u64) {
+        let (beats, inbox) = mpsc::channel();
+        thread::spawn(move || while beats.send(()).is_ok() { thread::sleep(Duration::from_secs(10)) });
+        let n_beats = Mutex::new(0);
+        while *n_beats.lock().unwrap() < n_max { inbox.recv().unwrap(); *n_beats.lock().unwrap() += 1 }
+    }
+    #[test] fn for_ever() { count_beats(u64::MAX) }
+    #[test] fn for_a_day() { count_beats(8_640) }"#;
+    explore("beats", tests, &["--steps=400000"])
+        .assert_exit(1, "test for_ever ... FAILED")
+        .assert_exit(1, "48 hours of simulated time")
+        .assert_exit(1, "test for_a_day ... ok");
+}
+
+#[test]
 fn the_beginning_and_the_end_of_a_long_test_are_searched() {
     let tests = "
     #[test] fn announces_first() {

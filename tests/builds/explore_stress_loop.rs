@@ -63,6 +63,15 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
 }
 
 #[test]
+fn a_panic_of_any_thread_fails_a_program() {
+    let package = package("program", "");
+    let main =
+        r#"fn main() { beside(|| _ = thread::spawn(|| assert!(!is_plain(), "stray")).join()) }"#;
+    package.write("src/main.rs", format!("{HEAD}{main}"));
+    package.run(&["run", "--explore"]).assert_exit(1, "stray");
+}
+
+#[test]
 fn a_real_timeout_fails_nothing_and_some_tests_get_no_loop() {
     let tests = r#"
     #[test] fn times_out() {

@@ -71,7 +71,7 @@ pub struct Exploration {
 /// The result of running a test several times without the scheduler.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct StressLoop {
-    /// The number of runs that have ended.
+    /// The number of runs, of which the last may have been cut short.
     pub(crate) n_runs: u64,
     /// The failure of the last one.
     pub(crate) failure: Option<Box<Failure>>,

@@ -179,9 +179,10 @@ pub fn explore(
         let Some(mut result) = unsettled.remove(&test.id) else {
             continue;
         };
-        stress_loop::settle(&search.job_for(test), &mut plain_runs, options, &mut result);
+        let job = search.job_for(test);
+        stress_loop::settle(&job, &mut plain_runs, options, &mut result);
         if let Some(n_tried) = n_tried_in_vain(&result) {
-            plain_runs.judge(test, &mut result, n_tried);
+            plain_runs.judge(&job, &mut result, n_tried);
         }
         if !search.makes_update(&result) {
             on_event(ExploreEvent::Finished(&mut result));

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use super::RunOptions;
+use super::{Job, RunOptions, stress_loop};
 use crate::build::instrument::OPTIONS_VARIABLE;
 use crate::build::launcher::{LAUNCHER, launcher_variables, without_scheduler};
 use crate::discover::{FoundModel, LIST_LIMITS};
@@ -71,9 +71,15 @@ impl<'a> PlainRuns<'a> {
     }
 
     /// Corrects the result of a test that passed under none of `n_tried` schedules.
-    pub(super) fn judge(&mut self, test: &FoundModel, result: &mut TestResult, n_tried: u64) {
-        let noun = test.subject().noun();
-        let (reason, text) = match self.run_alone(test, &mut result.cpu_ms) {
+    pub(super) fn judge(&mut self, job: &Job<'_>, result: &mut TestResult, n_tried: u64) {
+        let (test, noun) = (job.model, job.model.subject().noun());
+        let plain = match self.run_alone(test, &mut result.cpu_ms) {
+            Plain::Passes if job.loops && stress_loop::fails_too(test, result, self.options) => {
+                Plain::Fails
+            }
+            plain => plain,
+        };
+        let (reason, text) = match plain {
             Plain::Passes => (
                 Some(Unexplored::FailsOnlyWhenScheduled),
                 format!(

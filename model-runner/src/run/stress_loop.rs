@@ -15,6 +15,7 @@ use crate::protocol::explore_result::WORK_MAX;
 use crate::protocol::failure::{Diagnosis, Failure, FailureKind};
 use crate::protocol::note::Note;
 use crate::protocol::step::StepKind;
+use crate::protocol::subject::Subject;
 use crate::protocol::verdict::Verdict;
 use crate::results::model_run::ModelRun;
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
@@ -34,15 +35,41 @@ const N_SLOW_EXECUTIONS: u64 = 200;
 /// The lower-case words in which `std` and tokio report a timeout.
 const TIMEOUT_WORDS: [&str; 3] = ["elapsed(", "timeout", "timed out"];
 
+/// The extent of a loop, and what fails it.
+#[derive(Clone, Copy)]
+struct Loop {
+    n_runs: u64,
+    time: Duration,
+    /// `true` if any panic is a failure, as for a program that has caught none in its search.
+    counts_any_panic: bool,
+}
+
+impl Loop {
+    fn after(run: &ModelRun) -> Loop {
+        let search = run.exploration.result.unwrap_or_default();
+        Loop {
+            n_runs: search.n_plain_runs,
+            time: TIME_MIN.max(Duration::from_millis(run.exploration.cpu_ms / TIME_DIVISOR)),
+            counts_any_panic: run.subject == Subject::Program && !search.bears_panics,
+        }
+    }
+}
+
 /// Runs the loop that a search has asked for, unless that has failed.
 pub(super) fn follow_search(test: &FoundModel, run: &mut ModelRun, options: &RunOptions) {
-    let exploration = &mut run.exploration;
-    let n_runs = exploration.result.unwrap_or_default().n_plain_runs;
     let is_open = matches!(run.verdict, Verdict::Sampled(_) | Verdict::CutOff { .. });
-    if is_open && exploration.unsupported.is_none() && !test.binary.lacks_runner {
-        let time = TIME_MIN.max(Duration::from_millis(exploration.cpu_ms / TIME_DIVISOR));
-        exploration.stress_loop = repeat(test, (n_runs, time), options, &mut exploration.cpu_ms);
+    if is_open && run.exploration.unsupported.is_none() && !test.binary.lacks_runner {
+        run.exploration.stress_loop =
+            repeat(test, Loop::after(run), options, &mut run.exploration.cpu_ms);
     }
+}
+
+/// Returns `true` if a test that no schedule passes, but one plain run has, fails in a loop of those.
+pub(super) fn fails_too(test: &FoundModel, result: &mut TestResult, options: &RunOptions) -> bool {
+    let done = repeat(test, Loop::after(&result.run), options, &mut result.cpu_ms);
+    result.run.exploration.stress_loop.n_runs += done.n_runs;
+    done.failure
+        .is_some_and(|failure| !may_be_timeout(&failure, None))
 }
 
 /// Corrects the result of a test that has failed in its loop. No other test may run meanwhile.
@@ -81,12 +108,12 @@ pub(super) fn settle(
 
     let ordinary = plain_runs.in_ordinary_build(job.model);
     let test = ordinary.as_ref().unwrap_or(job.model);
-    let again = repeat(
-        test,
-        (N_CONFIRMING_RUNS, CONFIRMING_TIME),
-        options,
-        &mut result.cpu_ms,
-    );
+    let longer = Loop {
+        n_runs: N_CONFIRMING_RUNS,
+        time: CONFIRMING_TIME,
+        ..Loop::after(&result.run)
+    };
+    let again = repeat(test, longer, options, &mut result.cpu_ms);
     let build = if ordinary.is_some() {
         " in the build of `cargo test`"
     } else {
@@ -98,8 +125,8 @@ pub(super) fn settle(
             result.run.failure = Some(*failure);
             result.run.notes.clear();
             format!(
-                "the {noun} failed in run {} without the scheduler, and alone in run {}{build}. There is no replay, because no \
-                 schedule fails: the race may be in plain memory, in weak ordering, or inside a library that only --also explores",
+                "the {noun} failed in run {} without the scheduler, and alone in run {}{build}. There is no replay, because the \
+                 search has not found it: the race may be very rare, in plain memory, or inside a library that only --also explores",
                 seen.n_runs, again.n_runs
             )
         }
@@ -165,13 +192,9 @@ fn panics_alike(plain: &Failure, scheduled: &Failure) -> bool {
     lines.any(|(file, line)| place.starts_with(&format!("{file}:{line}:")))
 }
 
-/// Runs a test until it fails, at most `n_runs` times and for about `time`.
-fn repeat(
-    test: &FoundModel,
-    (n_runs, time): (u64, Duration),
-    options: &RunOptions,
-    cpu_ms: &mut u64,
-) -> StressLoop {
+/// Runs a test until it fails, or the loop is over.
+fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u64) -> StressLoop {
+    let Loop { n_runs, time, .. } = extent;
     let began = Instant::now();
     let mut done = StressLoop::default();
     while done.n_runs < n_runs
@@ -190,44 +213,45 @@ fn repeat(
             break;
         };
         *cpu_ms += ended.cpu_ms;
-        let (kind, message) = match &ended.ending {
-            Termination::Ended(status) if status.success() => {
-                done.n_runs += 1;
-                continue;
-            }
-            Termination::Ended(status) => match (status.code(), ended.first_panic()) {
-                (None, _) => (
-                    FailureKind::Signal,
-                    format!("the process crashed with {status}"),
-                ),
-                (Some(_), Some(panic)) => (FailureKind::Panic, panic),
-                (Some(_), None) => (
-                    FailureKind::Exit,
-                    format!("the process ended with {status}"),
-                ),
-            },
-            Termination::Stopped(Stop::Silent { .. }) => (
-                FailureKind::Deadlock,
-                "deadlock! every thread waits, and nothing can wake one".to_owned(),
-            ),
-            _ => break,
-        };
         done.n_runs += 1;
-        done.failure = Some(Box::new(failure(kind, message, done.n_runs, &ended)));
+        done.failure = symptom(&ended, extent).map(|(kind, message)| {
+            Box::new(Failure {
+                kind,
+                message,
+                execution: done.n_runs,
+                diagnosis: Diagnosis {
+                    output: without_harness(&ended.stdout_text()).to_owned() + &ended.stderr_text(),
+                    ..Diagnosis::default()
+                },
+                ..Failure::default()
+            })
+        });
     }
     done
 }
 
-fn failure(kind: FailureKind, message: String, execution: u64, ended: &Ended) -> Failure {
-    Failure {
-        kind,
-        message,
-        execution,
-        diagnosis: Diagnosis {
-            output: without_harness(&ended.stdout_text()).to_owned() + &ended.stderr_text(),
-            ..Diagnosis::default()
-        },
-        ..Failure::default()
+/// Returns the way in which a run has failed, if it has. A limit on time or memory fails nothing.
+fn symptom(ended: &Ended, extent: Loop) -> Option<(FailureKind, String)> {
+    let panic = ended
+        .first_panic()
+        .map(|message| (FailureKind::Panic, message));
+    match &ended.ending {
+        Termination::Ended(status) if status.code().is_none() => Some((
+            FailureKind::Signal,
+            format!("the process crashed with {status}"),
+        )),
+        Termination::Ended(status) if !status.success() => panic.or_else(|| {
+            Some((
+                FailureKind::Exit,
+                format!("the process ended with {status}"),
+            ))
+        }),
+        _ if extent.counts_any_panic && panic.is_some() => panic,
+        Termination::Stopped(Stop::Silent { .. }) => Some((
+            FailureKind::Deadlock,
+            "deadlock! every thread waits, and nothing can wake one".to_owned(),
+        )),
+        _ => None,
     }
 }
 

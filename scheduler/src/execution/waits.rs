@@ -8,7 +8,7 @@ use crate::sys;
 
 /// The virtual time for which the test's thread may wait while timers keep firing, and the number
 /// of timers after which that counts as a hang.
-pub(super) const WAIT_MAX_NS: u64 = 600 * 1_000_000_000;
+pub(crate) const WAIT_MAX_NS: u64 = 600 * 1_000_000_000;
 const TIMERS_MAX: u32 = 1_000;
 /// The virtual time beyond which a timer is taken never to fire: one day.
 const NEVER_NS: u64 = 86_400 * 1_000_000_000;
@@ -39,6 +39,9 @@ impl Execution {
         let deadline_ns = deadline_ns.filter(|_| me > 0 || !self.is_pair());
         if deadline_ns.is_some() && self.is_under_test(me) {
             self.require_running_clock();
+        }
+        if deadline_ns.is_some() && self.shared.plan.watches_call && self.is_test_thread(me) {
+            self.reset_watchdog();
         }
         let address = if let Wait::Futex(address) = wait {
             address
@@ -89,7 +92,10 @@ impl Execution {
     /// Notes that a thread runs the code under test. Only the test's own function counts, and not a
     /// task that shares its thread.
     pub(super) fn note_progress(&mut self, me: usize) {
-        if self.is_test_thread(me) && self.top(me).task == 0 {
+        if self.is_test_thread(me)
+            && self.top(me).task == 0
+            && (!self.shared.plan.watches_call || self.runs_only_test_code(me))
+        {
             self.reset_watchdog();
         }
     }
@@ -292,6 +298,7 @@ impl Execution {
                 self.sleep_until(deadline_ns);
             }
             None if is_open => self.stop(Stop::WaitsOutside),
+            None if is_stalled && self.shared.plan.watches_call => self.stop(Stop::Ticks),
             None if is_stalled => self.stop(Stop::OnlyTimers),
             None => self.stop(Stop::Deadlock),
         }

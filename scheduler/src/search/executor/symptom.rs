@@ -162,7 +162,7 @@ impl Symptom {
                 format!("{subject} never ends: its threads spin or wait, and nothing changes")
             }
             Kind::Ticks => {
-                format!("{subject} never ends: only timers keep it running, and nothing changes")
+                format!("{subject} never ends: only timers keep it running")
             }
             Kind::Killed(signal, None) => format!("the process died of {}", signal_name(*signal)),
             Kind::Killed(signal, Some(last)) => {

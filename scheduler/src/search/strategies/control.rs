@@ -32,6 +32,7 @@ impl Search<'_> {
             origin,
             self.totals.n_truncated,
         );
+        self.coverage.has_failed = true;
         self.conclude(&conclusion);
         self.oracle.runs.deadline = self.oracle.runs.deadline.max(deadline);
 

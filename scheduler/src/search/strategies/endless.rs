@@ -5,7 +5,9 @@
 //! extreme orders, since a race at shutdown is in no beginning.
 
 use super::plans::N_EXTREME;
+use super::stages::NO_LIMIT_SHIFT;
 use super::{Halt, Search};
+use crate::execution::WAIT_MAX_NS;
 use crate::search::base::token::Schedule;
 use crate::search::executor::run::{Ending, Run};
 use crate::shared::{Plan, Repetition, Rest};
@@ -51,6 +53,40 @@ impl Search<'_> {
             }
             _ => Ok(run.outcome.repetition == Repetition::Possible && !is_program),
         }
+    }
+
+    /// Fails if a test stays in one call for days, while timers of other threads wake it. Its state may well move, as the
+    /// count of a spinner does, so only running for all that time tells it from a lease.
+    pub(super) fn watch_call(&mut self, first: &Run) -> Result<(), Halt> {
+        let is_timed = first.outcome.now_ns > WAIT_MAX_NS;
+        if first.ending != Ending::Steps || !is_timed || self.settings.subject == Subject::Program {
+            return Ok(());
+        }
+        let plan = Plan {
+            watches_call: true,
+            limit_shift: NO_LIMIT_SHIFT,
+            counted_steps_max: first.outcome.counted_steps(),
+            ..first.schedule.plan
+        };
+        let short = self
+            .oracle
+            .run(&Schedule::of(plan))
+            .ok_or(Halt::OutOfTime)?;
+        if short.ending != Ending::Ticks {
+            return Ok(());
+        }
+        let patient = Schedule::of(Plan {
+            is_patient: true,
+            counted_steps_max: self.budget.steps,
+            ..plan
+        });
+        let patient = self.oracle.run(&patient).ok_or(Halt::OutOfTime)?;
+        if patient.ending != Ending::Ticks {
+            return Ok(());
+        }
+        self.oracle.simulated_ns = patient.outcome.now_ns;
+        let failed = self.oracle.run(&short.schedule).ok_or(Halt::OutOfTime)?;
+        Err(Halt::Failed(Box::new(failed)))
     }
 
     /// Runs the extreme orders for longer than the first execution, as long as they reach the test's end.

@@ -102,6 +102,9 @@ impl Search<'_> {
         let repetition = self.may_repeat(first);
         let is_stuck = is_concurrent && matches!(repetition, Err(Halt::Failed(_)));
         self.coverage.may_repeat = is_stuck || repetition?;
+        if !is_stuck {
+            self.watch_call(first)?;
+        }
         self.totals.wants_more = !first.outcome.was_waiting && !self.coverage.may_repeat;
         // A test may compute for a long time between two steps.
         let work_per_step = (first.outcome.work() / first.outcome.counted_steps()).max(1);

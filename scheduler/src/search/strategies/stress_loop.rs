@@ -20,6 +20,8 @@ const NS_PER_WORK: u64 = 1_000;
 const ONE_RUN_WORK: u64 = 4_000_000;
 /// The cost of a run that even the smallest search can afford.
 const CHEAP_RUN_WORK: u64 = 30_000;
+/// The number of runs of a test that no schedule has passed, before the scheduler gets the blame.
+const N_RUNS_AFTER_FAILURE: u64 = 50;
 /// The possible numbers of runs. Work varies a little with dates and ports, which should not change the result.
 const N_RUNS: [u64; 9] = [500, 200, 100, 50, 20, 10, 5, 2, 1];
 
@@ -47,6 +49,9 @@ impl Search<'_> {
         // Nothing undoes what a test tells another process, and a server never ends.
         let is_harmless = !coverage.seen.has(Seen::PROCESS) && !coverage.has_rested;
         let is_wanted = is_thin && is_harmless && self.budget.n_executions.is_none();
+        if is_wanted && coverage.has_failed {
+            return N_RUNS_AFTER_FAILURE;
+        }
         let Some(plain_work) = coverage.plain_work.filter(|_| is_wanted) else {
             return 0;
         };

@@ -49,6 +49,8 @@ pub(super) struct Coverage {
     pub(super) has_further_runtime: bool,
     /// `true` if an execution has passed although another process had one of its ports.
     pub(super) copes_with_taken_port: bool,
+    pub(super) has_panicked: bool,
+    pub(super) has_failed: bool,
     /// `true` if a program has come to rest.
     pub(super) has_rested: bool,
     pub(super) n_sampled: u64,
@@ -222,6 +224,7 @@ impl Search<'_> {
             wants_more: self.totals.wants_more,
             n_unswept_sites: self.coverage.n_unswept_sites.unwrap_or(0),
             n_plain_runs: self.n_plain_runs(),
+            bears_panics: self.coverage.has_panicked,
         };
         let mut line =
             protocol::end_line(self.settings, runs.n_executions, runs.started, conclusion);
