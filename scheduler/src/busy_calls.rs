@@ -7,6 +7,16 @@ const N_CALLS: usize = 8;
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct BusyCalls([(u32, usize); N_CALLS]);
 
+/// The workspace's call below which a dependency has computed for the longest time without a step.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Computation {
+    /// The return address of that call, and an address in its callee or 0.
+    pub(crate) call: usize,
+    pub(crate) callee: usize,
+    /// The number of function calls in its long stretches.
+    pub(crate) n_calls: u64,
+}
+
 impl BusyCalls {
     /// Returns the return addresses of the calls that have a tenth of the samples, the busiest first.
     pub(crate) fn busiest(mut self) -> impl Iterator<Item = usize> {

@@ -4,13 +4,15 @@
 mod events;
 mod scenarios;
 mod seen;
+mod sets;
 
 use std::sync::atomic::AtomicBool;
 
 pub(crate) use self::events::{Actor, Event, EventKind, LockEvent, Site, apply_observed};
 pub(crate) use self::scenarios::{ListText, ScenarioLog, ScenarioPlan};
 pub(crate) use self::seen::Seen;
-use crate::busy_calls::BusyCalls;
+pub(crate) use self::sets::{CodeAddresses, HashBits};
+use crate::busy_calls::{BusyCalls, Computation};
 use crate::changes::Changes;
 use crate::faults::{FaultLog, FaultPlan};
 use crate::known_functions::RollCall;
@@ -28,14 +30,10 @@ pub(crate) const EVENTS_MAX: usize = 1 << 14;
 pub(crate) const FRAMES_MAX: usize = 160;
 /// The number of threads that one execution may start.
 pub(crate) const THREADS_MAX: usize = 1_024;
-/// The size of a [`HashBits`], in words.
-const HASH_WORDS: usize = 1 << 11;
 /// The number of calls that are known to take a lock.
 const ACQUISITIONS_MAX: usize = 1 << 13;
 /// The day of a plan that asks for the real date.
 pub(crate) const REAL_DAY: u16 = u16::MAX;
-/// The number of addresses that one note is made from.
-const NOTED_MAX: usize = 32;
 
 /// The whole shared memory.
 pub(crate) struct Shared {
@@ -100,61 +98,6 @@ impl Shared {
         self.meetings.clear();
         self.guards_across_joins.clear();
         self.acquisitions.n_calls = 0;
-    }
-}
-
-/// A set of hashes with one bit for each, so it may seem to hold some that were never added.
-pub(crate) struct HashBits(pub(crate) [u64; HASH_WORDS]);
-
-impl HashBits {
-    pub(crate) fn contains(&self, hash: u64) -> bool {
-        self.0[hash as usize / 64 % HASH_WORDS] & (1 << (hash % 64)) != 0
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.0.iter().all(|word| *word == 0)
-    }
-
-    pub(crate) fn insert(&mut self, hash: u64) {
-        self.0[hash as usize / 64 % HASH_WORDS] |= 1 << (hash % 64);
-    }
-
-    /// Returns the number of hashes that `other` lacks.
-    pub(crate) fn count_without(&self, other: &HashBits) -> u64 {
-        let words = self.0.iter().zip(&other.0);
-        words
-            .map(|(own, other)| u64::from((own & !other).count_ones()))
-            .sum()
-    }
-
-    pub(crate) fn clear(&mut self) {
-        self.0.fill(0);
-    }
-}
-
-/// A small set of addresses in the test's code.
-pub(crate) struct CodeAddresses {
-    n_addresses: usize,
-    addresses: [usize; NOTED_MAX],
-    /// `true` if an address found no room.
-    pub(crate) is_cut: bool,
-}
-
-impl CodeAddresses {
-    pub(crate) fn all(&self) -> &[usize] {
-        &self.addresses[..self.n_addresses]
-    }
-
-    pub(crate) fn add(&mut self, address: usize) {
-        if self.all().contains(&address) {
-            return;
-        }
-        if self.n_addresses == NOTED_MAX {
-            self.is_cut = true;
-        } else {
-            self.addresses[self.n_addresses] = address;
-            self.n_addresses += 1;
-        }
     }
 }
 
@@ -493,6 +436,7 @@ pub(crate) struct Outcome {
     pub(crate) is_impossible: bool,
     /// The number of function calls, which shows that a long computation is still running.
     pub(crate) n_calls: u64,
+    pub(crate) computation: Computation,
     /// The number of steps at which more than one thread could run.
     pub(crate) n_choices: u64,
     pub(crate) n_preemptions: u32,

@@ -70,6 +70,11 @@ impl Outcome {
         }
     }
 
+    /// Returns `true` if one call's computation is most of the work.
+    pub(crate) fn mostly_computes(&self) -> bool {
+        2 * (self.computation.n_calls / CALLS_PER_UNIT) > self.work()
+    }
+
     pub(crate) fn counted_steps(&self) -> u64 {
         match self.set_up {
             Some(set_up) => self.total_counted_steps() - set_up.counted_steps,

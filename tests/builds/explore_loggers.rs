@@ -1,4 +1,5 @@
-//! Tests that a logger takes no steps, except in its calls back into the workspace.
+//! Tests that a logger takes no steps, except in its calls back into the workspace, and that another costly
+//! dependency is named.
 
 use super::explore_build_steps::run_in_user;
 use super::harness::Scratch;
@@ -40,23 +41,43 @@ fn beside(work: impl Fn() + Sync) { thread::scope(|scope| { scope.spawn(&work); 
     });
 }"#;
 
-#[test]
-fn a_logger_has_no_steps_but_its_callbacks_have() {
-    let top = Scratch::new("explore-loggers");
+/// Returns a package `user` with one dependency from git, which is so no part of its workspace.
+fn with_dependency(name: &str, (dependency, source): (&str, &str), tests: &str) -> Scratch {
+    let top = Scratch::new(name);
     let manifest = format!(
-        "package = {{ name = 'user', edition = '2021' }}\nworkspace = {{}}\ndependencies.env_logger.git = 'file://{}/logger'",
+        "package = {{ name = 'user', edition = '2021' }}\nworkspace = {{}}\ndependencies.{dependency}.git = 'file://{}/other'",
         top.0.display()
     );
     top.write("user/Cargo.toml", manifest)
-        .write("user/src/lib.rs", TESTS)
+        .write("user/src/lib.rs", tests)
         .write(
-            "logger/Cargo.toml",
-            "package = { name = 'env_logger', edition = '2021' }",
+            "other/Cargo.toml",
+            format!("package = {{ name = '{dependency}', edition = '2021' }}"),
         )
-        .write("logger/src/lib.rs", LOGGER);
-    let commit = "cd logger; git init -q; git add .; git -c user.name=test -c user.email=test@localhost commit -qm logger";
+        .write("other/src/lib.rs", source);
+    let commit = "cd other; git init -q; git add .; git -c user.name=test -c user.email=test@localhost commit -qm other";
     bash(&top, commit).assert_exit(0, "");
+    top
+}
 
+#[test]
+fn a_call_that_leaves_few_executions_is_named() {
+    let source = "static CACHE: std::sync::Mutex<u64> = std::sync::Mutex::new(0);
+    pub fn resolve() { fill() }
+    fn fill() { let mut cache = CACHE.lock().unwrap(); for n in 0..500_000_u64 { *cache ^= n.pow(2) } }";
+    let tests = "#[test] fn traces() {
+        let n = std::sync::Mutex::new(0);
+        std::thread::scope(|scope| { scope.spawn(|| *n.lock().unwrap() += 1); *n.lock().unwrap() += 1 });
+        symbols::resolve();
+    }";
+    let top = with_dependency("explore-costly-call", ("symbols", source), tests);
+    run_in_user(&top, r#""$TOOL" test --explore --lib"#)
+        .assert_exit(0, "most of its time in `symbols::resolve` at src/lib.rs:4");
+}
+
+#[test]
+fn a_logger_has_no_steps_but_its_callbacks_have() {
+    let top = with_dependency("explore-loggers", ("env_logger", LOGGER), TESTS);
     run_in_user(&top, r#""$TOOL" test --explore --lib"#)
         .assert_exit(1, "test logs_a_lot ... ok")
         .assert_exit(1, "test logs_under_its_lock ... FAILED")

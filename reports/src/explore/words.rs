@@ -235,7 +235,13 @@ pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
     for kind in &WARNINGS {
         notes.extend(warning(report, TestStatus::Ok, kind));
     }
-    for topic in ["real-timeout", "timed-loop", "unswept-sites", "few-set-ups"] {
+    for topic in [
+        "real-timeout",
+        "costly-call",
+        "timed-loop",
+        "unswept-sites",
+        "few-set-ups",
+    ] {
         notes.extend(warning(
             report,
             TestStatus::Ok,

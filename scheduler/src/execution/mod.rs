@@ -113,6 +113,8 @@ pub(crate) struct Execution {
     next_check_of_work: u64,
     /// The number of steps that waits for timers count as.
     n_timer_steps: u64,
+    /// The number of function calls before the last step.
+    n_earlier_calls: u64,
     watchdog: waits::Watchdog,
     window: repetition::Window,
     pub(crate) clock: Clock,
@@ -187,6 +189,7 @@ impl Execution {
             n_timers_in_cycle: 0,
             objects: objects::Objects::default(),
             n_timer_steps: 0,
+            n_earlier_calls: 0,
             settles_since: None,
             options: Vec::new(),
             n_waits: 0,

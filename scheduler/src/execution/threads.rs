@@ -369,6 +369,7 @@ impl Execution {
         } else {
             self.sampler.reaches(me, site);
         }
+        self.measure_computation(me);
         self.threads[me].last_site = site;
         self.threads[me].last_workspace_call = workspace_call;
         if n_steps.is_multiple_of(SAMPLE_STEPS) {

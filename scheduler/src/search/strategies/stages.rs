@@ -50,6 +50,10 @@ impl Search<'_> {
         let first = self.measure()?;
         self.end_dry_run(&first);
         self.coverage.plain_work = plain_work(&first);
+        self.coverage.computation = first
+            .outcome
+            .mostly_computes()
+            .then_some(first.outcome.computation);
         if first.scenario_run.is_some() && first.ending == Ending::Passed {
             self.search_scenarios(&first)?;
             return self.try_regressions(later);

@@ -9,7 +9,7 @@ use crate::search::executor::run::Run;
 use crate::shared::Seen;
 
 /// The number of whole executions from which a search that has nothing left to try needs no loop.
-const N_THOROUGH: u64 = 100;
+pub(super) const N_THOROUGH: u64 = 100;
 /// The part of the search's work that the loop may cost.
 const LOOP_DIVISOR: u64 = 5;
 /// The work of starting a process on a private copy, and the factor by which a test is faster without the scheduler.

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Search;
+use super::stress_loop::N_THOROUGH;
 use super::systematic::Searched;
+use crate::busy_calls::Computation;
 use crate::explore_result::{ExploreResult, SearchEnd};
 use crate::json::json;
 use crate::search::base::notes::{Listing, NONDETERMINISM, Note};
@@ -51,6 +53,8 @@ pub(super) struct Coverage {
     pub(super) copes_with_taken_port: bool,
     pub(super) has_panicked: bool,
     pub(super) has_failed: bool,
+    /// The computation that costs most of the first execution.
+    pub(super) computation: Option<Computation>,
     /// `true` if a program has come to rest.
     pub(super) has_rested: bool,
     pub(super) n_sampled: u64,
@@ -312,6 +316,21 @@ impl Search<'_> {
         Conclusion::new(verdict, notes)
     }
 
+    /// Returns the note on a call that has left the test few executions.
+    fn costly_call(&mut self) -> Option<Note> {
+        let Computation { call, callee, .. } = self
+            .coverage
+            .computation
+            .filter(|_| self.totals.n_complete < N_THOROUGH)?;
+        let places = &mut self.oracle.runs.places;
+        let (file, line) = places.place(call)?;
+        let callee = (callee != 0).then(|| places.function(callee));
+        Some(Note::CostlyCall {
+            place: format!("{file}:{line}"),
+            callee,
+        })
+    }
+
     fn notes(&mut self) -> Vec<Note> {
         let seen = self.coverage.seen;
         let is_bounded = self.settings.search.preemptions.is_some();
@@ -406,6 +425,7 @@ impl Search<'_> {
             false => Note::LongLoop,
         };
         notes.extend(self.coverage.long_loop.clone().map(of_loop));
+        notes.extend(self.costly_call());
         notes.extend(self.coverage.long_wait.map(Note::LongWait));
         notes.extend(
             self.coverage
