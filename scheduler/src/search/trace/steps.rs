@@ -199,6 +199,11 @@ impl Rows {
                 .rposition(|row| row.kind == StepKind::Panic && row.actor == main);
             self.rows
                 .truncate(panic_idx.map_or(usize::MAX, |idx| idx + 1));
+            // A thread that keeps waiting in one row may have met a later holder.
+            let n_rows = self.rows.len();
+            for row in &mut self.rows {
+                row.holders.retain(|hold| hold.site < n_rows);
+            }
         }
         self.rows
     }
