@@ -5,19 +5,21 @@
 pub(crate) mod lock_orders;
 mod locks_page;
 mod single_tests;
+mod suites;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use interlock_lints::{Config, Level, find, lints_after, normalised_id};
 use interlock_model_runner::internal::TestLimits;
-use interlock_model_runner::{ModelKind, Suite};
+use interlock_model_runner::Suite;
 use interlock_source::{DeclaredOrder, LockOrder, Sources, UserModel};
 use serde::Deserialize;
 use toml::Spanned;
 
 use self::lock_orders::RawLockOrder;
 use self::single_tests::RawTest;
+use self::suites::{RawSuite, suite};
 use crate::exit_code::UsageError;
 use crate::input::{read_optional, read_text};
 
@@ -107,27 +109,6 @@ struct RawConfig {
 struct RawPackage {
     #[serde(default)]
     lints: BTreeMap<String, String>,
-}
-
-/// A `[[model-suite]]` table: test targets that `cargo interlock model` builds and runs, with their
-/// build options.
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-struct RawSuite {
-    package: String,
-    #[serde(default)]
-    cfg: Vec<String>,
-    #[serde(default)]
-    features: Vec<String>,
-    #[serde(default)]
-    no_default_features: bool,
-    #[serde(default)]
-    test: Vec<String>,
-    #[serde(default)]
-    lib: bool,
-    /// `true` if every test in the suite is treated as a model-checker test. Defaults to `true` if
-    /// a cfg is given.
-    own_tests: Option<bool>,
 }
 
 /// A `[[model]]` table: declarations that describe a library's locks, given inline or in files.
@@ -464,35 +445,6 @@ fn orders_of(written: Vec<RawOrder>, file: &Path) -> Result<Vec<DeclaredOrder>, 
         return Err(bad(file, &format!("the order `{}` {problem}", order.id)));
     }
     Ok(orders)
-}
-
-fn suite(written: RawSuite) -> Suite {
-    let RawSuite {
-        package,
-        cfg,
-        features,
-        no_default_features,
-        test,
-        lib,
-        own_tests,
-    } = written;
-    let takes_every_test = own_tests.unwrap_or(!cfg.is_empty());
-    let kind = if takes_every_test {
-        ModelKind::OwnTest
-    } else {
-        ModelKind::Interlock
-    };
-
-    Suite {
-        package,
-        features,
-        no_default_features,
-        cfgs: cfg,
-        tests: test,
-        lib,
-        kind,
-        ..Suite::default()
-    }
 }
 
 /// Reads the declarations that a `[[model]]` table gives inline or in files. Each text comes with
