@@ -32,6 +32,9 @@ const SEARCH_FACTOR: u64 = 3;
 /// The search for a failure that only needs a slow thread.
 const SLOW_DELAY_NS: u64 = 100_000_000_000;
 const N_SLOW_EXECUTIONS: u64 = 200;
+/// The text with which `std` begins the place of a panic, and the number of lines after it that are read.
+const PANIC_START: &str = " panicked at ";
+const N_PANIC_LINES: usize = 3;
 /// The lower-case words in which `std` and tokio report a timeout.
 const TIMEOUT_WORDS: [&str; 3] = ["elapsed(", "timeout", "timed out"];
 
@@ -173,15 +176,23 @@ fn without_extras<'a>(job: &Job<'a>) -> Job<'a> {
 
 /// Returns `true` if a failure names a timeout, or panics where the test does with slow threads, as in `slowed`.
 fn may_be_timeout(failure: &Failure, slowed: Option<&Failure>) -> bool {
-    let message = failure.message.to_lowercase();
+    // The first lines of the first panic are the test's own words.
+    let (_, panic) = failure
+        .diagnosis
+        .output
+        .split_once(PANIC_START)
+        .unwrap_or_default();
+    let said = Vec::from_iter(panic.lines().skip(1).take(N_PANIC_LINES))
+        .concat()
+        .to_lowercase();
     let is_like_slowed = slowed.is_some_and(|slowed| panics_alike(failure, slowed));
     !matches!(failure.kind, FailureKind::Deadlock | FailureKind::Signal)
-        && (is_like_slowed || TIMEOUT_WORDS.iter().any(|word| message.contains(word)))
+        && (is_like_slowed || TIMEOUT_WORDS.iter().any(|word| said.contains(word)))
 }
 
 /// Returns `true` if the first panic of a plain run is at a line at which an execution has panicked, or if neither has.
 fn panics_alike(plain: &Failure, scheduled: &Failure) -> bool {
-    let Some((_, place)) = plain.diagnosis.output.split_once(" panicked at ") else {
+    let Some((_, place)) = plain.diagnosis.output.split_once(PANIC_START) else {
         return scheduled.kind != FailureKind::Panic;
     };
     let panics = scheduled
