@@ -366,6 +366,7 @@ fn find_models(args: &ModelBuildArgs, find: FindModels<'_>) -> anyhow::Result<Bu
 
     let mut workspace = ModelWorkspace::load(args.manifest_path.as_deref()).map_err(usage)?;
     workspace.flags = args.cargo_flags();
+    workspace.make_scripts_private(model_overlay::instrumentation()?);
     let settings = config::load(&workspace.root)?;
     let request = SuiteRequest {
         packages: args.selection.packages.clone(),

@@ -65,7 +65,6 @@ pub mod internal {
     pub use crate::build::canary::Canary;
     pub use crate::build::instrument::instrument_in;
     pub use crate::build::instrument::lacks_scheduler;
-    pub use crate::build::private_run::PrivateRuns;
     pub use crate::build::recording::private_steps::StepPlan;
     pub use crate::build::recording::{
         RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs,
@@ -108,6 +107,7 @@ pub mod internal {
     };
     pub use crate::stand_ins::overlay_with;
     pub use crate::suite::cargo_flags::{CargoFlags, UsersSelection};
+    pub use crate::suite::instrumented::PrivateRuns;
     pub use crate::suite::platform::SCHEDULED_PLATFORMS;
     pub use crate::suite::target_filter::{TargetFilter, TargetKind};
     pub use interlock_waits::internal::Mode as LockMode;

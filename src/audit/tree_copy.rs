@@ -17,7 +17,7 @@ use super::tree_files::{
     Committed, Content, Extent, Files, content_of, files_at, is_rust, is_setting, normalised,
     working_files,
 };
-use super::vendored::{untracked_configuration, with_original_sources};
+use super::vendored::{copy_variable_files, untracked_configuration, with_original_sources};
 use crate::exit_code::UsageError;
 use crate::git::{command, commit_of, output, repository_root};
 use crate::output::print_stderr;
@@ -201,6 +201,10 @@ impl Origin {
             std::fs::create_dir_all(&above)
                 .and_then(|()| std::fs::write(above.join("config.toml"), configuration.to_string()))
                 .context("failed to write cargo's configuration for a copy")?;
+        }
+        for source in [&self.top, &self.top.join(&self.workspace)] {
+            copy_variable_files(source, &folder.path.with_file_name(""))
+                .context("failed to give a copy your `.env` files")?;
         }
         Ok(folder)
     }

@@ -1,7 +1,7 @@
-//! Gives a copy of a workspace the vendored sources that are not among its files.
+//! Gives a copy of a workspace the vendored sources and the settings that are not among its files.
 //!
 //! A copy has the files that git lists. The vendored crates, and the configuration of cargo that
-//! names them, are often ignored or outside the repository.
+//! names them, are often ignored or outside the repository. So are the variables that choose the tests' database.
 
 use std::path::Path;
 
@@ -39,7 +39,7 @@ pub(super) fn with_original_sources(files: &Files, top: &Path) -> Files {
     edited
 }
 
-/// Returns the sources and profiles that hold in `root` and that no commit has, as a configuration
+/// Returns the sources, profiles, variables and runners that hold in `root` and that no commit has, as a configuration
 /// for the directory above a copy.
 pub(super) fn untracked_configuration(root: &Path) -> Table {
     let (mut merged, home) = (Table::new(), cargo_home());
@@ -59,25 +59,68 @@ pub(super) fn untracked_configuration(root: &Path) -> Table {
         // A broken file is left for cargo to report.
         let text = crate::input::read_text(file).unwrap_or_default();
         let mut table: Table = text.parse().unwrap_or_default();
-        table.retain(|key, _| key == "source" || key == "profile");
-        for folder in source_folders(&mut table) {
-            *folder = normalised(&file.join("../..").join(&folder))
+        table.retain(|key, _| matches!(key, "source" | "profile" | "env" | "target"));
+        let absolute = |path: &mut String| {
+            *path = normalised(&file.join("../..").join(&path))
                 .display()
-                .to_string();
+                .to_string()
+        };
+        source_folders(&mut table).for_each(absolute);
+        keep_only_runners(&mut table, &absolute);
+        for variable in subtables(&mut table, "env") {
+            if variable.remove("relative") == Some(Value::Boolean(true))
+                && let Some(Value::String(path)) = variable.get_mut("value")
+            {
+                absolute(path);
+            }
         }
         merge(&mut merged, table);
     }
     merged
 }
 
+/// Copies the files such as `.env` from the workspace in `root` to the directory `above` a copy. Their readers search upwards.
+pub(super) fn copy_variable_files(root: &Path, above: &Path) -> std::io::Result<()> {
+    for entry in std::fs::read_dir(root)? {
+        let (name, path) = entry.map(|entry| (entry.file_name(), entry.path()))?;
+        if (name == ".env" || name.to_string_lossy().starts_with(".env.")) && path.is_file() {
+            std::fs::copy(path, above.join(name))?;
+        }
+    }
+    Ok(())
+}
+
+/// Removes all settings of platforms but their runners, whose programs get `absolute` paths.
+fn keep_only_runners(table: &mut Table, absolute: &dyn Fn(&mut String)) {
+    for platform in subtables(table, "target") {
+        platform.retain(|key, _| key == "runner");
+        // Cargo cannot merge a list with a string, so each keeps its form.
+        let start = match platform.get_mut("runner") {
+            Some(Value::Array(words)) => words.first_mut(),
+            text => text,
+        };
+        if let Some(Value::String(start)) = start {
+            let rest = start.split_off(start.find(' ').unwrap_or(start.len()));
+            if start.contains(['/', '\\']) {
+                absolute(start);
+            }
+            *start += &rest;
+        }
+    }
+}
+
+fn subtables<'t>(table: &'t mut Table, key: &str) -> impl Iterator<Item = &'t mut Table> + use<'t> {
+    let entries = table
+        .get_mut(key)
+        .and_then(Value::as_table_mut)
+        .into_iter()
+        .flatten();
+    entries.filter_map(|(_, own)| own.as_table_mut())
+}
+
 /// Returns the directories of a configuration's local sources.
 fn source_folders(table: &mut Table) -> impl Iterator<Item = &mut String> {
-    let sources = table.get_mut("source").and_then(Value::as_table_mut);
-    let sources = sources
-        .into_iter()
-        .flatten()
-        .filter_map(|(_, own)| own.as_table_mut());
-    sources
+    subtables(table, "source")
         .flatten()
         .filter_map(|(key, value)| match (key.as_str(), value) {
             ("directory" | "local-registry", Value::String(folder)) => Some(folder),

@@ -218,3 +218,64 @@ fn a_named_test_that_can_have_no_copy_gets_the_real_files_only_on_request() {
     bash(&package, r#"INTERLOCK_REAL_FILES=1 "$TOOL" audit"#).assert_exit(0, "VERIFIED");
     assert_eq!(length(), n_bytes + 2);
 }
+
+#[test]
+fn the_builds_and_listings_of_models_change_no_file() {
+    let package = Scratch::new("explore-model-files");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        std::fs::write("database", "generated").unwrap();
+    }"#;
+    let source = r#"#[test] fn model() {}
+        #[cfg(test)] #[used] #[unsafe(link_section = ".init_array")]
+        static SET_UP: extern "C" fn() = { extern "C" fn set_up() { std::fs::write("report", "").unwrap() } set_up };"#;
+    let manifest = "target.path = '.'\n[[claim]]\nid = 'a'\ntitle = 'A'\ncheck = [{ kind = 'model', model = 'model' }]";
+    package
+        .package(source)
+        .write("build.rs", script)
+        .write("audit.toml", manifest)
+        .write(
+            "interlock.toml",
+            "model-suite = [{ package = 'sample', own-tests = true }]",
+        );
+    let run = |command: &str| bash(&package, &format!("unset CARGO_TARGET_DIR; {command}"));
+
+    run(r#"cargo test && printf mine | tee database report && "$TOOL" audit"#)
+        .assert_exit(4, "1 run");
+    assert_eq!(
+        [package.read("database"), package.read("report")],
+        ["mine"; 2]
+    );
+    run(r#"rm -r target/interlock; "$TOOL" model run"#).assert_exit(0, "");
+    assert_eq!(package.read("database"), "mine");
+}
+
+#[test]
+fn the_tests_of_an_audit_get_the_variables_that_no_commit_has() {
+    let package = Scratch::new("explore-audit-variables");
+    let source = |answer: u8| {
+        format!(
+            r#"pub fn answer() -> u8 {{ {answer} }}
+            #[test] fn answers() {{
+                let has_file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().any(|it| it.join(".env").exists());
+                assert!(has_file && ["OF_RUNNER", "OF_TABLE"].iter().all(|name| std::env::var_os(name).is_some()));
+                assert!(answer() == 1, "wrong answer");
+            }}"#
+        )
+    };
+    let manifest = "target.path = '.'\n[[claim]]\nid = 'a'\ntitle = 'A'\ncheck = [{ kind = 'test', test = 'answers' }]\n\
+                    control = [{ commit = 'HEAD~1', symptom = 'wrong answer' }]";
+    package.package(&source(0)).commit();
+    package
+        .package(&source(1))
+        .write("audit.toml", manifest)
+        .commit();
+    package.write(".env", "").write(
+        ".cargo/config.toml",
+        "env.OF_TABLE = '1'\ntarget.'cfg(unix)'.runner = 'env OF_RUNNER=1'",
+    );
+    for ignored in ["", ".cargo\n.env\n"] {
+        package.write(".git/info/exclude", ignored);
+        bash(&package, r#""$TOOL" audit"#).assert_exit(0, "VERIFIED");
+    }
+}

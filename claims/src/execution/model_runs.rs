@@ -153,13 +153,13 @@ fn build(site: &Site, package: Option<&str>) -> Result<Vec<FoundModel>, String> 
     };
     let suites = suites(&site.workspace, &request, &site.options.suites)
         .map_err(|error| error.to_string())?;
-    let discovery = discover(&site.workspace, &suites, site.options.build);
-    let mut models = discovery.map_err(|error| error.to_string())?.models;
-    let private = site.private_runs().map_err(|error| error.to_string())?;
-    for model in &mut models {
-        model.make_runs_private(private.as_ref());
+    let mut workspace = site.workspace.clone();
+    workspace.make_runs_private(site.private_runs().map_err(|error| error.to_string())?);
+    if let Some(tools) = &site.overlay {
+        workspace.make_scripts_private(tools.clone());
     }
-    Ok(models)
+    let discovery = discover(&workspace, &suites, site.options.build);
+    Ok(discovery.map_err(|error| error.to_string())?.models)
 }
 
 pub(super) fn execution(site: &Site, run: &ModelRun, check: &ModelCheck) -> Execution {

@@ -33,10 +33,9 @@ use cargo_metadata::{Artifact, BuildScript, Message, Package};
 use interlock_source::internal::configured_environment;
 
 use crate::build::instrument::environment::{self, Environment};
-use crate::build::private_run::PrivateRuns;
 use crate::process::private_copy::{PrivateCopies, PrivateCopy};
 use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
-use crate::suite::instrumented::UsersBuild;
+use crate::suite::instrumented::{PrivateRuns, UsersBuild};
 use crate::suite::target_filter::TargetKind;
 use crate::suite::{ModelWorkspace, Suite, SuiteError, configuration_at};
 
@@ -235,6 +234,8 @@ fn run_cargo(
     options: BuildOptions,
 ) -> Result<BuiltSuite, BuildError> {
     let package = workspace.package(&suite.package)?;
+    let private = workspace.for_models_of(&suite.package, options)?;
+    let workspace = private.as_ref().unwrap_or(workspace);
     let prepared = |words: &[&str], options| {
         let mut command = command(words, workspace, package, suite, options);
         if let Some(instrumented) = &workspace.instrumented {
@@ -298,6 +299,7 @@ fn run_cargo(
                         executable: path.into(),
                         program: program.clone(),
                         environment: variables.clone(),
+                        private_runs: workspace.private_runs.clone(),
                         ..TestBinary::default()
                     }));
                 }

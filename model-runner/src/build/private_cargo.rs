@@ -1,4 +1,4 @@
-//! The builds of an audit that are neither the user's own nor instrumented, such as those of old code.
+//! The builds that are neither the user's own nor instrumented, such as those of old code and of models.
 //!
 //! Even in a temporary copy, a build script can reach the user's files by walking up from its `OUT_DIR`. These
 //! builds have no stubs for single steps, so the whole of cargo is one `private_step`.
@@ -9,6 +9,8 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::process::{Command, ExitStatus};
 
+use cargo_metadata::{Package, Target};
+
 use super::files::{lock, shared_folder};
 use super::instrument::scheduler;
 use super::private_step::{self, Step};
@@ -17,6 +19,7 @@ use crate::process::private_copy::{Places, PrivateCopies};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::{Instrumentation, PrivateCargo};
+use crate::suite::test_target::TestTarget;
 
 /// The first argument with which this command runs cargo on a private copy.
 pub(super) const CARGO_ARGUMENT: &str = "--interlock-private-cargo";
@@ -41,6 +44,51 @@ impl ModelWorkspace {
             folder: folder.to_owned(),
         });
         Ok(())
+    }
+
+    /// Keeps the build scripts of models from the user's files. Their build has its own directory, so each would be due.
+    #[doc(hidden)]
+    pub fn make_scripts_private(&mut self, tools: Instrumentation) {
+        self.script_tools = Some(tools);
+    }
+
+    /// Returns the workspace in which the models of a package are built, if that needs a private copy.
+    pub(super) fn for_models_of(
+        &self,
+        package: &str,
+        options: BuildOptions,
+    ) -> io::Result<Option<ModelWorkspace>> {
+        let Some(tools) = self
+            .script_tools
+            .as_ref()
+            .filter(|_| self.private_cargo.is_none())
+        else {
+            return Ok(None);
+        };
+        let target = TestTarget {
+            package: Some(package.to_owned()),
+            ..TestTarget::default()
+        };
+        let folders = self.source_folders(package);
+        let is_built = |own: &&Package| {
+            folders
+                .iter()
+                .any(|folder| own.manifest_path.as_std_path().parent() == Some(folder))
+        };
+        let mut targets = self
+            .packages
+            .iter()
+            .filter(is_built)
+            .flat_map(|own| &own.targets);
+        if !targets.any(Target::is_custom_build) {
+            return Ok(None);
+        }
+        let mut private = self.clone();
+        private.make_builds_private(tools, &self.target, options)?;
+        if private.private_cargo.is_some() {
+            self.make_users_build(&target, options)?;
+        }
+        Ok(Some(private))
     }
 
     /// Returns a command of cargo as this workspace runs it. Its standard streams must be set afterwards.

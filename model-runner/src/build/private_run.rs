@@ -4,7 +4,7 @@
 //! private copy of the user's files.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
 
@@ -16,19 +16,8 @@ use crate::process::child::{Ended, Termination};
 use crate::process::private_copy::{Places, PrivateCopies};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
-use crate::suite::instrumented::Instrumentation;
-
-/// The means to run a workspace's ordinary binaries on a private copy.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct PrivateRuns {
-    /// The scheduler's library.
-    pub(crate) scheduler: PathBuf,
-    /// Cargo's target directory.
-    pub(crate) target: PathBuf,
-    /// `true` if the runs have a bug put back. Their failure counts only beside a pass without it, on the same kind of copy.
-    pub has_bug: bool,
-}
+use crate::suite::instrumented::{Instrumentation, PrivateRuns};
+use crate::suite::platform::Platform;
 
 /// The turn of a process that works on the real files, where the static locks of other tests would not exclude it.
 static REAL_FILES: Mutex<()> = Mutex::new(());
@@ -44,9 +33,11 @@ impl PrivateRuns {
         options: BuildOptions,
     ) -> io::Result<Option<PrivateRuns>> {
         let scheduler = scheduler::install_for_host(workspace, tools, options)?;
+        let runner = Platform::of(&workspace.root, None)?.skipped_runner;
         Ok(scheduler.map(|scheduler| PrivateRuns {
             scheduler,
             target: workspace.cargo_target.clone(),
+            runner,
             has_bug: false,
         }))
     }
@@ -62,6 +53,12 @@ impl PrivateRuns {
         kept: Option<&Path>,
         mut start: impl FnMut(&mut Command) -> Ended,
     ) -> Result<Ended, String> {
+        let mut under_runner = self.runner.split_first().map(|(program, arguments)| {
+            let mut runner = Command::new(program);
+            runner.args(arguments);
+            launched_by(runner, command)
+        });
+        let command = under_runner.as_mut().unwrap_or(command);
         match self.run_on_copy(command, kept, &mut start) {
             Ok(ended) => Ok(ended),
             Err(_) if may_use_real_files() => {
@@ -109,6 +106,14 @@ impl PrivateRuns {
         copy.finish(has_passed || self.has_bug)
             .map_err(io::Error::other)?;
         Ok(ended)
+    }
+}
+
+impl ModelWorkspace {
+    /// Gives each process of this workspace's models a private copy of the user's files.
+    #[doc(hidden)]
+    pub fn make_runs_private(&mut self, private: Option<PrivateRuns>) {
+        self.private_runs = private;
     }
 }
 

@@ -11,7 +11,7 @@ use cargo_metadata::Package;
 
 use crate::build::TestBinary;
 use crate::build::instrument::environment::Environment;
-use crate::build::private_run::PrivateRuns;
+use crate::build::private_run::run_privately;
 use crate::process::child::{self, Limits, Liveness, Termination};
 use crate::protocol::Description;
 use crate::protocol::explore_request::PROGRAM_VARIABLE;
@@ -157,12 +157,6 @@ impl FoundModel {
     #[must_use]
     pub fn build_may_write_files(&self) -> bool {
         (self.binary.users_build.as_ref()).is_some_and(|build| build.may_write_files())
-    }
-
-    /// Gives each run of a model that is not instrumented a private copy of the user's files.
-    #[doc(hidden)]
-    pub fn make_runs_private(&mut self, private: Option<&PrivateRuns>) {
-        self.binary.private_runs = private.cloned();
     }
 
     /// Makes the test run even if it is marked `#[ignore]`.
@@ -443,13 +437,10 @@ fn list_paths(
         .attach_copy(&mut command)
         .map_err(|error| error.to_string())?;
     command.envs(copy.is_some().then_some((LISTING_VARIABLE, "1")));
-    let ended = child::run(
-        &mut command,
-        None,
-        LIST_LIMITS,
-        Liveness::Lines,
-        &mut |_| (),
-    );
+    let list = |command: &mut Command| {
+        child::run(command, None, LIST_LIMITS, Liveness::Lines, &mut |_| ())
+    };
+    let ended = run_privately(binary.private_runs.as_ref(), &mut command, None, list)?;
     copy.map_or(Ok(()), |copy| copy.finish(true))?;
     match &ended.ending {
         Termination::Ended(status) if status.success() => Ok(test_paths(&ended.stdout_text())),

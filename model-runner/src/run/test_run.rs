@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 
 use cargo_metadata::Message;
 
-use crate::build::private_run::{PrivateRuns, run_privately};
+use crate::build::private_run::run_privately;
 use crate::build::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
 use crate::build::{BUILD_DIR_VARIABLE, build_in, env_table};
 use crate::discover::LIST_LIMITS;
@@ -15,6 +15,7 @@ use crate::process::child::{self, Ended, Limits, Liveness, Stop, Termination};
 use crate::run::{KEPT_BYTES, RunOptions};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
+use crate::suite::instrumented::PrivateRuns;
 use crate::suite::test_target::TestTarget;
 
 /// The line that the test harness prints if exactly one test ran and passed.

@@ -108,3 +108,17 @@ pub(crate) struct PrivateCargo {
     /// The tool's directory in cargo's target directory.
     pub(crate) folder: PathBuf,
 }
+
+/// The means to run a workspace's ordinary binaries on a private copy (`build/private_run.rs`).
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PrivateRuns {
+    /// The scheduler's library.
+    pub(crate) scheduler: PathBuf,
+    /// Cargo's target directory.
+    pub(crate) target: PathBuf,
+    /// The user's runner, whose variables may choose the tests' database.
+    pub(crate) runner: Vec<String>,
+    /// `true` if the runs have a bug put back. Their failure counts only beside a pass without it, on the same kind of copy.
+    pub has_bug: bool,
+}

@@ -155,6 +155,10 @@ pub struct ModelWorkspace {
     pub(crate) instrumented: Option<Instrumented>,
     /// `None` if cargo works on the real files.
     pub(crate) private_cargo: Option<instrumented::PrivateCargo>,
+    /// The tools with which a build of models keeps its scripts from the user's files.
+    pub(crate) script_tools: Option<instrumented::Instrumentation>,
+    /// `None` if models that are not instrumented work on the real files.
+    pub(crate) private_runs: Option<instrumented::PrivateRuns>,
     name: String,
     default_members: Vec<String>,
 }
@@ -196,6 +200,8 @@ impl ModelWorkspace {
             overlaid: BTreeMap::new(),
             instrumented: None,
             private_cargo: None,
+            script_tools: None,
+            private_runs: None,
         })
     }
 
