@@ -18,12 +18,18 @@ pub(super) fn outranks(result: &ClaimResult, edit: &Watched) -> bool {
     let watch = &edit.watch;
     let mut undos = result.claim.bugs.iter().filter_map(|bug| bug.by.undo());
     let is_piece = undos.any(|undo| undo.pieces.contains(&watch.function));
+    let mut shown = result
+        .checks
+        .iter()
+        .flat_map(|check| &check.outcome.evidence);
+    let shows_bug = (edit.returned_bug.as_ref())
+        .is_some_and(|bug| shown.any(|it| it.primary.item == bug.primary.item));
     // A claim that holds may be about another line of the function.
     if !result.verdict.kind().holds()
         || !watch.removed_lines.is_empty()
         || edit.returned_bug.is_some()
     {
-        return is_piece && result.verdict == Verdict::Refuted;
+        return (is_piece || shows_bug) && result.verdict == Verdict::Refuted;
     }
 
     let analysed = Vec::from_iter(result.checks.iter().filter(|check| !check.is_executed));

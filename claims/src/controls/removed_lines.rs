@@ -36,6 +36,7 @@ pub(crate) fn removed_lines(
         n_copies_in_file(workspace, &workspace.file(function.span.file).path, line)
     };
 
+    let called = callees(after, std::iter::once(new.path.as_str()));
     let trees = before.trees();
     let trace = Trace::of(&trees, old);
     let own = trace
@@ -71,7 +72,8 @@ pub(crate) fn removed_lines(
             n_kept: n_copies(&new_code, &code),
             n_in_file: n_in_file(after, new, &code),
             also_in: (after.functions().iter())
-                .filter(|it| !it.is_test && it.span.file == new.span.file && *it != new)
+                .filter(|it| !it.is_test && *it != new)
+                .filter(|it| it.span.file == new.span.file || called.contains(&it.path))
                 .filter(|it| n_copies(&key(after.text(it.span)), &code) > 0)
                 .map(|it| bare_name(&it.path).to_owned())
                 .collect(),
@@ -149,7 +151,8 @@ impl Watch {
                     None => self
                         .neighbours(workspace)
                         .filter(|it| !line.was_in(it) && has_grown())
-                        .find(has_it),
+                        .find(has_it)
+                        .or_else(|| self.helper_of_renamed(workspace, line)),
                 },
                 _ => named.iter().copied().filter(|_| has_grown()).find(has_it),
             };
@@ -189,7 +192,21 @@ impl Watch {
             .map(|(_, function)| function)
     }
 
-    /// Returns a function of the same file to which `caller` leaves a line, in place of its replacement.
+    /// Returns a helper that has a line, if its replacement has left the file, and the caller is none that always had it.
+    fn helper_of_renamed<'w>(
+        &self,
+        workspace: &'w Workspace,
+        line: &RemovedLine,
+    ) -> Option<&'w Function> {
+        let replacement = Tokens::of(line.replacement.as_deref()?);
+        if shipped_code(workspace, &self.file).count_alike(&replacement) > 0 {
+            return None;
+        }
+        let mut callers = self.neighbours(workspace).filter(|it| !line.was_in(it));
+        callers.find_map(|caller| self.helper_with(workspace, caller, line))
+    }
+
+    /// Returns a function to which `caller` leaves a line, in place of its replacement.
     fn helper_with<'w>(
         &self,
         workspace: &'w Workspace,
@@ -197,8 +214,9 @@ impl Watch {
         line: &RemovedLine,
     ) -> Option<&'w Function> {
         let called = callees(workspace, std::iter::once(caller.path.as_str()));
-        self.neighbours(workspace).find(|helper| {
+        workspace.functions().iter().find(|helper| {
             helper.path != caller.path
+                && !helper.is_test
                 && !line.was_in(helper)
                 && called.contains(&helper.path)
                 && line.is_back_in(workspace, &[caller, helper])

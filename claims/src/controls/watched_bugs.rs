@@ -1,8 +1,8 @@
-//! The findings that a fix has removed from a function, if no claim rules them out.
+//! The findings that a fix has removed from a function.
 //!
-//! A second, accepted path or a renamed function leaves a fix without a claim. Its bug may come back by other lines than
-//! the old ones, so the watch counts the findings of that kind which lead through its function. The code may have left
-//! the function by then, so it also counts those nearby: in its file, or in the functions that it runs.
+//! A claim rules a bug out only for one function and one build, and some fixes have none. The bug may come back by other
+//! lines than the old ones, so the watch counts the findings of that kind which lead through its function. The code may
+//! have left the function by then, so it also counts those nearby: in its file, or in the functions that it runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -130,14 +130,12 @@ impl<'a> Warnings<'a> {
 
 impl WatchedBug {
     /// Returns the bugs of which the function of a `scope` has fewer paths `after` a fix than it had `before`.
-    /// Those that `is_claimed` are left out.
     pub(crate) fn lost(
         before: &[&Path<'_>],
         (after, scope): (&Warnings<'_>, &Scope<'_>),
-        is_claimed: &dyn Fn(&Path<'_>) -> bool,
     ) -> Vec<WatchedBug> {
         let mut bugs = BTreeMap::<&str, WatchedBug>::new();
-        for path in before.iter().filter(|path| !is_claimed(path)) {
+        for path in before {
             let lint = kind_of(path.finding);
             let bug = bugs.entry(lint).or_insert_with(|| WatchedBug {
                 lint: lint.to_owned(),
@@ -167,7 +165,7 @@ impl WatchedBug {
     }
 
     /// Returns a finding of this bug, if there are more than the fix has `left`. Those that are only nearby count if the
-    /// function `is_edited`.
+    /// function `is_edited`, or if they are denied and have the same locks.
     pub(crate) fn returned<'a>(
         &self,
         analysis: &'a Analysis<'_>,
@@ -179,15 +177,23 @@ impl WatchedBug {
         let warnings = Warnings::of(analysis, &[LintGroup::of(lint)], accepts);
         let names = BTreeSet::from_iter(analysis.locks().keys().map(ToString::to_string));
         let may_be_renamed = self.locks.iter().any(|lock| !names.contains(lock));
-        let applies = [true, is_edited, is_edited && may_be_renamed];
+        let applies = [
+            true,
+            is_edited || self.level == Level::Deny,
+            is_edited && may_be_renamed,
+        ];
+        let is_like =
+            |path: &&Path<'a>| self.locks.is_empty() || may_be_renamed || self.has_lock_of(path);
 
         let found = self.open(&warnings, scope).into_iter().zip(left.counts());
-        found.zip(applies).find_map(|((paths, n_left), applies)| {
-            paths
-                .get(n_left)
-                .filter(|_| applies)
-                .map(|path| path.finding)
-        })
+        let mut grown = found
+            .zip(applies)
+            .filter(|((paths, n_left), applies)| *applies && paths.len() > *n_left);
+        grown.find_map(|((paths, _), _)| paths.into_iter().rfind(is_like).map(|path| path.finding))
+    }
+
+    fn has_lock_of(&self, path: &Path<'_>) -> bool {
+        (path.finding.locks.iter()).any(|lock| self.locks.contains(lock))
     }
 
     /// Returns the paths of this kind that are not accepted: through the function, nearby with these locks, and nearby.
@@ -202,12 +208,7 @@ impl WatchedBug {
         let through = scope.functions.iter().map(|it| open(warnings.through(it)));
         let nearby = open(warnings.nearby(scope));
         let mut of_locks = nearby.clone();
-        of_locks.retain(|path| {
-            path.finding
-                .locks
-                .iter()
-                .any(|lock| self.locks.contains(lock))
-        });
+        of_locks.retain(|path| self.has_lock_of(path));
         [
             through.max_by_key(Vec::len).unwrap_or_default(),
             of_locks,

@@ -11,7 +11,7 @@ use super::findings::{culprit, overlap};
 use super::progress::{BugId, BugPath, Edge, Progress, Side, progress, progress_of_aim};
 use super::renames::Renames;
 use super::routes::{Routes, callee};
-use super::scoping::Scoping;
+use super::scoping::{Scoping, count_drops_after};
 use crate::Place;
 use crate::base::analysis::{Analysis, INVERSION, LintGroup, REENTRIES};
 use crate::base::callee::bare_name;
@@ -262,6 +262,14 @@ impl FoundPath<'_> {
         (self.steps.iter().copied().chain(calls.map(|it| it.span))).any(is_wanted)
     }
 
+    /// Returns the place at which the path waits.
+    fn last_step(&self) -> Option<Span> {
+        match self.nesting {
+            Some(nesting) => Some(nesting.acquired.acquisition.span),
+            None => self.steps.last().copied(),
+        }
+    }
+
     /// Returns the first two steps: the acquisition, and the call or the wait under it.
     fn start(&self) -> Vec<Span> {
         self.steps.iter().take(2).copied().collect()
@@ -275,6 +283,14 @@ impl FoundPath<'_> {
         differences: &[FunctionChange<'_>],
     ) {
         let kept = Vec::from_iter(after.iter().filter(|it| it.calls == self.calls));
+        // Releasing the inner guard is a common attempt at a fix, and that may be in any callee.
+        self.record.is_edited |= differences.iter().any(|change| {
+            let n_drops = |workspace, path: &FoundPath<'_>| {
+                path.last_step()
+                    .map(|last| count_drops_after(workspace, &change.function().path, last))
+            };
+            !kept.is_empty() && kept.iter().all(|it| n_drops(new, it) > n_drops(old, self))
+        });
         let function = &self.record.function;
         let is_changed = differences
             .iter()

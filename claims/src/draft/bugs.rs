@@ -82,11 +82,6 @@ impl Bug {
         proofs.flat_map(|trial| places(&trial.counterexample))
     }
 
-    /// Returns the old steps of all its checks.
-    pub(super) fn old_steps(&self) -> impl Iterator<Item = &Place> {
-        (self.checks.iter()).flat_map(|trial| places(&trial.counterexample))
-    }
-
     fn lay_in(&self, change: &FunctionChange<'_>) -> bool {
         change
             .before

@@ -180,8 +180,7 @@ impl<'a, 'w> Change<'a, 'w> {
         }
         let checked = Vec::from_iter(found.bugs.iter().flat_map(Bug::checked_steps));
         let mut watches = watches::watches(self.workspaces(), &self.differences, &checked);
-        let claimed = Vec::from_iter(found.bugs.iter().flat_map(Bug::old_steps));
-        watches::add_bugs(self, &claimed, &mut watches);
+        watches::add_bugs(self, &mut watches);
         let replaces_function = watches
             .iter()
             .any(|it| it.old_digest.is_none() && !it.removed_lines.is_empty());

@@ -74,3 +74,24 @@ impl Scoping {
         }
     }
 }
+
+/// Counts the explicit drops of the guard that the function at `path` gets in a path's `last` step.
+pub(super) fn count_drops_after(workspace: &Workspace, path: &str, last: Span) -> usize {
+    let holders = workspace.find_functions(path);
+    let held = points(workspace, &holders).flat_map(|(_, point)| &point.held);
+    let own = held.filter(|guard| guard.acquisition.span == last);
+    let guards = BTreeSet::from_iter(own.filter_map(|guard| guard.variable.as_deref()));
+    let is_guard =
+        |node: Node<'_>| node.kind() == NodeKind::Variable && guards.contains(node.name());
+
+    let trees = workspace.trees();
+    let roots = holders
+        .iter()
+        .filter_map(|it| trees.of(*it.bodies.first()?));
+    let drops = roots
+        .flat_map(Node::descendants)
+        .filter(|node| node.kind() == NodeKind::Call && node.does(Behaviour::Drops));
+    drops
+        .filter(|node| node.descendants().any(is_guard))
+        .count()
+}

@@ -10,7 +10,7 @@ use crate::base::callee::bare_name;
 use crate::controls::new_names::{count_fields, old_shape};
 use crate::controls::removed_lines::removed_lines;
 use crate::controls::watch::count_inserted_calls;
-use crate::controls::watched_bugs::{AcceptsNothing, Path, Scope, Warnings, with_other_features};
+use crate::controls::watched_bugs::{AcceptsNothing, Scope, Warnings, with_other_features};
 use crate::events::Trace;
 use crate::events::difference::{ChangedPlace, EventChange, FunctionChange};
 use crate::manifest::diff::{code_digest, key};
@@ -61,20 +61,13 @@ pub(crate) fn watches(
     all
 }
 
-/// Gives each watch the findings that its function has lost, unless the old steps of a claim, `claimed`, are theirs.
+/// Gives each watch the findings that its function has lost.
 /// A new function answers for the removed ones of its file.
-pub(super) fn add_bugs(change: &Change<'_, '_>, claimed: &[&Place], watches: &mut [Watch]) {
+pub(super) fn add_bugs(change: &Change<'_, '_>, watches: &mut [Watch]) {
     let (before, after) = change.workspaces();
     let groups = [LintGroup::Guards, LintGroup::Default];
     let old_warnings = Warnings::of(change.before, &groups, &AcceptsNothing);
     let new_warnings = Warnings::of(change.after, &groups, change.accepts);
-    let is_step = |(item, span): &(&str, Span)| {
-        (claimed.iter()).any(|it| it.item == *item && it.range.start.line == span.range.start.line)
-    };
-    let is_claimed = |path: &Path<'_>| {
-        let mut ends = path.steps.first().into_iter().chain(path.steps.last());
-        ends.all(is_step)
-    };
 
     let removed = removed_functions((before, after), &change.differences);
     for watch in &mut *watches {
@@ -90,7 +83,7 @@ pub(super) fn add_bugs(change: &Change<'_, '_>, claimed: &[&Place], watches: &mu
                 .collect(),
         };
         let scope = Scope::of(after, &[new], &watch.file);
-        watch.bugs = WatchedBug::lost(&old_paths, (&new_warnings, &scope), &is_claimed);
+        watch.bugs = WatchedBug::lost(&old_paths, (&new_warnings, &scope));
     }
 
     if watches.iter().any(|watch| !watch.bugs.is_empty())

@@ -1,0 +1,232 @@
+//! Tests of a fixed bug that returns in another form.
+
+use super::audit_subject::one_command;
+use super::harness::Scratch;
+
+/// Returns a project with the audit `out` of a fix.
+fn audited(name: &str, before: &str, after: &str) -> Scratch {
+    let scratch = Scratch::new(&format!("watches-{name}"));
+    scratch.package(before).commit();
+    scratch.package(after).commit();
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
+    scratch
+}
+
+#[test]
+fn a_finding_that_no_claim_rules_out_may_not_return_by_other_lines() {
+    let source = |name: &str, condition: &str, rest: &str| {
+        format!(
+            "pub struct Depot {{ shelf: std::sync::Mutex<Vec<u32>> }}
+            impl Depot {{
+                pub fn {name}(&self, item: u32) {{
+                    let mut shelf = self.shelf.lock().unwrap();
+                    if {condition} {{ shelf.push(item); }}
+                    {rest}
+                }}
+                pub fn is_full(&self) -> bool {{ self.shelf.lock().unwrap().len() >= 100 }}
+                pub fn count(&self) -> usize {{ self.shelf.lock().unwrap().len() }}
+            }}"
+        )
+    };
+    let accepted = "// interlock: allow(reentrant-lock): no item has that number
+        if item == u32::MAX { self.count(); }";
+    for (name, rest) in [("restock", accepted), ("refill", "")] {
+        let before = source("restock", "!self.is_full()", rest);
+        let scratch = audited(name, &before, &source(name, "shelf.len() < 100", rest));
+        let later = |condition| {
+            let source = source(name, condition, rest);
+            scratch.package(&source).run(&["audit", "out"])
+        };
+        later("shelf.len() < 200").assert_exit(0, "has been edited");
+        later("self.count() < 100").assert_exit(3, "a finding is back");
+
+        let moved =
+            source("put", "self.count() < 100", rest).replace("push(item)", "insert(0, item)");
+        (scratch.package(&moved).run(&["audit", "out"])).assert_exit(3, "a finding is back");
+        scratch.run(&["baseline"]).assert_exit(0, "");
+        (scratch.run(&["audit", "out"])).assert_exit(0, "not verified");
+    }
+}
+
+#[test]
+fn a_wake_up_of_the_wrong_waiters_is_known_under_any_names() {
+    let source = |(awaited, other): (&str, &str), woken: &str| {
+        format!(
+            "use std::sync::{{Condvar, Mutex}};
+            pub struct Queue {{ items: Mutex<Vec<u8>>, {awaited}: Condvar, {other}: Condvar }}
+            impl Queue {{
+                pub fn wait_for_room(&self) {{ drop(self.{other}.wait(self.items.lock().unwrap())); }}
+                pub fn pop(&self) {{
+                    let mut items = self.items.lock().unwrap();
+                    while items.is_empty() {{ items = self.{awaited}.wait(items).unwrap(); }}
+                    items.remove(0);
+                    self.{woken}.notify_one();
+                }}
+            }}"
+        )
+    };
+    let (old, new) = (("not_empty", "not_full"), ("readable", "writable"));
+    let scratch = audited("wrong-waiters", &source(old, old.0), &source(old, old.1));
+    let later = |woken| scratch.package(&source(new, woken)).run(&["audit", "out"]);
+    later(new.1).assert_exit(0, "has been edited");
+    later(new.0).assert_exit(3, "from before the fix again");
+
+    let merged = source(new, new.0).replace("self.writable", "self.readable");
+    (scratch.package(&merged).run(&["audit", "out"])).assert_exit(0, "has been edited");
+}
+
+#[test]
+fn a_finding_may_not_return_in_a_helper_under_a_new_name_or_behind_a_feature() {
+    let source = |name: &str, lock: &str, body: &str, rest: &str| {
+        format!(
+            "pub struct Depot {{ {lock}: std::sync::Mutex<Vec<u32>> }}
+            impl Depot {{
+                pub fn {name}(&self, item: u32) {{
+                    {body}
+                }}
+                pub fn is_full(&self) -> bool {{ self.{lock}.lock().unwrap().len() >= 100 }}
+                pub fn count(&self) -> usize {{ self.{lock}.lock().unwrap().len() }}
+            }}
+            pub struct Till {{ cash: std::sync::Mutex<u32> }}
+            impl Till {{
+                pub fn old(&self) {{ let _a = self.cash.lock(); let _b = self.cash.lock(); }}
+                #[cfg(feature = \"extra\")]
+                pub fn older(&self) {{ let _a = self.cash.lock(); let _b = self.cash.lock(); }}
+            }}
+            {rest}"
+        )
+    };
+    let push_if = |lock: &str, condition: &str| {
+        format!("let mut all = self.{lock}.lock().unwrap();\nif {condition} {{ all.push(item); }}")
+    };
+    let fixed = push_if("shelf", "all.len() < 100");
+    let scratch = Scratch::new("watches-elsewhere");
+    let write = |source: String| {
+        let manifest = scratch.package(&source).read("Cargo.toml");
+        scratch.write("Cargo.toml", manifest + "\n[features]\nextra = []")
+    };
+    write(source(
+        "restock",
+        "shelf",
+        &push_if("shelf", "!self.is_full()"),
+        "",
+    ))
+    .commit();
+    write(source("refill", "shelf", &fixed, "")).commit();
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
+    let later =
+        |lock, body: &str, rest| write(source("refill", lock, body, rest)).run(&["audit", "out"]);
+
+    for (condition, code, text) in [
+        ("all.len() < 200", 0, "not verified"),
+        ("self.count() < 100", 3, "a finding is back"),
+    ] {
+        let helper = push_if("rack", condition);
+        scratch.write(
+            "src/put.rs",
+            format!("impl crate::Depot {{ pub fn put(&self, item: u32) {{ {helper} }} }}"),
+        );
+        later("rack", "self.put(item)", "mod put;").assert_exit(code, text);
+
+        let optional =
+            format!("{fixed}\n#[cfg(feature = \"extra\")] if {condition} {{ all.push(0); }}");
+        later("shelf", &optional, "").assert_exit(code, text);
+    }
+}
+
+#[test]
+fn a_verified_cycle_may_not_return_behind_a_feature() {
+    let source = |[outer, inner]: [&str; 2], rest: &str| {
+        format!(
+            "use std::sync::Mutex;
+            pub struct Bank {{ accounts: Mutex<u8>, log: Mutex<u8> }}
+            impl Bank {{
+                pub fn pay(&self) {{ let _a = self.accounts.lock().unwrap(); let _b = self.log.lock().unwrap(); }}
+                pub fn report(&self) {{
+                    let _a = self.{outer}.lock().unwrap();
+                    let _b = self.{inner}.lock().unwrap();
+                }}
+                {rest}
+            }}"
+        )
+    };
+    let (old, new) = (["log", "accounts"], ["accounts", "log"]);
+    let scratch = audited("cycle-feature", &source(old, ""), &source(new, ""));
+    for ([outer, inner], code, text) in [(new, 0, "result: ok"), (old, 3, "a finding is back")] {
+        let rest = format!(
+            "#[cfg(feature = \"metrics\")]
+            pub fn export(&self) {{ let _a = self.{outer}.lock().unwrap(); let _b = self.{inner}.lock().unwrap(); }}"
+        );
+        let manifest = scratch.package(&source(new, &rest)).read("Cargo.toml");
+        scratch.write("Cargo.toml", manifest + "[features]\nmetrics = []");
+        scratch.run(&["audit", "out"]).assert_exit(code, text);
+    }
+
+    // This fix leaves `report` no part in the cycle.
+    let apart = source(old, "").replace(
+        "let _a = self.log.lock().unwrap();",
+        "drop(self.log.lock().unwrap());",
+    );
+    let scratch = audited("cycle-copy", &source(old, ""), &apart);
+    let copy = "pub fn export(&self) { let _a = self.log.lock().unwrap(); let _b = self.accounts.lock().unwrap(); }";
+    scratch.package(&apart.replace("pub fn pay", &format!("{copy}\npub fn pay")));
+    scratch
+        .run(&["audit", "out"])
+        .assert_exit(3, "a finding is back");
+}
+
+#[test]
+fn a_removed_line_may_not_return_in_a_helper_of_any_file() {
+    let source = |name: &str, wake: &str| {
+        format!(
+            "use std::sync::{{Condvar, Mutex}};
+            pub struct Queue {{ state: Mutex<u8>, ready: Condvar }}
+            impl Queue {{
+                pub fn {name}(&self) {{
+                    *self.state.lock().unwrap() = 1;
+                    {wake}
+                }}
+            }}
+            mod helpers;"
+        )
+    };
+    let helpers = |wake: &str| format!("impl crate::Queue {{ pub fn wake(&self) {{ {wake} }} }}");
+    let [one, all] = ["self.ready.notify_one();", "self.ready.notify_all();"];
+    let scratch = Scratch::new("watches-helper-file");
+    scratch
+        .package(&source("close", one))
+        .write("src/helpers.rs", "")
+        .commit();
+    scratch.package(&source("close", all)).commit();
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
+    for name in ["close", "shut_down"] {
+        for (wake, code) in [(all, 0), (one, 3)] {
+            scratch
+                .package(&source(name, "self.wake();"))
+                .write("src/helpers.rs", helpers(wake));
+            scratch.run(&["audit", "out"]).assert_exit(code, "");
+        }
+    }
+}
+
+#[test]
+fn a_fix_that_only_drops_the_inner_guard_is_incomplete() {
+    let source = |release: &str| {
+        format!(
+            "pub struct Depot {{ shelf: std::sync::Mutex<Vec<u32>> }}
+            impl Depot {{
+                pub fn restock(&self) {{ let mut shelf = self.shelf.lock().unwrap(); if !self.is_full() {{ shelf.push(1); }} }}
+                pub fn is_full(&self) -> bool {{
+                    let shelf = self.shelf.lock().unwrap();
+                    let n = shelf.len();
+                    {release}
+                    n >= 100
+                }}
+            }}"
+        )
+    };
+    let scratch = Scratch::new("watches-inner-drop");
+    scratch.package(&source("")).commit();
+    scratch.package(&source("drop(shelf);")).commit();
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(3, "incomplete");
+}
