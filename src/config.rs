@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use interlock_lints::{Config, Level, find, lints_after, normalised_id};
-use interlock_model_runner::internal::TestLimits;
 use interlock_model_runner::Suite;
+use interlock_model_runner::internal::TestLimits;
 use interlock_source::{DeclaredOrder, LockOrder, Sources, UserModel};
 use serde::Deserialize;
 use toml::Spanned;

@@ -501,6 +501,8 @@ pub(crate) struct Outcome {
     /// `true` if the test used the virtual date, and then met a process that has the real one.
     pub(crate) has_wrong_date: bool,
     pub(crate) has_salted_numbers: bool,
+    /// `true` if the test could reach a server without connecting to it.
+    pub(crate) has_datagram_socket: bool,
     /// `true` if the execution was ended, so that it can run with new random numbers.
     pub(crate) starts_again: bool,
 }

@@ -119,12 +119,8 @@ fn a_paused_clock_has_workers_unless_the_test_could_tell() {
             "executions, partly on one thread",
         );
     }
-    for name in ["real_time", "long_ticking"] {
-        check_says(
-            &format!("paused::correct_{name}"),
-            "executions on one thread",
-        );
-    }
+    check_says("paused::correct_real_time", "executions on one thread");
+    check_says("paused::correct_long_ticking", " executions)");
     let token = result("paused::racy_count")["replay"].as_str().unwrap();
     let replay = explore(&copy(), &["--replay", token]);
     replay.assert_exit(1, "raced");

@@ -50,6 +50,10 @@ fn a_loop_whose_state_moves_is_only_long() {
     #[test] fn counts_in_an_atomic() {
         beside(|_| { let n = Box::new(AtomicU64::new(0)); while n.load(SeqCst) < 1 << 32 { n.fetch_add(1, SeqCst); } })
     }
+    #[test] fn counts_on_the_heap() {
+        fn step(left: &mut [u32]) -> bool { left[0] -= 1; left[0] > 0 }
+        beside(|quit| { let mut left = vec![3_000_000]; while !quit.load(SeqCst) && step(&mut left) {} })
+    }
     #[test] fn has_a_deadline() {
         let quit = AtomicBool::new(false);
         thread::scope(|scope| {
@@ -58,7 +62,7 @@ fn a_loop_whose_state_moves_is_only_long() {
             quit.store(true, SeqCst);
         });
     }";
-    explore("moves", tests, &[SMALL]).assert_exit(4, "0 failed; 4 not explored");
+    explore("moves", tests, &[SMALL]).assert_exit(4, "0 failed; 5 not explored");
 }
 
 #[test]

@@ -30,11 +30,10 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
     #[test] fn panics() {
         beside(|| if is_plain() { std::fs::write("data", "lost").unwrap(); println!("last words"); panic!("torn") })
     }
-    #[test] fn has_a_deadline_too() {
+    #[test] fn has_a_distant_deadline() {
         beside(|| {
             let start = std::time::Instant::now();
-            assert!(!is_plain());
-            assert!(start.elapsed().as_secs() < 1);
+            assert!(!is_plain() && start.elapsed().as_secs() < 3_600, "timeouts: 0");
         })
     }
     #[test] fn crashes() { beside(|| if is_plain() { std::process::abort() }) }
@@ -49,7 +48,7 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
             1,
             "alone in run 1 in the build of `cargo test`. There is no replay",
         )
-        .assert_exit(1, "test has_a_deadline_too ... FAILED")
+        .assert_exit(1, "test has_a_distant_deadline ... FAILED")
         .assert_exit(1, "test crashes ... FAILED")
         .assert_exit(1, "test hangs ... FAILED")
         .assert_exit(
@@ -78,14 +77,20 @@ fn a_real_timeout_fails_nothing_and_some_tests_get_no_loop() {
         beside(|| if is_plain() { let (_sender, receiver) = mpsc::channel::<()>(); receiver.recv_timeout(Duration::ZERO).unwrap() })
     }
     #[test] fn is_late() {
-        beside(|| { let start = std::time::Instant::now(); assert!(!is_plain() && start.elapsed().as_secs() < 1, "slow") })
+        beside(|| {
+            let start = std::time::Instant::now();
+            if is_plain() { thread::sleep(Duration::from_millis(200)) }
+            assert!(start.elapsed().as_millis() < 20, "slow");
+        })
     }
     #[test] fn starts_a_program() {
         beside(|| { std::process::Command::new("true").status().unwrap(); assert!(!is_plain()) })
     }
+    #[test] fn sends_datagrams() { beside(|| { std::net::UdpSocket::bind("127.0.0.1:0").unwrap(); assert!(!is_plain()) }) }
     #[test] fn sleeps() { beside(|| { assert!(!is_plain()); thread::sleep(Duration::from_secs(60)) }) }"#;
     explore(&package("passes", tests), &[])
-        .assert_exit(0, "4 passed")
+        .assert_exit(0, "5 passed")
+        .assert_exit(0, "but a run on the real clock timed out)")
         .assert_exit(0, "which may only have been too slow");
 }
 

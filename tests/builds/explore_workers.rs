@@ -76,6 +76,12 @@ mod tests {
         let queue = Queue::default();
         (0..20_000).for_each(|_| _ = queue.len());
     }
+    #[tokio::test(start_paused = true)]
+    async fn racy_after_a_long_sleep() {
+        tokio::spawn(async { loop { time::sleep(SECOND).await } });
+        time::sleep(1_100 * SECOND).await;
+        two_tasks_add().await
+    }
     #[test]
     fn racy_in_a_helpers_runtime() { run(two_tasks_add()) }
 
@@ -144,6 +150,7 @@ fn a_race_between_tasks_is_found_and_named() {
         "with_the_test",
         "hang_beside_a_ticker",
         "and_expensive",
+        "after_a_long_sleep",
         "in_a_helpers_runtime",
     ] {
         let test = result(&format!("racy_{name}"));

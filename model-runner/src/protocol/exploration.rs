@@ -14,6 +14,7 @@
 //! after a search with faults `fault_search`, which is a [`FaultSearch`].
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
@@ -73,7 +74,9 @@ pub struct Exploration {
 pub(crate) struct StressLoop {
     /// The number of runs, of which the last may have been cut short.
     pub(crate) n_runs: u64,
-    /// The failure of the last one.
+    /// The real time of the last one, whether it has ended by itself, and its failure.
+    pub(crate) duration: Duration,
+    pub(crate) has_ended: bool,
     pub(crate) failure: Option<Box<Failure>>,
 }
 

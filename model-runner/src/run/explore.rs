@@ -180,6 +180,9 @@ pub fn explore(
             continue;
         };
         let job = search.job_for(test);
+        if stress_loop::seems_endless(&result) {
+            stress_loop::check_endless(test, &mut result, options);
+        }
         stress_loop::settle(&job, &mut plain_runs, options, &mut result);
         if let Some(n_tried) = n_tried_in_vain(&result) {
             plain_runs.judge(&job, &mut result, n_tried);
@@ -213,7 +216,10 @@ impl ExploreOptions {
 
     fn needs_plain_runs(&self, result: &TestResult) -> bool {
         let has_failed_in_loop = result.run.exploration.stress_loop.failure.is_some();
-        !self.skips_plain_runs && (has_failed_in_loop || n_tried_in_vain(result).is_some())
+        !self.skips_plain_runs
+            && (has_failed_in_loop
+                || stress_loop::seems_endless(result)
+                || n_tried_in_vain(result).is_some())
     }
 
     /// Returns `true` if a result waits for a last run, whose changes to the project are kept.

@@ -98,7 +98,7 @@ impl<'a> PlainRuns<'a> {
                 Some(Unexplored::Other("it fails without your runner".to_owned())),
                 format!("the {noun} fails without the scheduler too, and may need a file or server of cargo's runner. To find out, put the runner before this command"),
             ),
-            Plain::Unknown => match self.doubt.take() {
+            Plain::Unknown => match self.doubt.take().filter(|_| !is_interrupted()) {
                 Some(doubt) => (
                     Some(Unexplored::Other(doubt)),
                     format!("the {noun} fails on its private copy of your files, and may pass on the real ones"),

@@ -13,7 +13,7 @@ use crate::process::interrupt::is_interrupted;
 use crate::protocol::exploration::StressLoop;
 use crate::protocol::explore_result::WORK_MAX;
 use crate::protocol::failure::{Diagnosis, Failure, FailureKind};
-use crate::protocol::note::Note;
+use crate::protocol::note::{Note, NoteKind};
 use crate::protocol::step::StepKind;
 use crate::protocol::subject::Subject;
 use crate::protocol::verdict::Verdict;
@@ -29,14 +29,15 @@ const N_CONFIRMING_RUNS: u64 = 1_000;
 const CONFIRMING_TIME: Duration = Duration::from_secs(20);
 /// The factor by which the search for a replay may be larger than the first.
 const SEARCH_FACTOR: u64 = 3;
-/// The search for a failure that only needs a slow thread.
-const SLOW_DELAY_NS: u64 = 100_000_000_000;
+/// The search for a failure that only needs a slow thread: its delays as a multiple of the failed run's time, and its size.
+const SLOW_FACTOR: u32 = 2;
 const N_SLOW_EXECUTIONS: u64 = 200;
-/// The text with which `std` begins the place of a panic, and the number of lines after it that are read.
+/// The text with which `std` begins the place of a panic.
 const PANIC_START: &str = " panicked at ";
-const N_PANIC_LINES: usize = 3;
-/// The lower-case words in which `std` and tokio report a timeout.
-const TIMEOUT_WORDS: [&str; 3] = ["elapsed(", "timeout", "timed out"];
+/// The ends of the message of a panic that unwraps a timeout of tokio or of a channel.
+const TIMEOUT_ERRORS: [&str; 2] = [": Elapsed(())", ": Timeout"];
+/// The time for which a test that seems to spin for ever is run without the scheduler.
+const SPINNING_TIME: Duration = Duration::from_secs(5);
 
 /// The extent of a loop, and what fails it.
 #[derive(Clone, Copy)]
@@ -75,6 +76,39 @@ pub(super) fn fails_too(test: &FoundModel, result: &mut TestResult, options: &Ru
         .is_some_and(|failure| !may_be_timeout(&failure, None))
 }
 
+/// Returns `true` if a test has failed only because it seems to keep running, in every schedule that was tried.
+pub(super) fn seems_endless(result: &TestResult) -> bool {
+    let is_livelock =
+        (result.run.failure.as_ref()).is_some_and(|failure| failure.kind == FailureKind::Livelock);
+    result.outcome == TestOutcome::Failed
+        && is_livelock
+        && result.run.exploration.control.is_none()
+        && result.failing_faults().is_empty()
+}
+
+/// Withdraws the failure of a test that seems endless, if it ends on real threads. The scheduler does not see the heap, where
+/// a loop may keep its progress.
+pub(super) fn check_endless(test: &FoundModel, result: &mut TestResult, options: &RunOptions) {
+    let once = Loop {
+        n_runs: 1,
+        time: SPINNING_TIME,
+        ..Loop::after(&result.run)
+    };
+    let done = repeat(test, once, options, &mut result.cpu_ms);
+    if done.has_ended && done.failure.is_none() {
+        result.outcome = TestOutcome::NotExplored(Unexplored::FailsOnlyWhenScheduled);
+        let noun = test.subject().noun();
+        let text = format!(
+            "the {noun} ends without the scheduler, so its loop may only be long, with its progress in plain memory"
+        );
+        result
+            .run
+            .notes
+            .retain(|note| note.kind != NoteKind::FirstExecution);
+        result.run.notes.insert(0, Note::about("plain-run", text));
+    }
+}
+
 /// Corrects the result of a test that has failed in its loop. No other test may run meanwhile.
 pub(super) fn settle(
     job: &Job<'_>,
@@ -97,7 +131,7 @@ pub(super) fn settle(
         return;
     }
 
-    let slowed = search_with_slow_threads(job, options);
+    let slowed = search_with_slow_threads(job, seen.duration, options);
     result.cpu_ms += slowed.exploration.cpu_ms;
     let may_be_timeout = |failure: &Failure| may_be_timeout(failure, slowed.failure.as_ref());
     let noun = job.model.subject().noun();
@@ -158,10 +192,10 @@ fn search_again(job: &Job<'_>, options: &RunOptions) -> TestResult {
     TestResult::of(run, job.time_limit.unwrap_or(options.budget))
 }
 
-/// Searches a test while any of its timeouts can elapse.
-fn search_with_slow_threads(job: &Job<'_>, options: &RunOptions) -> ModelRun {
+/// Searches a test while any timeout can elapse that fits into a run of this `duration`.
+fn search_with_slow_threads(job: &Job<'_>, duration: Duration, options: &RunOptions) -> ModelRun {
     let mut job = without_extras(job);
-    job.search.max_delay_ns = Some(SLOW_DELAY_NS);
+    job.search.max_delay_ns = u64::try_from((SLOW_FACTOR * duration).as_nanos()).ok();
     job.search.executions = Some(N_SLOW_EXECUTIONS);
     job.search.steps = job.search.steps.or(Some(WORK_MAX));
     start(0, &job, options, &|_| ())
@@ -174,20 +208,17 @@ fn without_extras<'a>(job: &Job<'a>) -> Job<'a> {
     job
 }
 
-/// Returns `true` if a failure names a timeout, or panics where the test does with slow threads, as in `slowed`.
+/// Returns `true` if a failure unwraps a timeout, or panics where the test does with slow threads, as in `slowed`.
 fn may_be_timeout(failure: &Failure, slowed: Option<&Failure>) -> bool {
-    // The first lines of the first panic are the test's own words.
     let (_, panic) = failure
         .diagnosis
         .output
         .split_once(PANIC_START)
         .unwrap_or_default();
-    let said = Vec::from_iter(panic.lines().skip(1).take(N_PANIC_LINES))
-        .concat()
-        .to_lowercase();
+    let said = panic.lines().nth(1).unwrap_or_default();
     let is_like_slowed = slowed.is_some_and(|slowed| panics_alike(failure, slowed));
     !matches!(failure.kind, FailureKind::Deadlock | FailureKind::Signal)
-        && (is_like_slowed || TIMEOUT_WORDS.iter().any(|word| said.contains(word)))
+        && (is_like_slowed || TIMEOUT_ERRORS.iter().any(|error| said.ends_with(error)))
 }
 
 /// Returns `true` if the first panic of a plain run is at a line at which an execution has panicked, or if neither has.
@@ -225,6 +256,8 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
         };
         *cpu_ms += ended.cpu_ms;
         done.n_runs += 1;
+        done.duration = ended.elapsed;
+        done.has_ended = matches!(ended.ending, Termination::Ended(_));
         done.failure = symptom(&ended, extent).map(|(kind, message)| {
             Box::new(Failure {
                 kind,

@@ -10,7 +10,7 @@ use super::sweep::Sweep;
 use super::{Halt, Search};
 use crate::search::base::token::Schedule;
 use crate::search::executor::run::{Ending, Run};
-use crate::shared::{Plan, Seen};
+use crate::shared::{Plan, Ranking, Seen, Strategy};
 
 /// The number of samples, and the number to which a sweep may raise it.
 const N_SAMPLES: u64 = 60;
@@ -57,6 +57,8 @@ impl Search<'_> {
         self.sweep = Sweep::default();
         // `None` until an execution has come to a call that a task could interrupt.
         let mut may_interrupt = None;
+        self.work_max = share;
+        let is_patient = self.waits_long(first)?;
 
         for n_sampled in 0..given.unwrap_or(N_SAMPLES_MAX) {
             let is_spent = self.oracle.runs.work >= until;
@@ -73,7 +75,10 @@ impl Search<'_> {
                 None if n_sampled >= given.unwrap_or(N_SAMPLES) => break,
                 None => self.draw_plan(first),
             };
-            let plan = with_workers(plan, may_interrupt == Some(true));
+            let plan = Plan {
+                is_patient,
+                ..with_workers(plan, may_interrupt == Some(true))
+            };
             let run = self.run_and_check(&Schedule::of(plan))?;
             self.n_choices[plan.granularity as usize] = run.outcome.n_choices;
             self.sweep.note(&plan, run.outcome.n_new_stalls);
@@ -82,19 +87,38 @@ impl Search<'_> {
             {
                 break;
             } else if run.outcome.has_kept_head_start && may_interrupt.is_none() {
-                may_interrupt = Some(self.bears_interruptions(first)?);
+                may_interrupt = Some(self.bears_interruptions(first, is_patient)?);
             }
         }
         self.coverage.needs_head_start = may_interrupt == Some(false);
         Ok(())
     }
 
+    /// Returns `true` if the test seems to hang beside its timers even while its tasks never overlap. It has passed on one
+    /// thread, where tokio keeps the time, so it only waits for long.
+    fn waits_long(&mut self, first: &Run) -> Result<bool, Halt> {
+        let plan = Plan {
+            strategy: Strategy::Ranked(Ranking::Serial),
+            keeps_workers: true,
+            work_max: self.work_max,
+            ..with_workers(first.schedule.plan, false)
+        };
+        let work = self.oracle.runs.work;
+        let run = self
+            .oracle
+            .run(&Schedule::of(plan))
+            .ok_or(Halt::OutOfTime)?;
+        self.oracle.runs.work = work;
+        Ok(run.ending == Ending::OnlyTimers || first.schedule.plan.is_patient)
+    }
+
     /// Returns `false` if the test fails as soon as whole tasks may overtake its calls. It then relies on its head start,
     /// as one does that sends a message and counts the queue.
-    fn bears_interruptions(&mut self, first: &Run) -> Result<bool, Halt> {
+    fn bears_interruptions(&mut self, first: &Run, is_patient: bool) -> Result<bool, Halt> {
         for idx in 0..N_EXTREME {
             let plan = Plan {
                 work_max: self.work_max,
+                is_patient,
                 ..with_workers(self.draw_extreme(first, idx), true)
             };
             let run = self

@@ -47,7 +47,9 @@ impl Search<'_> {
             _ => true,
         };
         // Nothing undoes what a test tells another process, and a server never ends.
-        let is_harmless = !coverage.seen.has(Seen::PROCESS) && !coverage.has_rested;
+        let is_harmless = !coverage.seen.has(Seen::PROCESS)
+            && !coverage.has_datagram_socket
+            && !coverage.has_rested;
         let is_wanted = is_thin && is_harmless && self.budget.n_executions.is_none();
         if is_wanted && coverage.has_failed {
             return N_RUNS_AFTER_FAILURE;

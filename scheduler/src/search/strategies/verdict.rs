@@ -51,6 +51,7 @@ pub(super) struct Coverage {
     pub(super) has_further_runtime: bool,
     /// `true` if an execution has passed although another process had one of its ports.
     pub(super) copes_with_taken_port: bool,
+    pub(super) has_datagram_socket: bool,
     pub(super) has_panicked: bool,
     pub(super) has_failed: bool,
     /// The computation that costs most of the first execution.

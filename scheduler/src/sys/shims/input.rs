@@ -170,6 +170,8 @@ pub(super) fn track_socket(result: Result) -> Result {
         execution.saw(Seen::SOCKET);
         if let Ok(socket) = result {
             execution.outside.add_socket(socket as c_int);
+            execution.shared.outcome.has_datagram_socket |=
+                crate::sys::receives_datagrams(socket as c_int);
         }
     });
     result
