@@ -17,7 +17,9 @@ use super::tree_files::{
     Committed, Content, Extent, Files, content_of, files_at, is_rust, is_setting, normalised,
     working_files,
 };
-use super::vendored::{copy_variable_files, untracked_configuration, with_original_sources};
+use super::vendored::{
+    add_variable_files, inherited_configuration, is_variable_file, with_original_sources,
+};
 use crate::exit_code::UsageError;
 use crate::git::{command, commit_of, output, repository_root};
 use crate::output::print_stderr;
@@ -119,6 +121,7 @@ impl Origin {
         if self.top.join(&lock).is_file() {
             files.insert(lock.clone(), content_of(&self.top.join(lock))?);
         }
+        add_variable_files(&mut files, &self.top)?;
         Ok(files)
     }
 
@@ -181,7 +184,12 @@ impl Origin {
             |path: &Path| path.parent().is_some_and(|own| submodules.contains(own));
 
         let mut files = today.clone();
-        files.retain(|path, _| !is_wanted(path) || kept.contains(path) || is_in_submodule(path));
+        files.retain(|path, _| {
+            !is_wanted(path)
+                || kept.contains(path)
+                || is_variable_file(path)
+                || is_in_submodule(path)
+        });
         files.extend(then.into_iter().filter(|(path, _)| is_wanted(path)));
         Ok(files)
     }
@@ -195,16 +203,12 @@ impl Origin {
     fn folder(&self) -> anyhow::Result<Folder> {
         // A workspace without a root package is called after its directory.
         let folder = Folder::new(self.top.file_name().map_or(Path::new("tree"), Path::new))?;
-        let configuration = untracked_configuration(&self.top.join(&self.workspace));
+        let configuration = inherited_configuration(&self.top.join(&self.workspace));
         if !configuration.is_empty() {
             let above = folder.path.with_file_name(".cargo");
             std::fs::create_dir_all(&above)
                 .and_then(|()| std::fs::write(above.join("config.toml"), configuration.to_string()))
                 .context("failed to write cargo's configuration for a copy")?;
-        }
-        for source in [&self.top, &self.top.join(&self.workspace)] {
-            copy_variable_files(source, &folder.path.with_file_name(""))
-                .context("failed to give a copy your `.env` files")?;
         }
         Ok(folder)
     }

@@ -3,13 +3,13 @@
 //! A copy has the files that git lists. The vendored crates, and the configuration of cargo that
 //! names them, are often ignored or outside the repository. So are the variables that choose the tests' database.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use interlock_source::LoadOptions;
 use interlock_source::internal::configuration_files;
 use toml::{Table, Value};
 
-use super::tree_files::{Content, Files, normalised};
+use super::tree_files::{Content, Files, content_of, normalised};
 use crate::args::cargo_home;
 use crate::git::git;
 
@@ -39,27 +39,28 @@ pub(super) fn with_original_sources(files: &Files, top: &Path) -> Files {
     edited
 }
 
-/// Returns the sources, profiles, variables and runners that hold in `root` and that no commit has, as a configuration
-/// for the directory above a copy.
-pub(super) fn untracked_configuration(root: &Path) -> Table {
+/// Returns the settings that hold in `root` and that an older commit may lack, as a configuration for the directory above a
+/// copy: today's variables and runners, and the sources and profiles that no commit has.
+pub(super) fn inherited_configuration(root: &Path) -> Table {
     let (mut merged, home) = (Table::new(), cargo_home());
     for file in configuration_files(root, &LoadOptions::default())
         .iter()
         .rev()
     {
-        if file.parent() == home.as_deref()
-            || git(
-                root,
-                &["ls-files", "--error-unmatch", &file.to_string_lossy()],
-            )
-            .is_some()
-        {
+        if file.parent() == home.as_deref() {
             continue;
         }
+        let is_tracked = git(
+            root,
+            &["ls-files", "--error-unmatch", &file.to_string_lossy()],
+        )
+        .is_some();
         // A broken file is left for cargo to report.
         let text = crate::input::read_text(file).unwrap_or_default();
         let mut table: Table = text.parse().unwrap_or_default();
-        table.retain(|key, _| matches!(key, "source" | "profile" | "env" | "target"));
+        table.retain(|key, _| {
+            matches!(key, "env" | "target") || (!is_tracked && matches!(key, "source" | "profile"))
+        });
         let absolute = |path: &mut String| {
             *path = normalised(&file.join("../..").join(&path))
                 .display()
@@ -79,15 +80,28 @@ pub(super) fn untracked_configuration(root: &Path) -> Table {
     merged
 }
 
-/// Copies the files such as `.env` from the workspace in `root` to the directory `above` a copy. Their readers search upwards.
-pub(super) fn copy_variable_files(root: &Path, above: &Path) -> std::io::Result<()> {
-    for entry in std::fs::read_dir(root)? {
-        let (name, path) = entry.map(|entry| (entry.file_name(), entry.path()))?;
-        if (name == ".env" || name.to_string_lossy().starts_with(".env.")) && path.is_file() {
-            std::fs::copy(path, above.join(name))?;
+/// Adds the files such as `.env` that lie in `top` or beside a manifest, even if git ignores them.
+pub(super) fn add_variable_files(files: &mut Files, top: &Path) -> anyhow::Result<()> {
+    let manifests = files.keys().filter(|name| name.ends_with("Cargo.toml"));
+    let folders = Vec::from_iter(
+        manifests
+            .map(|name| name.with_file_name(""))
+            .chain([PathBuf::new()]),
+    );
+    for folder in folders {
+        for entry in std::fs::read_dir(top.join(&folder))? {
+            let name = folder.join(entry?.file_name());
+            if is_variable_file(&name) && top.join(&name).is_file() {
+                files.insert(name.clone(), content_of(&top.join(name))?);
+            }
         }
     }
     Ok(())
+}
+
+pub(super) fn is_variable_file(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    name == ".env" || name.starts_with(".env.")
 }
 
 /// Removes all settings of platforms but their runners, whose programs get `absolute` paths.

@@ -257,8 +257,8 @@ fn the_tests_of_an_audit_get_the_variables_that_no_commit_has() {
         format!(
             r#"pub fn answer() -> u8 {{ {answer} }}
             #[test] fn answers() {{
-                let has_file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().any(|it| it.join(".env").exists());
-                assert!(has_file && ["OF_RUNNER", "OF_TABLE"].iter().all(|name| std::env::var_os(name).is_some()));
+                let has_file = std::path::Path::new(".env").exists();
+                assert!(has_file && ["OF_RUNNER", "OF_TABLE", "CARGO_PKG_VERSION_MAJOR"].iter().all(|name| std::env::var_os(name).is_some()));
                 assert!(answer() == 1, "wrong answer");
             }}"#
         )
@@ -278,4 +278,7 @@ fn the_tests_of_an_audit_get_the_variables_that_no_commit_has() {
         package.write(".git/info/exclude", ignored);
         bash(&package, r#""$TOOL" audit"#).assert_exit(0, "VERIFIED");
     }
+    // The old commit lacks them also once they are tracked.
+    let script = r#"git add -f .cargo .env && git -c user.name=t -c user.email=t@localhost commit -q --amend -m fix && "$TOOL" audit"#;
+    bash(&package, script).assert_exit(0, "VERIFIED");
 }

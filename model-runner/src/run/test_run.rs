@@ -1,7 +1,7 @@
 //! Builds a workspace's ordinary tests, and runs one named test in its own process.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::BufReader;
+use std::io::{BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -16,14 +16,15 @@ use crate::run::{KEPT_BYTES, RunOptions};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::PrivateRuns;
+use crate::suite::platform::Platform;
 use crate::suite::test_target::TestTarget;
 
 /// The line that the test harness prints if exactly one test ran and passed.
 const ONE_PASSED: &str = "test result: ok. 1 passed;";
 
-/// The cargo setting that runs a script instead of each test binary. The script prints the binary's
-/// path as `BINARY_VARIABLE`, and then the environment that cargo has prepared.
-const PRINTING_RUNNER: &str = r#"target."cfg(unix)".runner = ["sh", "-c", 'printf "INTERLOCK_TEST_BINARY=%s\000" "$0"; env -0']"#;
+/// The script that cargo runs instead of each test binary. It prints the binary's path as `BINARY_VARIABLE`, and then the
+/// environment that cargo has prepared.
+const PRINTING_RUNNER: &str = r#"printf "INTERLOCK_TEST_BINARY=%s\000" "$1"; env -0"#;
 const BINARY_VARIABLE: &str = "INTERLOCK_TEST_BINARY";
 
 /// The built binaries of a [`TestTarget`].
@@ -118,7 +119,10 @@ impl TestBinaries {
             built.retain(|(id, _)| *id == package.id);
         }
 
-        let mut environments = environments(for_target(cargo_test(), workspace, target, options));
+        let mut environments = environments(
+            &workspace.root,
+            for_target(cargo_test(), workspace, target, options),
+        )?;
         let mut binaries = Vec::new();
         for (id, executable) in built {
             let Some(package) = workspace.packages.iter().find(|package| package.id == id) else {
@@ -275,15 +279,32 @@ fn for_target(
 
 /// Returns the environment that `cargo test` gives each binary, by the binary's path. Tests are not
 /// run through cargo, because its child could then be neither watched nor stopped. The result is
-/// empty without a Unix shell, or if the workspace has a runner of its own.
-fn environments(mut cargo_test: Command) -> BTreeMap<String, BTreeMap<String, String>> {
+/// empty without a Unix shell.
+fn environments(
+    root: &Path,
+    mut cargo_test: Command,
+) -> std::io::Result<BTreeMap<String, BTreeMap<String, String>>> {
+    let mut script = tempfile::NamedTempFile::new()?;
+    script.write_all(PRINTING_RUNNER.as_bytes())?;
+    let Some(path) = script
+        .path()
+        .to_str()
+        .filter(|path| cfg!(unix) && !path.contains(char::is_whitespace))
+    else {
+        return Ok(BTreeMap::new());
+    };
+    // Only the variable overrules every runner of the user's, which would start the binaries on the real files.
+    let runner_variable = Platform::of(root, None)?.runner_variable();
     cargo_test
-        .args(["--config", PRINTING_RUNNER, "--", "--list"])
+        .args([
+            "--config",
+            &format!("target.'cfg(unix)'.runner = 'sh {path}'"),
+            "--",
+            "--list",
+        ])
+        .env(&runner_variable, format!("sh {path}"))
         .env(RECORD_VARIABLE, "");
-    let printed = cargo_test
-        .output()
-        .map(|output| output.stdout)
-        .unwrap_or_default();
+    let printed = cargo_test.output()?.stdout;
     let entries = printed.split(|byte| *byte == 0);
     let entries = entries.filter_map(|entry| str::from_utf8(entry).ok()?.split_once('='));
 
@@ -293,10 +314,11 @@ fn environments(mut cargo_test: Command) -> BTreeMap<String, BTreeMap<String, St
             (BINARY_VARIABLE, _) => all.push((value.to_owned(), BTreeMap::new())),
             // The job server has ended with cargo, and a test's own builds belong elsewhere.
             ("CARGO_MAKEFLAGS" | BUILD_DIR_VARIABLE, _) | (_, None) => {}
+            _ if name == runner_variable => {}
             (_, Some((_, variables))) => drop(variables.insert(name.to_owned(), value.to_owned())),
         }
     }
-    all.into_iter().collect()
+    Ok(all.into_iter().collect())
 }
 
 fn verdict(ended: &Ended, options: &RunOptions) -> TestVerdict {
