@@ -210,23 +210,81 @@ fn a_removed_line_may_not_return_in_a_helper_of_any_file() {
 }
 
 #[test]
-fn a_fix_that_only_drops_the_inner_guard_is_incomplete() {
-    let source = |release: &str| {
+fn a_removed_line_belongs_to_its_type_wherever_that_moves() {
+    let till = |name: &str, body: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicU32, Ordering::SeqCst}};
+            pub struct Till {{ sold: AtomicU32, shop: crate::Shop }}
+            impl Till {{
+                pub fn {name}(&self) {{
+                    {body}
+                }}
+            }}"
+        )
+    };
+    let old = "self.sold.store(self.sold.load(SeqCst) + 1, SeqCst);";
+    let new = "self.sold.fetch_add(1, SeqCst);";
+    let shop = format!(
+        "use std::sync::atomic::{{AtomicU32, Ordering::SeqCst}};
+        pub struct Shop {{ sold: AtomicU32 }}
+        impl Shop {{ pub fn count(&self) {{ {old} }} }}
+        pub mod till;"
+    );
+    let scratch = Scratch::new("watches-moved-type");
+    scratch
+        .package(&shop)
+        .write("src/till.rs", till("sell", old))
+        .commit();
+    scratch.write("src/till.rs", till("sell", new)).commit();
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "wrote");
+
+    let harmless = "self.sold.fetch_add(2, SeqCst);\nself.shop.count();";
+    scratch.write("src/till.rs", till("sell", harmless));
+    scratch
+        .run(&["audit", "out"])
+        .assert_exit(0, "not verified");
+    std::fs::remove_file(scratch.0.join("src/till.rs")).unwrap();
+    for (body, code) in [(new, 0), (old, 3)] {
+        scratch.write("src/till/mod.rs", till("record", body));
+        scratch.run(&["audit", "out"]).assert_exit(code, "");
+    }
+}
+
+#[test]
+fn a_fix_that_ends_a_guard_sooner_but_too_late_is_incomplete() {
+    let source = |after_check: &str, count: &str| {
         format!(
             "pub struct Depot {{ shelf: std::sync::Mutex<Vec<u32>> }}
             impl Depot {{
-                pub fn restock(&self) {{ let mut shelf = self.shelf.lock().unwrap(); if !self.is_full() {{ shelf.push(1); }} }}
-                pub fn is_full(&self) -> bool {{
+                pub fn restock(&self) {{
                     let shelf = self.shelf.lock().unwrap();
-                    let n = shelf.len();
-                    {release}
+                    let is_full = self.is_full();
+                    {after_check}
+                    println!(\"{{is_full}}\");
+                }}
+                pub fn is_full(&self) -> bool {{
+                    {count}
                     n >= 100
                 }}
             }}"
         )
     };
-    let scratch = Scratch::new("watches-inner-drop");
-    scratch.package(&source("")).commit();
-    scratch.package(&source("drop(shelf);")).commit();
-    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(3, "incomplete");
+    let count = "let shelf = self.shelf.lock().unwrap();\nlet n = shelf.len();";
+    for (idx, (after_check, new_count)) in [
+        ("", format!("{count}\ndrop(shelf);")),
+        (
+            "",
+            "let n = {\nlet shelf = self.shelf.lock().unwrap();\nshelf.len()\n};".to_owned(),
+        ),
+        ("", count.replace("unwrap()", "unwrap().clone()")),
+        ("drop(shelf);", count.to_owned()),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let scratch = Scratch::new(&format!("watches-late-release-{idx}"));
+        scratch.package(&source("", count)).commit();
+        scratch.package(&source(after_check, &new_count)).commit();
+        one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(3, "incomplete");
+    }
 }

@@ -73,7 +73,11 @@ pub(crate) fn removed_lines(
             n_in_file: n_in_file(after, new, &code),
             also_in: (after.functions().iter())
                 .filter(|it| !it.is_test && *it != new)
-                .filter(|it| it.span.file == new.span.file || called.contains(&it.path))
+                .filter(|it| {
+                    it.span.file == new.span.file
+                        || called.contains(&it.path)
+                        || owner(&it.path) == owner(&new.path)
+                })
                 .filter(|it| n_copies(&key(after.text(it.span)), &code) > 0)
                 .map(|it| bare_name(&it.path).to_owned())
                 .collect(),
@@ -152,7 +156,8 @@ impl Watch {
                         .neighbours(workspace)
                         .filter(|it| !line.was_in(it) && has_grown())
                         .find(has_it)
-                        .or_else(|| self.helper_of_renamed(workspace, line)),
+                        .or_else(|| self.helper_of_renamed(workspace, line))
+                        .or_else(|| self.method_with(workspace, line)),
                 },
                 _ => named.iter().copied().filter(|_| has_grown()).find(has_it),
             };
@@ -192,6 +197,28 @@ impl Watch {
             .map(|(_, function)| function)
     }
 
+    /// Returns a method of the watched function's type, in any file, that has a line whose replacement none has.
+    fn method_with<'w>(
+        &self,
+        workspace: &'w Workspace,
+        line: &RemovedLine,
+    ) -> Option<&'w Function> {
+        let own = owner(&self.function).filter(|name| name.starts_with(char::is_uppercase))?;
+        let methods = workspace
+            .functions()
+            .iter()
+            .filter(|it| !it.is_test && owner(&it.path) == Some(own));
+        let mut methods = methods.filter(|it| !line.was_in(it));
+        let replacement = line.replacement.as_deref()?;
+        if methods
+            .clone()
+            .any(|it| n_copies(&key(workspace.text(it.span)), replacement) > 0)
+        {
+            return None;
+        }
+        methods.find(|it| n_copies(&key(workspace.text(it.span)), &line.code) > line.n_kept)
+    }
+
     /// Returns a helper that has a line, if its replacement has left the file, and the caller is none that always had it.
     fn helper_of_renamed<'w>(
         &self,
@@ -219,6 +246,8 @@ impl Watch {
                 && !helper.is_test
                 && !line.was_in(helper)
                 && called.contains(&helper.path)
+                // Another type may have a field of the same name.
+                && (owner(&helper.path) == owner(&caller.path) || words(&line.code).all(|word| word != "self"))
                 && line.is_back_in(workspace, &[caller, helper])
         })
     }
@@ -277,6 +306,11 @@ impl RemovedLine {
                     && !self.replacement.as_deref().is_some_and(has)
             })
     }
+}
+
+/// Returns the type or module of the function with this path.
+fn owner(path: &str) -> Option<&str> {
+    path.rsplit("::").nth(1)
 }
 
 /// Returns the line that shares the most words with `old`, if any shares one.

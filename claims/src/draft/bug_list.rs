@@ -11,7 +11,7 @@ use super::findings::{culprit, overlap};
 use super::progress::{BugId, BugPath, Edge, Progress, Side, progress, progress_of_aim};
 use super::renames::Renames;
 use super::routes::{Routes, callee};
-use super::scoping::{Scoping, count_drops_after};
+use super::scoping::{Scoping, count_drops};
 use crate::Place;
 use crate::base::analysis::{Analysis, INVERSION, LintGroup, REENTRIES};
 use crate::base::callee::bare_name;
@@ -262,12 +262,19 @@ impl FoundPath<'_> {
         (self.steps.iter().copied().chain(calls.map(|it| it.span))).any(is_wanted)
     }
 
-    /// Returns the place at which the path waits.
-    fn last_step(&self) -> Option<Span> {
-        match self.nesting {
+    /// Returns the scoping of the acquisition at which the path waits, if that is in `function`, and the number of times
+    /// that this function drops a guard of the path.
+    fn guards_in(&self, workspace: &Workspace, function: &str) -> (Scoping, usize) {
+        let last = match self.nesting {
             Some(nesting) => Some(nesting.acquired.acquisition.span),
             None => self.steps.last().copied(),
-        }
+        };
+        let steps = Vec::from_iter(self.steps.iter().copied().chain(last));
+        let in_callee = last.filter(|_| function != self.record.function);
+        (
+            Scoping::of(workspace, function, in_callee.as_slice()),
+            count_drops(workspace, function, &steps),
+        )
     }
 
     /// Returns the first two steps: the acquisition, and the call or the wait under it.
@@ -283,14 +290,14 @@ impl FoundPath<'_> {
         differences: &[FunctionChange<'_>],
     ) {
         let kept = Vec::from_iter(after.iter().filter(|it| it.calls == self.calls));
-        // Releasing the inner guard is a common attempt at a fix, and that may be in any callee.
-        self.record.is_edited |= differences.iter().any(|change| {
-            let n_drops = |workspace, path: &FoundPath<'_>| {
-                path.last_step()
-                    .map(|last| count_drops_after(workspace, &change.function().path, last))
-            };
-            !kept.is_empty() && kept.iter().all(|it| n_drops(new, it) > n_drops(old, self))
-        });
+        // Ending a guard sooner is a common attempt at a fix, also in a callee or after the last step.
+        self.record.is_edited |= differences
+            .iter()
+            .filter_map(|it| it.before.zip(it.after))
+            .any(|(then, now)| {
+                let then = self.guards_in(old, &then.path);
+                !kept.is_empty() && kept.iter().all(|it| it.guards_in(new, &now.path) != then)
+            });
         let function = &self.record.function;
         let is_changed = differences
             .iter()

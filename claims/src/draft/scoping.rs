@@ -75,11 +75,11 @@ impl Scoping {
     }
 }
 
-/// Counts the explicit drops of the guard that the function at `path` gets in a path's `last` step.
-pub(super) fn count_drops_after(workspace: &Workspace, path: &str, last: Span) -> usize {
+/// Counts the explicit drops of the guards that the function at `path` gets in these `steps`.
+pub(super) fn count_drops(workspace: &Workspace, path: &str, steps: &[Span]) -> usize {
     let holders = workspace.find_functions(path);
     let held = points(workspace, &holders).flat_map(|(_, point)| &point.held);
-    let own = held.filter(|guard| guard.acquisition.span == last);
+    let own = held.filter(|guard| steps.contains(&guard.acquisition.span));
     let guards = BTreeSet::from_iter(own.filter_map(|guard| guard.variable.as_deref()));
     let is_guard =
         |node: Node<'_>| node.kind() == NodeKind::Variable && guards.contains(node.name());
