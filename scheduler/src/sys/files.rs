@@ -300,6 +300,16 @@ pub(crate) fn uninterrupted(work: impl FnOnce() -> Vec<u8>) -> io::Result<Vec<u8
     }
 }
 
+/// Keeps a crash from writing a file, which the kernel would put into the real directory.
+pub(crate) fn forbid_core_dumps() {
+    let none = c::rlimit {
+        rlim_cur: 0,
+        rlim_max: 0,
+    };
+    // SAFETY: the call only reads the limit.
+    unsafe { c::setrlimit(c::RLIMIT_CORE, &raw const none) };
+}
+
 /// Lets this process open as many files as it may ask for.
 pub(crate) fn allow_many_open_files() {
     let mut limit = c::rlimit {

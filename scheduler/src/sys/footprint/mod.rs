@@ -55,6 +55,7 @@ pub(super) unsafe fn begin_unscheduled() {
         return;
     };
     end_with_command();
+    super::files::forbid_core_dumps();
     let name = |variable: &'static CStr| OsStr::from_bytes(variable.to_bytes());
     let is_launcher = variable(LAUNCH_VARIABLE).is_some();
     let fallback = if is_listing {
