@@ -288,3 +288,26 @@ fn a_fix_that_ends_a_guard_sooner_but_too_late_is_incomplete() {
         one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(3, "incomplete");
     }
 }
+
+#[test]
+fn a_cycle_whose_outer_guard_is_dropped_too_late_is_not_fixed() {
+    let source = |release: &str| {
+        format!(
+            "use std::sync::Mutex;
+            pub struct Bank {{ accounts: Mutex<u8>, log: Mutex<u8> }}
+            impl Bank {{
+                pub fn pay(&self) {{ let _a = self.accounts.lock().unwrap(); let _b = self.log.lock().unwrap(); }}
+                pub fn report(&self) -> u8 {{
+                    let log = self.log.lock().unwrap();
+                    let accounts = self.accounts.lock().unwrap();
+                    {release}
+                    *accounts
+                }}
+            }}"
+        )
+    };
+    let scratch = Scratch::new("watches-late-cycle");
+    scratch.package(&source("")).commit();
+    scratch.package(&source("drop(log);")).commit();
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(3, "incomplete");
+}

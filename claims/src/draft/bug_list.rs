@@ -291,12 +291,13 @@ impl FoundPath<'_> {
     ) {
         let kept = Vec::from_iter(after.iter().filter(|it| it.calls == self.calls));
         // Ending a guard sooner is a common attempt at a fix, also in a callee or after the last step.
+        let alike = Vec::from_iter(kept.iter().filter(|it| it.record.edge == self.record.edge));
         self.record.is_edited |= differences
             .iter()
             .filter_map(|it| it.before.zip(it.after))
             .any(|(then, now)| {
                 let then = self.guards_in(old, &then.path);
-                !kept.is_empty() && kept.iter().all(|it| it.guards_in(new, &now.path) != then)
+                !alike.is_empty() && alike.iter().all(|it| it.guards_in(new, &now.path) != then)
             });
         let function = &self.record.function;
         let is_changed = differences
