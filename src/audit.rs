@@ -9,6 +9,7 @@ mod fix_draft;
 mod fix_tests;
 mod from_fix;
 mod given_build;
+mod ignored_files;
 mod kept_tests;
 mod later_tests;
 mod manifests;

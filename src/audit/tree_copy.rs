@@ -12,14 +12,13 @@ use interlock_source::Workspace;
 use interlock_source::internal::RealPath;
 
 use super::decide::{analyse, analyse_without_unknown_features};
+use super::ignored_files::small_ignored_files;
 use super::kept_tests::{keep_only_tests, keep_tests, with_warnings_allowed};
 use super::tree_files::{
     Committed, Content, Extent, Files, content_of, files_at, is_rust, is_setting, normalised,
     working_files,
 };
-use super::vendored::{
-    add_variable_files, inherited_configuration, is_variable_file, with_original_sources,
-};
+use super::vendored::{inherited_configuration, with_original_sources};
 use crate::exit_code::UsageError;
 use crate::git::{command, commit_of, output, repository_root};
 use crate::output::print_stderr;
@@ -121,8 +120,23 @@ impl Origin {
         if self.top.join(&lock).is_file() {
             files.insert(lock.clone(), content_of(&self.top.join(lock))?);
         }
-        add_variable_files(&mut files, &self.top)?;
+        if matches!(extent, Extent::Whole) {
+            for name in self.ignored_settings() {
+                files.insert(name.clone(), content_of(&self.top.join(name))?);
+            }
+        }
         Ok(files)
+    }
+
+    /// Returns the paths below the top of the small files that git ignores.
+    fn ignored_settings(&self) -> Vec<PathBuf> {
+        let paths = self
+            .repository
+            .iter()
+            .flat_map(|repository| small_ignored_files(repository));
+        paths
+            .filter_map(|path| Some(path.strip_prefix(&self.top).ok()?.to_owned()))
+            .collect()
     }
 
     /// Returns `today` with the files below `names`, or else the whole repository's, replaced by
@@ -171,6 +185,7 @@ impl Origin {
             ));
         }
         kept.extend(names.is_empty().then(|| self.workspace.join("Cargo.lock")));
+        kept.extend(self.ignored_settings());
         // A commit does not contain the files of its submodules, so today's stay.
         let mut submodules = today
             .keys()
@@ -184,12 +199,7 @@ impl Origin {
             |path: &Path| path.parent().is_some_and(|own| submodules.contains(own));
 
         let mut files = today.clone();
-        files.retain(|path, _| {
-            !is_wanted(path)
-                || kept.contains(path)
-                || is_variable_file(path)
-                || is_in_submodule(path)
-        });
+        files.retain(|path, _| !is_wanted(path) || kept.contains(path) || is_in_submodule(path));
         files.extend(then.into_iter().filter(|(path, _)| is_wanted(path)));
         Ok(files)
     }

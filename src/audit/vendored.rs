@@ -3,17 +3,18 @@
 //! A copy has the files that git lists. The vendored crates, and the configuration of cargo that
 //! names them, are often ignored or outside the repository. So are the variables that choose the tests' database.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use interlock_source::LoadOptions;
 use interlock_source::internal::configuration_files;
 use toml::{Table, Value};
 
-use super::tree_files::{Content, Files, content_of, normalised};
+use super::tree_files::{Content, Files, normalised};
 use crate::args::cargo_home;
 use crate::git::git;
 
-/// Points each source whose directory `files` lacks at the original, which is relative to `top`.
+/// Points each source whose directory `files` lacks at the original, which is relative to `top`. Each variable gets
+/// today's value.
 pub(super) fn with_original_sources(files: &Files, top: &Path) -> Files {
     let mut edited = files.clone();
     for (name, content) in files
@@ -31,6 +32,15 @@ pub(super) fn with_original_sources(files: &Files, top: &Path) -> Files {
             if !files.keys().any(|own| own.starts_with(&path)) {
                 *folder = normalised(&top.join(path)).display().to_string();
             }
+        }
+        let today = crate::input::read_text(&top.join(name)).unwrap_or_default();
+        if let Some(Value::Table(variables)) = today
+            .parse::<Table>()
+            .ok()
+            .and_then(|mut it| it.remove("env"))
+            && let Some(Value::Table(old)) = table.get_mut("env")
+        {
+            old.extend(variables);
         }
         if table != written {
             edited.insert(name.clone(), Content::of_text(&table.to_string()));
@@ -78,30 +88,6 @@ pub(super) fn inherited_configuration(root: &Path) -> Table {
         merge(&mut merged, table);
     }
     merged
-}
-
-/// Adds the files such as `.env` that lie in `top` or beside a manifest, even if git ignores them.
-pub(super) fn add_variable_files(files: &mut Files, top: &Path) -> anyhow::Result<()> {
-    let manifests = files.keys().filter(|name| name.ends_with("Cargo.toml"));
-    let folders = Vec::from_iter(
-        manifests
-            .map(|name| name.with_file_name(""))
-            .chain([PathBuf::new()]),
-    );
-    for folder in folders {
-        for entry in std::fs::read_dir(top.join(&folder))? {
-            let name = folder.join(entry?.file_name());
-            if is_variable_file(&name) && top.join(&name).is_file() {
-                files.insert(name.clone(), content_of(&top.join(name))?);
-            }
-        }
-    }
-    Ok(())
-}
-
-pub(super) fn is_variable_file(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    name == ".env" || name.starts_with(".env.")
 }
 
 /// Removes all settings of platforms but their runners, whose programs get `absolute` paths.

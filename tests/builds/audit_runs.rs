@@ -192,7 +192,7 @@ fn a_test_that_fails_in_every_copy_notices_nothing() {
     scratch.write("tests/remap.rs", test).commit();
     scratch
         .write(".gitignore", "target\nlocal")
-        .write("local", "");
+        .write("local", vec![0; 1 << 20]);
     scratch
         .run(&["audit"])
         .assert_exit(4, "an unchanged copy fails");

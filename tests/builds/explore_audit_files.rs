@@ -174,7 +174,7 @@ fn a_named_test_changes_no_file_with_its_bug_switched_on_or_when_it_is_killed() 
         r#"#[test] fn opens() {
             let has_bug = std::env::var_os("BUG").is_some();
             std::fs::File::options().write(true).truncate(has_bug).open("store").unwrap();
-            assert_eq!(std::fs::read_to_string("store").unwrap(), "mine");
+            if has_bug { std::process::abort() }
         }
         #[test] fn idles() {
             std::fs::write("store", "borrowed").unwrap();
@@ -190,9 +190,16 @@ fn a_named_test_changes_no_file_with_its_bug_switched_on_or_when_it_is_killed() 
             "target = {{ path = '.', bug_variable = 'BUG' }}\n[[claim]]\nid = 'a'\ntitle = 'A'\n\
              check = [{{ kind = 'test', test = '{test}' }}]\ncontrol = [{{ bug = 'truncate' }}]"
         );
-        package.write("store", "mine").write("audit.toml", manifest);
-        bash(&package, &format!(r#""$TOOL" audit {options}"#)).assert_exit(code, text);
-        assert_eq!(package.read("store"), "mine");
+        package
+            .write("store", "mine")
+            .write("core", "mine")
+            .write("audit.toml", manifest);
+        bash(
+            &package,
+            &format!(r#"ulimit -c "$(ulimit -Hc)"; "$TOOL" audit {options}"#),
+        )
+        .assert_exit(code, text);
+        assert_eq!([package.read("store"), package.read("core")], ["mine"; 2]);
     }
 }
 
@@ -257,7 +264,7 @@ fn the_tests_of_an_audit_get_the_variables_that_no_commit_has() {
         format!(
             r#"pub fn answer() -> u8 {{ {answer} }}
             #[test] fn answers() {{
-                let has_file = std::path::Path::new(".env").exists();
+                let has_file = std::path::Path::new("config/local.toml").exists();
                 assert!(has_file && ["OF_RUNNER", "OF_TABLE", "CARGO_PKG_VERSION_MAJOR"].iter().all(|name| std::env::var_os(name).is_some()));
                 assert!(answer() == 1, "wrong answer");
             }}"#
@@ -270,15 +277,13 @@ fn the_tests_of_an_audit_get_the_variables_that_no_commit_has() {
         .package(&source(1))
         .write("audit.toml", manifest)
         .commit();
-    package.write(".env", "").write(
+    package.write("config/local.toml", "").write(
         ".cargo/config.toml",
         "env.OF_TABLE = '1'\ntarget.'cfg(unix)'.runner = 'env OF_RUNNER=1'",
     );
-    for ignored in ["", ".cargo\n.env\n"] {
-        package.write(".git/info/exclude", ignored);
-        bash(&package, r#""$TOOL" audit"#).assert_exit(0, "VERIFIED");
-    }
-    // The old commit lacks them also once they are tracked.
-    let script = r#"git add -f .cargo .env && git -c user.name=t -c user.email=t@localhost commit -q --amend -m fix && "$TOOL" audit"#;
+    package.write(".git/info/exclude", ".cargo\nconfig\n");
+    bash(&package, r#""$TOOL" audit"#).assert_exit(0, "VERIFIED");
+    // The old commit lacks cargo's configuration also once that is tracked.
+    let script = r#"git add -f .cargo && git -c user.name=t -c user.email=t@localhost commit -q --amend -m fix && "$TOOL" audit"#;
     bash(&package, script).assert_exit(0, "VERIFIED");
 }
