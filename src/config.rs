@@ -554,6 +554,8 @@ pub(crate) fn suggestion(word: &str, known: &[&str]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use interlock_model_runner::ModelKind;
+
     use super::*;
 
     fn read(text: &str) -> Result<Settings, String> {
