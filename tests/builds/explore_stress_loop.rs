@@ -88,7 +88,9 @@ fn a_real_timeout_fails_nothing_and_some_tests_get_no_loop() {
     }
     #[test] fn sends_datagrams() { beside(|| { std::net::UdpSocket::bind("127.0.0.1:0").unwrap(); assert!(!is_plain()) }) }
     #[test] fn sleeps() { beside(|| { assert!(!is_plain()); thread::sleep(Duration::from_secs(60)) }) }"#;
-    explore(&package("passes", tests), &[])
+    let package = package("passes", tests);
+    package.write("interlock.toml", "test.sends_datagrams.steps = 20_000");
+    explore(&package, &[])
         .assert_exit(0, "5 passed")
         .assert_exit(0, "but a run on the real clock timed out)")
         .assert_exit(0, "which may only have been too slow");

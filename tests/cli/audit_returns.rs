@@ -291,23 +291,28 @@ fn a_fix_that_ends_a_guard_sooner_but_too_late_is_incomplete() {
 
 #[test]
 fn a_cycle_whose_outer_guard_is_dropped_too_late_is_not_fixed() {
-    let source = |release: &str| {
+    let source = |rest: &str| {
         format!(
             "use std::sync::Mutex;
-            pub struct Bank {{ accounts: Mutex<u8>, log: Mutex<u8> }}
+            pub struct Bank {{ accounts: Mutex<Vec<u8>>, log: Mutex<Vec<u8>> }}
             impl Bank {{
-                pub fn pay(&self) {{ let _a = self.accounts.lock().unwrap(); let _b = self.log.lock().unwrap(); }}
-                pub fn report(&self) -> u8 {{
+                pub fn pay(&self) {{ let _a = self.accounts.lock().unwrap(); self.log.lock().unwrap().push(1); }}
+                pub fn report(&self) -> usize {{
                     let log = self.log.lock().unwrap();
                     let accounts = self.accounts.lock().unwrap();
-                    {release}
-                    *accounts
+                    {rest}
                 }}
             }}"
         )
     };
     let scratch = Scratch::new("watches-late-cycle");
-    scratch.package(&source("")).commit();
-    scratch.package(&source("drop(log);")).commit();
+    scratch
+        .package(&source("log.len() + accounts.len()"))
+        .commit();
+    scratch
+        .package(&source(
+            "let n = log.len();\ndrop(log);\nn + accounts.len()",
+        ))
+        .commit();
     one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(3, "incomplete");
 }
