@@ -11,6 +11,8 @@ use crate::git::{command, output};
 const BYTES_MAX: u64 = 64 * 1024;
 /// The number of entries beyond which an ignored directory holds no settings.
 const N_ENTRIES_MAX: usize = 32;
+/// The files that mark the directory of a build or of a vendored crate.
+const MARKS: [&str; 2] = ["CACHEDIR.TAG", "Cargo.toml"];
 
 /// Returns the small ignored files of a repository. Rust source is left out, since it may be generated from today's code.
 pub(super) fn small_ignored_files(repository: &Path) -> Vec<PathBuf> {
@@ -39,7 +41,7 @@ pub(super) fn small_ignored_files(repository: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// Returns a file, or the files below a directory unless that is large or a build's.
+/// Returns a file, or the files below a directory unless that is large or has one of the [`MARKS`].
 fn few_files_in(top: PathBuf) -> Option<Vec<PathBuf>> {
     let (mut open, mut files, mut n_entries) = (vec![top], Vec::new(), 0);
     while let Some(path) = open.pop() {
@@ -50,7 +52,7 @@ fn few_files_in(top: PathBuf) -> Option<Vec<PathBuf>> {
         for entry in std::fs::read_dir(path).ok()? {
             let entry = entry.ok()?;
             n_entries += 1;
-            if n_entries > N_ENTRIES_MAX || entry.file_name() == "CACHEDIR.TAG" {
+            if n_entries > N_ENTRIES_MAX || MARKS.iter().any(|name| entry.file_name() == *name) {
                 return None;
             }
             open.push(entry.path());
