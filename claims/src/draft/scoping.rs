@@ -80,9 +80,9 @@ pub(super) fn count_drops(workspace: &Workspace, path: &str, steps: &[Span]) -> 
     let holders = workspace.find_functions(path);
     let held = points(workspace, &holders).flat_map(|(_, point)| &point.held);
     let own = held.filter(|guard| steps.contains(&guard.acquisition.span));
-    let guards = BTreeSet::from_iter(own.filter_map(|guard| guard.variable.as_deref()));
-    let is_guard =
-        |node: Node<'_>| node.kind() == NodeKind::Variable && guards.contains(node.name());
+    let guards = BTreeSet::from_iter(
+        own.filter_map(|guard| Some((guard.variable.as_deref()?, guard.acquisition.span))),
+    );
 
     let trees = workspace.trees();
     let roots = holders
@@ -91,7 +91,22 @@ pub(super) fn count_drops(workspace: &Workspace, path: &str, steps: &[Span]) -> 
     let drops = roots
         .flat_map(Node::descendants)
         .filter(|node| node.kind() == NodeKind::Call && node.does(Behaviour::Drops));
-    drops
-        .filter(|node| node.descendants().any(is_guard))
-        .count()
+    // Another block may have a guard of the same name.
+    let drops_one = |call: &Node<'_>| {
+        guards.iter().any(|(name, acquisition)| {
+            let is_guard =
+                |node: Node<'_>| node.kind() == NodeKind::Variable && node.name() == *name;
+            let is_in = |block: &Node<'_>| {
+                block.kind() == NodeKind::Block && block.span().range.contains(acquisition.range)
+            };
+            let declares = |block: Node<'_>| {
+                block
+                    .descendants()
+                    .filter(is_in)
+                    .all(|inner| inner.span() == block.span())
+            };
+            call.descendants().any(is_guard) && call.ancestors().find(is_in).is_some_and(declares)
+        })
+    };
+    drops.filter(drops_one).count()
 }
