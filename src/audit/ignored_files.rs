@@ -1,7 +1,8 @@
 //! The files that git ignores, and that a copy of a workspace gets all the same.
 //!
 //! A file such as `.env` or `config/local.toml` may choose the tests' database. Without it, a test in the copy could
-//! empty the developer's own. Such files are small and few, unlike data and the products of a build.
+//! empty the developer's own. A private copy shows all files that this one lacks. Where there is none, as on macOS, the
+//! small and few must do, since data and the products of a build are too large to copy.
 
 use std::path::{Path, PathBuf};
 

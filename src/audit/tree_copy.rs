@@ -211,8 +211,7 @@ impl Origin {
     }
 
     fn folder(&self) -> anyhow::Result<Folder> {
-        // A workspace without a root package is called after its directory.
-        let folder = Folder::new(self.top.file_name().map_or(Path::new("tree"), Path::new))?;
+        let folder = Folder::new(&self.top)?;
         let configuration = inherited_configuration(&self.top.join(&self.workspace));
         if !configuration.is_empty() {
             let above = folder.path.with_file_name(".cargo");
@@ -479,11 +478,18 @@ impl Copies for TreeCopy {
 }
 
 impl Folder {
-    fn new(name: &Path) -> anyhow::Result<Folder> {
+    /// Makes the directory for a copy of `top`.
+    fn new(top: &Path) -> anyhow::Result<Folder> {
+        let below = match top.strip_prefix("/") {
+            // A private copy finds the files that this one lacks by their paths (`private_copy/mirror.rs`).
+            Ok(path) if cfg!(target_os = "linux") && top.parent().is_some() => path,
+            // A workspace without a root package is called after its directory.
+            _ => top.file_name().map_or(Path::new("tree"), Path::new),
+        };
         let guard = TempFolder::new("interlock-copy")?;
-        let path = guard.path().real_path()?.join(name);
-        std::fs::create_dir(&path)
-            .and_then(|()| std::fs::write(path.with_file_name(TEMPORARY_COPY_MARKER), ""))
+        let path = guard.path().real_path()?.join(below);
+        std::fs::create_dir_all(&path)
+            .and_then(|()| std::fs::write(guard.path().join(TEMPORARY_COPY_MARKER), ""))
             .context("failed to make a temporary folder")?;
         Ok(Folder {
             path,

@@ -188,11 +188,11 @@ fn a_wrong_key_of_a_new_kind_leaves_the_check_unrun() {
 #[test]
 fn a_test_that_fails_in_every_copy_notices_nothing() {
     let scratch = subject("baseline", &[TEST, EDIT]);
-    let test = "#[test] fn unmonitored_is_impossible() { std::fs::read(\"local\").unwrap(); }";
+    let test = "#[test] fn unmonitored_is_impossible() { std::fs::read(\"local.rs\").unwrap(); }";
     scratch.write("tests/remap.rs", test).commit();
     scratch
-        .write(".gitignore", "target\nlocal")
-        .write("local", vec![0; 1 << 20]);
+        .write(".gitignore", "target\nlocal.rs")
+        .write("local.rs", "");
     scratch
         .run(&["audit"])
         .assert_exit(4, "an unchanged copy fails");

@@ -287,3 +287,50 @@ fn the_tests_of_an_audit_get_the_variables_that_no_commit_has() {
     let script = r#"git add -f .cargo && git -c user.name=t -c user.email=t@localhost commit -q --amend -m fix && "$TOOL" audit"#;
     bash(&package, script).assert_exit(0, "VERIFIED");
 }
+
+#[test]
+fn old_code_finds_the_files_that_git_does_not_list_and_changes_none() {
+    let package = Scratch::new("explore-audit-mirror");
+    let source = |answer: u8| {
+        format!(
+            r#"pub fn answer() -> u8 {{ {answer} }}
+            #[test] fn answers() {{
+                use std::fs;
+                assert_eq!([env!("ABOVE"), &fs::read_to_string("../above").unwrap()], ["test"; 2]);
+                let listed = fs::read_dir("config").unwrap().flatten().map(|file| fs::read(file.path()).unwrap().len());
+                assert_eq!(listed.max(), Some(1 << 20));
+                assert_eq!(fs::read_dir("data").unwrap().count(), 40);
+                for name in ["data/1", "config/large", "../above"] {{
+                    fs::write(name, "the test's").unwrap();
+                }}
+                fs::remove_file("data/2").unwrap();
+                assert!(answer() == 1, "wrong answer");
+            }}"#
+        )
+    };
+    let script = r#"fn main() { println!("cargo:rustc-env=ABOVE={}", std::fs::read_to_string("../above").unwrap()); }"#;
+    let claim = |id: &str, more: &str| {
+        format!(
+            "[[claim]]\nid = '{id}'\ntitle = 'A'\ncheck = [{{ kind = 'test', test = 'answers'{more} }}]\n\
+             control = [{{ commit = 'HEAD~1', symptom = 'wrong answer' }}]\n"
+        )
+    };
+    let manifest = claim("plain", "") + &claim("explored", ", explore = true");
+    package.write("config/default", "development");
+    package.write("build.rs", script);
+    package.package(&source(0)).commit();
+    package.package(&source(1)).commit();
+    package
+        .write("audit.toml", format!("target.path = '.'\n{manifest}"))
+        .write(".git/info/exclude", "data\nlarge\n")
+        .write("config/large", vec![0; 1 << 20]);
+    for number in 0..40 {
+        package.write(&format!("data/{number}"), "mine");
+    }
+
+    let script = r#"mkdir .inner && mv * .git* .inner && mv .inner inner && printf test > above && cd inner && "$TOOL" audit"#;
+    bash(&package, script).assert_exit(0, "audit result: ok");
+    let texts = ["inner/data/1", "inner/data/2", "above"].map(|name| package.read(name));
+    assert_eq!(texts, ["mine", "mine", "test"]);
+    assert_eq!(package.read("inner/config/large").len(), 1 << 20);
+}

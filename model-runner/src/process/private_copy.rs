@@ -79,6 +79,7 @@ impl PrivateCopies {
         let request = CopyRequest {
             target: apart(places.target),
             intermediates: apart(places.intermediates.unwrap_or(places.target)),
+            mirror: temporary_copy_around(&project),
             project,
             build,
             caches: caches(),
@@ -95,9 +96,7 @@ impl PrivateCopies {
     pub(crate) fn for_build_steps(build: &Path) -> io::Result<PrivateCopies> {
         let mut request = PrivateFolder::at(build).read_request()?;
         request.keeping = Keeping::OnlyBuild;
-        request
-            .caches
-            .extend(temporary_copy_around(&request.project));
+        request.caches.extend(request.mirror.clone());
         Ok(PrivateCopies {
             folders: request.build.join(FOLDERS),
             request,

@@ -68,6 +68,8 @@ pub(crate) struct CopyRequest {
     pub(crate) folder: PathBuf,
     /// The repository of the workspace, or else its root.
     pub(crate) project: PathBuf,
+    /// The directory that stands for `/`, if the project is the tool's temporary copy of a workspace.
+    pub(crate) mirror: Option<PathBuf>,
     /// Cargo's target directory, which is no part of the project.
     pub(crate) target: PathBuf,
     /// The same for cargo's intermediate files, if `build.build-dir` puts them elsewhere. Otherwise it is `target`.
@@ -163,8 +165,10 @@ impl PrivateFolder {
     pub(crate) fn write_request(&self, request: &CopyRequest) -> io::Result<()> {
         let keeping = PathBuf::from(format!("{:?}", request.keeping));
         let started = PathBuf::from(request.started_ns.to_string());
+        let mirror = request.mirror.clone().unwrap_or_default();
         let fixed = [
             &request.project,
+            &mirror,
             &request.target,
             &request.intermediates,
             &request.build,
@@ -213,6 +217,7 @@ impl PrivateFolder {
         Ok(CopyRequest {
             folder: self.0.clone(),
             project: next()?,
+            mirror: Some(next()?).filter(|mirror| mirror.has_root()),
             target: next()?,
             intermediates: next()?,
             build: next()?,

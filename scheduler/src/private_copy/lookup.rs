@@ -150,9 +150,10 @@ impl PrivateCopy {
                 return Err(Refusal::Errno(ELOOP));
             }
             found.name = None;
-            // The user may have pointed a remembered link elsewhere.
+            // The user may have pointed a remembered link elsewhere, and those of a mirror are not on the disk.
             found.is_diverted |= matches!(&link.node, Node::Original(path)
-                if access.intent.changes() || path.starts_with(&self.request.project));
+                if access.intent.changes() || path.starts_with(&self.request.project)
+                    || self.originals.is_in_mirror(path));
             names.extend(self.follow(process, link, directory, &mut found)?);
         }
         Ok(found)

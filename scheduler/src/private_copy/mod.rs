@@ -9,12 +9,14 @@
 //! - [`copies`] has the private content of files.
 //! - [`shadows`] has the private entries of directories.
 //! - [`lookup`] walks a path through these three.
+//! - [`mirror`] adds the originals that a temporary copy of the workspace lacks.
 //! - [`changes`] compares the copy with the originals, and [`write_back`] is the only code that writes to
 //!   the user's files. It first checks the [`read_set`].
 
 mod changes;
 mod copies;
 mod lookup;
+mod mirror;
 mod originals;
 mod read_set;
 mod redirect;
@@ -79,7 +81,7 @@ pub(crate) struct PrivateCopy {
 pub(crate) struct Shortcuts {
     /// `true` if this execution may have changed something outside its `TMPDIR`.
     pub(crate) has_changes: bool,
-    /// `true` if a file outside the project has a copy, in this execution and all later ones.
+    /// `true` if a file outside the project has a copy or a link, in this execution and all later ones.
     pub(crate) has_outside_copies: bool,
     /// The names at and below which all files are the test's own, each with its private path.
     pub(crate) own_names: Vec<(PathBuf, PathBuf)>,
@@ -188,7 +190,11 @@ impl PrivateCopy {
     ) -> io::Result<PrivateCopy> {
         Ok(PrivateCopy {
             store: Store::create(&request.folder, temporary)?,
-            originals: Originals::new(&request),
+            originals: Originals::new(&request)?,
+            shortcuts: Shortcuts {
+                has_outside_copies: request.mirror.is_some(),
+                ..Shortcuts::default()
+            },
             request,
             copies: Copies::default(),
             shadows: Shadows::default(),
@@ -201,7 +207,6 @@ impl PrivateCopy {
             uses_server: false,
             can_start_again,
             stale_files: Vec::new(),
-            shortcuts: Shortcuts::default(),
         })
     }
 

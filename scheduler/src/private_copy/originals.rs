@@ -8,6 +8,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use super::mirror::Mirror;
 use super::read_set::ReadSet;
 use crate::private_folder::{CopyRequest, Keeping};
 
@@ -22,6 +23,7 @@ pub(super) struct Original {
 /// The user's files, by their canonical paths.
 pub(super) struct Originals {
     request: CopyRequest,
+    pub(super) mirror: Option<Mirror>,
     /// `false` once the test has turned out to need what others write.
     remembers_project: bool,
     /// The remembered files, with `None` for a free name.
@@ -54,18 +56,23 @@ impl Original {
 }
 
 impl Originals {
-    pub(super) fn new(request: &CopyRequest) -> Originals {
-        Originals {
+    pub(super) fn new(request: &CopyRequest) -> io::Result<Originals> {
+        Ok(Originals {
             request: request.clone(),
+            mirror: Mirror::of(request)?,
             remembers_project: true,
             known: HashMap::new(),
             listings: HashMap::new(),
             read_set: (request.keeping == Keeping::Now).then(ReadSet::default),
-        }
+        })
     }
 
     pub(super) fn is_in_project(&self, path: &Path) -> bool {
         path.starts_with(&self.request.project) && !self.request.is_built(path)
+    }
+
+    pub(super) fn is_in_mirror(&self, path: &Path) -> bool {
+        (self.mirror.as_ref()).is_some_and(|mirror| mirror.contains(path))
     }
 
     /// Returns `true` if the file at a path stays for the test as it was when the test first saw it.
@@ -81,6 +88,7 @@ impl Originals {
             .filter(|(path, _)| self.remembers(path.as_ref()));
         known.any(|(path, original)| match original {
             Some(own) if own.metadata.is_dir() && !self.listings.contains_key(path) => false,
+            Some(own) if own.target.is_some() && self.is_in_mirror(path.as_ref()) => false,
             Some(own) => !own.is_at(path.as_ref()),
             None => Path::new(path).symlink_metadata().is_ok(),
         })
@@ -122,7 +130,9 @@ impl Originals {
             .zip(path.file_name())
             .map(|(names, name)| names.contains(name));
         // A name that is too long is an error even there.
-        let original = Original::read(path)?.filter(|_| is_listed != Some(false));
+        let original = Original::read(path)?
+            .or_else(|| self.mirror.as_ref()?.link_at(path))
+            .filter(|_| is_listed != Some(false));
         if let Some(read_set) = &mut self.read_set {
             read_set.add(path, original.as_ref().map(|file| &file.metadata));
         }
@@ -143,7 +153,8 @@ impl Originals {
             return Ok(names.clone());
         }
         self.note_listing(directory);
-        let names = names_in(directory)?;
+        let mut names = names_in(directory)?;
+        names.extend(self.linked_names(directory));
         if self.remembers(directory) {
             self.listings.insert(directory.into(), names.clone());
         }
@@ -152,7 +163,9 @@ impl Originals {
 
     /// Remembers the names in a directory of the project. Returns `false` if it has others by now.
     pub(super) fn has_same_names(&mut self, directory: &Path) -> io::Result<bool> {
-        if !self.remembers(directory) {
+        if !self.linked_names(directory).is_empty() {
+            return Ok(false);
+        } else if !self.remembers(directory) {
             self.note_listing(directory);
             return Ok(true);
         }
@@ -162,6 +175,11 @@ impl Originals {
         Ok(self
             .get(directory)?
             .is_none_or(|folder| folder.is_at(directory)))
+    }
+
+    fn linked_names(&self, directory: &Path) -> BTreeSet<OsString> {
+        let mirror = self.mirror.as_ref();
+        mirror.map_or_else(BTreeSet::new, |mirror| mirror.further_names(directory))
     }
 
     fn note_listing(&mut self, directory: &Path) {

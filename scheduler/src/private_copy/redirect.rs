@@ -104,7 +104,17 @@ impl PrivateCopy {
     }
 
     fn redirect_one(&mut self, process: i32, access: Access<'_>) -> Result<Option<PathBuf>> {
-        let found = self.walk(process, access)?;
+        let found = self.walk(process, access);
+        let is_missing = matches!(
+            found,
+            Ok(Found { entry: None, .. }) | Err(Refusal::Errno(ENOENT))
+        );
+        if is_missing && let Some(file) = self.users_file_for_build(access) {
+            let path = &file;
+            let private = self.redirect_one(process, Access { path, ..access })?;
+            return Ok(private.or(Some(file)));
+        }
+        let found = found?;
         self.note_use(access.intent, &found);
         if access.path.as_os_str().is_empty() {
             let node = self.locate(access.base);
@@ -137,6 +147,14 @@ impl PrivateCopy {
             path.push("");
         }
         Ok(Some(path))
+    }
+
+    /// Returns the user's file that a step of a build reads, if its temporary copy of the workspace has none.
+    fn users_file_for_build(&self, access: Access<'_>) -> Option<PathBuf> {
+        let mirror = self.originals.mirror.as_ref()?;
+        let path = access.base.join(access.path);
+        let is_real = mirror.contains(&path) && matches!(self.locate(&path), Node::Own(_));
+        (is_real && !access.intent.changes()).then(|| mirror.file_for_build(&path))?
     }
 
     /// Returns `true` if a call may take the meaning from a shortcut.

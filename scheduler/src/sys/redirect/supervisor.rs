@@ -84,6 +84,7 @@ impl Supervisor {
             execution: Mutex::default(),
             on_stop: Box::new(on_stop),
         }));
+        supervisor.publish(&mut lock(&supervisor.copy));
         thread::Builder::new().spawn(|| supervisor.serve())?;
         Ok(supervisor)
     }
