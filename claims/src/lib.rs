@@ -106,7 +106,8 @@ pub mod internal {
     pub use crate::manifest::VerdictKind;
     pub use crate::manifest::{
         Account, AlikeLines, Build, FixOutline, Leads, LeftFindings, Manifest, PublicFunction,
-        RemovedLine, SearchOptions, Terms, Unguarded, Watch, WatchedBug, parse_with_terms,
+        RemovedLine, SearchOptions, Terms, Unguarded, Watch, WatchedBug, WatchedObject,
+        parse_with_terms,
     };
     pub use crate::manifest::{Diff, OldCode, Undo, UndoEdit};
     pub use crate::record::reading::Reading;

@@ -316,3 +316,86 @@ fn a_cycle_whose_outer_guard_is_dropped_too_late_is_not_fixed() {
         .commit();
     one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(3, "incomplete");
 }
+
+/// Returns a type whose method `name` has this body.
+fn till(name: &str, body: &str, rest: &str) -> String {
+    format!(
+        "use std::sync::atomic::{{fence, AtomicU64, Ordering, Ordering::*}};
+        use std::sync::{{Condvar, Mutex}};
+        pub struct Till {{ sold: AtomicU64, open: Mutex<u64>, closed: Condvar }}
+        impl Till {{
+            pub fn {name}(&self, n: u64) -> u64 {{
+                {body}
+            }}
+            pub fn wait(&self) {{ drop(self.closed.wait_while(self.open.lock().unwrap(), |open| *open > 0)); }}
+            pub fn peek(&self) -> u64 {{ self.sold.load(Relaxed) }}
+            {rest}
+        }}"
+    )
+}
+
+#[test]
+fn a_weaker_ordering_may_not_return_in_other_words() {
+    let read = |ordering: &str| {
+        format!("if self.sold.load(Ordering::{ordering}) > 0 {{\nreturn n;\n}}\n0")
+    };
+    let [before, after] = ["Relaxed", "Acquire"].map(|it| till("read", &read(it), ""));
+    let scratch = audited("ordering", &before, &after);
+    let later = |name: &str, body: &str| {
+        scratch
+            .package(&till(name, body, ""))
+            .run(&["audit", "out"])
+    };
+
+    let back = "`Till::sold` gets `load Relaxed` again";
+    later("read", "u64::from(self.sold.load(Relaxed) != 0) * n").assert_exit(3, back);
+    later("read", "self.peek().min(n)").assert_exit(3, back);
+    later("get", "self.sold.load(Relaxed).min(n)").assert_exit(3, back);
+    for harmless in [
+        "self.sold.load(SeqCst).min(n)",
+        "self.peek() + self.sold.load(Acquire).min(n)",
+        "if self.sold.load(Ordering::Relaxed) > 0 {\nfence(Acquire);\nreturn n;\n}\n0",
+    ] {
+        later("read", harmless).assert_exit(0, "has been edited");
+    }
+    later("get", "self.peek() + self.sold.load(SeqCst).min(n)").assert_exit(0, "not verified");
+}
+
+#[test]
+fn a_lost_update_may_not_return_in_other_words_but_its_load_may() {
+    let load = "let seen = self.sold.load(Ordering::SeqCst);";
+    let [before, after] = [
+        &format!("{load}\nself.sold.store(seen + n, Ordering::SeqCst);\nn"),
+        "self.sold.fetch_add(n, Ordering::SeqCst);\nn",
+    ]
+    .map(|body| till("sell", body, ""));
+    let scratch = audited("lost-update", &before, &after);
+    let later = |body: &str| {
+        scratch
+            .package(&till("sell", body, ""))
+            .run(&["audit", "out"])
+    };
+
+    later("self.sold.store(self.peek() + n, Release);\n0")
+        .assert_exit(3, "gets `load` and `store` again");
+    later(&format!("{load}\nself.sold.swap(seen + n, SeqCst)"))
+        .assert_exit(3, "a line from before");
+    let exchange =
+        "if self.sold.compare_exchange(seen, seen + n, SeqCst, SeqCst).is_ok() { return n; }";
+    later(&format!("loop {{\n{load}\n{exchange}\n}}")).assert_exit(0, "has been edited");
+}
+
+#[test]
+fn an_added_wake_up_may_move_but_not_go() {
+    let close = |more: &str| format!("*self.open.lock().unwrap() = 0;\n{more}\nn");
+    let [before, after] = ["", "self.closed.notify_all();"].map(|it| till("close", &close(it), ""));
+    let scratch = audited("added-wake-up", &before, &after);
+    let later = |source: String| scratch.package(&source).run(&["audit", "out"]);
+
+    let replaced = close("self.peek();");
+    later(till("close", &replaced, "")).assert_exit(3, "`notify_all` on `Till::closed`");
+    let caller = "pub fn end(&self) { self.close(0); self.closed.notify_all(); }";
+    later(till("close", &replaced, caller)).assert_exit(0, "has been edited");
+    later(till("close", &replaced, caller).replace("closed", "ended"))
+        .assert_exit(0, "has been edited");
+}

@@ -112,6 +112,9 @@ fn evidence(edit: &Watched) -> Evidence {
             ..found.clone()
         };
     }
+    if let Some(evidence) = &edit.returned_operations {
+        return evidence.clone();
+    }
     if let Some(place) = &edit.place {
         let message = match &edit.returned_line {
             Some(line) => format!(

@@ -12,6 +12,7 @@ pub(crate) mod removed_lines;
 pub(crate) mod undo;
 pub(crate) mod watch;
 pub(crate) mod watched_bugs;
+mod watched_objects;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -161,7 +161,8 @@ impl Watch {
                 },
                 _ => named.iter().copied().filter(|_| has_grown()).find(has_it),
             };
-            Some((line, function?))
+            let is_harmful = |it: &&Function| !self.is_cured_otherwise(workspace, it, &line.code);
+            Some((line, function.filter(is_harmful)?))
         })
     }
 

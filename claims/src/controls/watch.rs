@@ -32,6 +32,8 @@ pub struct Watched {
     pub is_failure: bool,
     /// The removed line that is back, if the rest of the function is not as it was.
     pub returned_line: Option<String>,
+    /// The old operations on an object, if they are back in other words.
+    pub returned_operations: Option<Evidence>,
     /// A finding like one that the fix has removed, if that alone fails the audit.
     pub returned_bug: Option<Evidence>,
 }
@@ -142,26 +144,32 @@ impl Watched {
             None if watch.is_addition() && watch.is_deleted(workspace) => WatchState::OldCode,
             None => WatchState::Gone,
         };
-        if (state == WatchState::Edited || (found.is_none() && state != WatchState::InPlace))
-            && let Some((line, function)) = watch.returned_line(workspace)
-        {
-            let first = line.code.lines().next().unwrap_or_default();
-            return Watched {
-                watch: watch.clone(),
-                state: WatchState::OldCode,
-                place: Some(place_of_line(workspace, function, first)),
-                is_failure: false,
-                returned_line: Some(line.code.replace('\n', " ")),
-                returned_bug: None,
-            };
-        }
-        Watched {
+        let mut watched = Watched {
             watch: watch.clone(),
             state,
-            place: found.map(|(_, function)| place_of_line(workspace, function, &watch.code)),
+            place: found.map(|(_, function)| place_of_line(workspace, function, Some(&watch.code))),
             is_failure: false,
             returned_line: None,
+            returned_operations: None,
             returned_bug: None,
+        };
+        if state == WatchState::Edited || (found.is_none() && state != WatchState::InPlace) {
+            watched.look_for_parts(workspace);
+        }
+        watched
+    }
+
+    /// Notices that a changed function has a line or the operations of the old one.
+    fn look_for_parts(&mut self, workspace: &Workspace) {
+        if let Some((line, function)) = self.watch.returned_line(workspace) {
+            let first = line.code.lines().next();
+            self.state = WatchState::OldCode;
+            self.place = Some(place_of_line(workspace, function, first));
+            self.returned_line = Some(line.code.replace('\n', " "));
+        } else if let Some(evidence) = self.watch.returned_operations(workspace) {
+            self.state = WatchState::OldCode;
+            self.place = Some(evidence.primary.clone());
+            self.returned_operations = Some(evidence);
         }
     }
 }
@@ -315,10 +323,14 @@ fn is_applied_with_new_names(undo: &Diff, workspace: &Workspace, function: &Func
 }
 
 /// Returns the place of the line with this code, or else that of the function.
-fn place_of_line(workspace: &Workspace, function: &Function, code: &str) -> Place {
+pub(super) fn place_of_line(
+    workspace: &Workspace,
+    function: &Function,
+    code: Option<&str>,
+) -> Place {
     let mut span = function.span;
     let mut lines = (span.range.start.line..).zip(workspace.text(span).lines());
-    if let Some((number, _)) = lines.find(|(_, line)| line.trim() == code) {
+    if let Some((number, _)) = lines.find(|(_, line)| Some(line.trim()) == code) {
         span.range.start.line = number;
     }
     span.range.end = span.range.start;

@@ -291,6 +291,7 @@ fn of_stored_diff(undo: &Undo) -> Option<Watch> {
     };
     Some(Watch {
         removed_lines: Vec::new(),
+        objects: Vec::new(),
         function: edit.function.clone()?,
         file: edit.file.clone()?,
         change: "is edited".to_owned(),

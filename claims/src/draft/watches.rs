@@ -15,7 +15,7 @@ use crate::events::Trace;
 use crate::events::difference::{ChangedPlace, EventChange, FunctionChange};
 use crate::manifest::diff::{code_digest, key};
 use crate::manifest::subject::{counted, symbol_of};
-use crate::manifest::{Watch, WatchedBug};
+use crate::manifest::{Watch, WatchedBug, WatchedObject};
 use crate::{Diff, Place};
 
 /// The number of changes of one function that are put into words.
@@ -237,6 +237,7 @@ fn of_function(
         }
     }
     if !difference.changes.is_empty() {
+        watch.objects = WatchedObject::changed(workspaces, (old, new));
         for (line, span) in removed_lines(workspaces, (old, new), &difference.touched) {
             let is_checked = checked.iter().any(|step| {
                 *step.item == *old.path && step.range.start.line == span.range.start.line
@@ -285,6 +286,7 @@ fn plain(
         bugs: Vec::new(),
         diff: None,
         removed_lines: Vec::new(),
+        objects: Vec::new(),
         lookalikes: Vec::new(),
         n_old_calls: 0,
         n_old_functions: 0,

@@ -23,7 +23,7 @@ pub use method::{
 };
 pub use terms::{
     Account, AlikeLines, FixOutline, Leads, LeftFindings, PublicFunction, RemovedLine, Terms,
-    Unguarded, Watch, WatchedBug, parse_with_terms,
+    Unguarded, Watch, WatchedBug, WatchedObject, parse_with_terms,
 };
 pub use undo::{OldCode, Undo, UndoEdit};
 pub use verdict_kind::VerdictKind;

@@ -78,6 +78,8 @@ pub struct Watch {
     pub diff: Option<Diff>,
     /// The lines whose return fails the audit, whatever else has changed.
     pub removed_lines: Vec<RemovedLine>,
+    /// The objects whose old operations fail it too, in any words.
+    pub objects: Vec<WatchedObject>,
     /// The paths of the other functions that could be taken for this one when the fix was made. Its
     /// own path stands for a namesake that had the old code.
     pub lookalikes: Vec<String>,
@@ -85,6 +87,22 @@ pub struct Watch {
     pub n_old_calls: usize,
     /// For a new function, the number of functions that its file had before.
     pub n_old_functions: usize,
+}
+
+/// An atomic, channel or other primitive on which a fix has changed the operations of a function and its callees.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WatchedObject {
+    /// The field or static.
+    pub name: String,
+    /// The operations before the fix. They have their memory orderings if only those differ.
+    pub old: Vec<String>,
+    /// Those after it.
+    pub new: Vec<String>,
+    /// The number of places in the fixed workspace with an operation that only `old` has.
+    pub n_lost: usize,
+    /// The number with one that only `new` has.
+    pub n_gained: usize,
 }
 
 /// A kind of finding that a fix has removed from a watched function.
@@ -365,6 +383,12 @@ fn read_watch(table: &Table<'_>) -> Watch {
             .iter()
             .map(removed_line)
             .collect(),
+        objects: Vec::from_iter(
+            table
+                .tables("object", "`[[watch.object]]`")
+                .iter()
+                .map(read_object),
+        ),
         lookalikes: table.texts("lookalikes"),
         n_old_calls: table.count("old_calls").unwrap_or(0),
         n_old_functions: table.count("old_functions").unwrap_or(0),
@@ -375,6 +399,18 @@ fn read_watch(table: &Table<'_>) -> Watch {
     }
     table.reject_unknown_keys();
     watch
+}
+
+fn read_object(entry: &Table<'_>) -> WatchedObject {
+    let object = WatchedObject {
+        name: entry.required("name").value,
+        old: entry.texts("old"),
+        new: entry.texts("new"),
+        n_lost: entry.count("old_places").unwrap_or(0),
+        n_gained: entry.count("new_places").unwrap_or(0),
+    };
+    entry.reject_unknown_keys();
+    object
 }
 
 pub(super) fn read_account(claim: &Table<'_>) -> Account {

@@ -88,6 +88,16 @@ pub fn audit_watches(watches: &[Watch]) -> String {
                 text.extend(unusual.map(|idx| format!("{} = {}\n", keys[idx], counts[idx])));
             }
         }
+        for object in &watch.objects {
+            text += &format!("\n[[watch.object]]\n{}", key("name", &object.name));
+            text += &(list("old", &object.old) + &list("new", &object.new));
+            for (name, count) in [
+                ("old_places", object.n_lost),
+                ("new_places", object.n_gained),
+            ] {
+                text.extend((count > 0).then(|| format!("{name} = {count}\n")));
+            }
+        }
         for line in &watch.removed_lines {
             text += &format!("\n[[watch.removed]]\n{}", paragraph("code", &line.code));
             text.extend(line.replacement.as_ref().map(|it| key("replacement", it)));

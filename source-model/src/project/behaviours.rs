@@ -69,6 +69,8 @@ behaviours! {
     ReadsFlag,
     /// Changes an atomic, and tells the caller whether it was the first to do so.
     Exchanges,
+    /// Changes an atomic only if it still has a value that was read before.
+    ExchangesIfUnchanged,
     /// Returns the object to which a swappable pointer leads now.
     LoadsPointer,
     /// Lets a swappable pointer lead to its last argument, or to the result of that closure.

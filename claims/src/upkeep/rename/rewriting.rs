@@ -47,6 +47,7 @@ impl Content {
             ("target" | "build" | "override" | "old_code" | "lines", _)
             | ("fix", "commit" | "parent" | "message")
             | ("watch", "old_digest" | "new_digest" | "old_shape")
+            | ("object", "old" | "new")
             | ("control", "symptom" | "bug" | "patch" | "commit" | "files")
             | (
                 _,

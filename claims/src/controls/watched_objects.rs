@@ -1,0 +1,261 @@
+//! The operations on a shared object that a fix has traded for others, and their return in any words.
+//!
+//! These are read from the events of the function and its callees. So they are still seen in a new getter, under a
+//! negation or with another import, where the text of the old line is not.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use interlock_lints::Certainty;
+use interlock_source::internal::Behaviour;
+use interlock_source::{Function, Workspace};
+
+use super::watch::place_of_line;
+use crate::base::callee::bare_name;
+use crate::base::evidence::Evidence;
+use crate::base::words::words;
+use crate::events::{Event, Role, Trace};
+use crate::manifest::{Watch, WatchedObject};
+use crate::{Place, QualifierKey};
+
+const ORDERINGS: [&str; 5] = ["Relaxed", "Acquire", "Release", "AcqRel", "SeqCst"];
+/// The operation that has no object, and may order the accesses to any.
+const FENCE: &str = "fence";
+
+/// The operations on one object, each with the place of its first use.
+type Operations = BTreeMap<String, Place>;
+
+impl WatchedObject {
+    /// Returns the objects on which the two versions of a function have different operations.
+    pub(crate) fn changed(
+        (before, after): (&Workspace, &Workspace),
+        (old, new): (&Function, &Function),
+    ) -> Vec<WatchedObject> {
+        let (old_trees, new_trees) = (before.trees(), after.trees());
+        let (old, new) = (Trace::of(&old_trees, old), Trace::of(&new_trees, new));
+        if old.is_cut || new.is_cut {
+            return Vec::new();
+        }
+        let mut objects = Vec::new();
+        for name in own_objects(&old).union(&own_objects(&new)) {
+            let versions = |has_orderings: bool| {
+                let [old, new] = [&old, &new].map(|trace| operations(trace, name, has_orderings));
+                [old, new].map(|operations| Vec::from_iter(operations.into_keys()))
+            };
+            let [old, new] = [false, true]
+                .map(versions)
+                .into_iter()
+                .find(|[old, new]| old != new)
+                .unwrap_or_default();
+            objects.push(WatchedObject {
+                name: name.clone(),
+                old,
+                new,
+                n_lost: 0,
+                n_gained: 0,
+            });
+        }
+
+        let signals = own_signals(&new);
+        // An added read or counter is seldom the fix itself.
+        objects.retain(|it| {
+            it.lost().next().is_some() || (it.old != it.new && signals.contains(&it.name))
+        });
+        for object in &mut objects {
+            object.n_lost = object.uses(after, object.lost()).len();
+            object.n_gained = object.uses(after, object.gained()).len();
+        }
+        objects
+    }
+
+    fn lost(&self) -> impl Iterator<Item = &String> {
+        self.old.iter().filter(|it| !self.new.contains(it))
+    }
+
+    fn gained(&self) -> impl Iterator<Item = &String> {
+        self.new.iter().filter(|it| !self.old.contains(it))
+    }
+
+    fn has_orderings(&self) -> bool {
+        self.old.iter().chain(&self.new).any(|it| it.contains(' '))
+    }
+
+    /// Returns the place of the old operations, if they are all that a function has again.
+    fn returned_in(&self, workspace: &Workspace, function: &Function) -> Option<Place> {
+        let trees = workspace.trees();
+        let trace = Trace::of(&trees, function);
+        let today = operations(&trace, &self.name, self.has_orderings());
+        let is_as_before = today.keys().all(|it| self.old.contains(it))
+            && self.lost().all(|it| today.contains_key(it));
+        if trace.is_cut || !is_as_before {
+            return None;
+        }
+        let lost = self.lost().next().map(|it| today[it].clone());
+        match (lost, self.gained().next()) {
+            (Some(place), Some(_)) => Some(place),
+            // Code that always had the operation may have become a callee.
+            (Some(place), None) => self.has_more_of_lost(workspace).then_some(place),
+            // The operation may have moved to a caller, or the object may have a new name.
+            (None, _) => (self.has_less_of_gained(workspace) && self.is_in_use(workspace))
+                .then(|| place_of_line(workspace, function, None)),
+        }
+    }
+
+    /// Returns the place of an old operation, if the workspace as a whole has traded a new one for it.
+    fn returned_anywhere(&self, workspace: &Workspace, file: &str) -> Option<Place> {
+        let mut places = self.uses(workspace, self.lost());
+        places.sort_by_key(|place| place.file == file);
+        (places.len() > self.n_lost && self.has_less_of_gained(workspace)).then(|| places.pop())?
+    }
+
+    /// Returns `true` if a function has gained a fence, or a conditional exchange in place of a lost operation.
+    fn has_other_cure(&self, workspace: &Workspace, function: &Function) -> bool {
+        let trees = workspace.trees();
+        let today = operations(
+            &Trace::of(&trees, function),
+            &self.name,
+            self.has_orderings(),
+        );
+        let lacks_one = self.lost().any(|it| !today.contains_key(it));
+        let mut added = today.keys().filter(|it| !self.old.contains(it));
+        added.any(|it| it == FENCE || (lacks_one && Behaviour::ExchangesIfUnchanged.has_name(it)))
+    }
+
+    fn has_more_of_lost(&self, workspace: &Workspace) -> bool {
+        self.uses(workspace, self.lost()).len() > self.n_lost
+    }
+
+    fn has_less_of_gained(&self, workspace: &Workspace) -> bool {
+        self.uses(workspace, self.gained()).len() < self.n_gained
+    }
+
+    /// Returns the places of these operations on the object in a workspace, outside tests.
+    fn uses<'o>(
+        &self,
+        workspace: &Workspace,
+        operations: impl Iterator<Item = &'o String>,
+    ) -> Vec<Place> {
+        let operations = BTreeSet::from_iter(operations.cloned());
+        self.places(workspace, &|event| {
+            operations.contains(&label(event, self.has_orderings()))
+        })
+    }
+
+    fn is_in_use(&self, workspace: &Workspace) -> bool {
+        !self.places(workspace, &|_| true).is_empty()
+    }
+
+    fn places(&self, workspace: &Workspace, counts: &dyn Fn(Event<'_, '_>) -> bool) -> Vec<Place> {
+        let (trees, field) = (workspace.trees(), bare_name(&self.name));
+        // Only a function that names the object leads to its events, which is quicker to tell.
+        let functions = (workspace.functions().iter())
+            .filter(|it| !it.is_test && workspace.text(it.span).contains(field));
+        let mut places = BTreeMap::new();
+        for function in functions {
+            let trace = Trace::of(&trees, function);
+            let own = trace
+                .events()
+                .filter(|event| is_on(*event, &self.name) && counts(*event));
+            places.extend(own.map(|event| (event.node().span(), event.place())));
+        }
+        places.into_values().collect()
+    }
+}
+
+impl Watch {
+    /// Returns the evidence that an object is used as it was before the fix.
+    pub(crate) fn returned_operations(&self, workspace: &Workspace) -> Option<Evidence> {
+        let functions = self.functions(workspace);
+        self.objects.iter().find_map(|object| {
+            let place = match functions[..] {
+                [only] => object.returned_in(workspace, only),
+                _ => object.returned_anywhere(workspace, &self.file),
+            }?;
+            let [lost, gained] = [
+                Vec::from_iter(object.lost()),
+                Vec::from_iter(object.gained()),
+            ]
+            .map(|operations| {
+                Vec::from_iter(operations.iter().map(|it| format!("`{it}`"))).join(" and ")
+            });
+            let (name, function) = (&object.name, &self.function);
+            let message = match (lost.is_empty(), gained.is_empty()) {
+                (true, _) => format!(
+                    "the fix added {gained} on `{name}` to `{function}`, which is gone again"
+                ),
+                (_, true) => {
+                    format!("the fix removed {lost} on `{name}` from `{function}`, which is back")
+                }
+                _ => format!(
+                    "`{name}` gets {lost} again, which the fix of `{function}` replaced by {gained}"
+                ),
+            };
+            Some(Evidence::new(Certainty::Derived, place, message))
+        })
+    }
+
+    /// Returns `true` if an old line is now part of another cure, such as the `load` of a loop around `compare_exchange`.
+    pub(crate) fn is_cured_otherwise(
+        &self,
+        workspace: &Workspace,
+        function: &Function,
+        line: &str,
+    ) -> bool {
+        let mut named =
+            (self.objects.iter()).filter(|it| words(line).any(|word| word == bare_name(&it.name)));
+        named.any(|object| object.has_other_cure(workspace, function))
+    }
+}
+
+/// Returns `true` for an event on an atomic or a primitive for signals. Locks have their findings.
+fn is_watched(event: Event<'_, '_>) -> bool {
+    event.role() > Role::Acquire
+}
+
+fn is_on(event: Event<'_, '_>, object: &str) -> bool {
+    is_watched(event) && event.declared_object() == Some(object)
+}
+
+/// Returns the objects that a function uses in its own code.
+fn own_objects(trace: &Trace<'_>) -> BTreeSet<String> {
+    objects(trace, &is_watched)
+}
+
+/// Returns those on which it ends a wait of other code.
+fn own_signals(trace: &Trace<'_>) -> BTreeSet<String> {
+    objects(trace, &|event| event.role() >= Role::Send)
+}
+
+fn objects(trace: &Trace<'_>, counts: &dyn Fn(Event<'_, '_>) -> bool) -> BTreeSet<String> {
+    let own = trace
+        .events()
+        .filter(|event| event.depth() == 0 && counts(*event));
+    own.filter_map(|event| Some(event.declared_object()?.to_owned()))
+        .collect()
+}
+
+fn operations(trace: &Trace<'_>, object: &str, has_orderings: bool) -> Operations {
+    let mut operations = Operations::new();
+    for event in trace.events() {
+        if is_on(event, object) {
+            operations
+                .entry(label(event, has_orderings))
+                .or_insert_with(|| event.place());
+        } else if has_orderings && event.role() != Role::Call && event.node().name() == FENCE {
+            operations
+                .entry(FENCE.to_owned())
+                .or_insert_with(|| event.place());
+        }
+    }
+    operations
+}
+
+/// Names an operation, as `load` or `load Acquire`.
+fn label(event: Event<'_, '_>, has_orderings: bool) -> String {
+    let constants = event
+        .qualifiers()
+        .filter(|it| has_orderings && it.key == QualifierKey::With);
+    let orderings = constants
+        .map(|it| it.value.as_str())
+        .filter(|it| ORDERINGS.contains(it));
+    Vec::from_iter(std::iter::once(event.name().operation.as_str()).chain(orderings)).join(" ")
+}
