@@ -12,11 +12,11 @@ use interlock_source::Workspace;
 use interlock_source::internal::RealPath;
 
 use super::decide::{analyse, analyse_without_unknown_features};
-use super::ignored_files::small_ignored_files;
 use super::kept_tests::{keep_only_tests, keep_tests, with_warnings_allowed};
+use super::local_files::{Checkout, small_ignored_files};
 use super::tree_files::{
     Committed, Content, Extent, Files, content_of, files_at, is_rust, is_setting, normalised,
-    working_files,
+    working_files, working_paths,
 };
 use super::vendored::{inherited_configuration, with_original_sources};
 use crate::exit_code::UsageError;
@@ -70,7 +70,7 @@ struct AnalysedCommit {
 /// A temporary directory for a tree.
 struct Folder {
     path: PathBuf,
-    _guard: TempFolder,
+    guard: TempFolder,
 }
 
 impl Origin {
@@ -201,7 +201,36 @@ impl Origin {
         let mut files = today.clone();
         files.retain(|path, _| !is_wanted(path) || kept.contains(path) || is_in_submodule(path));
         files.extend(then.into_iter().filter(|(path, _)| is_wanted(path)));
+        if extent == Extent::Whole && names.is_empty() {
+            files.extend(self.kept_by_checkout(commit)?);
+        }
         Ok(files)
+    }
+
+    /// Returns the files of the working tree that stay in a copy of a commit.
+    fn kept_by_checkout(&self, commit: &str) -> anyhow::Result<Files> {
+        let (repository, prefix) = self.repository()?;
+        let checkout = Checkout::of(repository, commit)?;
+        let mut files = self.working_files(Extent::Whole)?;
+        files.retain(|path, _| {
+            path.strip_prefix(prefix)
+                .is_ok_and(|own| checkout.keeps(own))
+        });
+        Ok(files)
+    }
+
+    /// Makes a directory contain exactly `files`, as a tree that can be built.
+    fn write(&self, folder: &Folder, files: &Files) -> anyhow::Result<()> {
+        folder.set(&with_original_sources(files, &self.top))?;
+        let listed = working_paths((self.repository.as_deref(), &self.packages));
+        let present = BTreeSet::from_iter(files.keys().flat_map(|name| name.ancestors()));
+        let names = listed
+            .iter()
+            .filter_map(|path| path.strip_prefix(&self.top).ok());
+        let lacking = names
+            .flat_map(Path::ancestors)
+            .filter(|name| !present.contains(name));
+        folder.name_later_files(&lacking.collect())
     }
 
     /// Returns the files of a commit, with today's where it has none: outside the repository, and in
@@ -245,7 +274,7 @@ impl Snapshot {
         extent: Extent,
     ) -> anyhow::Result<Snapshot> {
         let (files, folder) = (origin.files_at(&commit, extent)?, origin.folder()?);
-        folder.set(&with_original_sources(&files, &origin.top))?;
+        origin.write(&folder, &files)?;
         Ok(Snapshot {
             commit,
             origin,
@@ -272,8 +301,7 @@ impl Snapshot {
             keep_tests(&mut self.files, &today, (&self.origin.workspace, &tests))?;
         }
         self.folder.set(&Files::new())?;
-        self.folder
-            .set(&with_original_sources(&self.files, &self.origin.top))
+        self.origin.write(&self.folder, &self.files)
     }
 
     pub(super) fn root(&self) -> PathBuf {
@@ -431,7 +459,7 @@ impl TreeCopy {
             .take()
             .map_or_else(|| self.origin.folder(), Ok)?;
         let folder = self.folder.insert(folder);
-        folder.set(&with_original_sources(files, &self.origin.top))?;
+        self.origin.write(folder, files)?;
         Ok(folder.path.join(&self.origin.workspace))
     }
 }
@@ -491,10 +519,7 @@ impl Folder {
         std::fs::create_dir_all(&path)
             .and_then(|()| std::fs::write(guard.path().join(TEMPORARY_COPY_MARKER), ""))
             .context("failed to make a temporary folder")?;
-        Ok(Folder {
-            path,
-            _guard: guard,
-        })
+        Ok(Folder { path, guard })
     }
 
     /// Makes the directory contain exactly `files`. Unchanged files keep their times, so that cargo
@@ -512,6 +537,18 @@ impl Folder {
                 .with_context(|| format!("failed to write {}", path.display()))?;
         }
         Ok(())
+    }
+
+    /// Tells private copies which of today's files and directories this tree lacks on purpose.
+    fn name_later_files(&self, names: &BTreeSet<&Path>) -> anyhow::Result<()> {
+        let paths = names
+            .iter()
+            .map(|name| self.path.join(name).into_os_string().into_encoded_bytes());
+        std::fs::write(
+            self.guard.path().join(TEMPORARY_COPY_MARKER),
+            Vec::from_iter(paths).join(&0),
+        )
+        .context("failed to write to a temporary folder")
     }
 
     /// Removes empty directories, links, and the files that `files` lacks.

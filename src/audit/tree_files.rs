@@ -110,13 +110,9 @@ pub(super) fn files_at(
     Ok(Committed { files, missing })
 }
 
-/// Reads the files below `top` that git does not ignore in `repository`. For those of `packages`
-/// that git does not list, reads all files outside build directories.
-pub(super) fn working_files(
-    top: &Path,
-    (repository, packages): (Option<&Path>, &[PathBuf]),
-    extent: Extent,
-) -> anyhow::Result<Files> {
+/// Lists the files that git does not ignore in `repository`. For those of `packages`
+/// that git does not list, lists all files outside build directories.
+pub(super) fn working_paths((repository, packages): (Option<&Path>, &[PathBuf])) -> Vec<PathBuf> {
     let mut paths = Vec::new();
     if let Some(repository) = repository {
         let list = [
@@ -150,7 +146,16 @@ pub(super) fn working_files(
     }
     paths.sort_unstable();
     paths.dedup();
+    paths
+}
 
+/// Reads the [`working_paths`], which are below `top`.
+pub(super) fn working_files(
+    top: &Path,
+    places: (Option<&Path>, &[PathBuf]),
+    extent: Extent,
+) -> anyhow::Result<Files> {
+    let paths = working_paths(places);
     let mut read = |paths: Vec<&Path>| {
         let sizes = paths
             .iter()

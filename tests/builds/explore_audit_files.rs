@@ -300,6 +300,9 @@ fn old_code_finds_the_files_that_git_does_not_list_and_changes_none() {
                 let listed = fs::read_dir("config").unwrap().flatten().map(|file| fs::read(file.path()).unwrap().len());
                 assert_eq!(listed.max(), Some(1 << 20));
                 assert_eq!(fs::read_dir("data").unwrap().count(), 40);
+                assert_eq!(["edited", "later"].map(|name| fs::read_to_string(name).unwrap()), ["test"; 2]);
+                assert_eq!(fs::read_dir("migrations").unwrap().count(), 1 + {answer});
+                fs::remove_dir("empty").unwrap();
                 for name in ["data/1", "config/large", "../above"] {{
                     fs::write(name, "the test's").unwrap();
                 }}
@@ -308,7 +311,11 @@ fn old_code_finds_the_files_that_git_does_not_list_and_changes_none() {
             }}"#
         )
     };
-    let script = r#"fn main() { println!("cargo:rustc-env=ABOVE={}", std::fs::read_to_string("../above").unwrap()); }"#;
+    let script = r#"fn main() {
+        assert!(std::fs::read_dir("data").unwrap().count() > 0);
+        std::fs::write("data/0", "generated").unwrap();
+        println!("cargo:rustc-env=ABOVE={}", std::fs::read_to_string("../above").unwrap());
+    }"#;
     let claim = |id: &str, more: &str| {
         format!(
             "[[claim]]\nid = '{id}'\ntitle = 'A'\ncheck = [{{ kind = 'test', test = 'answers'{more} }}]\n\
@@ -318,9 +325,14 @@ fn old_code_finds_the_files_that_git_does_not_list_and_changes_none() {
     let manifest = claim("plain", "") + &claim("explored", ", explore = true");
     package.write("config/default", "development");
     package.write("build.rs", script);
+    package
+        .write("edited", "development")
+        .write("migrations/up", "");
     package.package(&source(0)).commit();
+    package.write("later", "test").write("migrations/down", "");
     package.package(&source(1)).commit();
     package
+        .write("edited", "test")
         .write("audit.toml", format!("target.path = '.'\n{manifest}"))
         .write(".git/info/exclude", "data\nlarge\n")
         .write("config/large", vec![0; 1 << 20]);
@@ -328,7 +340,7 @@ fn old_code_finds_the_files_that_git_does_not_list_and_changes_none() {
         package.write(&format!("data/{number}"), "mine");
     }
 
-    let script = r#"mkdir .inner && mv * .git* .inner && mv .inner inner && printf test > above && cd inner && "$TOOL" audit"#;
+    let script = r#"mkdir .inner && mv * .git* .inner && mv .inner inner && printf test > above && cd inner && mkdir empty && "$TOOL" audit"#;
     bash(&package, script).assert_exit(0, "audit result: ok");
     let texts = ["inner/data/1", "inner/data/2", "above"].map(|name| package.read(name));
     assert_eq!(texts, ["mine", "mine", "test"]);

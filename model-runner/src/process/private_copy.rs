@@ -79,7 +79,7 @@ impl PrivateCopies {
         let request = CopyRequest {
             target: apart(places.target),
             intermediates: apart(places.intermediates.unwrap_or(places.target)),
-            mirror: temporary_copy_around(&project),
+            mirror: temporary_copy_around(&project).map(|it| it.join(TEMPORARY_COPY_MARKER)),
             project,
             build,
             caches: caches(),
@@ -96,7 +96,9 @@ impl PrivateCopies {
     pub(crate) fn for_build_steps(build: &Path) -> io::Result<PrivateCopies> {
         let mut request = PrivateFolder::at(build).read_request()?;
         request.keeping = Keeping::OnlyBuild;
-        request.caches.extend(request.mirror.clone());
+        request
+            .caches
+            .extend(temporary_copy_around(&request.project));
         Ok(PrivateCopies {
             folders: request.build.join(FOLDERS),
             request,

@@ -68,7 +68,8 @@ pub(crate) struct CopyRequest {
     pub(crate) folder: PathBuf,
     /// The repository of the workspace, or else its root.
     pub(crate) project: PathBuf,
-    /// The directory that stands for `/`, if the project is the tool's temporary copy of a workspace.
+    /// The marker of the tool's temporary copy of a workspace, if the project is one. Its directory stands for `/`, and
+    /// it has the paths of later commits, separated by null bytes.
     pub(crate) mirror: Option<PathBuf>,
     /// Cargo's target directory, which is no part of the project.
     pub(crate) target: PathBuf,

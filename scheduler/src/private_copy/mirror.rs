@@ -2,12 +2,13 @@
 //!
 //! That copy has little more than what git lists. But an ignored file, or one above the repository, may choose the tests'
 //! database, and without it a test could empty the developer's own. So the copy lies in a *mirror* of the root
-//! directory, in which a free name stands for the user's file of that path. These links exist only in private copies.
+//! directory, in which a free name stands for the user's file of that path. This holds only in private copies.
 
 use std::collections::BTreeSet;
-use std::ffi::OsString;
-use std::fs::Metadata;
+use std::ffi::{OsStr, OsString};
+use std::fs::{self, Metadata};
 use std::io;
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use super::originals::{Original, names_in};
@@ -26,6 +27,10 @@ const BUILD_NAMES: [&str; 6] = [
 pub(super) struct Mirror {
     /// The directory that stands for `/`.
     root: PathBuf,
+    project: PathBuf,
+    /// The files and directories of later commits. Old code must not run all migrations of today, so no listing has them.
+    /// They are found by name, because a test of today may need the settings that came with it.
+    later: BTreeSet<PathBuf>,
     /// The status that all links show.
     link: Metadata,
 }
@@ -33,12 +38,16 @@ pub(super) struct Mirror {
 impl Mirror {
     /// Returns the mirror that the project is in, if there is one. The store must have been made.
     pub(super) fn of(request: &CopyRequest) -> io::Result<Option<Mirror>> {
-        let Some(root) = request.mirror.clone() else {
+        let Some(marker) = &request.mirror else {
             return Ok(None);
         };
+        let later = fs::read(marker)?;
+        let later = later.split(|byte| *byte == 0);
         let link = PrivateFolder::at(&request.folder).path(Part::Temporary);
         Ok(Some(Mirror {
-            root,
+            root: marker.with_file_name(""),
+            project: request.project.clone(),
+            later: later.map(|path| OsStr::from_bytes(path).into()).collect(),
             link: link.symlink_metadata()?,
         }))
     }
@@ -47,43 +56,65 @@ impl Mirror {
         path.starts_with(&self.root)
     }
 
-    /// Returns the link at a path that is free on the disk.
-    pub(super) fn link_at(&self, path: &Path) -> Option<Original> {
-        // Below a link, the files are the user's, under their own paths.
-        let is_in_copy = self.contains(path) && path.parent()?.is_dir();
-        Some(Original {
-            metadata: self.link.clone(),
-            target: Some(self.users_file(path).filter(|_| is_in_copy)?),
+    /// Returns what stands at a path that is free on the disk: a directory of the project, or else a link to the user's file.
+    pub(super) fn original_at(&self, path: &Path) -> Option<Original> {
+        let users = self.users_file(path)?;
+        let metadata = users.symlink_metadata().ok()?;
+        // Git refuses a `HEAD` that is a link.
+        let is_own = path.starts_with(&self.project) && !path.ends_with(".git");
+        Some(match is_own && metadata.is_dir() {
+            true => Original {
+                metadata,
+                target: None,
+            },
+            false => Original {
+                metadata: self.link.clone(),
+                target: Some(users),
+            },
         })
     }
 
-    /// Returns the names that a directory gains.
-    pub(super) fn further_names(&self, directory: &Path) -> BTreeSet<OsString> {
-        let users = self.users_file(directory);
-        let mut names = (users.and_then(|users| names_in(&users).ok())).unwrap_or_default();
+    /// Returns the names that a directory gains, or `None` if the user has no such directory.
+    pub(super) fn further_names(&self, directory: &Path) -> Option<BTreeSet<OsString>> {
+        let mut names = names_in(&self.users_file(directory)?).ok()?;
         names.retain(|name| {
             let path = directory.join(name);
-            path.symlink_metadata().is_err() && self.users_file(&path).is_some()
+            path.symlink_metadata().is_err()
+                && (!self.later.contains(&path) || self.later.contains(directory))
+                && self.users_file(&path).is_some()
         });
-        names
+        Some(names)
     }
 
-    /// Returns the regular file that a step of a build may read in place of a missing one.
+    /// Returns the file or directory that a step of a build may read in place of a missing one.
     ///
     /// Such a step gets no links, because what it generates must stay in the copy for the next.
     pub(super) fn file_for_build(&self, path: &Path) -> Option<PathBuf> {
-        // Cargo would ask today's repository for the files of a package.
+        let users = self.users_file(path)?;
+        // Cargo would ask today's repository for the files of a package, and take today's directories for targets.
         let is_gits = path.iter().any(|name| name == ".git");
-        self.users_file(path)
-            .filter(|file| !is_gits && file.is_file())
+        let has_code = |names: BTreeSet<OsString>| {
+            self.later.contains(path) || names.iter().any(|name| is_rust(name.as_ref()))
+        };
+        (!is_gits && !names_in(&users).is_ok_and(has_code)).then_some(users)
+    }
+
+    /// Makes the directory of a file that a step of a build writes, if that step has found the user's in its place.
+    pub(super) fn make_parent_for_build(&self, path: &Path) -> io::Result<()> {
+        let is_users = |parent: &&Path| {
+            !parent.exists() && self.file_for_build(parent).is_some_and(|it| it.is_dir())
+        };
+        // With `..`, it could be made outside the mirror.
+        let is_plain = path.iter().all(|name| name != "..");
+        let parent = path.parent().filter(|_| is_plain).filter(is_users);
+        parent.map_or(Ok(()), fs::create_dir_all)
     }
 
     /// Returns the user's file for a path in the mirror, unless it could hide the old code.
     fn users_file(&self, path: &Path) -> Option<PathBuf> {
         let below = path.strip_prefix(&self.root).ok()?;
         let file = Path::new("/").join(below);
-        let is_code = file.extension().is_some_and(|extension| extension == "rs")
-            || BUILD_NAMES.iter().any(|name| file.ends_with(name));
+        let is_code = is_rust(&file) || BUILD_NAMES.iter().any(|name| file.ends_with(name));
         let is_built = || {
             let mut lacking = (path.ancestors().zip(file.ancestors()))
                 .take_while(|(in_copy, _)| !in_copy.exists());
@@ -91,4 +122,8 @@ impl Mirror {
         };
         (!is_code && file.symlink_metadata().is_ok() && !is_built()).then_some(file)
     }
+}
+
+fn is_rust(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "rs")
 }

@@ -88,7 +88,7 @@ impl Originals {
             .filter(|(path, _)| self.remembers(path.as_ref()));
         known.any(|(path, original)| match original {
             Some(own) if own.metadata.is_dir() && !self.listings.contains_key(path) => false,
-            Some(own) if own.target.is_some() && self.is_in_mirror(path.as_ref()) => false,
+            Some(_) if self.is_in_mirror(path.as_ref()) => false,
             Some(own) => !own.is_at(path.as_ref()),
             None => Path::new(path).symlink_metadata().is_ok(),
         })
@@ -130,9 +130,8 @@ impl Originals {
             .zip(path.file_name())
             .map(|(names, name)| names.contains(name));
         // A name that is too long is an error even there.
-        let original = Original::read(path)?
-            .or_else(|| self.mirror.as_ref()?.link_at(path))
-            .filter(|_| is_listed != Some(false));
+        let original = (Original::read(path)?.filter(|_| is_listed != Some(false)))
+            .or_else(|| self.mirror.as_ref()?.original_at(path));
         if let Some(read_set) = &mut self.read_set {
             read_set.add(path, original.as_ref().map(|file| &file.metadata));
         }
@@ -153,8 +152,10 @@ impl Originals {
             return Ok(names.clone());
         }
         self.note_listing(directory);
-        let mut names = names_in(directory)?;
-        names.extend(self.linked_names(directory));
+        let names = match (names_in(directory), self.further_names(directory)) {
+            (own, Some(further)) => &own.unwrap_or_default() | &further,
+            (own, None) => own?,
+        };
         if self.remembers(directory) {
             self.listings.insert(directory.into(), names.clone());
         }
@@ -163,7 +164,10 @@ impl Originals {
 
     /// Remembers the names in a directory of the project. Returns `false` if it has others by now.
     pub(super) fn has_same_names(&mut self, directory: &Path) -> io::Result<bool> {
-        if !self.linked_names(directory).is_empty() {
+        if self
+            .further_names(directory)
+            .is_some_and(|names| !names.is_empty())
+        {
             return Ok(false);
         } else if !self.remembers(directory) {
             self.note_listing(directory);
@@ -177,9 +181,8 @@ impl Originals {
             .is_none_or(|folder| folder.is_at(directory)))
     }
 
-    fn linked_names(&self, directory: &Path) -> BTreeSet<OsString> {
-        let mirror = self.mirror.as_ref();
-        mirror.map_or_else(BTreeSet::new, |mirror| mirror.further_names(directory))
+    fn further_names(&self, directory: &Path) -> Option<BTreeSet<OsString>> {
+        self.mirror.as_ref()?.further_names(directory)
     }
 
     fn note_listing(&mut self, directory: &Path) {

@@ -7,6 +7,7 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 
 use super::lookup::{Entry, Found, Node, ends_in_slash, is_deleted, reversed_names};
+use super::mirror::Mirror;
 use super::originals::Original;
 use super::{Access, Intent, PrivateCopy, Refusal, Stop, id_of};
 use crate::sys::files::{self, EADDRINUSE, EEXIST, EINVAL, EISDIR, ELOOP, ENOENT, EPERM, EROFS};
@@ -104,15 +105,25 @@ impl PrivateCopy {
     }
 
     fn redirect_one(&mut self, process: i32, access: Access<'_>) -> Result<Option<PathBuf>> {
-        let found = self.walk(process, access);
-        let is_missing = matches!(
+        let mut found = self.walk(process, access);
+        if matches!(
             found,
             Ok(Found { entry: None, .. }) | Err(Refusal::Errno(ENOENT))
-        );
-        if is_missing && let Some(file) = self.users_file_for_build(access) {
-            let path = &file;
-            let private = self.redirect_one(process, Access { path, ..access })?;
-            return Ok(private.or(Some(file)));
+        ) && let Some((mirror, path)) = self.place_in_built_copy(access)
+        {
+            if access.intent.changes() {
+                mirror.make_parent_for_build(&path)?;
+                found = self.walk(process, access);
+            } else if let Some(file) = mirror.file_for_build(&path) {
+                let private = self.redirect_one(
+                    process,
+                    Access {
+                        path: &file,
+                        ..access
+                    },
+                )?;
+                return Ok(private.or(Some(file)));
+            }
         }
         let found = found?;
         self.note_use(access.intent, &found);
@@ -149,12 +160,12 @@ impl PrivateCopy {
         Ok(Some(path))
     }
 
-    /// Returns the user's file that a step of a build reads, if its temporary copy of the workspace has none.
-    fn users_file_for_build(&self, access: Access<'_>) -> Option<PathBuf> {
+    /// Returns the whole path of a call, if a step of a build makes it in a temporary copy of the workspace.
+    fn place_in_built_copy(&self, access: Access<'_>) -> Option<(&Mirror, PathBuf)> {
         let mirror = self.originals.mirror.as_ref()?;
         let path = access.base.join(access.path);
         let is_real = mirror.contains(&path) && matches!(self.locate(&path), Node::Own(_));
-        (is_real && !access.intent.changes()).then(|| mirror.file_for_build(&path))?
+        is_real.then_some((mirror, path))
     }
 
     /// Returns `true` if a call may take the meaning from a shortcut.
