@@ -294,14 +294,17 @@ fn old_code_finds_the_files_that_git_does_not_list_and_changes_none() {
     let source = |answer: u8| {
         format!(
             r#"pub fn answer() -> u8 {{ {answer} }}
-            #[test] fn answers() {{
+            pub fn n_migrations() -> usize {{ std::fs::read_dir("migrations").unwrap().count() }}
+            #[test]
+            fn answers() {{
                 use std::fs;
                 assert_eq!([env!("ABOVE"), &fs::read_to_string("../above").unwrap()], ["test"; 2]);
                 let listed = fs::read_dir("config").unwrap().flatten().map(|file| fs::read(file.path()).unwrap().len());
                 assert_eq!(listed.max(), Some(1 << 20));
                 assert_eq!(fs::read_dir("data").unwrap().count(), 40);
                 assert_eq!(["edited", "later"].map(|name| fs::read_to_string(name).unwrap()), ["test"; 2]);
-                assert_eq!(fs::read_dir("migrations").unwrap().count(), 1 + {answer});
+                assert_eq!(n_migrations(), 1 + usize::from(answer()));
+                assert!(fs::read_dir("cases").unwrap().count() > {answer});
                 fs::remove_dir("empty").unwrap();
                 for name in ["data/1", "config/large", "../above"] {{
                     fs::write(name, "the test's").unwrap();
@@ -316,19 +319,21 @@ fn old_code_finds_the_files_that_git_does_not_list_and_changes_none() {
         std::fs::write("data/0", "generated").unwrap();
         println!("cargo:rustc-env=ABOVE={}", std::fs::read_to_string("../above").unwrap());
     }"#;
-    let claim = |id: &str, more: &str| {
+    let claim = |id: &str, more: &str, keeps_tests: bool| {
         format!(
             "[[claim]]\nid = '{id}'\ntitle = 'A'\ncheck = [{{ kind = 'test', test = 'answers'{more} }}]\n\
-             control = [{{ commit = 'HEAD~1', symptom = 'wrong answer' }}]\n"
+             control = [{{ commit = 'HEAD~1', symptom = 'wrong answer', keep_tests = {keeps_tests} }}]\n"
         )
     };
-    let manifest = claim("plain", "") + &claim("explored", ", explore = true");
+    let manifest = claim("plain", "", false) + &claim("explored", ", explore = true", true);
+    package.write("cases/a", "");
     package.write("config/default", "development");
     package.write("build.rs", script);
     package
         .write("edited", "development")
         .write("migrations/up", "");
     package.package(&source(0)).commit();
+    package.write("cases/b", "");
     package.write("later", "test").write("migrations/down", "");
     package.package(&source(1)).commit();
     package
