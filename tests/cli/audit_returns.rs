@@ -351,6 +351,12 @@ fn a_weaker_ordering_may_not_return_in_other_words() {
     later("read", "u64::from(self.sold.load(Relaxed) != 0) * n").assert_exit(3, back);
     later("read", "self.peek().min(n)").assert_exit(3, back);
     later("get", "self.sold.load(Relaxed).min(n)").assert_exit(3, back);
+    for unfit in [
+        "let seen = self.peek(); fence(Release); seen",
+        "fence(Acquire); self.peek()",
+    ] {
+        later("read", unfit).assert_exit(3, back);
+    }
     for harmless in [
         "self.sold.load(SeqCst).min(n)",
         "self.peek() + self.sold.load(Acquire).min(n)",
@@ -394,8 +400,57 @@ fn an_added_wake_up_may_move_but_not_go() {
 
     let replaced = close("self.peek();");
     later(till("close", &replaced, "")).assert_exit(3, "`notify_all` on `Till::closed`");
+    let in_loop = close("for each in [&self.closed] { each.notify_all(); }");
+    later(till("close", &in_loop, "")).assert_exit(0, "has been edited");
     let caller = "pub fn end(&self) { self.close(0); self.closed.notify_all(); }";
     later(till("close", &replaced, caller)).assert_exit(0, "has been edited");
     later(till("close", &replaced, caller).replace("closed", "ended"))
         .assert_exit(0, "has been edited");
+}
+
+#[test]
+fn the_exchanges_and_fences_of_the_fix_itself_excuse_no_old_line() {
+    let exchange = |from: u8, to: u8| {
+        format!("self.sold.compare_exchange({from}, {to}, SeqCst, SeqCst).ok();")
+    };
+    let (swap, store) = ("self.sold.swap(1, SeqCst);", "self.sold.store(0, SeqCst);");
+    let (relaxed, release) = (
+        "self.sold.store(n, Relaxed);",
+        "self.sold.store(n, Release);",
+    );
+    let cases = [
+        [
+            [swap, store],
+            [&exchange(0, 1), &exchange(1, 0)],
+            [&exchange(0, 1), store],
+        ],
+        [
+            ["", relaxed],
+            ["fence(Release);", release],
+            ["fence(Release);", relaxed],
+        ],
+    ];
+    for (idx, case) in cases.iter().enumerate() {
+        let [before, after, later] =
+            case.map(|[first, last]| till("run", &format!("{first}\nself.wait();\n{last}\nn"), ""));
+        let scratch = audited(&format!("own-cure-{idx}"), &before, &after);
+        (scratch.package(&later).run(&["audit", "out"])).assert_exit(3, "from before the fix");
+    }
+}
+
+#[test]
+fn a_read_that_a_fix_has_removed_may_come_back_for_another_reason() {
+    let take = "self.sold.fetch_add(n, SeqCst) + n";
+    let before = till(
+        "take",
+        "self.sold.fetch_add(n, SeqCst);\nself.sold.load(SeqCst)",
+        "",
+    );
+    let scratch = audited("harmless-read", &before, &till("take", take, ""));
+    let later = till(
+        "take",
+        &format!("assert!(self.sold.load(Relaxed) < 9);\n{take}"),
+        "",
+    );
+    (scratch.package(&later).run(&["audit", "out"])).assert_exit(0, "has been edited");
 }

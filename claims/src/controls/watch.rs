@@ -246,6 +246,8 @@ impl Watch {
                 || (self.is_named(function)
                     && is_applied_with_new_names(diff, workspace, function)))
                 && count_inserted_calls(workspace, function, diff) <= self.n_old_calls
+                && !(diff.sides())
+                    .all(|(_, old)| self.is_cured_otherwise(workspace, function, &old))
         };
         // Code that uses one object in place of two has the old shape too.
         let has_shape = |old: &String| {

@@ -20,6 +20,7 @@ use crate::{Place, QualifierKey};
 const ORDERINGS: [&str; 5] = ["Relaxed", "Acquire", "Release", "AcqRel", "SeqCst"];
 /// The operation that has no object, and may order the accesses to any.
 const FENCE: &str = "fence";
+const LOAD: &str = "load";
 
 /// The operations on one object, each with the place of its first use.
 type Operations = BTreeMap<String, Place>;
@@ -52,17 +53,21 @@ impl WatchedObject {
                 new,
                 n_lost: 0,
                 n_gained: 0,
+                n_cures: 0,
             });
         }
 
         let signals = own_signals(&new);
-        // An added read or counter is seldom the fix itself.
-        objects.retain(|it| {
-            it.lost().next().is_some() || (it.old != it.new && signals.contains(&it.name))
+        // An added counter is seldom the fix itself, and a read may come back for any reason.
+        objects.retain(|it| match (it.lost().next(), it.gained().next()) {
+            (Some(_), Some(_)) => true,
+            (Some(_), None) => it.lost().any(|operation| operation != LOAD),
+            (None, gained) => gained.is_some() && signals.contains(&it.name),
         });
         for object in &mut objects {
             object.n_lost = object.uses(after, object.lost()).len();
             object.n_gained = object.uses(after, object.gained()).len();
+            object.n_cures = object.count_cures(&new);
         }
         objects
     }
@@ -86,18 +91,36 @@ impl WatchedObject {
         let today = operations(&trace, &self.name, self.has_orderings());
         let is_as_before = today.keys().all(|it| self.old.contains(it))
             && self.lost().all(|it| today.contains_key(it));
-        if trace.is_cut || !is_as_before {
+        if trace.is_cut || !is_as_before || self.count_cures(&trace) > self.n_cures {
             return None;
         }
         let lost = self.lost().next().map(|it| today[it].clone());
         match (lost, self.gained().next()) {
             (Some(place), Some(_)) => Some(place),
             // Code that always had the operation may have become a callee.
-            (Some(place), None) => self.has_more_of_lost(workspace).then_some(place),
+            (Some(place), None) => (*place.item == *function.path).then_some(place),
             // The operation may have moved to a caller, or the object may have a new name.
-            (None, _) => (self.has_less_of_gained(workspace) && self.is_in_use(workspace))
-                .then(|| place_of_line(workspace, function, None)),
+            (None, _) => (!self.is_passed_on(&trace)
+                && self.has_less_of_gained(workspace)
+                && self.is_in_use(workspace))
+            .then(|| place_of_line(workspace, function, None)),
         }
+    }
+
+    /// Returns `true` if the traced code names the object outside its known operations, as in an array to loop over.
+    fn is_passed_on(&self, trace: &Trace<'_>) -> bool {
+        let (workspace, paths) = (trace.workspace, BTreeSet::from_iter(trace.functions()));
+        let traced = workspace
+            .functions()
+            .iter()
+            .filter(|it| paths.contains(&it.path));
+        let all_words = traced.flat_map(|function| words(workspace.text(function.span)));
+        let known = trace.events().filter(|event| is_on(*event, &self.name));
+        let known = BTreeSet::from_iter(known.map(|event| event.node().span()));
+        all_words
+            .filter(|word| *word == bare_name(&self.name))
+            .count()
+            > known.len()
     }
 
     /// Returns the place of an old operation, if the workspace as a whole has traded a new one for it.
@@ -107,21 +130,43 @@ impl WatchedObject {
         (places.len() > self.n_lost && self.has_less_of_gained(workspace)).then(|| places.pop())?
     }
 
-    /// Returns `true` if a function has gained a fence, or a conditional exchange in place of a lost operation.
-    fn has_other_cure(&self, workspace: &Workspace, function: &Function) -> bool {
-        let trees = workspace.trees();
-        let today = operations(
-            &Trace::of(&trees, function),
-            &self.name,
-            self.has_orderings(),
-        );
-        let lacks_one = self.lost().any(|it| !today.contains_key(it));
-        let mut added = today.keys().filter(|it| !self.old.contains(it));
-        added.any(|it| it == FENCE || (lacks_one && Behaviour::ExchangesIfUnchanged.has_name(it)))
+    /// Counts the events that can make an old operation harmless: fences for an ordering, and else conditional exchanges.
+    fn count_cures<'t>(&self, trace: &Trace<'t>) -> usize {
+        let is_cure = |event: &Event<'_, 't>| match self.has_orderings() {
+            true => self.is_fitting_fence(trace, *event),
+            false => {
+                is_on(*event, &self.name)
+                    && Behaviour::ExchangesIfUnchanged.has_name(event.node().name())
+            }
+        };
+        trace.events().filter(is_cure).count()
     }
 
-    fn has_more_of_lost(&self, workspace: &Workspace) -> bool {
-        self.uses(workspace, self.lost()).len() > self.n_lost
+    /// Returns `true` for a fence that gives the object's accesses each ordering that the fix has given them.
+    fn is_fitting_fence<'t>(&self, trace: &Trace<'t>, fence: Event<'_, 't>) -> bool {
+        let is_fence = fence.role() != Role::Call && fence.node().name() == FENCE;
+        let gives = |ordering: &str| {
+            let is_enough = [ordering, "AcqRel", "SeqCst"]
+                .iter()
+                .any(|it| fence.has(&QualifierKey::With.of(*it)));
+            let mut accesses = trace.events().filter(|event| is_on(*event, &self.name));
+            match ordering {
+                "Acquire" => is_enough && accesses.any(|access| access.precedes(fence)),
+                "Release" => is_enough && accesses.any(|access| fence.precedes(access)),
+                _ => ordering == "Relaxed",
+            }
+        };
+        is_fence
+            && self
+                .gained()
+                .flat_map(|it| it.split(' ').skip(1))
+                .all(gives)
+    }
+
+    /// Returns `true` if the operations that some old code has on the object are all of a kind that a cure may need.
+    fn may_be_cured_in(&self, code: &str) -> bool {
+        let writes = |word: &str| word != LOAD && self.old.iter().any(|it| it == word);
+        words(code).any(|word| word == bare_name(&self.name)) && !words(code).any(writes)
     }
 
     fn has_less_of_gained(&self, workspace: &Workspace) -> bool {
@@ -193,16 +238,16 @@ impl Watch {
         })
     }
 
-    /// Returns `true` if an old line is now part of another cure, such as the `load` of a loop around `compare_exchange`.
+    /// Returns `true` if old `code` is now part of another cure, as a `load` is in a new loop around `compare_exchange`.
     pub(crate) fn is_cured_otherwise(
         &self,
         workspace: &Workspace,
         function: &Function,
-        line: &str,
+        code: &str,
     ) -> bool {
-        let mut named =
-            (self.objects.iter()).filter(|it| words(line).any(|word| word == bare_name(&it.name)));
-        named.any(|object| object.has_other_cure(workspace, function))
+        let trees = workspace.trees();
+        let mut named = self.objects.iter().filter(|it| it.may_be_cured_in(code));
+        named.any(|object| object.count_cures(&Trace::of(&trees, function)) > object.n_cures)
     }
 }
 
@@ -235,16 +280,10 @@ fn objects(trace: &Trace<'_>, counts: &dyn Fn(Event<'_, '_>) -> bool) -> BTreeSe
 
 fn operations(trace: &Trace<'_>, object: &str, has_orderings: bool) -> Operations {
     let mut operations = Operations::new();
-    for event in trace.events() {
-        if is_on(event, object) {
-            operations
-                .entry(label(event, has_orderings))
-                .or_insert_with(|| event.place());
-        } else if has_orderings && event.role() != Role::Call && event.node().name() == FENCE {
-            operations
-                .entry(FENCE.to_owned())
-                .or_insert_with(|| event.place());
-        }
+    for event in trace.events().filter(|event| is_on(*event, object)) {
+        operations
+            .entry(label(event, has_orderings))
+            .or_insert_with(|| event.place());
     }
     operations
 }

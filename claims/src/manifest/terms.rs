@@ -103,6 +103,8 @@ pub struct WatchedObject {
     pub n_lost: usize,
     /// The number with one that only `new` has.
     pub n_gained: usize,
+    /// The number of the fixed function's fences, if the orderings differ, or else of its conditional exchanges.
+    pub n_cures: usize,
 }
 
 /// A kind of finding that a fix has removed from a watched function.
@@ -408,6 +410,7 @@ fn read_object(entry: &Table<'_>) -> WatchedObject {
         new: entry.texts("new"),
         n_lost: entry.count("old_places").unwrap_or(0),
         n_gained: entry.count("new_places").unwrap_or(0),
+        n_cures: entry.count("cures").unwrap_or(0),
     };
     entry.reject_unknown_keys();
     object

@@ -94,6 +94,7 @@ pub fn audit_watches(watches: &[Watch]) -> String {
             for (name, count) in [
                 ("old_places", object.n_lost),
                 ("new_places", object.n_gained),
+                ("cures", object.n_cures),
             ] {
                 text.extend((count > 0).then(|| format!("{name} = {count}\n")));
             }
