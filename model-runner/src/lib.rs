@@ -65,7 +65,6 @@ pub mod internal {
     pub use crate::build::canary::Canary;
     pub use crate::build::instrument::instrument_in;
     pub use crate::build::instrument::lacks_scheduler;
-    pub use crate::build::private_step::may_use_real_files;
     pub use crate::build::recording::private_steps::StepPlan;
     pub use crate::build::recording::{
         RECORD_VARIABLE, RecordedBuild, TESTS_VARIABLE, built_programs,

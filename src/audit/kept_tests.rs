@@ -14,12 +14,10 @@
 //! failure suffices. If it hangs in the audited tree, the claim is REFUTED.
 
 use std::collections::BTreeSet;
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use interlock_claims::TestCheck;
-use interlock_model_runner::internal::may_use_real_files;
 use interlock_source::internal::{
     test_functions, test_modules, with_tests_of, without_other_tests,
 };
@@ -189,25 +187,11 @@ fn packages(files: &Files) -> Vec<Package<'_>> {
     packages.collect()
 }
 
-/// Replaces a package's test code, and adds the new data files that it may need.
+/// Replaces a package's test code, and adds the data files that are new.
 fn keep_code(then: &mut Files, today: &Files, (package, kept): (&Package<'_>, &[&str])) {
     let (places, no_traits) = (test_places(today, package), no_traits(then, today));
     let is_for_tests = |path: &Path| places.iter().any(|own| path.starts_with(own));
     then.retain(|path, _| !is_for_tests(path) || today.contains_key(path));
-    // Old code may run whatever is in its own directories, such as a later migration. A mirror has those files by name.
-    let has_mirror = cfg!(target_os = "linux") && !may_use_real_files();
-    let named = names_in_tests(today, &is_for_tests);
-    let folders = BTreeSet::from_iter(
-        then.keys()
-            .flat_map(|path| path.ancestors().skip(1))
-            .map(Path::to_owned),
-    );
-    let is_for_old_code = |path: &Path| {
-        let folder = path.ancestors().find(|above| folders.contains(*above));
-        let names = folder.and_then(|folder| folder.strip_prefix(package.folder).ok());
-        let names = Vec::from_iter(names.into_iter().flatten());
-        has_mirror && !names.is_empty() && !names.iter().any(|name| named.contains(*name))
-    };
 
     for (path, new) in today {
         let old = then.get(path);
@@ -228,7 +212,6 @@ fn keep_code(then: &mut Files, today: &Files, (package, kept): (&Package<'_>, &[
             (_, Some(new)) if is_for_tests(path) => Content::of_text(&trimmed(new)),
             (Some(old), Some(new)) => Content::of_text(&with_tests_of(old, &trimmed(new))),
             _ if is_for_tests(path) => new.clone(),
-            _ if is_for_old_code(path) => continue,
             _ if old.is_none() && !is_rust(path) && !is_setting(path) && !is_toolchain => {
                 new.clone()
             }
@@ -236,29 +219,6 @@ fn keep_code(then: &mut Files, today: &Files, (package, kept): (&Package<'_>, &[
         };
         then.insert(path.clone(), content);
     }
-}
-
-/// Returns the texts that may be parts of paths in the strings of test code.
-fn names_in_tests(files: &Files, is_for_tests: &dyn Fn(&Path) -> bool) -> BTreeSet<OsString> {
-    let mut names = BTreeSet::new();
-    for (path, content) in files.iter().filter(|(path, _)| is_rust(path)) {
-        let text = content.text().unwrap_or_default();
-        let shipped = match is_for_tests(path) {
-            true => String::new(),
-            false if text.contains("test") => with_tests_of(text, ""),
-            false => continue,
-        };
-        let shipped = BTreeSet::from_iter(shipped.lines());
-        let lines = text
-            .lines()
-            .filter(|line| line.contains('"') && !shipped.contains(line));
-        names.extend(
-            lines
-                .flat_map(|line| line.split(['"', '/']))
-                .map(OsString::from),
-        );
-    }
-    names
 }
 
 /// Returns the types and constants that today's files declare, except the traits that the old

@@ -36,11 +36,15 @@ impl Checkout {
         })
     }
 
+    pub(super) fn is_uncommitted(&self, path: &Path) -> bool {
+        self.uncommitted.contains(path)
+    }
+
     /// Returns `true` if a file stays as the working tree has it. Code never does, since its edits may be the fix.
     pub(super) fn keeps(&self, path: &Path) -> bool {
         !is_rust(path)
             && !is_setting(path)
-            && (self.uncommitted.contains(path) || !self.of_commits.contains(path))
+            && (self.is_uncommitted(path) || !self.of_commits.contains(path))
     }
 }
 

@@ -202,21 +202,28 @@ impl Origin {
         files.retain(|path, _| !is_wanted(path) || kept.contains(path) || is_in_submodule(path));
         files.extend(then.into_iter().filter(|(path, _)| is_wanted(path)));
         if extent == Extent::Whole && names.is_empty() {
-            files.extend(self.kept_by_checkout(commit)?);
+            self.keep_as_checkout(&mut files, commit)?;
         }
         Ok(files)
     }
 
-    /// Returns the files of the working tree that stay in a copy of a commit.
-    fn kept_by_checkout(&self, commit: &str) -> anyhow::Result<Files> {
+    /// Gives the `files` of a commit what `git checkout` would leave of the working tree.
+    fn keep_as_checkout(&self, files: &mut Files, commit: &str) -> anyhow::Result<()> {
         let (repository, prefix) = self.repository()?;
         let checkout = Checkout::of(repository, commit)?;
-        let mut files = self.working_files(Extent::Whole)?;
-        files.retain(|path, _| {
+        let is_kept = |path: &Path| {
             path.strip_prefix(prefix)
                 .is_ok_and(|own| checkout.keeps(own))
-        });
-        Ok(files)
+        };
+        let is_deleted = |path: &Path| {
+            path.strip_prefix(prefix)
+                .is_ok_and(|own| checkout.is_uncommitted(own))
+                && !self.top.join(path).exists()
+        };
+        files.retain(|path, _| !(is_kept(path) && is_deleted(path)));
+        let today = self.working_files(Extent::Whole)?;
+        files.extend(today.into_iter().filter(|(path, _)| is_kept(path)));
+        Ok(())
     }
 
     /// Makes a directory contain exactly `files`, as a tree that can be built.
@@ -227,10 +234,22 @@ impl Origin {
         let names = listed
             .iter()
             .filter_map(|path| path.strip_prefix(&self.top).ok());
-        let lacking = names
-            .flat_map(Path::ancestors)
-            .filter(|name| !present.contains(name));
-        folder.name_later_files(&lacking.collect())
+        let mut lacking = BTreeSet::from_iter(
+            names
+                .flat_map(Path::ancestors)
+                .filter(|name| !present.contains(name)),
+        );
+        // Git keeps a directory that has other files.
+        for name in lacking.clone().into_iter().rev() {
+            let mut entries = std::fs::read_dir(self.top.join(name))
+                .into_iter()
+                .flatten()
+                .flatten();
+            if entries.any(|entry| !lacking.contains(&*name.join(entry.file_name()))) {
+                lacking.remove(name);
+            }
+        }
+        folder.name_later_files(&lacking)
     }
 
     /// Returns the files of a commit, with today's where it has none: outside the repository, and in

@@ -294,17 +294,15 @@ fn old_code_finds_the_files_that_git_does_not_list_and_changes_none() {
     let source = |answer: u8| {
         format!(
             r#"pub fn answer() -> u8 {{ {answer} }}
-            pub fn n_migrations() -> usize {{ std::fs::read_dir("migrations").unwrap().count() }}
-            #[test]
-            fn answers() {{
+            #[test] fn answers() {{
                 use std::fs;
                 assert_eq!([env!("ABOVE"), &fs::read_to_string("../above").unwrap()], ["test"; 2]);
                 let listed = fs::read_dir("config").unwrap().flatten().map(|file| fs::read(file.path()).unwrap().len());
                 assert_eq!(listed.max(), Some(1 << 20));
                 assert_eq!(fs::read_dir("data").unwrap().count(), 40);
-                assert_eq!(["edited", "later"].map(|name| fs::read_to_string(name).unwrap()), ["test"; 2]);
-                assert_eq!(n_migrations(), 1 + usize::from(answer()));
-                assert!(fs::read_dir("cases").unwrap().count() > {answer});
+                assert_eq!(fs::read_to_string("edited").unwrap(), "test");
+                assert_eq!(["later", "deleted"].map(|name| fs::exists(name).unwrap()), [{answer} == 1, false]);
+                assert_eq!(fs::read_dir("linked").unwrap().count(), 1 + {answer});
                 fs::remove_dir("empty").unwrap();
                 for name in ["data/1", "config/large", "../above"] {{
                     fs::write(name, "the test's").unwrap();
@@ -319,21 +317,21 @@ fn old_code_finds_the_files_that_git_does_not_list_and_changes_none() {
         std::fs::write("data/0", "generated").unwrap();
         println!("cargo:rustc-env=ABOVE={}", std::fs::read_to_string("../above").unwrap());
     }"#;
-    let claim = |id: &str, more: &str, keeps_tests: bool| {
+    let claim = |id: &str, more: &str| {
         format!(
             "[[claim]]\nid = '{id}'\ntitle = 'A'\ncheck = [{{ kind = 'test', test = 'answers'{more} }}]\n\
-             control = [{{ commit = 'HEAD~1', symptom = 'wrong answer', keep_tests = {keeps_tests} }}]\n"
+             control = [{{ commit = 'HEAD~1', symptom = 'wrong answer' }}]\n"
         )
     };
-    let manifest = claim("plain", "", false) + &claim("explored", ", explore = true", true);
-    package.write("cases/a", "");
+    let manifest = claim("plain", "") + &claim("explored", ", explore = true");
     package.write("config/default", "development");
     package.write("build.rs", script);
+    std::os::unix::fs::symlink("migrations", package.0.join("linked")).unwrap();
     package
+        .write("deleted", "")
         .write("edited", "development")
         .write("migrations/up", "");
     package.package(&source(0)).commit();
-    package.write("cases/b", "");
     package.write("later", "test").write("migrations/down", "");
     package.package(&source(1)).commit();
     package
@@ -345,9 +343,62 @@ fn old_code_finds_the_files_that_git_does_not_list_and_changes_none() {
         package.write(&format!("data/{number}"), "mine");
     }
 
-    let script = r#"mkdir .inner && mv * .git* .inner && mv .inner inner && printf test > above && cd inner && mkdir empty && "$TOOL" audit"#;
+    let script = r#"mkdir .inner && mv * .git* .inner && mv .inner inner && printf test > above && cd inner && mkdir empty && rm deleted && "$TOOL" audit"#;
     bash(&package, script).assert_exit(0, "audit result: ok");
     let texts = ["inner/data/1", "inner/data/2", "above"].map(|name| package.read(name));
     assert_eq!(texts, ["mine", "mine", "test"]);
     assert_eq!(package.read("inner/config/large").len(), 1 << 20);
+}
+
+#[test]
+fn old_code_reaches_its_own_servers_and_no_others_unasked() {
+    let package = Scratch::new("explore-audit-servers");
+    let tcp = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let source = |answer: u8| {
+        format!(
+            r#"#[test] fn answers() {{
+                use std::net::{{TcpListener, TcpStream, UdpSocket}};
+                let own = TcpListener::bind("127.0.0.1:0").unwrap();
+                let address = own.local_addr().unwrap();
+                TcpStream::connect(address).unwrap();
+                UdpSocket::bind("127.0.0.1:0").unwrap().connect("{0}").unwrap();
+                match std::env::var("WAY").unwrap().as_str() {{
+                    _ if {answer} == 1 => {{}}
+                    "tcp" => drop(TcpStream::connect("{0}")),
+                    "unix" => drop(std::os::unix::net::UnixStream::connect("socket")),
+                    _ => {{}}
+                }}
+                assert!({answer} == 1, "wrong answer");
+            }}"#,
+            tcp.local_addr().unwrap()
+        )
+    };
+    package.package(&source(0)).commit();
+    package.package(&source(1)).commit();
+    let unix = std::os::unix::net::UnixListener::bind(package.0.join("socket")).unwrap();
+    tcp.set_nonblocking(true)
+        .and(unix.set_nonblocking(true))
+        .unwrap();
+
+    for explores in [false, true] {
+        let manifest = format!(
+            "target.path = '.'\n[[claim]]\nid = 'a'\ntitle = 'A'\n\
+             check = [{{ kind = 'test', test = 'answers', explore = {explores} }}]\n\
+             control = [{{ commit = 'HEAD~1', symptom = 'wrong answer' }}]"
+        );
+        package.write("audit.toml", manifest);
+        let audit =
+            |variables: &str| bash(&package, &format!(r#"env -u CI {variables} "$TOOL" audit"#));
+        audit("WAY=own").assert_exit(0, "VERIFIED");
+        for way in ["WAY=tcp", "WAY=unix"] {
+            audit(way)
+                .assert_exit(4, "connects to the server at")
+                .assert_exit(4, "INTERLOCK_REAL_FILES=1");
+        }
+        assert!(tcp.accept().is_err() && unix.accept().is_err());
+        for permission in ["INTERLOCK_REAL_FILES=1", "CI=true"] {
+            audit(&format!("WAY=tcp {permission}")).assert_exit(0, "VERIFIED");
+            assert!(tcp.incoming().map_while(Result::ok).count() > 0);
+        }
+    }
 }

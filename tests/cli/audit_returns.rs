@@ -454,3 +454,22 @@ fn a_read_that_a_fix_has_removed_may_come_back_for_another_reason() {
     );
     (scratch.package(&later).run(&["audit", "out"])).assert_exit(0, "has been edited");
 }
+
+#[test]
+fn an_added_wake_up_may_become_one_of_the_kind_that_a_callee_has() {
+    let helper = "fn nudge(&self) { self.closed.notify_one(); }";
+    let close = |more: &str| {
+        till(
+            "close",
+            &format!("if n > 0 {{ self.nudge(); }}\n{more}\nn"),
+            helper,
+        )
+    };
+    let scratch = audited(
+        "other-wake-up",
+        &close(""),
+        &close("self.closed.notify_all();"),
+    );
+    let later = close("self.closed.notify_one();");
+    (scratch.package(&later).run(&["audit", "out"])).assert_exit(0, "has been edited");
+}

@@ -99,6 +99,8 @@ impl WatchedObject {
             (Some(place), Some(_)) => Some(place),
             // Code that always had the operation may have become a callee.
             (Some(place), None) => (*place.item == *function.path).then_some(place),
+            // One way to wake is as good as another.
+            (None, _) if own_signals(&trace).contains(&self.name) => None,
             // The operation may have moved to a caller, or the object may have a new name.
             (None, _) => (!self.is_passed_on(&trace)
                 && self.has_less_of_gained(workspace)

@@ -66,7 +66,7 @@ impl PrivateRuns {
                 Ok(start(command))
             }
             Err(reason) => Err(format!(
-                "it has no result on a private copy, because {reason}; set {REAL_FILES_VARIABLE}=1 to run it on your files"
+                "it has no result on a private copy, because {reason}; set {REAL_FILES_VARIABLE}=1 to run it all the same, on your files if need be"
             )),
         }
     }

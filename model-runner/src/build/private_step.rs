@@ -157,9 +157,8 @@ pub(super) fn run_read_only(
     Ok(status)
 }
 
-/// Returns `true` if the user has set `INTERLOCK_REAL_FILES=1`.
-#[must_use]
-pub fn may_use_real_files() -> bool {
+/// Returns `true` if the user has set [`REAL_FILES_VARIABLE`].
+pub(crate) fn may_use_real_files() -> bool {
     std::env::var_os(REAL_FILES_VARIABLE).is_some_and(|value| value == "1")
 }
 

@@ -16,6 +16,7 @@ use super::private_folder::{
     remove_all,
 };
 use super::{TEMPORARY_COPY_MARKER, journal};
+use crate::build::private_step::may_use_real_files;
 use crate::protocol::exploration::{Exploration, WriteBack};
 
 /// The directory of the processes' folders, in that of the build.
@@ -76,7 +77,10 @@ impl PrivateCopies {
             let folder = folder.real_path().ok();
             (folder.filter(|folder| !project.starts_with(folder))).unwrap_or_else(|| tool.clone())
         };
+        // The servers of a CI job are made for it, and audits that are committed need them.
+        let may_use_servers = may_use_real_files() || std::env::var_os("CI").is_some();
         let request = CopyRequest {
+            closes_servers: temporary_copy_around(&project).is_some() && !may_use_servers,
             target: apart(places.target),
             intermediates: apart(places.intermediates.unwrap_or(places.target)),
             mirror: temporary_copy_around(&project).map(|it| it.join(TEMPORARY_COPY_MARKER)),
@@ -96,6 +100,8 @@ impl PrivateCopies {
     pub(crate) fn for_build_steps(build: &Path) -> io::Result<PrivateCopies> {
         let mut request = PrivateFolder::at(build).read_request()?;
         request.keeping = Keeping::OnlyBuild;
+        // Cargo downloads crates, and a macro may check queries against a database.
+        request.closes_servers = false;
         request
             .caches
             .extend(temporary_copy_around(&request.project));

@@ -71,6 +71,8 @@ pub(crate) struct CopyRequest {
     /// The marker of the tool's temporary copy of a workspace, if the project is one. Its directory stands for `/`, and
     /// it has the paths of later commits, separated by null bytes.
     pub(crate) mirror: Option<PathBuf>,
+    /// `true` if a test is stopped before it connects to a server that it has not started.
+    pub(crate) closes_servers: bool,
     /// Cargo's target directory, which is no part of the project.
     pub(crate) target: PathBuf,
     /// The same for cargo's intermediate files, if `build.build-dir` puts them elsewhere. Otherwise it is `target`.
@@ -167,9 +169,11 @@ impl PrivateFolder {
         let keeping = PathBuf::from(format!("{:?}", request.keeping));
         let started = PathBuf::from(request.started_ns.to_string());
         let mirror = request.mirror.clone().unwrap_or_default();
+        let closes_servers = PathBuf::from(request.closes_servers.to_string());
         let fixed = [
             &request.project,
             &mirror,
+            &closes_servers,
             &request.target,
             &request.intermediates,
             &request.build,
@@ -219,6 +223,7 @@ impl PrivateFolder {
             folder: self.0.clone(),
             project: next()?,
             mirror: Some(next()?).filter(|mirror| mirror.has_root()),
+            closes_servers: next()? == Path::new("true"),
             target: next()?,
             intermediates: next()?,
             build: next()?,

@@ -1,8 +1,8 @@
 //! The user's files as seen from the tool's temporary copy of a workspace, such as one with the code before a fix.
 //!
-//! That copy has little more than what git lists. But an ignored file, or one above the repository, may choose the tests'
-//! database, and without it a test could empty the developer's own. So the copy lies in a *mirror* of the root
-//! directory, in which a free name stands for the user's file of that path. This holds only in private copies.
+//! That copy has little more than what git lists, but a test may need an ignored file, or one above the repository. So the
+//! copy lies in a *mirror* of the root directory, in which a free name stands for the user's file of that path. This holds
+//! only in private copies.
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
@@ -28,8 +28,7 @@ pub(super) struct Mirror {
     /// The directory that stands for `/`.
     root: PathBuf,
     project: PathBuf,
-    /// The files and directories of later commits. Old code must not run all migrations of today, so no listing has them.
-    /// They are found by name, because a test of today may need the settings that came with it.
+    /// The files and directories of later commits, which `git checkout` would remove.
     later: BTreeSet<PathBuf>,
     /// The status that all links show.
     link: Metadata,
@@ -69,7 +68,8 @@ impl Mirror {
             },
             false => Original {
                 metadata: self.link.clone(),
-                target: Some(users),
+                // A link to a directory of the project must lead to the old one.
+                target: Some(users.read_link().ok().filter(|_| is_own).unwrap_or(users)),
             },
         })
     }
@@ -79,9 +79,7 @@ impl Mirror {
         let mut names = names_in(&self.users_file(directory)?).ok()?;
         names.retain(|name| {
             let path = directory.join(name);
-            path.symlink_metadata().is_err()
-                && (!self.later.contains(&path) || self.later.contains(directory))
-                && self.users_file(&path).is_some()
+            path.symlink_metadata().is_err() && self.users_file(&path).is_some()
         });
         Some(names)
     }
@@ -93,9 +91,7 @@ impl Mirror {
         let users = self.users_file(path)?;
         // Cargo would ask today's repository for the files of a package, and take today's directories for targets.
         let is_gits = path.iter().any(|name| name == ".git");
-        let has_code = |names: BTreeSet<OsString>| {
-            self.later.contains(path) || names.iter().any(|name| is_rust(name.as_ref()))
-        };
+        let has_code = |names: BTreeSet<OsString>| names.iter().any(|name| is_rust(name.as_ref()));
         (!is_gits && !names_in(&users).is_ok_and(has_code)).then_some(users)
     }
 
@@ -120,7 +116,8 @@ impl Mirror {
                 .take_while(|(in_copy, _)| !in_copy.exists());
             lacking.any(|(_, users)| users.join("CACHEDIR.TAG").exists())
         };
-        (!is_code && file.symlink_metadata().is_ok() && !is_built()).then_some(file)
+        (!is_code && !self.later.contains(path) && file.symlink_metadata().is_ok() && !is_built())
+            .then_some(file)
     }
 }
 

@@ -9,7 +9,8 @@
 //! - [`copies`] has the private content of files.
 //! - [`shadows`] has the private entries of directories.
 //! - [`lookup`] walks a path through these three.
-//! - [`mirror`] adds the originals that a temporary copy of the workspace lacks.
+//! - [`mirror`] adds the originals that a temporary copy of the workspace lacks, and [`servers`] keeps its tests from
+//!   what no copy covers.
 //! - [`changes`] compares the copy with the originals, and [`write_back`] is the only code that writes to
 //!   the user's files. It first checks the [`read_set`].
 
@@ -20,6 +21,7 @@ mod mirror;
 mod originals;
 mod read_set;
 mod redirect;
+mod servers;
 mod shadows;
 mod store;
 #[cfg(test)]
@@ -31,6 +33,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::fmt::{self, Display};
 use std::fs::Metadata;
 use std::io;
+use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
@@ -38,6 +41,7 @@ use std::time::{Duration, UNIX_EPOCH};
 pub(crate) use changes::Scope;
 use copies::Copies;
 use originals::Originals;
+use servers::Servers;
 use shadows::{Place, Shadows};
 use store::Store;
 pub(crate) use uses::FileUse;
@@ -69,6 +73,8 @@ pub(crate) struct PrivateCopy {
     socket_names: HashMap<PathBuf, PathBuf>,
     /// `true` if this execution has used a socket or pipe of the user's, at whose other end is a program.
     uses_server: bool,
+    /// The servers, if the test may not use them.
+    closed_servers: Option<Servers>,
     /// `false` if the execution cannot be repeated, as under a debugger.
     can_start_again: bool,
     /// The files for which it should have been: the test has the real ones open, and changes or locks copies.
@@ -149,6 +155,8 @@ pub(crate) enum Stop {
     StartsAgain,
     /// Another test uses this port or address.
     Collision(String),
+    /// The test runs in a temporary copy, and connects to the server with this address.
+    Server(String),
     TooLarge(PathBuf),
     NotCopied {
         path: PathBuf,
@@ -191,6 +199,7 @@ impl PrivateCopy {
         Ok(PrivateCopy {
             store: Store::create(&request.folder, temporary)?,
             originals: Originals::new(&request)?,
+            closed_servers: request.closes_servers.then(Servers::running),
             shortcuts: Shortcuts {
                 has_outside_copies: request.mirror.is_some(),
                 ..Shortcuts::default()
@@ -253,6 +262,21 @@ impl PrivateCopy {
 
     pub(crate) fn uses_server(&self) -> bool {
         self.uses_server
+    }
+
+    /// Stops a thread that is about to connect this socket to a server which it may not use.
+    pub(crate) fn check_peer(
+        &self,
+        (thread, socket): (i32, i32),
+        peer: SocketAddr,
+    ) -> Result<(), Refusal> {
+        let is_closed = |servers: &Servers| {
+            crate::sys::files::is_tcp_socket(thread, socket) && servers.have_address(peer)
+        };
+        match self.closed_servers.as_ref().is_some_and(is_closed) {
+            true => Err(Refusal::Stop(Stop::Server(peer.to_string()))),
+            false => Ok(()),
+        }
     }
 
     pub(crate) fn can_start_again(&self) -> bool {
@@ -334,6 +358,10 @@ impl Display for Stop {
         match self {
             Stop::StartsAgain => write!(f, "it has opened a file before that was copied"),
             Stop::Collision(resource) => write!(f, "another test uses {resource}"),
+            Stop::Server(address) => write!(
+                f,
+                "it connects to the server at {address}, where a copy of the workspace could change other data than `cargo test` does"
+            ),
             Stop::TooLarge(path) => write!(
                 f,
                 "it would change {}, which is too large to copy for every execution",

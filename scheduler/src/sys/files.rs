@@ -65,6 +65,21 @@ pub(crate) fn is_used_by(process: i32, path: &Path) -> bool {
     numbers_in(format!("/proc/{process}/fd")).any(is_at) || is_mapped()
 }
 
+/// Returns `true` if a descriptor of a process or thread is a socket for TCP, or if the kernel does not tell.
+pub(crate) fn is_tcp_socket(process: i32, descriptor: i32) -> bool {
+    let path = format!("/proc/{process}/fd/{descriptor}\0");
+    let mut protocol = [0_u8; 32];
+    let arguments = [
+        path.as_ptr() as usize,
+        c"system.sockprotoname".as_ptr() as usize,
+        protocol.as_mut_ptr() as usize,
+        protocol.len(),
+    ];
+    // SAFETY: both names end in a null byte, and the buffer has that length.
+    let result = unsafe { kernel::call(c::SYS_getxattr, arguments) };
+    result.is_err() || protocol.starts_with(b"TCP") || protocol.starts_with(b"MPTCP")
+}
+
 /// Creates a symbolic link with the times of another.
 pub(crate) fn create_link_like(target: &Path, path: &Path, like: &Metadata) -> io::Result<()> {
     std::os::unix::fs::symlink(target, path)?;

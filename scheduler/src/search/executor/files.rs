@@ -81,6 +81,10 @@ impl Runs<'_> {
             Some(Stop::Collision(resource)) => {
                 self.halt(&json!({"line": "collision", "resource": resource}))
             }
+            Some(stop @ Stop::Server(_)) => {
+                let reason = format!("{stop}; set INTERLOCK_REAL_FILES=1 to allow that");
+                self.halt(&json!({"line": "stopped", "reason": reason}))
+            }
             Some(stop) => self.halt(&json!({"line": "stopped", "reason": stop.to_string()})),
         }
     }

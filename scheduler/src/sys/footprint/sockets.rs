@@ -38,8 +38,9 @@ pub(super) unsafe fn before_bind(arguments: Arguments) {
 /// The call must be sound.
 pub(super) unsafe fn before_connect(arguments: Arguments) {
     // SAFETY: the caller guarantees the address.
-    if let Some(port) = unsafe { Address::of_call(arguments) }.and_then(|peer| peer.port()) {
-        claim_port(port, claims::share);
+    if let Some(peer) = unsafe { Address::of_call(arguments) }.and_then(|peer| peer.parse()) {
+        crate::sys::redirect::check_peer(arguments[0] as c_int, peer);
+        claim_port(peer.port(), claims::share);
         // The port that this socket is given may be the fixed port of a later test.
         allow_reuse(arguments[0] as c_int);
     }

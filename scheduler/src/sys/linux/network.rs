@@ -28,6 +28,11 @@ pub(crate) struct Address {
 }
 
 impl Address {
+    pub(crate) const EMPTY: Address = Address {
+        bytes: [0; ADDRESS_BYTES_MAX + 1],
+        length: 0,
+    };
+
     /// Copies the address of `bind` or `connect`, unless it is empty or the kernel would refuse it.
     ///
     /// # Safety

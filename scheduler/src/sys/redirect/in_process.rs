@@ -126,6 +126,14 @@ pub(in crate::sys) fn within_temporary(path: &[u8]) -> Option<&[u8]> {
     below(path, active_mailbox()?.root(Root::CanonicalTemporary))
 }
 
+/// Ends the execution if it may not connect a socket to this address.
+pub(in crate::sys) fn check_peer(socket: i32, peer: std::net::SocketAddr) {
+    let mailbox = mailbox_for_hooks().filter(|mailbox| mailbox.closes_servers.load(Acquire));
+    if mailbox.is_some_and(|mailbox| mailbox.take().ask(Question::Peer(socket, peer)).is_err()) {
+        crate::sys::exit(1);
+    }
+}
+
 /// Ends the execution, because another test uses a port or an address.
 pub(in crate::sys) fn collide(resource: &[u8]) -> ! {
     if let Some(mailbox) = active_mailbox() {

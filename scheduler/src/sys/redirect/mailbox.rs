@@ -38,6 +38,8 @@ pub(super) struct Mailbox {
     pub(super) is_diverting: AtomicBool,
     /// `true` if no path is known to lead to one of the test's own files.
     pub(super) is_exposed: AtomicBool,
+    /// `true` if a process must ask before it connects to a server.
+    pub(super) closes_servers: AtomicBool,
     /// The number of bytes in `own_names`, which only grows during an execution.
     n_own_name_bytes: AtomicUsize,
     /// `true` if the test's own process is traced too.
@@ -100,6 +102,8 @@ pub(super) enum Question {
     Untraceable(i32),
     /// Has this execution made again, and all be traced, because the test loads a library of its own.
     LoadsLibrary,
+    /// Asks whether this socket may be connected to the address.
+    Peer(i32, std::net::SocketAddr),
     /// Ends the execution, because another test uses the port or address in the text.
     Collision,
 }

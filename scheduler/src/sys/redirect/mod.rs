@@ -29,7 +29,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 pub(super) use calls::{Operand, Text, path_operands};
 pub(super) use in_process::{
-    around, collide, real_call, with_name, with_path, with_real_name, within_temporary,
+    around, check_peer, collide, real_call, with_name, with_path, with_real_name, within_temporary,
     working_directory,
 };
 pub(super) use libraries::{before_loading, trace_for_libraries};

@@ -76,6 +76,9 @@ impl Supervisor {
         // SAFETY: no test runs yet.
         unsafe { mailbox.set_roots(roots.map(|root| root.as_os_str().as_bytes())) };
         mailbox.supervisor.store(std::process::id() as i32, Release);
+        mailbox
+            .closes_servers
+            .store(request.closes_servers, Release);
         files::allow_many_open_files();
 
         let supervisor: &Supervisor = Box::leak(Box::new(Supervisor {
@@ -287,6 +290,9 @@ impl Supervisor {
                 Err(Refusal::Stop(Stop::StartsAgain))
             }
             Question::LoadsLibrary => Ok(Vec::new()),
+            Question::Peer(socket, peer) => copy
+                .check_peer((message.process, socket), peer)
+                .map(|()| Vec::new()),
             Question::Collision => Err(Refusal::Stop(Stop::Collision(
                 texts[0].display().to_string(),
             ))),

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, c_int, c_long};
+use std::net::SocketAddr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::{AcqRel, Acquire};
@@ -19,6 +20,7 @@ use crate::private_copy::{Access, Intent, Refusal, Stop};
 use crate::sys::arch::Registers;
 use crate::sys::footprint::c;
 use crate::sys::linux::kernel::{self, Arguments, Errno};
+use crate::sys::linux::network::Address;
 
 /// The signals that stop a whole process: `SIGSTOP`, `SIGTSTP`, `SIGTTIN` and `SIGTTOU`.
 const STOPPING_SIGNALS: std::ops::RangeInclusive<c_int> = 19..=22;
@@ -233,17 +235,20 @@ impl Tracer {
     ) -> Result<Verdict> {
         let mut texts = Vec::new();
         for operand in call.operands.iter().flatten() {
-            if let Text::Address(start, _) = operand.text
-                && let Some(port) = port_at(tracee, start)
+            if let Text::Address(start, length) = operand.text
+                && let Some(address) = address_at(tracee, start, length)
             {
                 if operand.intent == Intent::Bind {
                     return Ok(Verdict::Made(
                         before.number(),
                         before.arguments(),
-                        Sequel::Bound(port),
+                        Sequel::Bound(address.port()),
                     ));
                 }
-                self.supervisor.note_peer_port(port);
+                let socket = (tracee.0, before.arguments()[0] as c_int);
+                self.supervisor
+                    .with_copy(|copy| copy.check_peer(socket, address))?;
+                self.supervisor.note_peer_port(address.port());
             }
             let Some((base, path)) = read_operand(tracee, operand)? else {
                 return Ok(Verdict::Unchanged);
@@ -424,9 +429,9 @@ impl Tracer {
                     [0, 1].map(|offset| registers.arguments()[address_idx + offset]);
                 // This is how a process learns which port the kernel has chosen.
                 if registers.number() == c::SYS_getsockname
-                    && let Some(port) = port_at(tracee, address)
+                    && let Some(own) = address_at(tracee, address, room)
                 {
-                    self.supervisor.note_own_port(port);
+                    self.supervisor.note_own_port(own.port());
                 }
                 let mut bytes = vec![0; room.min(ADDRESS_BYTES)];
                 tracee.read(address, &mut bytes)?;
@@ -481,12 +486,14 @@ fn read_operand(tracee: Tracee, operand: &Operand) -> Result<Option<(PathBuf, Pa
         .then(|| (base, OsStr::from_bytes(&path).into())))
 }
 
-/// Returns the port in the address of a socket, if that is one of the internet and has a port.
-fn port_at(tracee: Tracee, address: usize) -> Option<u16> {
-    let mut start = [[0; 2]; 2];
-    tracee.read(address, start.as_flattened_mut()).ok()?;
-    let (family, port) = (u16::from_ne_bytes(start[0]), u16::from_be_bytes(start[1]));
-    (matches!(family.into(), c::AF_INET | c::AF_INET6) && port != 0).then_some(port)
+/// Reads the address of a socket, if that is one of the internet and has a port.
+fn address_at(tracee: Tracee, start: usize, length: usize) -> Option<SocketAddr> {
+    let mut address = Address::EMPTY;
+    address.length = (length as u32 as usize).min(ADDRESS_BYTES);
+    tracee
+        .read(start, &mut address.bytes[..address.length])
+        .ok()?;
+    address.parse().filter(|address| address.port() != 0)
 }
 
 /// Converts an error from a thread's memory or from its directory in /proc.
