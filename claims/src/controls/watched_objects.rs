@@ -58,11 +58,10 @@ impl WatchedObject {
         }
 
         let signals = own_signals(&new);
-        // An added counter is seldom the fix itself, and a read may come back for any reason.
-        objects.retain(|it| match (it.lost().next(), it.gained().next()) {
-            (Some(_), Some(_)) => true,
-            (Some(_), None) => it.lost().any(|operation| operation != LOAD),
-            (None, gained) => gained.is_some() && signals.contains(&it.name),
+        // A counter or a read comes and goes for many reasons, unless it takes the place of another operation.
+        objects.retain(|it| {
+            it.gained().next().is_some()
+                && (it.lost().next().is_some() || signals.contains(&it.name))
         });
         for object in &mut objects {
             object.n_lost = object.uses(after, object.lost()).len();
@@ -94,19 +93,15 @@ impl WatchedObject {
         if trace.is_cut || !is_as_before || self.count_cures(&trace) > self.n_cures {
             return None;
         }
-        let lost = self.lost().next().map(|it| today[it].clone());
-        match (lost, self.gained().next()) {
-            (Some(place), Some(_)) => Some(place),
-            // Code that always had the operation may have become a callee.
-            (Some(place), None) => (*place.item == *function.path).then_some(place),
-            // One way to wake is as good as another.
-            (None, _) if own_signals(&trace).contains(&self.name) => None,
-            // The operation may have moved to a caller, or the object may have a new name.
-            (None, _) => (!self.is_passed_on(&trace)
-                && self.has_less_of_gained(workspace)
-                && self.is_in_use(workspace))
-            .then(|| place_of_line(workspace, function, None)),
+        if let Some(lost) = self.lost().next() {
+            return Some(today[lost].clone());
         }
+        // One way to wake is as good as another. The signal may have moved to a caller, or the object may have a new name.
+        let is_gone = !own_signals(&trace).contains(&self.name)
+            && !self.is_passed_on(&trace)
+            && self.has_less_of_gained(workspace)
+            && self.is_in_use(workspace);
+        is_gone.then(|| place_of_line(workspace, function, None))
     }
 
     /// Returns `true` if the traced code names the object outside its known operations, as in an array to loop over.
@@ -225,14 +220,11 @@ impl Watch {
                 Vec::from_iter(operations.iter().map(|it| format!("`{it}`"))).join(" and ")
             });
             let (name, function) = (&object.name, &self.function);
-            let message = match (lost.is_empty(), gained.is_empty()) {
-                (true, _) => format!(
+            let message = match lost.is_empty() {
+                true => format!(
                     "the fix added {gained} on `{name}` to `{function}`, which is gone again"
                 ),
-                (_, true) => {
-                    format!("the fix removed {lost} on `{name}` from `{function}`, which is back")
-                }
-                _ => format!(
+                false => format!(
                     "`{name}` gets {lost} again, which the fix of `{function}` replaced by {gained}"
                 ),
             };
