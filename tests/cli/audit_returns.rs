@@ -386,6 +386,12 @@ fn a_lost_update_may_not_return_in_other_words_but_its_load_may() {
         .assert_exit(3, "gets `load` and `store` again");
     later(&format!("{load}\nself.sold.swap(seen + n, SeqCst)"))
         .assert_exit(3, "a line from before");
+    for harmless in [
+        &format!("{load}\nif seen > 9 {{ return 0; }}\nself.sold.fetch_add(n, AcqRel)"),
+        "let _open = self.open.lock();\nself.sold.store(self.peek() + n, Release);\n0",
+    ] {
+        later(harmless).assert_exit(0, "has been edited");
+    }
     let exchange =
         "if self.sold.compare_exchange(seen, seen + n, SeqCst, SeqCst).is_ok() { return n; }";
     later(&format!("loop {{\n{load}\n{exchange}\n}}")).assert_exit(0, "has been edited");
@@ -400,6 +406,9 @@ fn an_added_wake_up_may_move_but_not_go() {
 
     let replaced = close("self.peek();");
     later(till("close", &replaced, "")).assert_exit(3, "`notify_all` on `Till::closed`");
+    let elsewhere = "pub fn end(&self) { self.closed.notify_all(); }";
+    let remarked = close("self.peek(); // It is closed by now.");
+    later(till("close", &remarked, elsewhere)).assert_exit(3, "gone again");
     let in_loop = close("for each in [&self.closed] { each.notify_all(); }");
     later(till("close", &in_loop, "")).assert_exit(0, "has been edited");
     let caller = "pub fn end(&self) { self.close(0); self.closed.notify_all(); }";
@@ -472,4 +481,63 @@ fn an_added_wake_up_may_become_one_of_the_kind_that_a_callee_has() {
     );
     let later = close("self.closed.notify_one();");
     (scratch.package(&later).run(&["audit", "out"])).assert_exit(0, "has been edited");
+}
+
+#[test]
+fn a_blocking_send_may_return_in_a_thread_of_its_own() {
+    let source = |body: &str| {
+        format!(
+            "pub struct Log {{ lines: std::sync::mpsc::SyncSender<u8> }}
+            impl Log {{
+                pub fn add(&'static self, n: u8) {{
+                    {body}
+                }}
+            }}"
+        )
+    };
+    let [before, after] =
+        ["send", "try_send"].map(|it| source(&format!("self.lines.{it}(n).ok();")));
+    let scratch = audited("spawned-send", &before, &after);
+    let later = |body: &str| scratch.package(&source(body)).run(&["audit", "out"]);
+    later("drop(self.lines.send(n + 1));").assert_exit(3, "gets `send` again");
+    later("std::thread::spawn(move || self.lines.send(n + 1));").assert_exit(0, "has been edited");
+}
+
+#[test]
+fn a_bug_that_vanishes_with_its_function_stands_in_the_result() {
+    let source = |name: &str, is_fixed: bool| {
+        let count = |own: &str| {
+            if is_fixed {
+                own.to_owned()
+            } else {
+                "self.count()".to_owned()
+            }
+        };
+        format!(
+            "pub struct Depot {{ shelf: std::sync::Mutex<Vec<u32>> }}
+            impl Depot {{
+                pub fn count(&self) -> usize {{ self.shelf.lock().unwrap().len() }}
+                pub fn {name}(&self) -> usize {{ let all = self.shelf.lock().unwrap(); {} }}
+                pub fn last(&self) -> usize {{ let all = self.shelf.lock().unwrap(); {} }}
+            }}",
+            count("all.len()"),
+            count("all.len() - 1")
+        )
+    };
+    let scratch = audited("vanished", &source("size", false), &source("length", true));
+    let audit = || scratch.run(&["audit", "out"]);
+    audit()
+        .assert_exit(0, "not verified (1 bug without a verdict)")
+        .assert_exit(0, "but not every bug has a verdict")
+        .assert_exit(0, "Depot::size` is no longer found");
+
+    let manifest = scratch.read("out/audit.toml");
+    let (head, rest) = manifest.split_once("unsettled_bugs = [").unwrap();
+    scratch.write(
+        "out/audit.toml",
+        head.to_owned() + rest.split_once("]\n").unwrap().1,
+    );
+    audit().assert_exit(0, "audit result: ok\n");
+    scratch.package(&source("length", true).replace("- 1", "- 2"));
+    audit().assert_exit(0, "ok (1 watched function changed since the fix)");
 }

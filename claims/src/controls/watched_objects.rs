@@ -12,8 +12,8 @@ use interlock_source::{Function, Workspace};
 use super::watch::place_of_line;
 use crate::base::callee::bare_name;
 use crate::base::evidence::Evidence;
-use crate::base::words::words;
-use crate::events::{Event, Role, Trace};
+use crate::base::words::{tokens, words};
+use crate::events::{Event, Role, TASK, Trace};
 use crate::manifest::{Watch, WatchedObject};
 use crate::{Place, QualifierKey};
 
@@ -90,7 +90,18 @@ impl WatchedObject {
         let today = operations(&trace, &self.name, self.has_orderings());
         let is_as_before = today.keys().all(|it| self.old.contains(it))
             && self.lost().all(|it| today.contains_key(it));
-        if trace.is_cut || !is_as_before || self.count_cures(&trace) > self.n_cures {
+        // A lock around the accesses to an atomic may do what the fix's operation did.
+        let is_locked = |event: Event<'_, '_>| {
+            matches!(event.role(), Role::Load | Role::Atomic)
+                && event.qualifiers().any(|it| it.key == QualifierKey::Under)
+        };
+        let may_be_cured = !today.is_empty()
+            && trace
+                .events()
+                .filter(|event| is_on(*event, &self.name))
+                .all(is_locked);
+        if trace.is_cut || !is_as_before || may_be_cured || self.count_cures(&trace) > self.n_cures
+        {
             return None;
         }
         if let Some(lost) = self.lost().next() {
@@ -99,7 +110,7 @@ impl WatchedObject {
         // One way to wake is as good as another. The signal may have moved to a caller, or the object may have a new name.
         let is_gone = !own_signals(&trace).contains(&self.name)
             && !self.is_passed_on(&trace)
-            && self.has_less_of_gained(workspace)
+            && (self.has_less_of_gained(workspace) || !self.is_in_caller(workspace, function))
             && self.is_in_use(workspace);
         is_gone.then(|| place_of_line(workspace, function, None))
     }
@@ -111,13 +122,28 @@ impl WatchedObject {
             .functions()
             .iter()
             .filter(|it| paths.contains(&it.path));
-        let all_words = traced.flat_map(|function| words(workspace.text(function.span)));
+        let code =
+            Vec::from_iter(traced.map(|function| tokens(workspace.text(function.span)))).join(" ");
+        let (all, name) = (Vec::from_iter(code.split(' ')), bare_name(&self.name));
+        let is_static = name.starts_with(char::is_uppercase);
+        let mentions = all
+            .windows(2)
+            .filter(|pair| pair[1] == name && (is_static || pair[0] == "."));
         let known = trace.events().filter(|event| is_on(*event, &self.name));
-        let known = BTreeSet::from_iter(known.map(|event| event.node().span()));
-        all_words
-            .filter(|word| *word == bare_name(&self.name))
-            .count()
-            > known.len()
+        mentions.count() > BTreeSet::from_iter(known.map(|event| event.node().span())).len()
+    }
+
+    /// Returns `true` if a caller of a function has the gained operations, which may have moved there.
+    fn is_in_caller(&self, workspace: &Workspace, function: &Function) -> bool {
+        let (trees, name) = (workspace.trees(), bare_name(&function.path));
+        let others = workspace.functions().iter();
+        let mut callers = others.filter(|it| !it.is_test && workspace.text(it.span).contains(name));
+        callers.any(|caller| {
+            let trace = Trace::of(&trees, caller);
+            let today = operations(&trace, &self.name, false);
+            trace.functions().any(|path| path == function.path)
+                && self.gained().any(|it| today.contains_key(it))
+        })
     }
 
     /// Returns the place of an old operation, if the workspace as a whole has traded a new one for it.
@@ -158,6 +184,16 @@ impl WatchedObject {
                 .gained()
                 .flat_map(|it| it.split(' ').skip(1))
                 .all(gives)
+    }
+
+    /// Returns `true` if a function has all that the fix added in place of a write, so that an old `load` is only a fast path.
+    fn only_reads_first(&self, trace: &Trace<'_>) -> bool {
+        let today = operations(trace, &self.name, false);
+        let writes = Vec::from_iter(self.lost().filter(|it| *it != LOAD));
+        !self.has_orderings()
+            && !writes.is_empty()
+            && !writes.iter().any(|it| today.contains_key(*it))
+            && self.gained().all(|it| today.contains_key(it))
     }
 
     /// Returns `true` if the operations that some old code has on the object are all of a kind that a cure may need.
@@ -241,7 +277,10 @@ impl Watch {
     ) -> bool {
         let trees = workspace.trees();
         let mut named = self.objects.iter().filter(|it| it.may_be_cured_in(code));
-        named.any(|object| object.count_cures(&Trace::of(&trees, function)) > object.n_cures)
+        named.any(|object| {
+            let trace = Trace::of(&trees, function);
+            object.count_cures(&trace) > object.n_cures || object.only_reads_first(&trace)
+        })
     }
 }
 
@@ -250,8 +289,11 @@ fn is_watched(event: Event<'_, '_>) -> bool {
     event.role() > Role::Acquire
 }
 
+/// Returns `true` for such an event on `object`. One in a spawned task does not hold the function up.
 fn is_on(event: Event<'_, '_>, object: &str) -> bool {
-    is_watched(event) && event.declared_object() == Some(object)
+    is_watched(event)
+        && event.declared_object() == Some(object)
+        && !event.has(&QualifierKey::Inside.of(TASK))
 }
 
 /// Returns the objects that a function uses in its own code.

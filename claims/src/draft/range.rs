@@ -70,6 +70,12 @@ impl DraftedFix {
                     .flat_map(DraftClaim::checks)
                     .cloned(),
             );
+            if let Some((outline, own)) = self.draft.fix.as_mut().zip(drafted.draft.fix) {
+                let bugs = &mut outline.unsettled_bugs;
+                bugs.extend(own.unsettled_bugs);
+                bugs.sort();
+                bugs.dedup();
+            }
             let mut claims = drafted.draft.claims;
             claims.retain(|claim| !known.contains(&claim.check));
             for claim in &mut claims {

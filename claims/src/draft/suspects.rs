@@ -5,7 +5,7 @@
 //! followed. A change that rewrites the bug into a form that is only a doubt is GUARDED, like a fix
 //! that cannot be proven: read the report's first lines.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lints::internal::Finding;
 use interlock_lints::{Certainty, Level};
@@ -16,7 +16,7 @@ use super::bug_list::ListedBug;
 use super::bugs::{ABOUT_HANDLES, Bug};
 use super::candidates::{Candidate, Rejection, Trial};
 use super::findings::overlap;
-use super::fix::Change;
+use super::fix::{Change, counterpart};
 use super::{Draft, effects, findings, nestings};
 use crate::base::analysis::{INVERSION, LintGroup, REENTRIES};
 use crate::base::callee::Callee;
@@ -48,6 +48,8 @@ pub(super) struct Found {
     pub(super) bugs: Vec<Bug>,
     /// The paths of the functions that have a deadlock after the change.
     pub(super) unfixed: BTreeSet<String>,
+    /// The warnings of the old code that are out of sight, and that no claim rules out, by their functions.
+    pub(super) unsettled: BTreeMap<String, String>,
 }
 
 /// The way in which a bug was recognised.
@@ -128,6 +130,9 @@ pub(super) fn search(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -
                 remarks.insert(format!(
                     "a bug in `{path}`, which the change renames or removes"
                 ));
+                if weight == Weight::Warning && change.adds_functions() {
+                    found.leave_open(path, "the change renames or moves that function");
+                }
                 continue;
             }
             let same = claimed
@@ -174,6 +179,7 @@ pub(super) fn search(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -
                 }
                 Err(Rejection::Hidden(at)) => {
                     remarks.insert(format!("a bug that the change may only hide, at {at}"));
+                    found.leave_open(path, &format!("the change may only hide it, at {at}"));
                     found.unfixed.insert(suspect.function);
                 }
                 Err(_) => rejected.push(suspect.function),
@@ -199,6 +205,14 @@ fn remark_on_rejected(rejected: &[String], draft: &mut Draft) {
             "whose check does not go from failing before the commit to passing after it (the first is about `{first}`)"
         );
         draft.left_out(rejected.len(), "possible claim", &why);
+    }
+}
+
+impl Found {
+    fn leave_open(&mut self, function: &str, why: &str) {
+        let text =
+            format!("a bug in `{function}` is no longer found, but has no verdict, because {why}");
+        self.unsettled.entry(function.to_owned()).or_insert(text);
     }
 }
 
@@ -253,6 +267,13 @@ impl Change<'_, '_> {
             )
         });
         gone
+    }
+
+    /// Returns `true` if a missing function may have a successor.
+    fn adds_functions(&self) -> bool {
+        let (before, after) = self.workspaces();
+        let mut functions = after.functions().iter();
+        functions.any(|it| !it.is_test && counterpart(before, it).is_none())
     }
 
     fn touches(&self, finding: &Finding) -> bool {

@@ -248,6 +248,8 @@ pub struct FixOutline {
     pub leads: Leads,
     /// The tests that fail although the fix is in place, one fragment each.
     pub failing_tests: Vec<String>,
+    /// The bugs of the old code that are out of sight but have no claim, one fragment each.
+    pub unsettled_bugs: Vec<String>,
     /// The reasons why the tried tests show no bug, if none does. A manifest does not keep them.
     pub vain_tests: Vec<String>,
     /// The number of a range's commits that were not read by themselves. A manifest does not keep it.
@@ -310,6 +312,7 @@ pub(super) fn read_fix(root: &Table<'_>) -> Option<FixOutline> {
         message: table.optional("message"),
         watches,
         failing_tests: table.texts("failing_tests"),
+        unsettled_bugs: table.texts("unsettled_bugs"),
         pieces: table.texts("pieces"),
         unguarded: table
             .tables("unguarded", "an entry of `unguarded`")

@@ -390,10 +390,11 @@ fn outline(fix: &FixOutline) -> String {
     ] {
         text += &paragraph(name, value.as_deref().unwrap_or_default());
     }
-    if !fix.failing_tests.is_empty() {
+    if !fix.failing_tests.is_empty() || !fix.unsettled_bugs.is_empty() {
         text +=
             &comment("Every report begins with these. Remove an entry once you have settled it.");
         text += &list("failing_tests", &fix.failing_tests);
+        text += &list("unsettled_bugs", &fix.unsettled_bugs);
     }
     let entries = String::from_iter(fix.unguarded.iter().map(|code| {
         let keys = key("within", &code.within) + &key("code", &code.code) + &key("why", &code.why);

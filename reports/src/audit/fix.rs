@@ -73,6 +73,16 @@ pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
             parts.extend((!warnings.is_empty()).then(|| counted(warnings.len(), noun)));
         }
     }
+    let watched = pages.iter().flat_map(|page| &page.report.audit.watched);
+    let n_edited = watched
+        .filter(|it| it.watch.fails && it.state != WatchState::InPlace)
+        .count();
+    if n_edited > 0 && parts.is_empty() {
+        parts.push(format!(
+            "{} changed since the fix",
+            counted(n_edited, "watched function")
+        ));
+    }
     match parts.is_empty() {
         true => word.to_owned(),
         false => format!("{word} ({})", parts.join("; ")),
@@ -112,6 +122,12 @@ fn unverified_parts(pages: &[AuditPage<'_>]) -> Vec<String> {
     {
         parts.push(format!("{} failed with the fix", counted(n_tests, "test")));
     }
+    if let n_bugs @ 1.. = fixes()
+        .map(|(_, fix)| fix.outline.unsettled_bugs.len())
+        .sum()
+    {
+        parts.push(format!("{} without a verdict", counted(n_bugs, "bug")));
+    }
     if let n_commits @ 1.. = fixes().map(|(_, fix)| fix.outline.n_unread_commits).sum() {
         parts.push(format!("{} not read singly", counted(n_commits, "commit")));
     }
@@ -124,6 +140,10 @@ pub fn fix_lines(audit: &Audit, fix: &FixCoverage) -> Vec<String> {
     let mut lines = warning_lines(&fix.outline);
     let failing = fix.outline.failing_tests.iter();
     lines.extend(failing.map(|text| format!("warning: {text} (`failing_tests` in the manifest)")));
+    let unsettled = fix.outline.unsettled_bugs.iter();
+    lines.extend(
+        unsettled.map(|text| format!("warning: {text} (`unsettled_bugs` in the manifest)")),
+    );
     let n_unclaimed = fix.pieces.iter().filter(|it| it.claims.is_empty()).count();
     let is_refuted = audit.claims.iter().any(|it| it.verdict == Verdict::Refuted);
     if n_unclaimed > 0 && !audit.watched.is_empty() && !is_refuted {

@@ -1,7 +1,9 @@
 //! Renders the parts of a fix for which no bug was established, and the warnings that it brings.
 
 use interlock_claims::Method;
-use interlock_claims::internal::{Evidence, FixCoverage, WatchState, Watched};
+use interlock_claims::internal::{
+    ClaimResult, Evidence, FixCoverage, VerdictKind, WatchState, Watched,
+};
 
 use super::bug::is_untried;
 use super::link::Links;
@@ -53,7 +55,7 @@ pub(super) fn edits(links: &Links, page: &AuditPage<'_>, fix: &FixCoverage) -> V
         }
     }
     if rows.is_empty() {
-        return Vec::new();
+        return Vec::from_iter(advice(page, fix));
     }
 
     let mut parts = if audit.claims.iter().all(is_untried) {
@@ -89,12 +91,30 @@ pub(super) fn edits(links: &Links, page: &AuditPage<'_>, fix: &FixCoverage) -> V
     if !edits.is_empty() {
         parts.push(Part::new(PartKind::Frame, &promise(&edits)));
     }
-    if let Some(first) = edits.first().filter(|_| audit.claims.is_empty()) {
-        let revision = revision(page).unwrap_or("REV".to_owned());
-        let advice = leads::section(&fix.outline.leads, &first.watch.function, &revision);
-        parts.push(Part::new(PartKind::Frame, &advice));
-    }
+    parts.extend(advice(page, fix));
     parts
+}
+
+/// Renders the way to a verdict, if a fix has no claim, or no test for one that is only guarded.
+fn advice(page: &AuditPage<'_>, fix: &FixCoverage) -> Option<Part> {
+    let (audit, leads) = (page.report.audit, &fix.outline.leads);
+    let needs_test = |it: &ClaimResult| {
+        it.verdict.kind() == VerdictKind::Guarded
+            && !it.claim.methods.iter().any(Method::is_executed)
+    };
+    // Only a draft knows the functions to call.
+    let is_open = !leads.reaching.is_empty() && audit.claims.iter().all(needs_test);
+    let mut edits = audit.watched.iter();
+    let first = edits
+        .clone()
+        .find(|it| it.watch.fails)
+        .or_else(|| edits.next());
+    let first = first.filter(|_| audit.claims.is_empty() || is_open)?;
+    let revision = revision(page).unwrap_or("REV".to_owned());
+    Some(Part::new(
+        PartKind::Frame,
+        &leads::section(leads, &first.watch.function, &revision),
+    ))
 }
 
 /// Renders the code of the first edits, as far as it fits on the screen.

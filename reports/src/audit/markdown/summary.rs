@@ -76,7 +76,8 @@ pub(super) fn summary(page: &AuditPage<'_>, links: &Links, sections: &[Section<'
     }
     paragraphs.push(sentences.join(" "));
     if let Some(fix) = page.fix {
-        paragraphs.extend(tests("**Look at this first:**", &fix.outline.failing_tests));
+        let open = [&fix.outline.failing_tests[..], &fix.outline.unsettled_bugs].concat();
+        paragraphs.extend(tests("**Look at this first:**", &open));
         paragraphs.extend(remaining(links, &fix.outline.remaining_warnings));
         if sections.is_empty() {
             paragraphs.extend(tests("These tests were tried:", &fix.outline.vain_tests));
@@ -206,6 +207,12 @@ fn outcome(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
             bugs(sections),
             is(sections)
         )
+    } else if is_of_bugs
+        && page
+            .fix
+            .is_some_and(|fix| !fix.outline.unsettled_bugs.is_empty())
+    {
+        format!("{}, but not every bug has a verdict", fixed(sections))
     } else if is_of_bugs {
         fixed(sections)
     } else if sections.len() == 1 {
