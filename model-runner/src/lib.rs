@@ -74,9 +74,9 @@ pub mod internal {
     pub use crate::collect::discover_tests;
     pub use crate::collect::programs::OrdinaryBuild;
     pub use crate::discover::guidance::Guidance;
-    pub use crate::process::TEMPORARY_COPY_MARKER;
     pub use crate::process::interrupt::{catch_interrupt, is_interrupted};
     pub use crate::process::notice::{FileNotice, on_file_notice};
+    pub use crate::process::temporary_copy::{TEMPORARY_COPY_MARKER, take_stopped_build};
     pub use crate::protocol::abridge::StepRow;
     pub use crate::protocol::exploration::Exploration;
     pub use crate::protocol::failure::{Diagnosis, Failure, FailureKind, RelatedLint};

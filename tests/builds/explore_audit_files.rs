@@ -362,7 +362,9 @@ fn old_code_reaches_its_own_servers_and_no_others_unasked() {
                 let address = own.local_addr().unwrap();
                 TcpStream::connect(address).unwrap();
                 UdpSocket::bind("127.0.0.1:0").unwrap().connect("{0}").unwrap();
+                assert!(std::os::unix::net::UnixStream::connect("stale").is_err());
                 match std::env::var("WAY").unwrap().as_str() {{
+                    "always" => drop(TcpStream::connect("{0}")),
                     _ if {answer} == 1 => {{}}
                     "tcp" => drop(TcpStream::connect("{0}")),
                     "unix" => drop(std::os::unix::net::UnixStream::connect("socket")),
@@ -376,6 +378,7 @@ fn old_code_reaches_its_own_servers_and_no_others_unasked() {
     package.package(&source(0)).commit();
     package.package(&source(1)).commit();
     let unix = std::os::unix::net::UnixListener::bind(package.0.join("socket")).unwrap();
+    drop(std::os::unix::net::UnixListener::bind(package.0.join("stale")).unwrap());
     tcp.set_nonblocking(true)
         .and(unix.set_nonblocking(true))
         .unwrap();
@@ -400,5 +403,43 @@ fn old_code_reaches_its_own_servers_and_no_others_unasked() {
             audit(&format!("WAY=tcp {permission}")).assert_exit(0, "VERIFIED");
             assert!(tcp.incoming().map_while(Result::ok).count() > 0);
         }
+    }
+
+    let draft = r#"env -u CI WAY=always "$TOOL" audit --from-fix HEAD --test answers"#;
+    bash(&package, draft).assert_exit(4, "connects to the server at");
+    assert!(tcp.accept().is_err());
+}
+
+#[test]
+fn a_script_reaches_a_server_only_in_the_users_build() {
+    let package = Scratch::new("explore-script-server");
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    server.set_nonblocking(true).unwrap();
+    let n_connections = || server.incoming().map_while(Result::ok).count();
+    let script = format!(
+        r#"fn main() {{
+            std::net::TcpStream::connect("{}").unwrap();
+            println!("cargo:rerun-if-changed=build.rs\ncargo:rustc-env=ANSWER=1");
+        }}"#,
+        server.local_addr().unwrap()
+    );
+    let source = |answer: u8| {
+        format!(r#"#[test] fn answers() {{ assert_eq!(env!("ANSWER"), "{answer}") }}"#)
+    };
+    package.write("build.rs", script);
+    package.package(&source(0)).commit();
+    package.package(&source(1)).commit();
+    let run = |command: &str| bash(&package, &format!("unset CARGO_TARGET_DIR CI; {command}"));
+
+    run(r#"cargo test && "$TOOL" test --explore"#).assert_exit(0, "1 passed");
+    assert_eq!(n_connections(), 1);
+    for explores in [false, true] {
+        let manifest = format!(
+            "target.path = '.'\n[[claim]]\nid = 'a'\ntitle = 'A'\n\
+             check = [{{ kind = 'test', test = 'answers', explore = {explores} }}]\ncontrol = [{{ commit = 'HEAD~1' }}]"
+        );
+        package.write("audit.toml", manifest);
+        run(r#""$TOOL" audit"#).assert_exit(4, "a build script was stopped");
+        assert_eq!(n_connections(), 0);
     }
 }

@@ -538,6 +538,35 @@ fn a_bug_that_vanishes_with_its_function_stands_in_the_result() {
         head.to_owned() + rest.split_once("]\n").unwrap().1,
     );
     audit().assert_exit(0, "audit result: ok\n");
-    scratch.package(&source("length", true).replace("- 1", "- 2"));
-    audit().assert_exit(0, "ok (1 watched function changed since the fix)");
+}
+
+#[test]
+fn an_ok_says_that_an_unclaimed_part_of_the_fix_has_changed() {
+    let source = |count: &str, wake: &str| {
+        let rest = format!(
+            "pub fn get(&self) -> u64 {{ *self.open.lock().unwrap() }}
+            pub fn twice(&self) -> u64 {{ let open = self.open.lock().unwrap(); *open + {count} }}"
+        );
+        till("close", &format!("{wake}\nn"), &rest)
+    };
+    let after = source("*open", "self.closed.notify_all();");
+    let scratch = audited("unclaimed-part", &source("self.get()", ""), &after);
+    let later = |source: &str| scratch.package(source).run(&["audit", "out"]);
+    later(&after).assert_exit(0, "audit result: ok\n");
+    later(&after.replace("notify_all", "notify_one"))
+        .assert_exit(0, "ok (1 watched function changed since the fix)");
+}
+
+#[test]
+fn a_guarded_fix_is_led_to_a_test() {
+    let [before, after] = [
+        "let seen = *self.open.lock().unwrap();\n*self.open.lock().unwrap() = seen + n;\nn",
+        "*self.open.lock().unwrap() += n;\nn",
+    ]
+    .map(|body| till("sell", body, ""));
+    let report = audited("guarded-lead", &before, &after).read("out/report.md");
+    assert!(
+        report.contains("GUARDED") && report.contains("--test fix_holds"),
+        "{report}"
+    );
 }

@@ -245,7 +245,7 @@ impl Watch {
         let functions = self.functions(workspace);
         self.objects.iter().find_map(|object| {
             let place = match functions[..] {
-                [only] => object.returned_in(workspace, only),
+                [only] if self.lookalikes.is_empty() => object.returned_in(workspace, only),
                 _ => object.returned_anywhere(workspace, &self.file),
             }?;
             let [lost, gained] = [

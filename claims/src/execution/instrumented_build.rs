@@ -1,6 +1,6 @@
 //! Builds tests for the scheduler, in the directory that `test --explore` uses too.
 
-use interlock_model_runner::internal::{OrdinaryBuild, instrument_in};
+use interlock_model_runner::internal::{OrdinaryBuild, instrument_in, take_stopped_build};
 use interlock_model_runner::{
     BuildError, FoundModel, Instrumentation, Overlay, OverlayRequest, Suite, TestTarget,
     can_instrument, discover,
@@ -30,6 +30,7 @@ pub(super) fn build(site: &Site, target: &TestTarget) -> Result<(Overlay, Vec<Fo
     let mut flags = site.workspace.flags_for(target);
     let target = site.workspace.with_test_features(target);
     flags.is_copy = site.shared.is_for_copy();
+    flags.closes_servers = site.is_drafting;
     flags.passed_on.extend_from_slice(&site.shared.arguments);
     let request = OverlayRequest {
         packages: flags.packages.clone(),
@@ -56,7 +57,9 @@ pub(super) fn build(site: &Site, target: &TestTarget) -> Result<(Overlay, Vec<Fo
     match discover(&overlay.workspace, &suites, site.options.build) {
         Ok(found) => Ok((overlay, found.models)),
         Err(BuildError::Failed { status, .. }) => Err(NoRun::Unbuilt(format!(
-            "failed to build the tests ({arguments}): cargo ended with {status}"
+            "failed to build the tests ({arguments}): {}",
+            take_stopped_build(&site.workspace.root)
+                .unwrap_or(format!("cargo ended with {status}"))
         ))),
         Err(error) => {
             let why = failed(error.to_string());

@@ -129,6 +129,7 @@ pub(super) fn run(words: &[OsString]) -> io::Result<ExitStatus> {
     use_own_sccache_server(&mut cargo);
     match private_step::run_on_copy(folder, scheduler.as_ref(), &cargo, Command::status)? {
         Step::Ended { result, .. } => Ok(result),
+        Step::UsesServer(error) => Err(error),
         Step::NotPrivate(reason) => {
             private_step::run_read_only(folder, &mut cargo, &reason, Command::status)
         }

@@ -39,6 +39,7 @@ impl PrivateRuns {
             target: workspace.cargo_target.clone(),
             runner,
             has_bug: false,
+            closes_servers: false,
         }))
     }
 
@@ -80,13 +81,16 @@ impl PrivateRuns {
         let scratch = tempfile::tempdir()?;
         let temporary = scratch.path().join("tmp");
         std::fs::create_dir(&temporary)?;
-        let copies = PrivateCopies::prepare(&Places {
+        let mut copies = PrivateCopies::prepare(&Places {
             root: command.get_current_dir().unwrap_or(Path::new(".")),
             target: &self.target,
             intermediates: None,
             tool: scratch.path(),
             build: scratch.path(),
         })?;
+        if self.closes_servers {
+            copies.close_servers();
+        }
         let environment = command.get_envs().filter_map(|(name, value)| {
             Some((name.to_str()?.to_owned(), value?.to_str()?.to_owned()))
         });

@@ -14,6 +14,7 @@ use super::launcher::{LAUNCHER, launcher_variables, without_scheduler};
 use super::{BUILD_DIR_VARIABLE, TestBinary};
 use crate::process::private_copy::PrivateCopies;
 use crate::process::read_only;
+use crate::process::temporary_copy::note_stopped_build;
 
 /// The variable with the path of the scheduler's library. A build that a step starts lacks it.
 pub(super) const SCHEDULER_VARIABLE: &str = "INTERLOCK_STEPS_SCHEDULER";
@@ -45,6 +46,8 @@ pub(super) enum Step<T> {
     },
     /// It could not start or go on there, for this reason.
     NotPrivate(String),
+    /// A script was stopped before it connected to a server, with this error.
+    UsesServer(io::Error),
 }
 
 /// Runs a command through `start`, on a private copy. `folder` is the build's directory.
@@ -105,9 +108,17 @@ pub(super) fn run_on_copy<T>(
     let copy = without_scheduler(&binary, launcher.envs(variables))?;
     let result = start(&mut launcher)?;
     let (has_changes, differs, inputs) = (copy.has_changes(), copy.differs(), copy.inputs());
+    let has_met_server = copy.has_met_server();
     // A step that has merely failed, whatever the doubts, would leave half of its work in the real files.
     if let Err(reason) = copy.finish(true) {
-        return Ok(Step::NotPrivate(reason));
+        if !has_met_server {
+            return Ok(Step::NotPrivate(reason));
+        }
+        let text = format!(
+            "a build script was stopped, because {reason}; set {REAL_FILES_VARIABLE}=1 to allow that"
+        );
+        note_stopped_build(&text)?;
+        return Ok(Step::UsesServer(io::Error::other(text)));
     } else if has_changes {
         fs::write(folder.join(CHANGES_FILE), "")?;
     }

@@ -131,6 +131,9 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
             return pass_on(&result, has_changes);
         }
         Step::NotPrivate(reason) => reason,
+        Step::UsesServer(error) => {
+            return repeat_ordinary_run(folder, &ordinary_out_dir(folder, &package).ok_or(error)?);
+        }
     };
     if let Some(out_dir) = ordinary_out_dir(folder, &package) {
         return repeat_ordinary_run(folder, &out_dir);

@@ -14,6 +14,7 @@ mod private_folder;
 pub(crate) mod read_only;
 mod silence;
 mod standstill;
+pub(crate) mod temporary_copy;
 pub(crate) mod workspace_copy;
 
 #[cfg(not(any(windows, target_os = "macos")))]
@@ -25,9 +26,6 @@ mod table;
 pub(crate) use procfs::{cpu_ms, is_runnable, memory_bytes};
 #[cfg(any(windows, target_os = "macos"))]
 pub(crate) use table::{cpu_ms, is_runnable, memory_bytes};
-
-/// The file which says that its directory holds a temporary copy of a workspace, which a build may change.
-pub const TEMPORARY_COPY_MARKER: &str = ".interlock-temporary-copy";
 
 /// `true` if the memory of a process can be monitored on this platform.
 pub(crate) const WATCHES_MEMORY: bool =

@@ -43,6 +43,8 @@ impl PrivateCopies {
 
     pub(crate) fn keep_now(&mut self) {}
 
+    pub(crate) fn close_servers(&mut self) {}
+
     pub(crate) fn attach(&self, _: &mut Command) -> io::Result<PrivateCopy> {
         Err(io::ErrorKind::Unsupported.into())
     }
@@ -63,6 +65,10 @@ impl PrivateCopy {
 
     pub(crate) fn has_changes(&self) -> bool {
         match *self {}
+    }
+
+    pub(crate) fn has_met_server(&self) -> bool {
+        false
     }
 
     pub(crate) fn differs(&self) -> bool {

@@ -11,11 +11,12 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use interlock_source::internal::{RealPath, tool_directory};
 
+use super::journal;
 use super::private_folder::{
     ANNOUNCED_LINK, CopyRequest, Expected, FOLDER_VARIABLE, Keeping, Part, PrivateFolder,
-    remove_all,
+    ServerAccess, remove_all,
 };
-use super::{TEMPORARY_COPY_MARKER, journal};
+use super::temporary_copy::{TEMPORARY_COPY_MARKER, temporary_copy_around};
 use crate::build::private_step::may_use_real_files;
 use crate::protocol::exploration::{Exploration, WriteBack};
 
@@ -77,10 +78,11 @@ impl PrivateCopies {
             let folder = folder.real_path().ok();
             (folder.filter(|folder| !project.starts_with(folder))).unwrap_or_else(|| tool.clone())
         };
-        // The servers of a CI job are made for it, and audits that are committed need them.
-        let may_use_servers = may_use_real_files() || std::env::var_os("CI").is_some();
         let request = CopyRequest {
-            closes_servers: temporary_copy_around(&project).is_some() && !may_use_servers,
+            servers: unless_allowed(match temporary_copy_around(&project) {
+                Some(_) => ServerAccess::Closed,
+                None => ServerAccess::Open,
+            }),
             target: apart(places.target),
             intermediates: apart(places.intermediates.unwrap_or(places.target)),
             mirror: temporary_copy_around(&project).map(|it| it.join(TEMPORARY_COPY_MARKER)),
@@ -100,8 +102,7 @@ impl PrivateCopies {
     pub(crate) fn for_build_steps(build: &Path) -> io::Result<PrivateCopies> {
         let mut request = PrivateFolder::at(build).read_request()?;
         request.keeping = Keeping::OnlyBuild;
-        // Cargo downloads crates, and a macro may check queries against a database.
-        request.closes_servers = false;
+        request.servers = unless_allowed(ServerAccess::ClosedToScripts);
         request
             .caches
             .extend(temporary_copy_around(&request.project));
@@ -136,6 +137,11 @@ impl PrivateCopies {
     /// Keeps even passing tests from changing the project.
     pub(crate) fn keep_nothing(&mut self) {
         self.request.keeping = Keeping::Never;
+    }
+
+    /// Keeps the tests from the user's servers, as those of a temporary copy are.
+    pub(crate) fn close_servers(&mut self) {
+        self.request.servers = unless_allowed(ServerAccess::Closed);
     }
 
     /// Lets a run without the scheduler write its changes to the project, if it passes.
@@ -202,6 +208,12 @@ impl PrivateCopy {
         self.folder.path(Part::Changed).exists()
     }
 
+    /// Returns `true` if such a step was stopped before it connected to a server.
+    pub(crate) fn has_met_server(&self) -> bool {
+        await_users(&self.folder);
+        self.folder.path(Part::Server).exists()
+    }
+
     /// Like [`PrivateCopy::has_changes`], but not for a file that has got the content that it had.
     pub(crate) fn differs(&self) -> bool {
         await_users(&self.folder);
@@ -228,6 +240,14 @@ impl PrivateCopy {
         let reason = read(Part::Stopped).or_else(|| read(Part::Doubt).filter(|_| !has_passed));
         remove(&self.folder);
         reason.map_or(Ok(()), Err)
+    }
+}
+
+/// Returns `access`, unless the user allows all servers. Those of a CI job are made for it, and its audits need them.
+fn unless_allowed(access: ServerAccess) -> ServerAccess {
+    match may_use_real_files() || std::env::var_os("CI").is_some() {
+        true => ServerAccess::Open,
+        false => access,
     }
 }
 
@@ -288,12 +308,4 @@ fn caches() -> Vec<PathBuf> {
     home.iter()
         .flat_map(|home| NAMES.map(|name| home.join(name)))
         .collect()
-}
-
-/// Returns the directory of the tool's own copy of a workspace, if `path` is in one.
-fn temporary_copy_around(path: &Path) -> Option<PathBuf> {
-    let mut above = path.ancestors();
-    above
-        .find(|folder| folder.join(TEMPORARY_COPY_MARKER).exists())
-        .map(Path::to_owned)
 }

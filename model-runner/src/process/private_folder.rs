@@ -34,6 +34,8 @@ pub(crate) enum Part {
     Store,
     /// The reason why a run without the scheduler was stopped.
     Stopped,
+    /// An empty file, if that reason is a server.
+    Server,
     /// The reason why a failure of such a run may be due to the copy.
     Doubt,
     /// An [`Expected`]: for each file its inode or `-`, a space, its path and a null byte.
@@ -61,6 +63,16 @@ pub(crate) enum Keeping {
     OnlyBuild,
 }
 
+/// The processes that are stopped before they connect to a server which they have not started.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum ServerAccess {
+    #[default]
+    Open,
+    Closed,
+    /// This is a step of a build, and only the scripts of the user's packages are stopped.
+    ClosedToScripts,
+}
+
 /// The places that a private copy must know. All paths are canonical.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CopyRequest {
@@ -71,8 +83,7 @@ pub(crate) struct CopyRequest {
     /// The marker of the tool's temporary copy of a workspace, if the project is one. Its directory stands for `/`, and
     /// it has the paths of later commits, separated by null bytes.
     pub(crate) mirror: Option<PathBuf>,
-    /// `true` if a test is stopped before it connects to a server that it has not started.
-    pub(crate) closes_servers: bool,
+    pub(crate) servers: ServerAccess,
     /// Cargo's target directory, which is no part of the project.
     pub(crate) target: PathBuf,
     /// The same for cargo's intermediate files, if `build.build-dir` puts them elsewhere. Otherwise it is `target`.
@@ -120,6 +131,7 @@ impl Part {
             Part::Temporary => "temporary",
             Part::Store => "store",
             Part::Stopped => "stopped",
+            Part::Server => "server",
             Part::Doubt => "doubt",
             Part::Expected => "expected",
             Part::WriteBack => "write-back",
@@ -169,11 +181,11 @@ impl PrivateFolder {
         let keeping = PathBuf::from(format!("{:?}", request.keeping));
         let started = PathBuf::from(request.started_ns.to_string());
         let mirror = request.mirror.clone().unwrap_or_default();
-        let closes_servers = PathBuf::from(request.closes_servers.to_string());
+        let servers = PathBuf::from(format!("{:?}", request.servers));
         let fixed = [
             &request.project,
             &mirror,
-            &closes_servers,
+            &servers,
             &request.target,
             &request.intermediates,
             &request.build,
@@ -223,7 +235,11 @@ impl PrivateFolder {
             folder: self.0.clone(),
             project: next()?,
             mirror: Some(next()?).filter(|mirror| mirror.has_root()),
-            closes_servers: next()? == Path::new("true"),
+            servers: match next()?.to_str() {
+                Some("Open") => ServerAccess::Open,
+                Some("ClosedToScripts") => ServerAccess::ClosedToScripts,
+                _ => ServerAccess::Closed,
+            },
             target: next()?,
             intermediates: next()?,
             build: next()?,

@@ -66,6 +66,8 @@ pub struct CargoFlags {
     pub test_name: Option<String>,
     /// `true` if the workspace is a temporary copy, whose files a build may change.
     pub is_copy: bool,
+    /// `true` if the tool has chosen the tests and their features, so that they may not use the user's servers unasked.
+    pub closes_servers: bool,
     /// `true` if not even cargo's errors are shown.
     pub is_silent: bool,
     /// The file to which cargo's progress and errors are appended instead of being shown.

@@ -121,4 +121,6 @@ pub struct PrivateRuns {
     pub(crate) runner: Vec<String>,
     /// `true` if the runs have a bug put back. Their failure counts only beside a pass without it, on the same kind of copy.
     pub has_bug: bool,
+    /// As in [`CargoFlags`].
+    pub closes_servers: bool,
 }

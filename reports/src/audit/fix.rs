@@ -73,10 +73,7 @@ pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
             parts.extend((!warnings.is_empty()).then(|| counted(warnings.len(), noun)));
         }
     }
-    let watched = pages.iter().flat_map(|page| &page.report.audit.watched);
-    let n_edited = watched
-        .filter(|it| it.watch.fails && it.state != WatchState::InPlace)
-        .count();
+    let n_edited: usize = pages.iter().map(count_unchecked_edits).sum();
     if n_edited > 0 && parts.is_empty() {
         parts.push(format!(
             "{} changed since the fix",
@@ -87,6 +84,20 @@ pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
         true => word.to_owned(),
         false => format!("{word} ({})", parts.join("; ")),
     }
+}
+
+/// Counts the watched functions that have changed since the fix, in synchronisation that no claim is about.
+fn count_unchecked_edits(page: &AuditPage<'_>) -> usize {
+    let is_claimed = |edit: &Watched| {
+        let mut pieces = page.fix.iter().flat_map(|fix| &fix.pieces);
+        pieces.any(|it| it.function == edit.watch.function && !it.claims.is_empty())
+    };
+    let synchronises =
+        |edit: &Watched| !edit.watch.objects.is_empty() || !edit.watch.removed_lines.is_empty();
+    let edits = page.report.audit.watched.iter();
+    edits
+        .filter(|it| it.state != WatchState::InPlace && synchronises(it) && !is_claimed(it))
+        .count()
 }
 
 fn unverified_parts(pages: &[AuditPage<'_>]) -> Vec<String> {

@@ -155,7 +155,7 @@ pub(crate) enum Stop {
     StartsAgain,
     /// Another test uses this port or address.
     Collision(String),
-    /// The test runs in a temporary copy, and connects to the server with this address.
+    /// The test or script may not use the server with this address.
     Server(String),
     TooLarge(PathBuf),
     NotCopied {
@@ -199,7 +199,7 @@ impl PrivateCopy {
         Ok(PrivateCopy {
             store: Store::create(&request.folder, temporary)?,
             originals: Originals::new(&request)?,
-            closed_servers: request.closes_servers.then(Servers::running),
+            closed_servers: Servers::closed_by(&request),
             shortcuts: Shortcuts {
                 has_outside_copies: request.mirror.is_some(),
                 ..Shortcuts::default()
@@ -271,7 +271,7 @@ impl PrivateCopy {
         peer: SocketAddr,
     ) -> Result<(), Refusal> {
         let is_closed = |servers: &Servers| {
-            crate::sys::files::is_tcp_socket(thread, socket) && servers.have_address(peer)
+            crate::sys::files::is_tcp_socket(thread, socket) && servers.have_address(thread, peer)
         };
         match self.closed_servers.as_ref().is_some_and(is_closed) {
             true => Err(Refusal::Stop(Stop::Server(peer.to_string()))),
@@ -360,7 +360,7 @@ impl Display for Stop {
             Stop::Collision(resource) => write!(f, "another test uses {resource}"),
             Stop::Server(address) => write!(
                 f,
-                "it connects to the server at {address}, where a copy of the workspace could change other data than `cargo test` does"
+                "it connects to the server at {address}, where it could change other data than your own `cargo test` does"
             ),
             Stop::TooLarge(path) => write!(
                 f,

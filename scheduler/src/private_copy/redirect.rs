@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use super::lookup::{Entry, Found, Node, ends_in_slash, is_deleted, reversed_names};
 use super::mirror::Mirror;
 use super::originals::Original;
-use super::servers::Servers;
 use super::{Access, Intent, PrivateCopy, Refusal, Stop, id_of};
 use crate::sys::files::{self, EADDRINUSE, EEXIST, EINVAL, EISDIR, ELOOP, ENOENT, EPERM, EROFS};
 
@@ -140,6 +139,15 @@ impl PrivateCopy {
 
         if let (Intent::Lock, Some(entry)) = (access.intent, &found.entry) {
             self.locked.insert(entry.node.path().to_owned());
+        }
+
+        if let (Intent::Connect, Some(servers), Some(Node::Original(socket))) = (
+            access.intent,
+            &self.closed_servers,
+            found.entry.as_ref().map(|entry| &entry.node),
+        ) && servers.have_path(process, socket)
+        {
+            return Err(Refusal::Stop(Stop::Server(socket.display().to_string())));
         }
 
         let mut path = self.choose(access, &found)?;
@@ -386,12 +394,6 @@ impl PrivateCopy {
     /// Returns the path for a call on one of the user's symbolic links, pipes, sockets or devices.
     fn special_path(&mut self, intent: Intent, found: &Found, entry: &Entry) -> Result {
         let (original, is_link) = (entry.node.path(), entry.metadata.is_symlink());
-        if intent == Intent::Connect
-            && self.closed_servers.is_some()
-            && Servers::have_path(original)
-        {
-            return Err(Refusal::Stop(Stop::Server(original.display().to_string())));
-        }
         self.uses_server |= match intent {
             Intent::Connect => true,
             Intent::Read | Intent::Write | Intent::WriteOrCreate => {

@@ -1,52 +1,88 @@
-//! The servers that a test may not reach from the tool's temporary copy of a workspace.
+//! The servers that a test or a build script may not reach, because the user has not asked for this run.
 //!
-//! No copy covers a server's data. Today's tests may use it as they do under `cargo test`. But old code, or a copy whose
-//! settings differ in any way, may choose another database there, such as the developer's own.
+//! No copy covers a server's data. Today's tests may use it as they do under `cargo test`. But old code or another feature
+//! may choose another database there, such as the developer's own, and a script that is not due may reset that.
 
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, ErrorKind};
 use std::net::{SocketAddr, UdpSocket};
-use std::path::Path;
+use std::os::unix::net::UnixDatagram;
+use std::path::{Path, PathBuf};
+
+use crate::private_folder::{CopyRequest, ServerAccess};
 
 /// The sockets of the system's services for names and logs, which the C library uses unasked.
-const SYSTEM_SOCKETS: [&str; 5] = [
-    "/dev/log",
-    "/run/dbus",
-    "/run/nscd",
-    "/run/systemd",
-    "/var/lib/sss",
-];
+const SYSTEM_SOCKETS: [&str; 4] = ["/run/dbus", "/run/nscd", "/run/systemd", "/var/lib/sss"];
+/// The ports at which a build script downloads, or finds sccache.
+const BUILD_PORTS: [u16; 4] = [22, 80, 443, 4226];
 /// The state of a listening socket in the kernel's tables (proc_net(5)).
 const LISTENING: &str = "0A";
 
 /// The servers of this machine.
 pub(super) struct Servers {
-    /// The sockets that listened before the test began, each as its port and inode.
+    /// The sockets that listened before the run began, each as its port and inode.
     listeners: BTreeSet<(u16, u64)>,
+    /// In a step of a build, the directory of the packages whose scripts are concerned.
+    scripts_in: Option<PathBuf>,
 }
 
 impl Servers {
-    pub(super) fn running() -> Servers {
-        Servers {
+    /// Returns the servers that are closed to a run or a step, if any are.
+    pub(super) fn closed_by(request: &CopyRequest) -> Option<Servers> {
+        let mirror = request.mirror.as_deref().and_then(Path::parent);
+        let scripts_in = match request.servers {
+            ServerAccess::Open => return None,
+            ServerAccess::Closed => None,
+            ServerAccess::ClosedToScripts => Some(mirror.unwrap_or(&request.project).to_owned()),
+        };
+        Some(Servers {
             listeners: listeners(),
-        }
+            scripts_in,
+        })
     }
 
-    /// Returns `true` if a connection by TCP may reach a program that the test has not started.
-    pub(super) fn have_address(&self, address: SocketAddr) -> bool {
+    /// Returns `true` if a process's connection by TCP may reach a program that was not started for it.
+    pub(super) fn have_address(&self, process: i32, address: SocketAddr) -> bool {
         let has_port = |(port, _): &(u16, u64)| *port == address.port();
         // Only an address of this machine can be bound.
         let is_remote = !address.ip().is_loopback() && UdpSocket::bind((address.ip(), 0)).is_err();
         // The listener may have been that of another test, which has ended since.
-        is_remote
+        let is_server = is_remote
             || (self.listeners.iter().any(has_port)
-                && self.listeners.intersection(&listeners()).any(has_port))
+                && self.listeners.intersection(&listeners()).any(has_port));
+        is_server && self.concern(process, Some(address.port()))
     }
 
     /// Returns `true` if one of the user's Unix sockets may lead to data.
-    pub(super) fn have_path(socket: &Path) -> bool {
-        !SYSTEM_SOCKETS.iter().any(|known| socket.starts_with(known))
+    pub(super) fn have_path(&self, process: i32, socket: &Path) -> bool {
+        // This makes no connection. It is refused if nobody listens, and fails in another way if the socket is for streams.
+        let probe = UnixDatagram::unbound().and_then(|probe| probe.connect(socket));
+        probe.is_err_and(|error| error.kind() != ErrorKind::ConnectionRefused)
+            && !SYSTEM_SOCKETS.iter().any(|known| socket.starts_with(known))
+            && self.concern(process, None)
+    }
+
+    /// Returns `false` for a download, and for cargo and the compiler, whose macros may check queries against a database.
+    fn concern(&self, process: i32, port: Option<u16>) -> bool {
+        let Some(packages) = &self.scripts_in else {
+            return true;
+        };
+        let variables = std::fs::read(format!("/proc/{process}/environ")).unwrap_or_default();
+        let variables = String::from_utf8_lossy(&variables);
+        let mut variables = variables.split('\0').filter_map(|it| it.split_once('='));
+        let is_proxy = |port: u16| {
+            let mut proxies = variables
+                .clone()
+                .filter(|(name, _)| name.to_lowercase().ends_with("_proxy"));
+            proxies.any(|(_, url)| url.trim_end_matches('/').ends_with(&format!(":{port}")))
+        };
+        // Cargo gives `NUM_JOBS` only to a script, whose programs inherit it.
+        !port.is_some_and(|port| BUILD_PORTS.contains(&port) || is_proxy(port))
+            && variables.clone().any(|(name, _)| name == "NUM_JOBS")
+            && variables.any(|(name, value)| {
+                name == "CARGO_MANIFEST_DIR" && Path::new(value).starts_with(packages)
+            })
     }
 }
 

@@ -134,6 +134,9 @@ pub fn instrument_in(
     if target.is_some() {
         copies.keep_nothing();
     }
+    if flags.closes_servers {
+        copies.close_servers();
+    }
     // The mirror needs the files that the scripts write.
     let users_build = (!flags.is_copy)
         .then(|| begin_users_build(&workspace, (&metadata, &ids), request, &tools, options));

@@ -90,7 +90,13 @@ fn supervise(
     }
     let stopped = folder.path(Part::Stopped);
     // Without the file, the runner takes the killed test for one that has crashed.
-    let note_stop = move |stop: &Stop| drop(std::fs::write(&stopped, stop.to_string()));
+    let server = folder.path(Part::Server);
+    let note_stop = move |stop: &Stop| {
+        if matches!(stop, Stop::Server(_)) {
+            let _ = std::fs::write(&server, "");
+        }
+        let _ = std::fs::write(&stopped, stop.to_string());
+    };
     match Supervisor::start(folder, temporary, false, note_stop) {
         Ok(supervisor) => {
             let _ = std::fs::remove_file(folder.path(Part::Stopped));

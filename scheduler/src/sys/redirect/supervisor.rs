@@ -14,7 +14,7 @@ use super::mailbox::{Mailbox, Message, Question};
 use super::tracee::Tracee;
 use super::{MAILBOX, tracer};
 use crate::private_copy::{Access, Intent, PrivateCopy, Refusal, Stop};
-use crate::private_folder::{PrivateFolder, store_beside};
+use crate::private_folder::{PrivateFolder, ServerAccess, store_beside};
 use crate::sys::files;
 use crate::sys::footprint::c;
 use crate::sys::linux::kernel::{self, Errno};
@@ -78,7 +78,7 @@ impl Supervisor {
         mailbox.supervisor.store(std::process::id() as i32, Release);
         mailbox
             .closes_servers
-            .store(request.closes_servers, Release);
+            .store(request.servers != ServerAccess::Open, Release);
         files::allow_many_open_files();
 
         let supervisor: &Supervisor = Box::leak(Box::new(Supervisor {
