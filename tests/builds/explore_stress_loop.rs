@@ -86,12 +86,14 @@ fn a_real_timeout_fails_nothing_and_some_tests_get_no_loop() {
     #[test] fn starts_a_program() {
         beside(|| { std::process::Command::new("true").status().unwrap(); assert!(!is_plain()) })
     }
+    #[test] fn is_stopped() { beside(|| if is_plain() { std::os::unix::fs::chroot("missing").ok(); }) }
     #[test] fn sends_datagrams() { beside(|| { std::net::UdpSocket::bind("127.0.0.1:0").unwrap(); assert!(!is_plain()) }) }
     #[test] fn sleeps() { beside(|| { assert!(!is_plain()); thread::sleep(Duration::from_secs(60)) }) }"#;
     let package = package("passes", tests);
     package.write("interlock.toml", "test.sends_datagrams.steps = 20_000");
     explore(&package, &[])
-        .assert_exit(0, "5 passed")
+        .assert_exit(0, "6 passed")
+        .assert_exit(0, "but the stress loop was cut short)")
         .assert_exit(0, "but a run on the real clock timed out)")
         .assert_exit(0, "which may only have been too slow");
 }

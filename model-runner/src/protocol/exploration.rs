@@ -78,6 +78,8 @@ pub(crate) struct StressLoop {
     pub(crate) duration: Duration,
     pub(crate) has_ended: bool,
     pub(crate) failure: Option<Box<Failure>>,
+    /// The reason why a further run has given no result.
+    pub(crate) obstacle: Option<String>,
 }
 
 /// The result of looking for a schedule under which a failing test passes.

@@ -66,6 +66,12 @@ pub(super) fn follow_search(test: &FoundModel, run: &mut ModelRun, options: &Run
         run.exploration.stress_loop =
             repeat(test, Loop::after(run), options, &mut run.exploration.cpu_ms);
     }
+    if let Some(reason) = &run.exploration.stress_loop.obstacle {
+        let text = format!(
+            "the stress loop was cut short, because a run without the scheduler gave no result: {reason}"
+        );
+        run.notes.push(Note::about("cut-loop", text));
+    }
 }
 
 /// Returns `true` if a test that no schedule passes, but one plain run has, fails in a loop of those.
@@ -251,8 +257,20 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
             memory_bytes: options.memory_bytes,
             kept_bytes: super::KEPT_BYTES,
         };
-        let Ok((ended, None)) = run_unscheduled(test, test.command(), limits) else {
-            break;
+        let ended = match run_unscheduled(test, test.command(), limits) {
+            Ok((ended, None)) => ended,
+            Ok((_, Some(reason))) => {
+                return StressLoop {
+                    obstacle: Some(reason),
+                    ..done
+                };
+            }
+            Err(error) => {
+                return StressLoop {
+                    obstacle: Some(error.to_string()),
+                    ..done
+                };
+            }
         };
         *cpu_ms += ended.cpu_ms;
         done.n_runs += 1;
