@@ -64,6 +64,8 @@ pub(super) struct FixDraft {
     pub(super) before: Option<Rc<Workspace>>,
     /// The copy of the fix, unless it is checked out.
     pub(super) snapshot: Option<Snapshot>,
+    /// `true` if there is such a copy only to keep build scripts from the working tree.
+    pub(super) spares_scripts: bool,
     /// The copies for controls, which have the analysis of the parent.
     pub(super) copies: TreeCopy,
     /// The tests that are worth a build.
@@ -279,7 +281,16 @@ impl FixDraft {
         );
         let mut given = request.build.clone();
         select_packages(&mut given, request.selection, &tree.fixed_root())?;
-        let reading = Reading::of_all_paths(&tree, &change, &given, request.limit)?;
+        let mut reading = Reading::of_all_paths(&tree, &change, &given, request.limit)?;
+        // Features that nobody has asked for would make the scripts due in the user's own build.
+        let spares_scripts = request.runs
+            && tree.snapshot.is_none()
+            && reading.build != given
+            && tree.project.n_build_scripts > 0;
+        if spares_scripts {
+            tree = Tree::copied(&tree.project, &change)?;
+            reading = Reading::of_all_paths(&tree, &change, &given, request.limit)?;
+        }
         crate::run::note_gaps(&reading.after);
         if reading.build != given {
             print_stderr(&format!(
@@ -298,6 +309,7 @@ impl FixDraft {
             second_build: None,
             before: reading.before,
             snapshot: None,
+            spares_scripts,
             copies: reading.copies,
             tests: FixTests::default(),
             saved: SavedSchedules::new(),

@@ -202,11 +202,13 @@ fn with_provenance(
 ) -> Decided {
     let checkout = match &fix.snapshot {
         Some(snapshot) => {
-            print_stderr(&format!(
-                "note: these results are for commit {:.12}, and your working tree differs from \
-                 it; if you save the audit, run it again before you commit it",
-                snapshot.commit
-            ));
+            if !fix.spares_scripts {
+                print_stderr(&format!(
+                    "note: these results are for commit {:.12}, and your working tree differs from \
+                     it; if you save the audit, run it again before you commit it",
+                    snapshot.commit
+                ));
+            }
             audit.target.root.clone_from(&fix.root);
             Checkout::of_commit(&fix.root, &snapshot.commit)
         }

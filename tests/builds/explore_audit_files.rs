@@ -433,6 +433,17 @@ fn a_script_reaches_a_server_only_in_the_users_build() {
 
     run(r#"cargo test && "$TOOL" test --explore"#).assert_exit(0, "1 passed");
     assert_eq!(n_connections(), 1);
+    let linked = "--manifest-path=$PWD/target/link/Cargo.toml";
+    run(&format!(
+        r#"ln -s "$PWD" target/link && cargo test {linked}"#
+    ))
+    .assert_exit(0, "1 passed");
+    n_connections();
+    run(&format!(
+        r#"rm -r target/interlock && "$TOOL" test --explore {linked} && cargo test"#
+    ))
+    .assert_exit(0, "1 passed");
+    assert_eq!(n_connections(), 0);
     for explores in [false, true] {
         let manifest = format!(
             "target.path = '.'\n[[claim]]\nid = 'a'\ntitle = 'A'\n\
@@ -442,4 +453,31 @@ fn a_script_reaches_a_server_only_in_the_users_build() {
         run(r#""$TOOL" audit"#).assert_exit(4, "a build script was stopped");
         assert_eq!(n_connections(), 0);
     }
+}
+
+#[test]
+fn a_feature_that_a_draft_turns_on_makes_no_script_due_in_the_users_build() {
+    let package = Scratch::new("explore-draft-feature");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=build.rs");
+        std::fs::write("notes", "seed").unwrap();
+    }"#;
+    let write = |answer: u8, test: &str| {
+        let source =
+            format!("#[cfg(feature = \"extra\")]\npub fn answer() -> u8 {{\n{answer}\n}}\n{test}");
+        let manifest = package.package(&source).read("Cargo.toml");
+        package
+            .write("Cargo.toml", manifest + "\n[features]\nextra = []")
+            .commit();
+    };
+    package.write("build.rs", script);
+    write(0, "");
+    write(
+        1,
+        "#[cfg(feature = \"extra\")]\n#[test]\nfn answers() { assert_eq!(answer(), 1) }",
+    );
+
+    let draft = r#"unset CARGO_TARGET_DIR; cargo test && printf mine > notes && "$TOOL" audit --from-fix HEAD --test answers"#;
+    bash(&package, draft).assert_exit(0, "VERIFIED");
+    assert_eq!(package.read("notes"), "mine");
 }

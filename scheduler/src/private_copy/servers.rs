@@ -23,22 +23,24 @@ const LISTENING: &str = "0A";
 pub(super) struct Servers {
     /// The sockets that listened before the run began, each as its port and inode.
     listeners: BTreeSet<(u16, u64)>,
-    /// In a step of a build, the directory of the packages whose scripts are concerned.
-    scripts_in: Option<PathBuf>,
+    /// In a step of a build, where only scripts are concerned: the directories of the packages that cargo has downloaded.
+    downloads: Option<Vec<PathBuf>>,
 }
 
 impl Servers {
     /// Returns the servers that are closed to a run or a step, if any are.
     pub(super) fn closed_by(request: &CopyRequest) -> Option<Servers> {
-        let mirror = request.mirror.as_deref().and_then(Path::parent);
-        let scripts_in = match request.servers {
+        let is_download = |cache: &&PathBuf| cache.ends_with("registry") || cache.ends_with("git");
+        let downloads = match request.servers {
             ServerAccess::Open => return None,
             ServerAccess::Closed => None,
-            ServerAccess::ClosedToScripts => Some(mirror.unwrap_or(&request.project).to_owned()),
+            ServerAccess::ClosedToScripts => {
+                Some(request.caches.iter().filter(is_download).cloned().collect())
+            }
         };
         Some(Servers {
             listeners: listeners(),
-            scripts_in,
+            downloads,
         })
     }
 
@@ -65,7 +67,7 @@ impl Servers {
 
     /// Returns `false` for a download, and for cargo and the compiler, whose macros may check queries against a database.
     fn concern(&self, process: i32, port: Option<u16>) -> bool {
-        let Some(packages) = &self.scripts_in else {
+        let Some(downloads) = &self.downloads else {
             return true;
         };
         let variables = std::fs::read(format!("/proc/{process}/environ")).unwrap_or_default();
@@ -77,12 +79,14 @@ impl Servers {
                 .filter(|(name, _)| name.to_lowercase().ends_with("_proxy"));
             proxies.any(|(_, url)| url.trim_end_matches('/').ends_with(&format!(":{port}")))
         };
+        let is_users = |package: &str| {
+            let package = Path::new(package).canonicalize().unwrap_or_default();
+            !downloads.iter().any(|folder| package.starts_with(folder))
+        };
         // Cargo gives `NUM_JOBS` only to a script, whose programs inherit it.
         !port.is_some_and(|port| BUILD_PORTS.contains(&port) || is_proxy(port))
             && variables.clone().any(|(name, _)| name == "NUM_JOBS")
-            && variables.any(|(name, value)| {
-                name == "CARGO_MANIFEST_DIR" && Path::new(value).starts_with(packages)
-            })
+            && variables.any(|(name, value)| name == "CARGO_MANIFEST_DIR" && is_users(value))
     }
 }
 
