@@ -64,7 +64,7 @@ pub(super) struct FixDraft {
     pub(super) before: Option<Rc<Workspace>>,
     /// The copy of the fix, unless it is checked out.
     pub(super) snapshot: Option<Snapshot>,
-    /// `true` if there is such a copy only to keep build scripts from the working tree.
+    /// `true` if there is such a copy only to keep build scripts and macros from the working tree.
     pub(super) spares_scripts: bool,
     /// The copies for controls, which have the analysis of the parent.
     pub(super) copies: TreeCopy,
@@ -282,11 +282,8 @@ impl FixDraft {
         let mut given = request.build.clone();
         select_packages(&mut given, request.selection, &tree.fixed_root())?;
         let mut reading = Reading::of_all_paths(&tree, &change, &given, request.limit)?;
-        // Features that nobody has asked for would make the scripts due in the user's own build.
-        let spares_scripts = request.runs
-            && tree.snapshot.is_none()
-            && reading.build != given
-            && tree.project.n_build_scripts > 0;
+        // Features that nobody has asked for would run scripts and macros in the user's own build.
+        let spares_scripts = request.runs && tree.snapshot.is_none() && reading.build != given;
         if spares_scripts {
             tree = Tree::copied(&tree.project, &change)?;
             reading = Reading::of_all_paths(&tree, &change, &given, request.limit)?;
@@ -318,6 +315,9 @@ impl FixDraft {
         fix.read_doubted_features()?;
         if !reading.is_widened {
             fix.find_tests(&tree, request, &later)?;
+        }
+        if let Some(outline) = fix.drafted.draft.fix.as_mut().filter(|_| !request.runs) {
+            outline.n_skipped_tests = 0;
         }
         fix.snapshot = tree.snapshot;
         Ok(fix)

@@ -182,6 +182,7 @@ fn manifest(fix: &FixDraft, out: Option<&Path>) -> anyhow::Result<Loaded> {
             .clone_from(&drafted.remaining_warnings);
         parsed.leads.clone_from(&drafted.leads);
         parsed.vain_tests.clone_from(&drafted.vain_tests);
+        parsed.n_skipped_tests = drafted.n_skipped_tests;
         parsed.n_unread_commits = drafted.n_unread_commits;
     }
     Ok(Loaded {

@@ -31,11 +31,10 @@ impl<'a> Range<'a> {
         accepts: Acceptance<'_>,
     ) {
         let commits = &self.change.commits;
-        if commits.len() < 2 {
-            return;
-        }
-        let mut n_unread = commits.len().saturating_sub(N_COMMITS_MAX);
-        for commit in commits.iter().take(N_COMMITS_MAX).rev() {
+        let mut n_unread =
+            self.count_cut_histories(drafted) + commits.len().saturating_sub(N_COMMITS_MAX);
+        let n_read = if commits.len() < 2 { 0 } else { N_COMMITS_MAX };
+        for commit in commits.iter().take(n_read).rev() {
             let parent = commit_of(&self.change.repository, &format!("{}^", commit.id));
             let parent = parent.unwrap_or_else(|| self.change.parent.clone());
             // The version after one commit is usually that before the next.
@@ -65,6 +64,37 @@ impl<'a> Range<'a> {
             }
         }
         drafted.draft.fix.get_or_insert_default().n_unread_commits = n_unread;
+    }
+
+    /// Counts the commits of the range at which a shallow clone ends, since others may precede each.
+    fn count_cut_histories(&self, drafted: &mut DraftedFix) -> usize {
+        let Change {
+            repository,
+            parent,
+            id,
+            ..
+        } = self.change;
+        let roots = git(
+            repository,
+            &["rev-list", "--max-parents=0", &format!("{parent}..{id}")],
+        )
+        .unwrap_or_default();
+        // The object of such a commit still names its parents.
+        let is_cut = |root: &&str| {
+            let object = git(repository, &["cat-file", "commit", root]).unwrap_or_default();
+            object
+                .lines()
+                .nth(1)
+                .is_some_and(|line| line.starts_with("parent "))
+        };
+        let remark = |root: &str| {
+            format!(
+                "the commits before {root:.12} are missing from this shallow clone; run `git fetch --unshallow`"
+            )
+        };
+        let remarks = Vec::from_iter(roots.lines().filter(is_cut).map(remark));
+        drafted.draft.remarks.extend_from_slice(&remarks);
+        remarks.len()
     }
 
     fn read(&mut self, copy_idx: usize, commit: &str) -> anyhow::Result<Version<'a>> {

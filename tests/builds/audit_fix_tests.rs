@@ -594,3 +594,22 @@ fn registers() {{
     )
     .assert_exit(0, "is fixed in `Desk::next_id`");
 }
+
+#[test]
+fn the_tests_of_a_fix_that_are_over_the_limit_stand_in_the_result() {
+    let scratch = Scratch::with_warm_target("fix-over-limit");
+    scratch.package("pub fn answer() -> u8 { 0 }").commit();
+    let test = |name: &str| {
+        format!(
+            "#[test]\nfn {name}() {{ assert_eq!(std::thread::spawn(answer).join().unwrap(), 1) }}\n"
+        )
+    };
+    let fix = format!(
+        "pub fn answer() -> u8 {{ 1 }}\n{}{}",
+        test("first"),
+        test("second")
+    );
+    scratch.package(&fix).commit();
+    one_command(&scratch, "HEAD", &["--limit=1"])
+        .assert_exit(0, "not verified (1 test of the fix over --limit");
+}

@@ -418,7 +418,9 @@ fn a_script_reaches_a_server_only_in_the_users_build() {
     let n_connections = || server.incoming().map_while(Result::ok).count();
     let script = format!(
         r#"fn main() {{
-            std::net::TcpStream::connect("{}").unwrap();
+            if std::env::args().len() > 1 {{ return drop(std::net::TcpStream::connect("{}").unwrap()); }}
+            let own = std::env::current_exe().unwrap();
+            assert!(std::process::Command::new(own).arg("migrate").env_clear().status().unwrap().success());
             println!("cargo:rerun-if-changed=build.rs\ncargo:rustc-env=ANSWER=1");
         }}"#,
         server.local_addr().unwrap()

@@ -112,3 +112,14 @@ fn a_pass_counts_the_call_sites_at_which_no_thread_was_held_up() {
     explore(&package, &["--steps=30000"]).assert_exit(0, " call sites left)");
     explore(&package, &[]).assert_exit(0, " executions)");
 }
+
+#[test]
+fn a_crash_that_the_profile_optimises_away_is_named_so() {
+    let package = package(
+        "optimised",
+        "#[test] fn large() { beside(|| if is_plain() && !is_ordinary() { std::process::abort() }) }",
+    );
+    let manifest = package.read("Cargo.toml");
+    package.write("Cargo.toml", manifest + "\n[profile.test]\nopt-level = 1");
+    explore(&package, &[]).assert_exit(4, "it passes only with its profile's optimisation");
+}

@@ -409,6 +409,13 @@ fn an_added_wake_up_may_move_but_not_go() {
     let elsewhere = "pub fn end(&self) { self.closed.notify_all(); }";
     let remarked = close("self.peek(); // It is closed by now.");
     later(till("close", &remarked, elsewhere)).assert_exit(3, "gone again");
+    let guard = "struct Wake<'a>(&'a Till); impl Drop for Wake<'_> { fn drop(&mut self) { self.0.closed.notify_all(); } }";
+    let on_drop = till(
+        "close",
+        &format!("let _wake = Wake(self);\n{}", close("")),
+        "",
+    ) + guard;
+    later(on_drop).assert_exit(0, "has been edited");
     let in_loop = close("for each in [&self.closed] { each.notify_all(); }");
     later(till("close", &in_loop, "")).assert_exit(0, "has been edited");
     let caller = "pub fn end(&self) { self.close(0); self.closed.notify_all(); }";
@@ -500,6 +507,20 @@ fn a_blocking_send_may_return_in_a_thread_of_its_own() {
     let scratch = audited("spawned-send", &before, &after);
     let later = |body: &str| scratch.package(&source(body)).run(&["audit", "out"]);
     later("drop(self.lines.send(n + 1));").assert_exit(3, "gets `send` again");
+    let locked = |send: &str| {
+        format!(
+            "static LOCK: std::sync::Mutex<()> = std::sync::Mutex::new(());\nlet held = LOCK.lock();\n{send}"
+        )
+    };
+    let [before, after] =
+        ["send", "try_send"].map(|it| source(&locked(&format!("self.lines.{it}(n).ok();"))));
+    let under_lock = audited("locked-send", &before, &after);
+    under_lock.package(&source(&locked(
+        "drop(held);\ndrop(self.lines.send(n + 1));",
+    )));
+    under_lock
+        .run(&["audit", "out"])
+        .assert_exit(0, "has been edited");
     later("std::thread::spawn(move || self.lines.send(n + 1));").assert_exit(0, "has been edited");
 }
 

@@ -16,6 +16,15 @@ use crate::{Check, Claim, Method, Place};
 /// Returns `true` if a claim knows better than a watch whether the old code of its function does harm.
 pub(super) fn outranks(result: &ClaimResult, edit: &Watched) -> bool {
     let watch = &edit.watch;
+    if edit.is_line_claimed {
+        let is_about_it = edit
+            .place
+            .iter()
+            .any(|place| result.functions.contains_key(&place.item));
+        // A remark with lines for the manifest is about code that nobody has read.
+        let has_new_doubts = result.remarks.iter().any(|remark| remark.toml.is_some());
+        return is_about_it && !(result.verdict.kind().holds() && has_new_doubts);
+    }
     let mut undos = result.claim.bugs.iter().filter_map(|bug| bug.by.undo());
     let is_piece = undos.any(|undo| undo.pieces.contains(&watch.function));
     let mut shown = result
@@ -25,9 +34,7 @@ pub(super) fn outranks(result: &ClaimResult, edit: &Watched) -> bool {
     let shows_bug = (edit.returned_bug.as_ref())
         .is_some_and(|bug| shown.any(|it| it.primary.item == bug.primary.item));
     // A claim that holds may be about another line of the function.
-    if !result.verdict.kind().holds()
-        || !watch.removed_lines.is_empty()
-        || edit.returned_bug.is_some()
+    if !result.verdict.kind().holds() || watch.has_unclaimed_lines() || edit.returned_bug.is_some()
     {
         return (is_piece || shows_bug) && result.verdict == Verdict::Refuted;
     }

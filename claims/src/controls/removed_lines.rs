@@ -82,6 +82,7 @@ pub(crate) fn removed_lines(
                 .map(|it| bare_name(&it.path).to_owned())
                 .collect(),
             alike: alike_lines((before, old), (after, new), &code, replacement),
+            is_claimed: false,
             code,
         };
         // A line that has moved to a helper may be inlined again.
@@ -141,7 +142,9 @@ impl Watch {
         workspace: &'w Workspace,
     ) -> Option<(&RemovedLine, &'w Function)> {
         let named = self.functions(workspace);
-        self.removed_lines.iter().find_map(|line| {
+        let mut lines = Vec::from_iter(&self.removed_lines);
+        lines.sort_by_key(|line| line.is_claimed);
+        lines.into_iter().find_map(|line| {
             let has_it = |function: &&Function| line.is_back_in(workspace, &[function]);
             let growth = OnceCell::new();
             let has_grown = || *growth.get_or_init(|| line.has_grown_in(workspace, &self.file));

@@ -32,6 +32,8 @@ pub struct Watched {
     pub is_failure: bool,
     /// The removed line that is back, if the rest of the function is not as it was.
     pub returned_line: Option<String>,
+    /// `true` if a claim covers that line.
+    pub is_line_claimed: bool,
     /// The old operations on an object, if they are back in other words.
     pub returned_operations: Option<Evidence>,
     /// A finding like one that the fix has removed, if that alone fails the audit.
@@ -79,6 +81,10 @@ pub(crate) fn judge(
         // A new function may go again, but not get the lines of the one that it has replaced.
         let is_as_predecessor = watch.is_addition() && edit.returned_line.is_some();
         edit.is_failure = (watch.fails || is_reverted || is_as_predecessor) && !is_decided(edit);
+        if !edit.is_failure && edit.is_line_claimed {
+            edit.state = WatchState::Edited;
+            (edit.returned_line, edit.is_line_claimed) = (None, false);
+        }
         // Functions are deleted for many reasons, so the absence of a new one says little.
         if !edit.is_failure && edit.place.is_none() {
             edit.state = WatchState::Gone;
@@ -150,6 +156,7 @@ impl Watched {
             place: found.map(|(_, function)| place_of_line(workspace, function, Some(&watch.code))),
             is_failure: false,
             returned_line: None,
+            is_line_claimed: false,
             returned_operations: None,
             returned_bug: None,
         };
@@ -165,6 +172,7 @@ impl Watched {
             let first = line.code.lines().next();
             self.state = WatchState::OldCode;
             self.place = Some(place_of_line(workspace, function, first));
+            self.is_line_claimed = line.is_claimed;
             self.returned_line = Some(line.code.replace('\n', " "));
         } else if let Some(evidence) = self.watch.returned_operations(workspace) {
             self.state = WatchState::OldCode;
@@ -246,6 +254,10 @@ impl Watch {
                 || (self.is_named(function)
                     && is_applied_with_new_names(diff, workspace, function)))
                 && count_inserted_calls(workspace, function, diff) <= self.n_old_calls
+                && !self
+                    .objects
+                    .iter()
+                    .any(|it| it.is_signalled_from(workspace, function))
                 && !(diff.sides())
                     .all(|(_, old)| self.is_cured_otherwise(workspace, function, &old))
         };

@@ -42,6 +42,7 @@ impl WatchedObject {
                 let [old, new] = [&old, &new].map(|trace| operations(trace, name, has_orderings));
                 [old, new].map(|operations| Vec::from_iter(operations.into_keys()))
             };
+            let was_locked = is_locked(&old, name);
             let [old, new] = [false, true]
                 .map(versions)
                 .into_iter()
@@ -54,6 +55,7 @@ impl WatchedObject {
                 n_lost: 0,
                 n_gained: 0,
                 n_cures: 0,
+                was_locked,
             });
         }
 
@@ -90,16 +92,9 @@ impl WatchedObject {
         let today = operations(&trace, &self.name, self.has_orderings());
         let is_as_before = today.keys().all(|it| self.old.contains(it))
             && self.lost().all(|it| today.contains_key(it));
-        // A lock around the accesses to an atomic may do what the fix's operation did.
-        let is_locked = |event: Event<'_, '_>| {
-            matches!(event.role(), Role::Load | Role::Atomic)
-                && event.qualifiers().any(|it| it.key == QualifierKey::Under)
-        };
-        let may_be_cured = !today.is_empty()
-            && trace
-                .events()
-                .filter(|event| is_on(*event, &self.name))
-                .all(is_locked);
+        // A lock around an atomic may do what the fix did, and so may the end of one around a blocking call.
+        let may_be_cured =
+            self.lost().next().is_some() && is_locked(&trace, &self.name) != self.was_locked;
         if trace.is_cut || !is_as_before || may_be_cured || self.count_cures(&trace) > self.n_cures
         {
             return None;
@@ -110,6 +105,7 @@ impl WatchedObject {
         // One way to wake is as good as another. The signal may have moved to a caller, or the object may have a new name.
         let is_gone = !own_signals(&trace).contains(&self.name)
             && !self.is_passed_on(&trace)
+            && !self.is_signalled_from(workspace, function)
             && (self.has_less_of_gained(workspace) || !self.is_in_caller(workspace, function))
             && self.is_in_use(workspace);
         is_gone.then(|| place_of_line(workspace, function, None))
@@ -131,6 +127,24 @@ impl WatchedObject {
             .filter(|pair| pair[1] == name && (is_static || pair[0] == "."));
         let known = trace.events().filter(|event| is_on(*event, &self.name));
         mentions.count() > BTreeSet::from_iter(known.map(|event| event.node().span())).len()
+    }
+
+    /// Returns `true` if an added signal has moved to code that a function runs out of its trace's sight, such as a destructor.
+    pub(super) fn is_signalled_from(&self, workspace: &Workspace, function: &Function) -> bool {
+        if self.lost().next().is_some() {
+            return false;
+        }
+        let (places, trees) = (self.uses(workspace, self.gained()), workspace.trees());
+        let traced = BTreeSet::from_iter(Trace::of(&trees, function).functions());
+        let mut run = workspace
+            .reach(function)
+            .bodies
+            .into_iter()
+            .map(|id| workspace.body(id).item);
+        places.len() >= self.n_gained
+            && run.any(|item| {
+                !traced.contains(&item) && places.iter().any(|place| place.item == *item)
+            })
     }
 
     /// Returns `true` if a caller of a function has the gained operations, which may have moved there.
@@ -312,6 +326,12 @@ fn objects(trace: &Trace<'_>, counts: &dyn Fn(Event<'_, '_>) -> bool) -> BTreeSe
         .filter(|event| event.depth() == 0 && counts(*event));
     own.filter_map(|event| Some(event.declared_object()?.to_owned()))
         .collect()
+}
+
+/// Returns `true` if all operations on an object are under a lock.
+fn is_locked(trace: &Trace<'_>, object: &str) -> bool {
+    let mut events = trace.events().filter(|event| is_on(*event, object));
+    events.all(|event| event.qualifiers().any(|it| it.key == QualifierKey::Under))
 }
 
 fn operations(trace: &Trace<'_>, object: &str, has_orderings: bool) -> Operations {

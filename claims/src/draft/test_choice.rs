@@ -248,6 +248,14 @@ impl FixTests {
                 kept.push(test);
             } else {
                 n_over += 1;
+                if let Some(outline) = fix
+                    .draft
+                    .fix
+                    .as_mut()
+                    .filter(|_| test.origin <= Origin::Added)
+                {
+                    outline.n_skipped_tests += 1;
+                }
             }
         }
         self.found = kept;

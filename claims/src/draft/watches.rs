@@ -34,7 +34,7 @@ enum Kinship {
 }
 
 /// Returns one watch for each function whose text has changed, the most telling first. The `checked` steps
-/// of the old code are left to their claims.
+/// of the old code are left to their claims, as long as those have no new doubts.
 pub(crate) fn watches(
     workspaces @ (before, after): (&Workspace, &Workspace),
     differences: &[FunctionChange<'_>],
@@ -238,11 +238,11 @@ fn of_function(
     }
     if !difference.changes.is_empty() {
         watch.objects = WatchedObject::changed(workspaces, (old, new));
-        for (line, span) in removed_lines(workspaces, (old, new), &difference.touched) {
-            let is_checked = checked.iter().any(|step| {
+        for (mut line, span) in removed_lines(workspaces, (old, new), &difference.touched) {
+            line.is_claimed = checked.iter().any(|step| {
                 *step.item == *old.path && step.range.start.line == span.range.start.line
             });
-            if !is_checked && !watch.removed_lines.contains(&line) {
+            if !watch.removed_lines.contains(&line) {
                 watch.removed_lines.push(line);
             }
         }

@@ -105,6 +105,8 @@ pub struct WatchedObject {
     pub n_gained: usize,
     /// The number of the fixed function's fences, if the orderings differ, or else of its conditional exchanges.
     pub n_cures: usize,
+    /// `true` if all of the old operations were under a lock.
+    pub was_locked: bool,
 }
 
 /// A kind of finding that a fix has removed from a watched function.
@@ -178,6 +180,8 @@ pub struct RemovedLine {
     pub also_in: Vec<String>,
     /// The same counts for lines that differ only in the names of variables and fields, if those tell the old code from the new.
     pub alike: Option<AlikeLines>,
+    /// `true` if a claim has proven the line's bug gone. Its return then counts only once that claim has new doubts.
+    pub is_claimed: bool,
 }
 
 /// The numbers of lines that are like a [`RemovedLine`] after the fix, whatever their variables and fields are called.
@@ -219,6 +223,12 @@ pub struct PublicFunction {
 impl Watch {
     /// The id of the claim that an audit refutes when old code is back.
     pub const CLAIM_ID: &str = "watched-edits";
+
+    /// Returns `true` if a removed line has nothing but this watch to keep it out.
+    #[must_use]
+    pub fn has_unclaimed_lines(&self) -> bool {
+        self.removed_lines.iter().any(|line| !line.is_claimed)
+    }
 }
 
 /// The code that a fix has changed.
@@ -254,6 +264,8 @@ pub struct FixOutline {
     pub vain_tests: Vec<String>,
     /// The number of a range's commits that were not read by themselves. A manifest does not keep it.
     pub n_unread_commits: usize,
+    /// The number of the fix's own tests that are beyond the limit. A manifest does not keep it.
+    pub n_skipped_tests: usize,
 }
 
 /// Changed code that no check keeps in place.
@@ -335,6 +347,7 @@ fn read_watch(table: &Table<'_>) -> Watch {
             code: entry.required("code").value,
             replacement: entry.optional("replacement"),
             n_replacements: entry.count("replacements").unwrap_or(1),
+            is_claimed: entry.flag("claimed") == Some(true),
             also_in: entry.texts("also_in"),
             n_kept: entry.count("kept").unwrap_or(0),
             n_in_file: entry.count("in_file").unwrap_or(0),
@@ -414,6 +427,7 @@ fn read_object(entry: &Table<'_>) -> WatchedObject {
         n_lost: entry.count("old_places").unwrap_or(0),
         n_gained: entry.count("new_places").unwrap_or(0),
         n_cures: entry.count("cures").unwrap_or(0),
+        was_locked: entry.flag("locked") == Some(true),
     };
     entry.reject_unknown_keys();
     object

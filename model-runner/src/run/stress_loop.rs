@@ -174,7 +174,14 @@ pub(super) fn settle(
             )
         }
         None => {
-            result.outcome = TestOutcome::NotExplored(Unexplored::FailedInLoop);
+            // The tool's build lacks the optimisation that may keep a large value off the stack.
+            let is_optimised = ordinary.is_some() && job.model.binary.is_optimised;
+            result.outcome = TestOutcome::NotExplored(
+                match is_optimised && seen.n_runs == 1 && first.kind == FailureKind::Signal {
+                    true => Unexplored::FailsOnlyWhenInstrumented { is_optimised },
+                    false => Unexplored::FailedInLoop,
+                },
+            );
             format!(
                 "the {noun} failed in run {} without the scheduler, and then passed {} runs alone{build}: {}",
                 seen.n_runs, again.n_runs, first.message

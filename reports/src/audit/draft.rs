@@ -91,6 +91,7 @@ pub fn audit_watches(watches: &[Watch]) -> String {
         for object in &watch.objects {
             text += &format!("\n[[watch.object]]\n{}", key("name", &object.name));
             text += &(list("old", &object.old) + &list("new", &object.new));
+            text.extend(object.was_locked.then_some("locked = true\n"));
             for (name, count) in [
                 ("old_places", object.n_lost),
                 ("new_places", object.n_gained),
@@ -103,6 +104,7 @@ pub fn audit_watches(watches: &[Watch]) -> String {
             text += &format!("\n[[watch.removed]]\n{}", paragraph("code", &line.code));
             text.extend(line.replacement.as_ref().map(|it| key("replacement", it)));
             text += &list("also_in", &line.also_in);
+            text.extend(line.is_claimed.then_some("claimed = true\n"));
             for (name, count, usual) in [
                 ("replacements", line.n_replacements, 1),
                 ("kept", line.n_kept, 0),

@@ -93,7 +93,7 @@ fn count_unchecked_edits(page: &AuditPage<'_>) -> usize {
         pieces.any(|it| it.function == edit.watch.function && !it.claims.is_empty())
     };
     let synchronises =
-        |edit: &Watched| !edit.watch.objects.is_empty() || !edit.watch.removed_lines.is_empty();
+        |edit: &Watched| !edit.watch.objects.is_empty() || edit.watch.has_unclaimed_lines();
     let edits = page.report.audit.watched.iter();
     edits
         .filter(|it| it.state != WatchState::InPlace && synchronises(it) && !is_claimed(it))
@@ -138,6 +138,12 @@ fn unverified_parts(pages: &[AuditPage<'_>]) -> Vec<String> {
         .sum()
     {
         parts.push(format!("{} without a verdict", counted(n_bugs, "bug")));
+    }
+    if let n_tests @ 1.. = fixes().map(|(_, fix)| fix.outline.n_skipped_tests).sum() {
+        parts.push(format!(
+            "{} of the fix over --limit",
+            counted(n_tests, "test")
+        ));
     }
     if let n_commits @ 1.. = fixes().map(|(_, fix)| fix.outline.n_unread_commits).sum() {
         parts.push(format!("{} not read singly", counted(n_commits, "commit")));

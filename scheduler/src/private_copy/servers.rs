@@ -3,8 +3,8 @@
 //! No copy covers a server's data. Today's tests may use it as they do under `cargo test`. But old code or another feature
 //! may choose another database there, such as the developer's own, and a script that is not due may reset that.
 
-use std::collections::BTreeSet;
-use std::fs::File;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
 use std::io::{BufRead, BufReader, ErrorKind};
 use std::net::{SocketAddr, UdpSocket};
 use std::os::unix::net::UnixDatagram;
@@ -16,6 +16,7 @@ use crate::private_folder::{CopyRequest, ServerAccess};
 const SYSTEM_SOCKETS: [&str; 4] = ["/run/dbus", "/run/nscd", "/run/systemd", "/var/lib/sss"];
 /// The ports at which a build script downloads, or finds sccache.
 const BUILD_PORTS: [u16; 4] = [22, 80, 443, 4226];
+const PACKAGE_VARIABLE: &str = "CARGO_MANIFEST_DIR";
 /// The state of a listening socket in the kernel's tables (proc_net(5)).
 const LISTENING: &str = "0A";
 
@@ -70,24 +71,41 @@ impl Servers {
         let Some(downloads) = &self.downloads else {
             return true;
         };
-        let variables = std::fs::read(format!("/proc/{process}/environ")).unwrap_or_default();
-        let variables = String::from_utf8_lossy(&variables);
-        let mut variables = variables.split('\0').filter_map(|it| it.split_once('='));
+        // Cargo gives `NUM_JOBS` only to a script, which may start its programs without any variable.
+        let mut lineage =
+            std::iter::successors(Some(process), |child| parent_of(*child)).map(variables_of);
+        let Some(script) = lineage.find(|variables| {
+            variables.contains_key("NUM_JOBS") && variables.contains_key(PACKAGE_VARIABLE)
+        }) else {
+            return false;
+        };
         let is_proxy = |port: u16| {
-            let mut proxies = variables
-                .clone()
+            let mut proxies = script
+                .iter()
                 .filter(|(name, _)| name.to_lowercase().ends_with("_proxy"));
             proxies.any(|(_, url)| url.trim_end_matches('/').ends_with(&format!(":{port}")))
         };
-        let is_users = |package: &str| {
-            let package = Path::new(package).canonicalize().unwrap_or_default();
-            !downloads.iter().any(|folder| package.starts_with(folder))
-        };
-        // Cargo gives `NUM_JOBS` only to a script, whose programs inherit it.
+        let package = Path::new(&script[PACKAGE_VARIABLE])
+            .canonicalize()
+            .unwrap_or_default();
         !port.is_some_and(|port| BUILD_PORTS.contains(&port) || is_proxy(port))
-            && variables.clone().any(|(name, _)| name == "NUM_JOBS")
-            && variables.any(|(name, value)| name == "CARGO_MANIFEST_DIR" && is_users(value))
+            && !downloads.iter().any(|folder| package.starts_with(folder))
     }
+}
+
+fn parent_of(process: i32) -> Option<i32> {
+    let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
+    let parent = status.lines().find_map(|line| line.strip_prefix("PPid:"))?;
+    parent.trim().parse().ok()
+}
+
+fn variables_of(process: i32) -> BTreeMap<String, String> {
+    let bytes = fs::read(format!("/proc/{process}/environ")).unwrap_or_default();
+    let text = String::from_utf8_lossy(&bytes);
+    let pairs = text.split('\0').filter_map(|entry| entry.split_once('='));
+    pairs
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
 }
 
 fn listeners() -> BTreeSet<(u16, u64)> {

@@ -83,7 +83,11 @@ impl<'a> Lock<'a> {
             let is_shared = |one: &LockClass, other: &LockClass| {
                 is_static(one) && workspace.is_pointed_to(other)
             };
-            workspace.declares_lock(own)
+            // The element of `[&self.lock]` is named after that lock.
+            let is_element = |one: &LockClass, other: &LockClass| matches!(one, LockClass::Element(of) if **of == *other);
+            !is_element(own, other)
+                && !is_element(other, own)
+                && workspace.declares_lock(own)
                 && workspace.declares_lock(other)
                 && !is_shared(own, other)
                 && !is_shared(other, own)

@@ -1,0 +1,71 @@
+//! Tests that an audit is not `ok` about what it could not see.
+
+use super::audit_subject::one_command;
+use super::harness::Scratch;
+
+const LOCK: &str = "let mut shelf = self.shelf.lock().unwrap();";
+const OLD: &str = "if !self.is_full() {";
+const NEW: &str = "if shelf.len() < 100 {";
+
+fn depot(lock: &str, condition: &str) -> String {
+    format!(
+        "pub struct Depot {{ shelf: std::sync::Mutex<Vec<u32>>, spare: std::sync::Mutex<Vec<u32>> }}
+        impl Depot {{
+            pub fn restock(&self) {{
+                {lock}
+                {condition}
+                    println!();
+                }}
+            }}
+            pub fn is_full(&self) -> bool {{ self.shelf.lock().unwrap().len() >= 100 }}
+        }}"
+    )
+}
+
+fn with_bug(name: &str) -> Scratch {
+    let scratch = Scratch::new(&format!("open-points-{name}"));
+    scratch.package(&depot(LOCK, OLD)).commit();
+    scratch
+}
+
+#[test]
+fn a_lock_that_is_taken_through_an_array_is_not_proven_free() {
+    let scratch = with_bug("array");
+    let through_array =
+        "let all: Vec<_> = [&self.shelf].iter().map(|it| it.lock().unwrap()).collect();";
+    scratch.package(&depot(through_array, OLD)).commit();
+    one_command(&scratch, "HEAD", &[]).assert_exit(4, "the fix could not be verified");
+}
+
+#[test]
+fn a_claimed_line_may_return_only_while_the_claim_has_no_new_doubt() {
+    let scratch = with_bug("claimed-line");
+    scratch.package(&depot(LOCK, NEW)).commit();
+    one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(0, "audit result: ok");
+    let later = |lock: &str| scratch.package(&depot(lock, OLD)).run(&["audit", "out"]);
+
+    later(&format!("{LOCK} drop(shelf);")).assert_exit(0, "has been edited");
+    let hidden = "let [shelf, spare] = [&self.shelf, &self.spare].map(|it| it.lock().unwrap());";
+    later(hidden).assert_exit(3, "a line from before the fix again");
+}
+
+#[test]
+fn a_range_says_that_a_shallow_clone_lacks_a_part_of_it() {
+    let scratch = with_bug("shallow");
+    let git = |words: &str| scratch.git(&Vec::from_iter(words.split(' ')));
+    git("tag start");
+    git("checkout -q -b side");
+    for number in 0..4 {
+        scratch.write("notes.md", number.to_string()).commit();
+    }
+    git("checkout -q -");
+    scratch.package(&depot(LOCK, NEW)).commit();
+    git("merge -q --no-ff side -m merge");
+    one_command(&scratch, "start..HEAD", &[]).assert_exit(0, "audit result: ok");
+
+    let end = git("rev-parse side~1");
+    scratch.write(".git/shallow", format!("{}\n", end.trim()));
+    one_command(&scratch, "start..HEAD", &[])
+        .assert_exit(0, "not verified (1 commit not read singly)")
+        .assert_exit(0, "git fetch --unshallow");
+}
