@@ -69,3 +69,32 @@ fn a_range_says_that_a_shallow_clone_lacks_a_part_of_it() {
         .assert_exit(0, "not verified (1 commit not read singly)")
         .assert_exit(0, "git fetch --unshallow");
 }
+
+#[test]
+fn a_cycle_that_one_of_its_functions_only_hides_is_not_verified_in_the_other() {
+    let bank = |locks: &str| {
+        format!(
+            "pub struct Bank {{ accounts: std::sync::Mutex<Vec<u32>>, log: std::sync::Mutex<Vec<u32>> }}
+            impl Bank {{
+                pub fn pay(&self, n: u32) {{
+                    let mut accounts = self.accounts.lock().unwrap();
+                    accounts.push(n);
+                    self.log.lock().unwrap().push(n);
+                }}
+                pub fn report(&self) -> usize {{
+                    {locks}
+                    log.len() + accounts.len()
+                }}
+            }}"
+        )
+    };
+    let scratch = Scratch::new("open-points-cycle");
+    let singly =
+        "let log = self.log.lock().unwrap();\nlet accounts = self.accounts.lock().unwrap();";
+    scratch.package(&bank(singly)).commit();
+    let hidden = "let [log, accounts] = [&self.log, &self.accounts].map(|it| it.lock().unwrap());";
+    scratch.package(&bank(hidden)).commit();
+    one_command(&scratch, "HEAD", &[])
+        .assert_exit(4, "the fix could not be verified")
+        .assert_exit(4, "the change may only hide it");
+}

@@ -9,6 +9,7 @@ mod audit_formats;
 mod audit_from_fix;
 mod audit_new;
 mod audit_open_points;
+mod audit_operations;
 mod audit_records;
 mod audit_returns;
 mod audit_routes;

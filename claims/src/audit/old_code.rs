@@ -47,7 +47,8 @@ pub(super) fn outranks(result: &ClaimResult, edit: &Watched) -> bool {
     let steps = controls
         .filter_map(|run| run.story.as_ref())
         .flat_map(|story| &story.steps);
-    is_piece && is_proven
+    // A proof may be about another bug of the function.
+    is_piece && is_proven && !edit.has_old_operations
         || steps
             .flat_map(|step| &step.calls)
             .any(|site| watch.has_site(site))

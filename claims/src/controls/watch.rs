@@ -36,6 +36,8 @@ pub struct Watched {
     pub is_line_claimed: bool,
     /// The old operations on an object, if they are back in other words.
     pub returned_operations: Option<Evidence>,
+    /// `true` if an object is used as before the fix, whatever has shown that the old code is back.
+    pub has_old_operations: bool,
     /// A finding like one that the fix has removed, if that alone fails the audit.
     pub returned_bug: Option<Evidence>,
 }
@@ -158,26 +160,34 @@ impl Watched {
             returned_line: None,
             is_line_claimed: false,
             returned_operations: None,
+            has_old_operations: false,
             returned_bug: None,
         };
+        // The operations may be back in a callee, while the function itself is in place.
+        let operations = watch.returned_operations(workspace, state != WatchState::InPlace);
+        watched.has_old_operations = operations.is_some();
         if state == WatchState::Edited || (found.is_none() && state != WatchState::InPlace) {
-            watched.look_for_parts(workspace);
+            watched.look_for_line(workspace);
+        }
+        if let Some(evidence) =
+            operations.filter(|_| watched.state != WatchState::OldCode || watched.is_line_claimed)
+        {
+            watched.state = WatchState::OldCode;
+            watched.place = Some(evidence.primary.clone());
+            (watched.returned_line, watched.is_line_claimed) = (None, false);
+            watched.returned_operations = Some(evidence);
         }
         watched
     }
 
-    /// Notices that a changed function has a line or the operations of the old one.
-    fn look_for_parts(&mut self, workspace: &Workspace) {
+    /// Notices that a changed function has a line of the old one.
+    fn look_for_line(&mut self, workspace: &Workspace) {
         if let Some((line, function)) = self.watch.returned_line(workspace) {
             let first = line.code.lines().next();
             self.state = WatchState::OldCode;
             self.place = Some(place_of_line(workspace, function, first));
             self.is_line_claimed = line.is_claimed;
             self.returned_line = Some(line.code.replace('\n', " "));
-        } else if let Some(evidence) = self.watch.returned_operations(workspace) {
-            self.state = WatchState::OldCode;
-            self.place = Some(evidence.primary.clone());
-            self.returned_operations = Some(evidence);
         }
     }
 }

@@ -13,7 +13,7 @@ use super::watch::place_of_line;
 use crate::base::callee::bare_name;
 use crate::base::evidence::Evidence;
 use crate::base::words::{tokens, words};
-use crate::events::{Event, Role, TASK, Trace};
+use crate::events::{Event, LOOP, Role, TASK, Trace};
 use crate::manifest::{Watch, WatchedObject};
 use crate::{Place, QualifierKey};
 
@@ -37,12 +37,19 @@ impl WatchedObject {
             return Vec::new();
         }
         let mut objects = Vec::new();
-        for name in own_objects(&old).union(&own_objects(&new)) {
+        // The code of a helper that the fix adds is the function's own.
+        let is_added = |event: Event<'_, '_>| {
+            event.depth() == 0 || before.find_functions(&event.node().body().item).is_empty()
+        };
+        let own = objects_of(&old, &|event| is_watched(event) && event.depth() == 0);
+        for name in own.union(&objects_of(&new, &|event| {
+            is_watched(event) && is_added(event)
+        })) {
             let versions = |has_orderings: bool| {
                 let [old, new] = [&old, &new].map(|trace| operations(trace, name, has_orderings));
                 [old, new].map(|operations| Vec::from_iter(operations.into_keys()))
             };
-            let was_locked = is_locked(&old, name);
+            let (was_locked, was_repeated) = (is_locked(&old, name), is_repeated(&old, name));
             let [old, new] = [false, true]
                 .map(versions)
                 .into_iter()
@@ -56,10 +63,11 @@ impl WatchedObject {
                 n_gained: 0,
                 n_cures: 0,
                 was_locked,
+                was_repeated,
             });
         }
 
-        let signals = own_signals(&new);
+        let signals = objects_of(&new, &|event| is_signal(event) && is_added(event));
         // A counter or a read comes and goes for many reasons, unless it takes the place of another operation.
         objects.retain(|it| {
             it.gained().next().is_some()
@@ -93,8 +101,8 @@ impl WatchedObject {
         let is_as_before = today.keys().all(|it| self.old.contains(it))
             && self.lost().all(|it| today.contains_key(it));
         // A lock around an atomic may do what the fix did, and so may the end of one around a blocking call.
-        let may_be_cured =
-            self.lost().next().is_some() && is_locked(&trace, &self.name) != self.was_locked;
+        let may_be_cured = self.lost().next().is_some()
+            && (is_locked(&trace, &self.name) != self.was_locked || self.is_retried(&trace));
         if trace.is_cut || !is_as_before || may_be_cured || self.count_cures(&trace) > self.n_cures
         {
             return None;
@@ -103,7 +111,8 @@ impl WatchedObject {
             return Some(today[lost].clone());
         }
         // One way to wake is as good as another. The signal may have moved to a caller, or the object may have a new name.
-        let is_gone = !own_signals(&trace).contains(&self.name)
+        let is_own_signal = |event: Event<'_, '_>| is_signal(event) && event.depth() == 0;
+        let is_gone = !objects_of(&trace, &is_own_signal).contains(&self.name)
             && !self.is_passed_on(&trace)
             && !self.is_signalled_from(workspace, function)
             && (self.has_less_of_gained(workspace) || !self.is_in_caller(workspace, function))
@@ -200,6 +209,18 @@ impl WatchedObject {
                 .all(gives)
     }
 
+    /// Returns `true` if the lost operations wait or send, and a new loop repeats them until they succeed.
+    fn is_retried(&self, trace: &Trace<'_>) -> bool {
+        let is_lost = |event: &Event<'_, '_>| {
+            is_on(*event, &self.name) && self.lost().any(|it| *it == event.name().operation)
+        };
+        let events = Vec::from_iter(trace.events().filter(is_lost));
+        let retries = |event: &Event<'_, '_>| {
+            event.role().is_signal() && event.has(&QualifierKey::Inside.of(LOOP))
+        };
+        !self.was_repeated && !events.is_empty() && events.iter().all(retries)
+    }
+
     /// Returns `true` if a function has all that the fix added in place of a write, so that an old `load` is only a fast path.
     fn only_reads_first(&self, trace: &Trace<'_>) -> bool {
         let today = operations(trace, &self.name, false);
@@ -210,10 +231,9 @@ impl WatchedObject {
             && self.gained().all(|it| today.contains_key(it))
     }
 
-    /// Returns `true` if the operations that some old code has on the object are all of a kind that a cure may need.
-    fn may_be_cured_in(&self, code: &str) -> bool {
-        let writes = |word: &str| word != LOAD && self.old.iter().any(|it| it == word);
-        words(code).any(|word| word == bare_name(&self.name)) && !words(code).any(writes)
+    /// Returns `true` if some code has an old operation that no cure needs.
+    fn is_written_in(&self, code: &str) -> bool {
+        words(code).any(|word| word != LOAD && self.old.iter().any(|it| it == word))
     }
 
     fn has_less_of_gained(&self, workspace: &Workspace) -> bool {
@@ -255,12 +275,18 @@ impl WatchedObject {
 
 impl Watch {
     /// Returns the evidence that an object is used as it was before the fix.
-    pub(crate) fn returned_operations(&self, workspace: &Workspace) -> Option<Evidence> {
+    pub(crate) fn returned_operations(
+        &self,
+        workspace: &Workspace,
+        has_changed: bool,
+    ) -> Option<Evidence> {
+        self.objects.first()?;
         let functions = self.functions(workspace);
         self.objects.iter().find_map(|object| {
             let place = match functions[..] {
                 [only] if self.lookalikes.is_empty() => object.returned_in(workspace, only),
-                _ => object.returned_anywhere(workspace, &self.file),
+                _ if has_changed => object.returned_anywhere(workspace, &self.file),
+                _ => None,
             }?;
             let [lost, gained] = [
                 Vec::from_iter(object.lost()),
@@ -290,10 +316,13 @@ impl Watch {
         code: &str,
     ) -> bool {
         let trees = workspace.trees();
-        let mut named = self.objects.iter().filter(|it| it.may_be_cured_in(code));
+        let mut named =
+            (self.objects.iter()).filter(|it| words(code).any(|word| word == bare_name(&it.name)));
         named.any(|object| {
             let trace = Trace::of(&trees, function);
-            object.count_cures(&trace) > object.n_cures || object.only_reads_first(&trace)
+            let is_needed =
+                object.count_cures(&trace) > object.n_cures || object.only_reads_first(&trace);
+            (is_needed && !object.is_written_in(code)) || object.is_retried(&trace)
         })
     }
 }
@@ -310,22 +339,24 @@ fn is_on(event: Event<'_, '_>, object: &str) -> bool {
         && !event.has(&QualifierKey::Inside.of(TASK))
 }
 
-/// Returns the objects that a function uses in its own code.
-fn own_objects(trace: &Trace<'_>) -> BTreeSet<String> {
-    objects(trace, &is_watched)
+/// Returns `true` for an event that ends a wait of other code, or waits for its end.
+fn is_signal(event: Event<'_, '_>) -> bool {
+    event.role() >= Role::Send
 }
 
-/// Returns those on which it ends a wait of other code.
-fn own_signals(trace: &Trace<'_>) -> BTreeSet<String> {
-    objects(trace, &|event| event.role() >= Role::Send)
-}
-
-fn objects(trace: &Trace<'_>, counts: &dyn Fn(Event<'_, '_>) -> bool) -> BTreeSet<String> {
-    let own = trace
+fn objects_of(trace: &Trace<'_>, counts: &dyn Fn(Event<'_, '_>) -> bool) -> BTreeSet<String> {
+    let events = trace
         .events()
-        .filter(|event| event.depth() == 0 && counts(*event));
-    own.filter_map(|event| Some(event.declared_object()?.to_owned()))
+        .filter(|event| event.declared_object().is_some() && counts(*event));
+    events
+        .filter_map(|event| Some(event.declared_object()?.to_owned()))
         .collect()
+}
+
+/// Returns `true` if an operation on an object is in a loop.
+fn is_repeated(trace: &Trace<'_>, object: &str) -> bool {
+    let mut events = trace.events().filter(|event| is_on(*event, object));
+    events.any(|event| event.has(&QualifierKey::Inside.of(LOOP)))
 }
 
 /// Returns `true` if all operations on an object are under a lock.

@@ -99,7 +99,7 @@ const SOURCES: [(Kind, Weight, Source); 7] = [
 /// Returns at most `limit` bugs, and adds a remark to `draft` for each suspect that is left out.
 pub(super) fn search(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -> Found {
     let (mut found, mut remarks) = (Found::default(), BTreeSet::new());
-    let mut hanging = BTreeSet::new();
+    let (mut hanging, mut hidden) = (BTreeSet::new(), Vec::new());
     for finding in change.added_deadlocks() {
         let at = Evidence::of_finding(change.after.workspace, finding).located();
         remarks.insert(format!(
@@ -180,13 +180,15 @@ pub(super) fn search(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -
                 Err(Rejection::Hidden(at)) => {
                     remarks.insert(format!("a bug that the change may only hide, at {at}"));
                     found.leave_open(path, &format!("the change may only hide it, at {at}"));
-                    found.unfixed.insert(suspect.function);
+                    found.unfixed.insert(suspect.function.clone());
+                    hidden.extend(suspect.is_cycle.then_some(suspect));
                 }
                 Err(_) => rejected.push(suspect.function),
             }
         }
     }
 
+    found.drop_bugs_of(&hidden, &claimed);
     draft.remarks.extend(
         remarks
             .iter()
@@ -209,6 +211,20 @@ fn remark_on_rejected(rejected: &[String], draft: &mut Draft) {
 }
 
 impl Found {
+    /// Withdraws the claims about cycles that are only hidden in another of their functions.
+    fn drop_bugs_of(&mut self, hidden: &[Suspect], claimed: &[(Suspect, usize)]) {
+        let is_hidden = |own: &Suspect| {
+            own.is_cycle && hidden.iter().any(|it| it.is_like(own, Weight::Warning))
+        };
+        let positions = claimed
+            .iter()
+            .filter(|(own, _)| is_hidden(own))
+            .map(|(_, idx)| *idx);
+        for idx in BTreeSet::from_iter(positions).into_iter().rev() {
+            self.bugs.remove(idx);
+        }
+    }
+
     fn leave_open(&mut self, function: &str, why: &str) {
         let text =
             format!("a bug in `{function}` is no longer found, but has no verdict, because {why}");

@@ -183,13 +183,6 @@ impl Session<'_> {
         let undo = by.undo().map(|undo| self.fix.as_control(undo));
         let claims = &mut self.fix.draft.claims;
         let position = host.unwrap_or(claims.len());
-        // The witness of a fix with one known bug is about that.
-        if let Some(outline) = self.fix.draft.fix.as_mut()
-            && claims.is_empty()
-            && outline.unsettled_bugs.len() == 1
-        {
-            outline.unsettled_bugs.clear();
-        }
         self.witnessed.insert(commit.id.clone(), position);
         if let Some(object) = object {
             self.raced.entry(position).or_insert(object);

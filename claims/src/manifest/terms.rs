@@ -107,6 +107,8 @@ pub struct WatchedObject {
     pub n_cures: usize,
     /// `true` if all of the old operations were under a lock.
     pub was_locked: bool,
+    /// `true` if one was in a loop.
+    pub was_repeated: bool,
 }
 
 /// A kind of finding that a fix has removed from a watched function.
@@ -427,6 +429,7 @@ fn read_object(entry: &Table<'_>) -> WatchedObject {
         n_lost: entry.count("old_places").unwrap_or(0),
         n_gained: entry.count("new_places").unwrap_or(0),
         n_cures: entry.count("cures").unwrap_or(0),
+        was_repeated: entry.flag("in_loop") == Some(true),
         was_locked: entry.flag("locked") == Some(true),
     };
     entry.reject_unknown_keys();

@@ -92,6 +92,7 @@ pub fn audit_watches(watches: &[Watch]) -> String {
             text += &format!("\n[[watch.object]]\n{}", key("name", &object.name));
             text += &(list("old", &object.old) + &list("new", &object.new));
             text.extend(object.was_locked.then_some("locked = true\n"));
+            text.extend(object.was_repeated.then_some("in_loop = true\n"));
             for (name, count) in [
                 ("old_places", object.n_lost),
                 ("new_places", object.n_gained),
