@@ -361,6 +361,8 @@ fn old_code_reaches_its_own_servers_and_no_others_unasked() {
                 let own = TcpListener::bind("127.0.0.1:0").unwrap();
                 let address = own.local_addr().unwrap();
                 TcpStream::connect(address).unwrap();
+                let child = format!("exec 3<>/dev/tcp/127.0.0.1/{{}}", address.port());
+                assert!(std::process::Command::new("bash").args(["-c", &child]).status().unwrap().success());
                 UdpSocket::bind("127.0.0.1:0").unwrap().connect("{0}").unwrap();
                 assert!(std::os::unix::net::UnixStream::connect("stale").is_err());
                 match std::env::var("WAY").unwrap().as_str() {{
@@ -415,6 +417,7 @@ fn a_script_reaches_a_server_only_in_the_users_build() {
     let package = Scratch::new("explore-script-server");
     let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     server.set_nonblocking(true).unwrap();
+    let address = server.local_addr().unwrap();
     let n_connections = || server.incoming().map_while(Result::ok).count();
     let script = format!(
         r#"fn main() {{
@@ -431,7 +434,12 @@ fn a_script_reaches_a_server_only_in_the_users_build() {
     package.write("build.rs", script);
     package.package(&source(0)).commit();
     package.package(&source(1)).commit();
-    let run = |command: &str| bash(&package, &format!("unset CARGO_TARGET_DIR CI; {command}"));
+    let run = |command: &str| {
+        bash(
+            &package,
+            &format!("unset CARGO_TARGET_DIR CI; export NO_PROXY={address}; {command}"),
+        )
+    };
 
     run(r#"cargo test && "$TOOL" test --explore"#).assert_exit(0, "1 passed");
     assert_eq!(n_connections(), 1);
@@ -455,6 +463,22 @@ fn a_script_reaches_a_server_only_in_the_users_build() {
         run(r#""$TOOL" audit"#).assert_exit(4, "a build script was stopped");
         assert_eq!(n_connections(), 0);
     }
+
+    // A step that the copy stops would be repeated without one.
+    let unprivate = package.read("build.rs").replace(
+        "let own =",
+        r#"std::os::unix::fs::chroot("missing").ok(); let own ="#,
+    );
+    package
+        .write("build.rs", unprivate)
+        .package(&source(0))
+        .commit();
+    package.package(&source(1)).commit();
+    run("cargo test").assert_exit(0, "1 passed");
+    n_connections();
+    let draft = r#""$TOOL" audit --from-fix HEAD --test answers"#;
+    run(draft).assert_exit(4, "your build scripts were not run");
+    assert_eq!(n_connections(), 0);
 }
 
 #[test]

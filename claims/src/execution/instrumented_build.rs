@@ -1,6 +1,6 @@
 //! Builds tests for the scheduler, in the directory that `test --explore` uses too.
 
-use interlock_model_runner::internal::{OrdinaryBuild, instrument_in, take_stopped_build};
+use interlock_model_runner::internal::{OrdinaryBuild, instrument_in};
 use interlock_model_runner::{
     BuildError, FoundModel, Instrumentation, Overlay, OverlayRequest, Suite, TestTarget,
     can_instrument, discover,
@@ -58,7 +58,7 @@ pub(super) fn build(site: &Site, target: &TestTarget) -> Result<(Overlay, Vec<Fo
         Ok(found) => Ok((overlay, found.models)),
         Err(BuildError::Failed { status, .. }) => Err(NoRun::Unbuilt(format!(
             "failed to build the tests ({arguments}): {}",
-            take_stopped_build(&site.workspace.root)
+            site.stopped_build()
                 .unwrap_or(format!("cargo ended with {status}"))
         ))),
         Err(error) => {

@@ -440,6 +440,15 @@ impl Site {
         Ok(private)
     }
 
+    /// Returns the reason why the tool has stopped the last build, if it has. A draft would only say that it has failed.
+    pub(super) fn stopped_build(&self) -> Option<String> {
+        let reason = interlock_model_runner::internal::take_stopped_build(&self.workspace.root)?;
+        if self.is_drafting {
+            self.say(&format!("note: {reason}"));
+        }
+        Some(reason)
+    }
+
     fn load(root: &Path, options: RunnerOptions, target: Option<PathBuf>) -> Result<Site, String> {
         let mut workspace = ModelWorkspace::load(Some(&root.join("Cargo.toml")))
             .map_err(|error| error.to_string())?;

@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use interlock_model_runner::internal::ordinary_cargo_test;
-use interlock_model_runner::internal::take_stopped_build;
 use interlock_model_runner::{RunOptions, TestBinaries, TestTarget, TestVerdict};
 
 use super::runner::Site;
@@ -330,7 +329,7 @@ fn build(site: &Site, target: &TestTarget, kind: BuildKind) -> Result<Built, Str
         }
     };
     let binaries = build_binaries(site, target, recording.as_deref())
-        .map_err(|error| take_stopped_build(&site.workspace.root).unwrap_or(error.to_string()))
+        .map_err(|error| site.stopped_build().unwrap_or(error.to_string()))
         .map_err(|why| format!("failed to build the tests ({arguments}): {why}"))?;
     Ok(Built {
         binaries,

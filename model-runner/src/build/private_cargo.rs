@@ -23,6 +23,8 @@ use crate::suite::test_target::TestTarget;
 
 /// The first argument with which this command runs cargo on a private copy.
 pub(super) const CARGO_ARGUMENT: &str = "--interlock-private-cargo";
+/// The variable which tells it that one of the user's packages has a build script.
+const SCRIPTS_VARIABLE: &str = "INTERLOCK_HAS_SCRIPTS";
 
 impl ModelWorkspace {
     /// Lets this workspace's builds change only the tool's directory `folder` and temporary copies, wherever
@@ -97,6 +99,12 @@ impl ModelWorkspace {
             return cargo;
         };
         let mut launcher = Command::new(&private.wrapper);
+        let mut targets = self.packages.iter().flat_map(|package| &package.targets);
+        launcher.envs(
+            targets
+                .any(Target::is_custom_build)
+                .then_some((SCRIPTS_VARIABLE, "1")),
+        );
         launcher
             .arg(CARGO_ARGUMENT)
             .args([&private.folder, &private.scheduler]);
@@ -131,6 +139,9 @@ pub(super) fn run(words: &[OsString]) -> io::Result<ExitStatus> {
         Step::Ended { result, .. } => Ok(result),
         Step::UsesServer(error) => Err(error),
         Step::NotPrivate(reason) => {
+            if std::env::var_os(SCRIPTS_VARIABLE).is_some() {
+                private_step::check_unguarded_script(&reason)?;
+            }
             private_step::run_read_only(folder, &mut cargo, &reason, Command::status)
         }
     }

@@ -168,6 +168,23 @@ pub(super) fn run_read_only(
     Ok(status)
 }
 
+/// Fails unless one of the user's scripts may run without a private copy, where nothing keeps it from their servers.
+pub(super) fn check_unguarded_script(reason: &str) -> io::Result<()> {
+    if may_use_servers() {
+        return Ok(());
+    }
+    let text = format!(
+        "your build scripts were not run, because nothing would keep them from your servers: {reason}; set {REAL_FILES_VARIABLE}=1 to allow that"
+    );
+    note_stopped_build(&text)?;
+    Err(io::Error::other(text))
+}
+
+/// Returns `true` if the user allows all servers. Those of a CI job are made for it, and its audits need them.
+pub(crate) fn may_use_servers() -> bool {
+    may_use_real_files() || std::env::var_os("CI").is_some()
+}
+
 /// Returns `true` if the user has set [`REAL_FILES_VARIABLE`].
 pub(crate) fn may_use_real_files() -> bool {
     std::env::var_os(REAL_FILES_VARIABLE).is_some_and(|value| value == "1")

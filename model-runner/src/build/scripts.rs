@@ -13,6 +13,7 @@ use super::invocation::Invocation;
 use super::private_step::{self, SCHEDULER_VARIABLE, Step, USERS_BUILD_VARIABLE};
 use super::wrapper::FOLDER_VARIABLE;
 use super::{generated_files, mirror};
+use crate::process::temporary_copy::temporary_copy_around;
 
 /// The first argument with which a stub starts this command.
 pub(super) const STUB_ARGUMENT: &str = "--interlock-build-script";
@@ -137,6 +138,9 @@ pub(super) fn run(folder: &Path, stub: &Path) -> io::Result<ExitStatus> {
     };
     if let Some(out_dir) = ordinary_out_dir(folder, &package) {
         return repeat_ordinary_run(folder, &out_dir);
+    }
+    if temporary_copy_around(&package).is_some() {
+        private_step::check_unguarded_script(&reason)?;
     }
     expire_with_users_build()?;
     private_step::run_read_only(folder, &mut script, &reason, Command::status)

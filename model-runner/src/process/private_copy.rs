@@ -17,7 +17,7 @@ use super::private_folder::{
     ServerAccess, remove_all,
 };
 use super::temporary_copy::{TEMPORARY_COPY_MARKER, temporary_copy_around};
-use crate::build::private_step::may_use_real_files;
+use crate::build::private_step::may_use_servers;
 use crate::protocol::exploration::{Exploration, WriteBack};
 
 /// The directory of the processes' folders, in that of the build.
@@ -243,9 +243,9 @@ impl PrivateCopy {
     }
 }
 
-/// Returns `access`, unless the user allows all servers. Those of a CI job are made for it, and its audits need them.
+/// Returns `access`, unless the user allows all servers.
 fn unless_allowed(access: ServerAccess) -> ServerAccess {
-    match may_use_real_files() || std::env::var_os("CI").is_some() {
+    match may_use_servers() {
         true => ServerAccess::Open,
         false => access,
     }

@@ -264,6 +264,11 @@ impl PrivateCopy {
         self.uses_server
     }
 
+    /// Counts a process among those of the execution, although it may never name a file.
+    pub(crate) fn note_process(&mut self, process: i32) {
+        self.processes.insert(process);
+    }
+
     /// Stops a thread that is about to connect this socket to a server which it may not use.
     pub(crate) fn check_peer(
         &self,
@@ -271,7 +276,8 @@ impl PrivateCopy {
         peer: SocketAddr,
     ) -> Result<(), Refusal> {
         let is_closed = |servers: &Servers| {
-            crate::sys::files::is_tcp_socket(thread, socket) && servers.have_address(thread, peer)
+            crate::sys::files::is_tcp_socket(thread, socket)
+                && servers.have_address((thread, &self.processes), peer)
         };
         match self.closed_servers.as_ref().is_some_and(is_closed) {
             true => Err(Refusal::Stop(Stop::Server(peer.to_string()))),

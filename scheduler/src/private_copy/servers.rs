@@ -14,16 +14,16 @@ use crate::private_folder::{CopyRequest, ServerAccess};
 
 /// The sockets of the system's services for names and logs, which the C library uses unasked.
 const SYSTEM_SOCKETS: [&str; 4] = ["/run/dbus", "/run/nscd", "/run/systemd", "/var/lib/sss"];
-/// The ports at which a build script downloads, or finds sccache.
-const BUILD_PORTS: [u16; 4] = [22, 80, 443, 4226];
+/// The ports of other machines from which a build script downloads.
+const DOWNLOAD_PORTS: [u16; 3] = [22, 80, 443];
+const SCCACHE_PORT: u16 = 4226;
+const PROXY_VARIABLES: [&str; 3] = ["all_proxy", "http_proxy", "https_proxy"];
 const PACKAGE_VARIABLE: &str = "CARGO_MANIFEST_DIR";
 /// The state of a listening socket in the kernel's tables (proc_net(5)).
 const LISTENING: &str = "0A";
 
 /// The servers of this machine.
 pub(super) struct Servers {
-    /// The sockets that listened before the run began, each as its port and inode.
-    listeners: BTreeSet<(u16, u64)>,
     /// In a step of a build, where only scripts are concerned: the directories of the packages that cargo has downloaded.
     downloads: Option<Vec<PathBuf>>,
 }
@@ -39,22 +39,30 @@ impl Servers {
                 Some(request.caches.iter().filter(is_download).cloned().collect())
             }
         };
-        Some(Servers {
-            listeners: listeners(),
-            downloads,
-        })
+        Some(Servers { downloads })
     }
 
-    /// Returns `true` if a process's connection by TCP may reach a program that was not started for it.
-    pub(super) fn have_address(&self, process: i32, address: SocketAddr) -> bool {
-        let has_port = |(port, _): &(u16, u64)| *port == address.port();
+    /// Returns `true` if a process's connection by TCP may reach a program that is none of the run's `processes`.
+    pub(super) fn have_address(
+        &self,
+        (process, processes): (i32, &BTreeSet<i32>),
+        address: SocketAddr,
+    ) -> bool {
         // Only an address of this machine can be bound.
         let is_remote = !address.ip().is_loopback() && UdpSocket::bind((address.ip(), 0)).is_err();
-        // The listener may have been that of another test, which has ended since.
-        let is_server = is_remote
-            || (self.listeners.iter().any(has_port)
-                && self.listeners.intersection(&listeners()).any(has_port));
-        is_server && self.concern(process, Some(address.port()))
+        let has_other_listener = || {
+            let mut others = listeners(address.port());
+            for own in [process].iter().chain(processes) {
+                if others.is_empty() {
+                    break;
+                }
+                others = &others - &sockets_of(*own);
+            }
+            // The run may have closed its own listener meanwhile.
+            !others.is_empty() && !others.is_disjoint(&listeners(address.port()))
+        };
+        self.concern(process, Some((address.port(), is_remote)))
+            && (is_remote || has_other_listener())
     }
 
     /// Returns `true` if one of the user's Unix sockets may lead to data.
@@ -67,7 +75,8 @@ impl Servers {
     }
 
     /// Returns `false` for a download, and for cargo and the compiler, whose macros may check queries against a database.
-    fn concern(&self, process: i32, port: Option<u16>) -> bool {
+    /// `peer` is the port, and whether that is on another machine.
+    fn concern(&self, process: i32, peer: Option<(u16, bool)>) -> bool {
         let Some(downloads) = &self.downloads else {
             return true;
         };
@@ -79,16 +88,27 @@ impl Servers {
         }) else {
             return false;
         };
-        let is_proxy = |port: u16| {
+        let is_download = |(port, is_remote): (u16, bool)| {
             let mut proxies = script
                 .iter()
-                .filter(|(name, _)| name.to_lowercase().ends_with("_proxy"));
-            proxies.any(|(_, url)| url.trim_end_matches('/').ends_with(&format!(":{port}")))
+                .filter(|(name, _)| PROXY_VARIABLES.contains(&&*name.to_lowercase()));
+            let is_proxy = |(_, url): (&String, &String)| {
+                let is_local = ["localhost:", "127.0.0.1:", "[::1]:"]
+                    .iter()
+                    .any(|host| url.contains(host));
+                is_local != is_remote && url.trim_end_matches('/').ends_with(&format!(":{port}"))
+            };
+            let is_usual = if is_remote {
+                DOWNLOAD_PORTS.contains(&port)
+            } else {
+                port == SCCACHE_PORT
+            };
+            is_usual || proxies.any(is_proxy)
         };
         let package = Path::new(&script[PACKAGE_VARIABLE])
             .canonicalize()
             .unwrap_or_default();
-        !port.is_some_and(|port| BUILD_PORTS.contains(&port) || is_proxy(port))
+        !peer.is_some_and(is_download)
             && !downloads.iter().any(|folder| package.starts_with(folder))
     }
 }
@@ -108,7 +128,25 @@ fn variables_of(process: i32) -> BTreeMap<String, String> {
         .collect()
 }
 
-fn listeners() -> BTreeSet<(u16, u64)> {
+/// Returns the inodes of the sockets that a process has open.
+fn sockets_of(process: i32) -> BTreeSet<u64> {
+    let descriptors = fs::read_dir(format!("/proc/{process}/fd"))
+        .into_iter()
+        .flatten()
+        .flatten();
+    let inode = |descriptor: fs::DirEntry| {
+        let name = descriptor.path().read_link().ok()?;
+        name.to_str()?
+            .strip_prefix("socket:[")?
+            .strip_suffix(']')?
+            .parse()
+            .ok()
+    };
+    descriptors.filter_map(inode).collect()
+}
+
+/// Returns the inodes of the sockets that listen on a port.
+fn listeners(port: u16) -> BTreeSet<u64> {
     let listener = |line: String| {
         let columns = Vec::from_iter(line.split_whitespace());
         let (_, port) = columns.get(1)?.rsplit_once(':')?;
@@ -126,5 +164,7 @@ fn listeners() -> BTreeSet<(u16, u64)> {
             .skip(1)
             .map_while(|line| listener(line.ok()?))
     };
-    tables.into_iter().flatten().flat_map(of_table).collect()
+    let all = tables.into_iter().flatten().flat_map(of_table);
+    all.filter_map(|(own, inode)| (own == port).then_some(inode))
+        .collect()
 }

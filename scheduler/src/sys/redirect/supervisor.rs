@@ -278,7 +278,10 @@ impl Supervisor {
                 Some(name) => Ok(vec![Some(name)]),
                 None => Err(Refusal::Errno(c::ENOENT)),
             },
-            Question::Trace(thread) => self.trace(Tracee(thread)).map(|()| Vec::new()),
+            Question::Trace(thread) => {
+                copy.note_process(message.process);
+                self.trace(Tracee(thread)).map(|()| Vec::new())
+            }
             Question::Untraceable(errno) => Err(Refusal::Stop(Stop::Unsupported(format!(
                 "starts a program, whose files cannot be kept private here: ptrace or seccomp gave {}",
                 io::Error::from_raw_os_error(errno)
