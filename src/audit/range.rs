@@ -79,13 +79,17 @@ impl<'a> Range<'a> {
             &["rev-list", "--max-parents=0", &format!("{parent}..{id}")],
         )
         .unwrap_or_default();
-        // The object of such a commit still names its parents.
+        // The object of such a commit still names its parents, which may be before the range.
+        let is_in_range = |commit: &str| {
+            git(repository, &["merge-base", "--is-ancestor", commit, parent]).is_none()
+        };
         let is_cut = |root: &&str| {
             let object = git(repository, &["cat-file", "commit", root]).unwrap_or_default();
-            object
+            let mut parents = object
                 .lines()
-                .nth(1)
-                .is_some_and(|line| line.starts_with("parent "))
+                .skip(1)
+                .map_while(|line| line.strip_prefix("parent "));
+            parents.any(is_in_range)
         };
         let remark = |root: &str| {
             format!(

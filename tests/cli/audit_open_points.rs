@@ -63,6 +63,12 @@ fn a_range_says_that_a_shallow_clone_lacks_a_part_of_it() {
     git("merge -q --no-ff side -m merge");
     one_command(&scratch, "start..HEAD", &[]).assert_exit(0, "audit result: ok");
 
+    scratch.write(
+        ".git/shallow",
+        format!("{}\n", git("rev-parse side~3").trim()),
+    );
+    one_command(&scratch, "start..HEAD", &[]).assert_exit(0, "audit result: ok");
+
     let end = git("rev-parse side~1");
     scratch.write(".git/shallow", format!("{}\n", end.trim()));
     one_command(&scratch, "start..HEAD", &[])
@@ -97,4 +103,16 @@ fn a_cycle_that_one_of_its_functions_only_hides_is_not_verified_in_the_other() {
     one_command(&scratch, "HEAD", &[])
         .assert_exit(4, "the fix could not be verified")
         .assert_exit(4, "the change may only hide it");
+
+    scratch
+        .package(&bank(hidden).replace("report", "summary"))
+        .commit();
+    let run = one_command(&scratch, "HEAD~2..HEAD", &[]);
+    assert!(
+        run.out
+            .contains("`sample::Bank::report` is no longer found")
+            && !run.out.contains("VERIFIED"),
+        "{}",
+        run.out
+    );
 }

@@ -80,6 +80,17 @@ fn a_lost_update_may_not_return_in_other_words_but_its_load_may() {
     let exchange =
         "if self.sold.compare_exchange(seen, seen + n, SeqCst, SeqCst).is_ok() { return n; }";
     later(&format!("loop {{\n{load}\n{exchange}\n}}")).assert_exit(0, "has been edited");
+    let renamed = till(
+        "add",
+        &format!("loop {{\nlet seen = self.sold.load(Acquire);\n{exchange}\n}}"),
+        "",
+    );
+    (scratch.package(&renamed).run(&["audit", "out"])).assert_exit(0, "not verified");
+    let reads = "static PRICES: std::sync::RwLock<u64> = std::sync::RwLock::new(1);\nlet price = PRICES.read().unwrap();";
+    later(&format!(
+        "{reads}\nself.sold.store(self.peek() + *price, Release);\n0"
+    ))
+    .assert_exit(3, "again");
 }
 
 #[test]

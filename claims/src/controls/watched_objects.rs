@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lints::Certainty;
 use interlock_source::internal::Behaviour;
-use interlock_source::{Function, Workspace};
+use interlock_source::{Function, Mode, Workspace};
 
 use super::watch::place_of_line;
 use crate::base::callee::bare_name;
@@ -74,7 +74,7 @@ impl WatchedObject {
                 && (it.lost().next().is_some() || signals.contains(&it.name))
         });
         for object in &mut objects {
-            object.n_lost = object.uses(after, object.lost()).len();
+            object.n_lost = object.uses(after, object.telling()).len();
             object.n_gained = object.uses(after, object.gained()).len();
             object.n_cures = object.count_cures(&new);
         }
@@ -83,6 +83,11 @@ impl WatchedObject {
 
     fn lost(&self) -> impl Iterator<Item = &String> {
         self.old.iter().filter(|it| !self.new.contains(it))
+    }
+
+    /// Returns the lost operations that tell of the bug wherever they are. Any function may read.
+    fn telling(&self) -> impl Iterator<Item = &String> {
+        self.lost().filter(|it| *it != LOAD)
     }
 
     fn gained(&self) -> impl Iterator<Item = &String> {
@@ -171,7 +176,7 @@ impl WatchedObject {
 
     /// Returns the place of an old operation, if the workspace as a whole has traded a new one for it.
     fn returned_anywhere(&self, workspace: &Workspace, file: &str) -> Option<Place> {
-        let mut places = self.uses(workspace, self.lost());
+        let mut places = self.uses(workspace, self.telling());
         places.sort_by_key(|place| place.file == file);
         (places.len() > self.n_lost && self.has_less_of_gained(workspace)).then(|| places.pop())?
     }
@@ -224,7 +229,7 @@ impl WatchedObject {
     /// Returns `true` if a function has all that the fix added in place of a write, so that an old `load` is only a fast path.
     fn only_reads_first(&self, trace: &Trace<'_>) -> bool {
         let today = operations(trace, &self.name, false);
-        let writes = Vec::from_iter(self.lost().filter(|it| *it != LOAD));
+        let writes = Vec::from_iter(self.telling());
         !self.has_orderings()
             && !writes.is_empty()
             && !writes.iter().any(|it| today.contains_key(*it))
@@ -359,10 +364,20 @@ fn is_repeated(trace: &Trace<'_>, object: &str) -> bool {
     events.any(|event| event.has(&QualifierKey::Inside.of(LOOP)))
 }
 
-/// Returns `true` if all operations on an object are under a lock.
+/// Returns `true` if all operations on an object are under a lock. A shared one does not protect an atomic.
 fn is_locked(trace: &Trace<'_>, object: &str) -> bool {
+    let is_shared = |event: Event<'_, '_>| {
+        event
+            .node()
+            .acquisition()
+            .is_some_and(|it| it.mode == Mode::Shared)
+    };
+    let may_be_shared = trace.events().any(is_shared);
     let mut events = trace.events().filter(|event| is_on(*event, object));
-    events.all(|event| event.qualifiers().any(|it| it.key == QualifierKey::Under))
+    events.all(|event| {
+        event.qualifiers().any(|it| it.key == QualifierKey::Under)
+            && (event.role().is_signal() || !may_be_shared)
+    })
 }
 
 fn operations(trace: &Trace<'_>, object: &str, has_orderings: bool) -> Operations {

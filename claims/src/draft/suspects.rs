@@ -28,6 +28,8 @@ use crate::{CheckKind, Method, QualifierKey};
 
 /// The number of suspects whose checks are tried.
 const N_SUSPECTS_MAX: usize = 200;
+/// The reason why no check tells the two versions of a function apart.
+const RENAMED: &str = "the change renames or moves that function";
 
 /// A bug that a change may have removed, with the claims that would rule it out.
 pub(super) struct Suspect {
@@ -131,8 +133,13 @@ pub(super) fn search(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -
                     "a bug in `{path}`, which the change renames or removes"
                 ));
                 if weight == Weight::Warning && change.adds_functions() {
-                    found.leave_open(path, "the change renames or moves that function");
+                    found.leave_open(path, RENAMED);
                 }
+                continue;
+            }
+            // The check of a cycle examines only this function, and the other may still close it.
+            if let Some(other) = change.renamed_party(&suspect) {
+                found.leave_open(&other, RENAMED);
                 continue;
             }
             let same = claimed
@@ -283,6 +290,24 @@ impl Change<'_, '_> {
             )
         });
         gone
+    }
+
+    /// Returns a function that has nested the locks of a suspected cycle, and may now have another path.
+    fn renamed_party(&self, suspect: &Suspect) -> Option<String> {
+        if !suspect.is_cycle || !self.adds_functions() {
+            return None;
+        }
+        let is_same = |cycle: &Finding| {
+            is_cycle(cycle) && suspect.locks.iter().all(|lock| cycle.locks.contains(lock))
+        };
+        let cycles = self.removed(LintGroup::Guards, is_same);
+        let mut items = cycles
+            .into_iter()
+            .flat_map(findings::places)
+            .map(|place| &place.item);
+        items
+            .find(|item| self.after.workspace.find_functions(item).is_empty())
+            .cloned()
     }
 
     /// Returns `true` if a missing function may have a successor.

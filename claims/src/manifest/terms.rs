@@ -99,7 +99,7 @@ pub struct WatchedObject {
     pub old: Vec<String>,
     /// Those after it.
     pub new: Vec<String>,
-    /// The number of places in the fixed workspace with an operation that only `old` has.
+    /// The number of places in the fixed workspace with an operation that only `old` has, except a plain `load`.
     pub n_lost: usize,
     /// The number with one that only `new` has.
     pub n_gained: usize,
