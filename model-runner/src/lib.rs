@@ -75,6 +75,7 @@ pub mod internal {
     pub use crate::collect::programs::OrdinaryBuild;
     pub use crate::discover::guidance::Guidance;
     pub use crate::process::interrupt::{catch_interrupt, is_interrupted};
+    pub use crate::process::late_builds::{guard_late_builds, unless_edited};
     pub use crate::process::notice::{FileNotice, on_file_notice};
     pub use crate::process::temporary_copy::{TEMPORARY_COPY_MARKER, take_stopped_build};
     pub use crate::protocol::abridge::StepRow;

@@ -508,3 +508,41 @@ pub(crate) fn run_in_user(top: &Scratch, command: &str) -> Run {
     let setup = "unset CARGO_TARGET_DIR CARGO_NET_OFFLINE; export CARGO_HOME=$PWD/home; cd user";
     bash(top, &format!("{setup}; {command}"))
 }
+
+#[test]
+fn no_ordinary_build_takes_up_an_edit_that_follows_the_first_test() {
+    let package = Scratch::new("explore-late-build");
+    let editor = TcpListener::bind("127.0.0.1:0").unwrap();
+    let test = format!(
+        r#"#[test] fn updates() {{
+            let _ = std::net::TcpStream::connect("{}").map(std::io::read_to_string);
+            std::fs::write("snapshot", "new").unwrap();
+        }}"#,
+        editor.local_addr().unwrap()
+    );
+    package
+        .package(&test)
+        .write("snapshot", "old")
+        .write("api", "mine");
+    let root = package.0.clone();
+    std::thread::spawn(move || {
+        let _first_execution = editor.accept().unwrap();
+        // Files are dated by a coarse clock.
+        std::thread::sleep(std::time::Duration::from_millis(50));
+        fs::write(
+            root.join("build.rs"),
+            r#"fn main() { std::fs::write("api", "generated").unwrap() }"#,
+        )
+        .unwrap();
+    });
+
+    bash(
+        &package,
+        r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore"#,
+    )
+    .assert_exit(0, "`build.rs` has changed since the tests began");
+    assert_eq!(
+        [package.read("api"), package.read("snapshot")],
+        ["mine", "old"]
+    );
+}

@@ -14,6 +14,7 @@ use cargo_metadata::{Artifact, PackageId};
 
 use super::wrapper::{FOLDER_VARIABLE, PROBE_VARIABLE, RUSTC};
 use super::{Products, build_in, cargo, generated_files, private_step, scripts};
+use crate::process::late_builds::unless_edited;
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::{LocalPackage, UsersBuild, UsersProducts};
@@ -170,7 +171,7 @@ impl UsersBuild {
             // Cargo has no `--no-run` for doctests. So rustdoc ends before it expands any macro.
             cargo.env("CARGO_ENCODED_RUSTDOCFLAGS", "--version");
         }
-        Products::of(cargo.args(&self.arguments).stderr(self.flags.stderr()))
+        unless_edited(|| Products::of(cargo.args(&self.arguments).stderr(self.flags.stderr())))
     }
 }
 

@@ -12,6 +12,7 @@ use cargo_metadata::{Artifact, CrateType, Target};
 
 use crate::build::{Products, TestBinary, cargo};
 use crate::discover::FoundModel;
+use crate::process::late_builds::unless_edited;
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::target_filter::TargetKind;
@@ -97,13 +98,16 @@ impl OrdinaryBuild<'_> {
             ..TestTarget::default()
         };
         let (folder, arguments) = self.workspace.ordinary_arguments(target, self.options);
-        let built = Products::of(
-            self.workspace
-                .launched(cargo(&folder))
-                .args(["test", "--no-run", &test.target_filter().to_string()])
-                .args(arguments)
-                .stderr(self.workspace.flags.stderr()),
-        )?;
+        let mut cargo = self.workspace.launched(cargo(&folder));
+        cargo
+            .args(["test", "--no-run", &test.target_filter().to_string()])
+            .args(arguments)
+            .stderr(self.workspace.flags.stderr());
+        let is_real = self.workspace.private_cargo.is_none() && !self.workspace.flags.is_copy;
+        let built = match is_real {
+            true => unless_edited(|| Products::of(&mut cargo))?,
+            false => Products::of(&mut cargo)?,
+        };
         match built.status.success() {
             true => Ok(built.artifacts),
             false => Err(io::Error::other(format!(

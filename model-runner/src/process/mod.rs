@@ -5,6 +5,7 @@ pub(crate) mod child;
 pub(crate) mod interrupt;
 #[cfg(unix)]
 mod journal;
+pub(crate) mod late_builds;
 pub(crate) mod notice;
 #[cfg_attr(not(unix), path = "no_private_copy.rs")]
 pub(crate) mod private_copy;

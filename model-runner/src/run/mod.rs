@@ -432,6 +432,7 @@ fn start(
     if is_interrupted() {
         return job.run.clone().cut_off(CutReason::Interrupted);
     }
+    crate::process::late_builds::note_test();
     let mut options = options.clone();
     options.budget = job.time_limit.unwrap_or(options.budget);
     if let Some(deadline) = job.deadline {

@@ -15,6 +15,7 @@ use crate::build::{TestBinary, cargo};
 use crate::discover::FoundModel;
 use crate::process::child::{self, Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
+use crate::process::late_builds::unless_edited;
 use crate::process::notice::{FileNotice, as_shown};
 use crate::process::private_copy::PrivateCopies;
 use crate::protocol::exploration::WriteBack;
@@ -152,7 +153,8 @@ impl LastRun<'_> {
             .arg("--no-run")
             .stdin(Stdio::null())
             .stdout(Stdio::null());
-        let is_built = binary.users_artifacts().is_some() || cargo.status()?.success();
+        let is_built =
+            binary.users_artifacts().is_some() || unless_edited(|| cargo.status())?.success();
         if is_interrupted() {
             return Ok(refused(INTERRUPTED));
         } else if !is_built {

@@ -178,6 +178,7 @@ impl ModelWorkspace {
         flags: CargoFlags,
     ) -> Result<ModelWorkspace, SuiteError> {
         let metadata: Metadata = flags.metadata_command(manifest).no_deps().exec()?;
+        crate::process::late_builds::note_workspace(&metadata);
         let target = tool_directory_of(&metadata);
         let mut default_members = Vec::new();
         if metadata.workspace_default_members.is_available() {
