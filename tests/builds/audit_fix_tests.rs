@@ -613,3 +613,28 @@ fn the_tests_of_a_fix_that_are_over_the_limit_stand_in_the_result() {
     one_command(&scratch, "HEAD", &["--limit=1"])
         .assert_exit(0, "not verified (1 test of the fix over --limit");
 }
+
+#[test]
+fn a_test_gives_the_verdict_on_a_function_that_its_fix_renames() {
+    let scratch = Scratch::with_warm_target("fix-renames");
+    let source = |name: &str, count: &str| {
+        format!(
+            "#[derive(Default)]
+pub struct Depot {{ shelf: std::sync::Mutex<Vec<u32>> }}
+impl Depot {{
+    pub fn count(&self) -> usize {{ self.shelf.lock().unwrap().len() }}
+    fn {name}(&self) -> usize {{
+        let shelf = self.shelf.lock().unwrap();
+        shelf.len() + {count}
+    }}
+    pub fn report(&self) -> usize {{ self.{name}() }}
+}}
+#[test]
+fn reports() {{ std::thread::spawn(|| Depot::default().report()).join().unwrap(); }}"
+        )
+    };
+    scratch.package(&source("twice", "self.count()")).commit();
+    scratch.package(&source("double", "shelf.len()")).commit();
+    one_command(&scratch, "HEAD", &["--no-run"]).assert_exit(0, "1 bug without a verdict");
+    one_command(&scratch, "HEAD", &["--test", "reports"]).assert_exit(0, "audit result: ok");
+}

@@ -115,4 +115,23 @@ fn a_cycle_that_one_of_its_functions_only_hides_is_not_verified_in_the_other() {
         "{}",
         run.out
     );
+
+    scratch.package(&bank(singly)).commit();
+    let ordered =
+        "let accounts = self.accounts.lock().unwrap();\nlet log = self.log.lock().unwrap();";
+    scratch
+        .package(&bank(ordered).replace("pay", "deposit"))
+        .commit();
+    one_command(&scratch, "HEAD", &[]).assert_exit(0, "audit result: ok\n");
+}
+
+#[test]
+fn a_range_judges_a_function_that_it_renames_and_then_fixes() {
+    let scratch = with_bug("renamed-first");
+    for condition in [OLD, NEW] {
+        scratch
+            .package(&depot(LOCK, condition).replace("restock", "refill"))
+            .commit();
+    }
+    one_command(&scratch, "HEAD~2..HEAD", &[]).assert_exit(0, "audit result: ok\n");
 }

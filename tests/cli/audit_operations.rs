@@ -352,3 +352,57 @@ fn an_old_wait_may_return_in_a_loop() {
         .run(&["audit", "out"])
         .assert_exit(0, "audit result");
 }
+
+#[test]
+fn an_added_lock_may_move_or_give_way_to_another_but_not_go() {
+    let lock = "let _one_at_a_time = self.open.lock().unwrap();";
+    let sell = |lock: &str, amount: &str, rest: &str| {
+        let body = format!("{lock}\nself.sold.store(self.peek() + {amount}, SeqCst);\nn");
+        till("sell", &body, rest)
+    };
+    let scratch = audited("added-lock", &sell("", "n", ""), &sell(lock, "n", ""));
+    let later = |source: String| scratch.package(&source).run(&["audit", "out"]);
+
+    later(sell("let twice = 2 * n;", "twice", "")).assert_exit(3, "`lock` on `Till::open`");
+    let caller = format!("pub fn sell_one(&self) {{ {lock} self.sell(1); }}");
+    later(sell("let twice = 2 * n;", "twice", &caller)).assert_exit(0, "has been edited");
+    let other = "static SALES: Mutex<()> = Mutex::new(());\nlet _sale = SALES.lock().unwrap();";
+    later(sell(other, "n", "")).assert_exit(0, "has been edited");
+}
+
+#[test]
+fn an_added_wake_up_may_give_way_to_one_on_another_object() {
+    let close = |more: &str| {
+        till(
+            "close",
+            &format!("*self.open.lock().unwrap() = 0;\n{more}\nn"),
+            "",
+        )
+    };
+    let scratch = audited(
+        "split-signal",
+        &close(""),
+        &close("self.closed.notify_all();"),
+    );
+    scratch.package(&close(
+        "static EMPTY: Condvar = Condvar::new();\nEMPTY.notify_all();",
+    ));
+    (scratch.run(&["audit", "out"])).assert_exit(0, "has been edited");
+}
+
+#[test]
+fn a_store_alone_is_not_the_lost_update_of_a_renamed_function() {
+    let [before, after] = [
+        "self.sold.store(self.sold.load(SeqCst) + n, SeqCst);\nn",
+        "self.sold.fetch_add(n, SeqCst)",
+    ]
+    .map(|body| till("sell", body, ""));
+    let scratch = audited("reset", &before, &after);
+    let capped = "self.sold.fetch_update(SeqCst, SeqCst, |sold| sold.checked_add(n)).unwrap_or(0)";
+    scratch.package(&till(
+        "add",
+        capped,
+        "pub fn reset(&self) { self.sold.store(0, Release); }",
+    ));
+    (scratch.run(&["audit", "out"])).assert_exit(0, "not verified");
+}

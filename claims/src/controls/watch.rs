@@ -196,9 +196,7 @@ impl Watch {
     /// Returns `true` if a call of a story is in the old version of the watched function.
     #[must_use]
     pub fn has_site(&self, site: &Site) -> bool {
-        self.file == site.file
-            && !self.is_addition()
-            && format!("::{}", self.function).ends_with(&format!("::{}", site.function))
+        self.file == site.file && !self.is_addition() && is_site_of(&self.function, site)
     }
 
     /// Returns the functions that the watch may mean.
@@ -332,6 +330,11 @@ impl Watch {
             !function.is_test && workspace.file(function.span.file).path == self.file
         })
     }
+}
+
+/// Returns `true` if a call of a story has the name of the function at `path`.
+pub(crate) fn is_site_of(path: &str, site: &Site) -> bool {
+    format!("::{path}").ends_with(&format!("::{}", site.function))
 }
 
 /// Like [`Diff::is_applied_in`], for a function in which variables or fields are renamed.

@@ -21,6 +21,8 @@ const ORDERINGS: [&str; 5] = ["Relaxed", "Acquire", "Release", "AcqRel", "SeqCst
 /// The operation that has no object, and may order the accesses to any.
 const FENCE: &str = "fence";
 const LOAD: &str = "load";
+/// The name of every way to take a lock. The findings of a function tell these apart.
+const ACQUIRE: &str = "lock";
 
 /// The operations on one object, each with the place of its first use.
 type Operations = BTreeMap<String, Place>;
@@ -67,11 +69,11 @@ impl WatchedObject {
             });
         }
 
-        let signals = objects_of(&new, &|event| is_signal(event) && is_added(event));
+        let is_cure = |event: Event<'_, '_>| is_signal(event) || event.role() == Role::Acquire;
+        let cures = objects_of(&new, &|event| is_cure(event) && is_added(event));
         // A counter or a read comes and goes for many reasons, unless it takes the place of another operation.
         objects.retain(|it| {
-            it.gained().next().is_some()
-                && (it.lost().next().is_some() || signals.contains(&it.name))
+            it.gained().next().is_some() && (it.lost().next().is_some() || cures.contains(&it.name))
         });
         for object in &mut objects {
             object.n_lost = object.uses(after, object.telling()).len();
@@ -92,6 +94,10 @@ impl WatchedObject {
 
     fn gained(&self) -> impl Iterator<Item = &String> {
         self.new.iter().filter(|it| !self.old.contains(it))
+    }
+
+    fn is_added_lock(&self) -> bool {
+        self.lost().next().is_none() && self.gained().eq([ACQUIRE])
     }
 
     fn has_orderings(&self) -> bool {
@@ -120,7 +126,9 @@ impl WatchedObject {
         let is_gone = !objects_of(&trace, &is_own_signal).contains(&self.name)
             && !self.is_passed_on(&trace)
             && !self.is_signalled_from(workspace, function)
-            && (self.has_less_of_gained(workspace) || !self.is_in_caller(workspace, function))
+            // A lock that a caller has had all along may cover the function too, but its signal does not.
+            && (self.has_less_of_gained(workspace) && !self.is_added_lock()
+                || !self.is_in_caller(workspace, function))
             && self.is_in_use(workspace);
         is_gone.then(|| place_of_line(workspace, function, None))
     }
@@ -174,15 +182,40 @@ impl WatchedObject {
         })
     }
 
-    /// Returns the place of an old operation, if the workspace as a whole has traded a new one for it.
+    /// Returns the place of an old operation, if the workspace as a whole has traded a new one for it, and one
+    /// function has all that was lost.
     fn returned_anywhere(&self, workspace: &Workspace, file: &str) -> Option<Place> {
         let mut places = self.uses(workspace, self.telling());
-        places.sort_by_key(|place| place.file == file);
-        (places.len() > self.n_lost && self.has_less_of_gained(workspace)).then(|| places.pop())?
+        if places.len() <= self.n_lost || !self.has_less_of_gained(workspace) {
+            return None;
+        }
+        let trees = workspace.trees();
+        let has_all = |function: &Function| {
+            let trace = Trace::of(&trees, function);
+            let today = operations(&trace, &self.name, self.has_orderings());
+            self.lost().all(|it| today.contains_key(it))
+        };
+        places.retain(|place| {
+            workspace
+                .find_functions(&place.item)
+                .into_iter()
+                .any(has_all)
+        });
+        places.into_iter().max_by_key(|place| place.file == file)
     }
 
-    /// Counts the events that can make an old operation harmless: fences for an ordering, and else conditional exchanges.
+    /// Counts what can take the place of the fix: other objects of the kind that it has added, fences for an ordering,
+    /// and else conditional exchanges.
     fn count_cures<'t>(&self, trace: &Trace<'t>) -> usize {
+        if self.lost().next().is_none() {
+            let is_alike = |event: Event<'_, '_>| match self.is_added_lock() {
+                true => matches!(event.role(), Role::Acquire | Role::Atomic),
+                false => is_signal(event),
+            };
+            let mut others = objects_of(trace, &is_alike);
+            others.remove(&self.name);
+            return others.len();
+        }
         let is_cure = |event: &Event<'_, 't>| match self.has_orderings() {
             true => self.is_fitting_fence(trace, *event),
             false => {
@@ -321,8 +354,9 @@ impl Watch {
         code: &str,
     ) -> bool {
         let trees = workspace.trees();
-        let mut named =
-            (self.objects.iter()).filter(|it| words(code).any(|word| word == bare_name(&it.name)));
+        let mut named = (self.objects.iter())
+            .filter(|it| it.lost().next().is_some())
+            .filter(|it| words(code).any(|word| word == bare_name(&it.name)));
         named.any(|object| {
             let trace = Trace::of(&trees, function);
             let is_needed =
@@ -332,9 +366,9 @@ impl Watch {
     }
 }
 
-/// Returns `true` for an event on an atomic or a primitive for signals. Locks have their findings.
+/// Returns `true` for an event on a lock, an atomic or a primitive for signals.
 fn is_watched(event: Event<'_, '_>) -> bool {
-    event.role() > Role::Acquire
+    event.role() >= Role::Acquire
 }
 
 /// Returns `true` for such an event on `object`. One in a spawned task does not hold the function up.
@@ -392,6 +426,9 @@ fn operations(trace: &Trace<'_>, object: &str, has_orderings: bool) -> Operation
 
 /// Names an operation, as `load` or `load Acquire`.
 fn label(event: Event<'_, '_>, has_orderings: bool) -> String {
+    if event.role() == Role::Acquire {
+        return ACQUIRE.to_owned();
+    }
     let constants = event
         .qualifiers()
         .filter(|it| has_orderings && it.key == QualifierKey::With);

@@ -17,8 +17,9 @@ use super::fault_concern::concerns_faults;
 use super::history::{Blame, BlamedLines, History};
 use super::names::Names;
 use super::progress::{BugId, Progress};
+use super::suspects::Found;
 use super::trials::changes_locks;
-use super::{Draft, DraftControl, FixCommit, bugs, leads, prose, suspects, watches};
+use super::{Draft, DraftControl, FixCommit, bugs, findings, leads, prose, suspects, watches};
 use crate::base::analysis::Analysis;
 use crate::base::callee::bare_name;
 use crate::controls::watched_bugs::{Acceptance, AcceptsNothing};
@@ -51,6 +52,17 @@ pub struct DraftedFix {
     pub unread: BTreeSet<(String, u32)>,
     /// The bugs that are fixed, or whose fix is incomplete.
     pub(super) judged: BTreeSet<BugId>,
+    /// The functions whose bugs are among the outline's unsettled ones, because of a new path.
+    pub(super) renamed: Vec<RenamedFunction>,
+}
+
+/// A function of the old code that has a finding, and another path after the change.
+#[derive(Debug)]
+pub(super) struct RenamedFunction {
+    pub(super) path: String,
+    pub(super) bugs: BTreeSet<BugId>,
+    /// Its entry in [`FixOutline::unsettled_bugs`].
+    pub(super) remark: String,
 }
 
 /// A workspace before and after a change.
@@ -111,6 +123,15 @@ impl DraftedFix {
             let analyses = [Analysis::of(before, Some(after)), Analysis::of(after, None)];
             Change::new(&analyses, fix, blame, accepts).drafted(fix, limit)
         })
+    }
+
+    /// Takes the renamed functions whose bugs have got a verdict off the list of those without one.
+    pub(super) fn settle(&mut self, has_verdict: impl Fn(&RenamedFunction) -> bool) {
+        for function in self.renamed.extract_if(.., |it| has_verdict(it)) {
+            if let Some(outline) = &mut self.draft.fix {
+                outline.unsettled_bugs.retain(|it| *it != function.remark);
+            }
+        }
     }
 }
 
@@ -178,6 +199,7 @@ impl<'a, 'w> Change<'a, 'w> {
         for function in &self.differences {
             bugs::challenge(self, function, &mut found.bugs);
         }
+        let renamed = self.renamed_functions(&found);
         let checked = Vec::from_iter(found.bugs.iter().flat_map(Bug::checked_steps));
         let mut watches = watches::watches(self.workspaces(), &self.differences, &checked);
         watches::add_bugs(self, &mut watches);
@@ -225,10 +247,32 @@ impl<'a, 'w> Change<'a, 'w> {
             unread,
             judged: (self.bugs.iter())
                 .filter(|bug| bug.progress == Progress::Fixed || bug.is_incomplete())
+                .filter(|bug| !renamed.iter().any(|it| it.bugs.contains(&bug.id)))
                 .map(|bug| bug.id.clone())
                 .collect(),
+            renamed,
             whole: self.whole().cloned(),
         }
+    }
+
+    fn renamed_functions(&self, found: &Found) -> Vec<RenamedFunction> {
+        let function = |path: &String| {
+            let is_its = |bug: &&ListedBug<'_>| {
+                let mut places = bug
+                    .before
+                    .iter()
+                    .flat_map(|it| findings::places(it.finding));
+                bug.progress == Progress::Fixed && places.any(|place| place.item == *path)
+            };
+            RenamedFunction {
+                path: path.clone(),
+                bugs: (self.bugs.iter().filter(is_its))
+                    .map(|bug| bug.id.clone())
+                    .collect(),
+                remark: found.unsettled[path].clone(),
+            }
+        };
+        found.renamed.iter().map(function).collect()
     }
 
     fn is_concurrent(&self) -> bool {

@@ -70,6 +70,9 @@ impl DraftedFix {
                     .flat_map(DraftClaim::checks)
                     .cloned(),
             );
+            // The commit that has the fix may come after the one that renames its function.
+            self.settle(|it| !it.bugs.is_empty() && it.bugs.is_subset(&drafted.judged));
+            (self.renamed).retain(|it| drafted.renamed.iter().all(|own| own.path != it.path));
             if let Some((outline, own)) = self.draft.fix.as_mut().zip(drafted.draft.fix) {
                 let bugs = &mut outline.unsettled_bugs;
                 bugs.extend(own.unsettled_bugs);

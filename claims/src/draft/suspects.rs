@@ -24,12 +24,11 @@ use crate::base::points::points;
 use crate::events::difference::{ChangeKind, EventChange, FunctionChange};
 use crate::events::{DROPPED, PASSED_ON, Role};
 use crate::internal::Evidence;
+use crate::manifest::diff::key;
 use crate::{CheckKind, Method, QualifierKey};
 
 /// The number of suspects whose checks are tried.
 const N_SUSPECTS_MAX: usize = 200;
-/// The reason why no check tells the two versions of a function apart.
-const RENAMED: &str = "the change renames or moves that function";
 
 /// A bug that a change may have removed, with the claims that would rule it out.
 pub(super) struct Suspect {
@@ -52,6 +51,8 @@ pub(super) struct Found {
     pub(super) unfixed: BTreeSet<String>,
     /// The warnings of the old code that are out of sight, and that no claim rules out, by their functions.
     pub(super) unsettled: BTreeMap<String, String>,
+    /// Those of these functions that only have a new path, which keeps a check from comparing their versions.
+    pub(super) renamed: BTreeSet<String>,
 }
 
 /// The way in which a bug was recognised.
@@ -133,13 +134,13 @@ pub(super) fn search(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -
                     "a bug in `{path}`, which the change renames or removes"
                 ));
                 if weight == Weight::Warning && change.adds_functions() {
-                    found.leave_open(path, RENAMED);
+                    found.leave_renamed(path);
                 }
                 continue;
             }
             // The check of a cycle examines only this function, and the other may still close it.
             if let Some(other) = change.renamed_party(&suspect) {
-                found.leave_open(&other, RENAMED);
+                found.leave_renamed(&other);
                 continue;
             }
             let same = claimed
@@ -232,6 +233,11 @@ impl Found {
         }
     }
 
+    fn leave_renamed(&mut self, function: &str) {
+        self.leave_open(function, "the change renames or moves that function");
+        self.renamed.insert(function.to_owned());
+    }
+
     fn leave_open(&mut self, function: &str, why: &str) {
         let text =
             format!("a bug in `{function}` is no longer found, but has no verdict, because {why}");
@@ -306,8 +312,21 @@ impl Change<'_, '_> {
             .flat_map(findings::places)
             .map(|place| &place.item);
         items
-            .find(|item| self.after.workspace.find_functions(item).is_empty())
+            .find(|item| {
+                self.after.workspace.find_functions(item).is_empty() && !self.only_renames(item)
+            })
             .cloned()
+    }
+
+    /// Returns `true` if a new function has the very body of the old one at `path`.
+    fn only_renames(&self, path: &str) -> bool {
+        let (before, after) = self.workspaces();
+        let body = |workspace: &Workspace, function: &Function| {
+            Some(key(workspace.text(function.span).split_once('{')?.1))
+        };
+        let added = || (after.functions().iter()).filter(|it| counterpart(before, it).is_none());
+        let mut old = before.find_functions(path).into_iter();
+        old.any(|old| added().any(|new| body(after, new) == body(before, old)))
     }
 
     /// Returns `true` if a missing function may have a successor.

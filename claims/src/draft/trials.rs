@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_model_runner::internal::FaultKinds;
-use interlock_model_runner::internal::story::Action;
+use interlock_model_runner::internal::story::{Action, Site};
 use interlock_source::{PointKind, Workspace};
 
 use super::added_tests::make_ids_unique;
@@ -16,6 +16,7 @@ use super::progress::{Progress, Side, Symptom, progress};
 use super::reaching_tests::N_REACHING_MAX;
 use super::test_choice::{FixTests, FoundTest, Origin};
 use super::test_controls::OLD_BODIES;
+use crate::controls::watch::is_site_of;
 use crate::events::Role;
 use crate::events::difference::FunctionChange;
 use crate::execution::copies::confirm_in_copy;
@@ -302,16 +303,12 @@ impl<'a> Session<'a> {
 
     /// Returns `true` if a run at the fix has failed, and the test is about that fix.
     fn may_refute(&self, stage: Stage, test: &FoundTest, run: &Observed) -> bool {
-        let story = run.execution.iter().flat_map(|run| &run.story);
-        let mut sites = story
-            .flat_map(|story| &story.steps)
-            .flat_map(|step| &step.calls);
         let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
-        let mut is_own = || match test.origin {
+        let is_own = || match test.origin {
             Origin::Named => true,
             Origin::Added => run.depends_on_concurrency() || self.unrelated(&[test]).is_empty(),
             Origin::Changed | Origin::Saved => {
-                sites.any(|site| watches().any(|watch| watch.has_site(site)))
+                sites(run).any(|site| watches().any(|watch| watch.has_site(site)))
             }
             Origin::Reaching => false,
         };
@@ -468,6 +465,9 @@ impl<'a> Session<'a> {
             claim.parting = parting;
         }
         self.races.extend(new_race);
+        self.fix.settle(|function| {
+            function.bugs.len() <= 1 && sites(failure).any(|site| is_site_of(&function.path, site))
+        });
         Ok(())
     }
 
@@ -552,6 +552,14 @@ fn symptom(run: &Observed) -> Option<Symptom> {
         true => Symptom::Hang,
         false => Symptom::of_panic(&reason(run), site.and_then(|it| it.code.as_deref())),
     })
+}
+
+/// Returns the calls in the story of a failed run.
+fn sites(run: &Observed) -> impl Iterator<Item = &Site> {
+    let story = run.execution.iter().flat_map(|run| &run.story);
+    story
+        .flat_map(|story| &story.steps)
+        .flat_map(|step| &step.calls)
 }
 
 /// Returns the name of the object that the two steps of a run's race are about.

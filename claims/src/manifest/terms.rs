@@ -103,7 +103,8 @@ pub struct WatchedObject {
     pub n_lost: usize,
     /// The number with one that only `new` has.
     pub n_gained: usize,
-    /// The number of the fixed function's fences, if the orderings differ, or else of its conditional exchanges.
+    /// The number of the fixed function's other objects of the kind, if the fix only adds an operation. Otherwise it is that of
+    /// its fences, if the orderings differ, or else of its conditional exchanges.
     pub n_cures: usize,
     /// `true` if all of the old operations were under a lock.
     pub was_locked: bool,

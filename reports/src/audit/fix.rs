@@ -92,8 +92,7 @@ fn count_unchecked_edits(page: &AuditPage<'_>) -> usize {
         let mut pieces = page.fix.iter().flat_map(|fix| &fix.pieces);
         pieces.any(|it| it.function == edit.watch.function && !it.claims.is_empty())
     };
-    let synchronises =
-        |edit: &Watched| !edit.watch.objects.is_empty() || edit.watch.has_unclaimed_lines();
+    let synchronises = |edit: &Watched| edit.watch.fails || edit.watch.has_unclaimed_lines();
     let edits = page.report.audit.watched.iter();
     edits
         .filter(|it| it.state != WatchState::InPlace && synchronises(it) && !is_claimed(it))
