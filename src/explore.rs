@@ -17,8 +17,8 @@ use std::time::Instant;
 
 use anyhow::Context;
 use interlock_model_runner::internal::{
-    ExploreEvent, ExploreOptions, PairSearch, Reach, SerialRuns, TestLimits, TestResult,
-    catch_interrupt, explore, has_faults, is_interrupted, keep_updates,
+    ExploreEvent, ExploreOptions, PairSearch, Reach, SerialRuns, TestLimits, catch_interrupt,
+    explore, has_faults, is_interrupted, keep_updates,
 };
 use interlock_model_runner::{FoundModel, ModelId, RunOptions};
 use interlock_reports::internal::{
@@ -61,7 +61,7 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
     if request.explore.accept {
         accepted.accept_new();
     }
-    let scope = request
+    let mut scope = request
         .suite
         .since
         .as_ref()
@@ -77,12 +77,12 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
     let mut reach = Reach::default();
     if let Some(Scope::Code(code)) = &scope {
         request.build_programs(&selection.unsharded)?;
-        reach = code.reach(
-            &selection.unsharded,
-            &request.run_options(&built),
-            request.build.quiet,
-        )?;
-        selection.keep_reaching(&reach);
+        let (tests, options) = (&selection.unsharded, request.run_options(&built));
+        reach = code.reach(tests, &options, request.build.quiet)?;
+        match code.add_tests_of_callers(tests, &options, &mut reach)? {
+            Some(file) => scope = Some(Scope::All(file)),
+            None => selection.keep_reaching(&reach),
+        }
     }
     let dry_run_time = start.elapsed();
     if request.libtest.list {
@@ -158,11 +158,9 @@ fn search(
     let mut notes = notes(request, built);
     let n_pairs = request.n_pairs()?;
     let known = BTreeSet::from_iter(accepted.names().chain(regressions.names()).cloned());
-    let excused = || accepted.names().cloned().collect();
     let search = ExploreOptions {
         lists_uses: n_pairs != Some(0),
         reach: reach.clone(),
-        excused_failures: request.fails_fast().then(excused),
         ..search_options(request, built, selection, regressions, &mut notes)?
     };
     let mut report = new_report(request, built, selection, notes);
@@ -209,9 +207,7 @@ fn search(
         &mut on_event,
     );
     report.notes.extend(serial_runs.notes(&results));
-    if request.fails_fast() && results.len() < selection.tests.len() {
-        report.notes.push(left_out(selection, &results));
-    } else if search.lists_uses && !is_interrupted() {
+    if search.lists_uses && !is_interrupted() {
         let pairs = PairSearch {
             tests: &[&selection.unsharded[..], &selection.unaffected].concat(),
             results: &results,
@@ -275,11 +271,6 @@ fn new_report(
         notes,
         ..ExploreReport::default()
     }
-}
-
-fn left_out(selection: &Selection<'_>, results: &[TestResult]) -> String {
-    let tests = counted(selection.tests.len() - results.len(), "longer test");
-    format!("after this failure, the run left out {tests}; --no-fail-fast explores all")
 }
 
 fn search_options(

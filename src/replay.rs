@@ -4,7 +4,8 @@ use std::path::Path;
 
 use anyhow::Context;
 use interlock_model_runner::internal::{
-    Debugger, ModelRun, ReplaySteps, Replayed, Verdict, has_optimised_build, replay, replay_test,
+    Debugger, ModelRun, ReplaySteps, Replayed, Verdict, has_joint_build, has_optimised_build,
+    replay, replay_test,
 };
 use interlock_model_runner::{FoundModel, ReplayToken, RunOptions, matching};
 
@@ -46,6 +47,7 @@ impl<'a> Replay<'a> {
         // A token of `interlock-models` can only come from an overlay of stand-ins.
         args.stand_ins |= args.overlay && !args.explores && token.token.starts_with("im1:");
         args.optimises_nothing = !has_optimised_build(&token.token);
+        args.builds_together = has_joint_build(&token.token);
         let is_scheduled = is_instrumented(&args);
         if !is_scheduled && (request.gdb || request.trace.is_some()) {
             let text = "--gdb and --trace do not work in a replay that replaces std and tokio (--stand-ins)";

@@ -85,7 +85,7 @@ pub mod internal {
         Fault, FaultCount, FaultKind, FaultKinds, FaultNote, FaultSearch, has_faults,
     };
     pub use crate::protocol::note::{Note, NoteKind};
-    pub use crate::protocol::replay_token::has_optimised_build;
+    pub use crate::protocol::replay_token::{has_joint_build, has_optimised_build};
     pub use crate::protocol::scenario::{CallFate, FurtherFailure, Scenario, ScenarioCall};
     pub use crate::protocol::shard::ShardGap;
     pub use crate::protocol::step::{FailureStep, HolderAt, ObjectKind, StepKind, mode_name};

@@ -31,7 +31,7 @@ impl Changes {
     }
 
     /// Returns the index of the function that contains `address`.
-    pub(crate) fn position(&self, address: usize) -> Option<usize> {
+    fn position(&self, address: usize) -> Option<usize> {
         let at = self
             .functions()
             .partition_point(|function| function.end <= address);

@@ -63,6 +63,8 @@ pub(crate) struct Settings {
     pub(crate) has_native_code: bool,
     /// `true` if the build has optimised libraries.
     pub(crate) is_optimised: bool,
+    /// `true` if it has the features of several members.
+    pub(crate) is_built_together: bool,
     /// The command that finds the lines of addresses.
     pub(crate) symbolizer: Vec<String>,
     /// For the canary: the parts of libraries whose known functions the test must enter.
@@ -132,6 +134,7 @@ impl Settings {
             symbolizer: options["symbolizer"].elements().filter_map(text).collect(),
             roll_call: options["roll_call"].elements().filter_map(text).collect(),
             is_optimised: options["optimised"] == true,
+            is_built_together: options["together"] == true,
             has_native_code: options["native_code"] == true,
             sources: options["sources"]
                 .elements()

@@ -207,6 +207,8 @@ pub(crate) struct Plan {
     pub(crate) recording: Recording,
     /// `true` if the build has optimised libraries. The token only passes this on to a replay's build.
     pub(crate) is_optimised: bool,
+    /// `true` if it has the features of several members, which is passed on likewise.
+    pub(crate) is_built_together: bool,
     pub(crate) emulation: Emulation,
     pub(crate) numbers: Numbers,
     /// The day on which the execution starts, counted from 1970, or 0 for the default, or [`REAL_DAY`].
@@ -484,6 +486,8 @@ pub(crate) struct Outcome {
     /// The system's number of the thread that took the turn last.
     pub(crate) running_thread: i32,
     pub(crate) has_extended_emulation: bool,
+    /// `true` if a thread has asked for io_uring in vain.
+    pub(crate) has_refused_ring: bool,
     /// `true` if the runtime that should get workers has `start_paused`.
     pub(crate) starts_paused: bool,
     /// `true` if virtual time stands in for the paused clock of a runtime.

@@ -125,7 +125,7 @@ pub(crate) struct CargoTestArgs {
     pub(crate) jobs: Option<usize>,
     #[arg(long)]
     pub(crate) no_run: bool,
-    /// Without `--since`, every test runs anyway.
+    /// Every test runs anyway.
     #[arg(long)]
     pub(crate) no_fail_fast: bool,
     #[arg(long, short)]

@@ -57,6 +57,9 @@ pub(crate) struct ModelBuildArgs {
     /// `true` for the replay of a token whose build had no optimised library.
     #[arg(skip)]
     pub(crate) optimises_nothing: bool,
+    /// `true` if the selected members are built at once, as `cargo test` builds them.
+    #[arg(skip)]
+    pub(crate) builds_together: bool,
     /// The targets of `test --explore`, which sets neither `tests` nor `lib`.
     #[arg(skip)]
     pub(crate) targets: Vec<TargetFilter>,
@@ -175,6 +178,7 @@ impl ModelBuildArgs {
     pub(crate) fn cargo_flags(&self) -> CargoFlags {
         CargoFlags {
             optimises_nothing: self.optimises_nothing,
+            builds_together: self.builds_together,
             program: self.program.clone(),
             is_only_program: self.is_only_program,
             packages: self.selection.packages.clone(),

@@ -35,7 +35,6 @@ pub(super) struct Request {
     pub(super) build: ModelBuildArgs,
     pub(super) libtest: LibtestArgs,
     pub(super) no_run: bool,
-    no_fail_fast: bool,
     pub(super) is_for_nextest: bool,
     /// The values of `--format`.
     pub(super) formats: Vec<String>,
@@ -91,11 +90,6 @@ impl Request {
         Ok(request)
     }
 
-    /// Returns `true` if the long tests of a change are left out once a short one has failed.
-    pub(super) fn fails_fast(&self) -> bool {
-        self.suite.since.is_some() && !self.no_fail_fast && !self.explore.accept
-    }
-
     fn new(
         run: &RunArgs,
         explore: ExploreArgs,
@@ -125,6 +119,7 @@ impl Request {
         let mut build = ModelBuildArgs {
             explores: true,
             overlay: true,
+            builds_together: true,
             targets: cargo.target_filters(),
             passed_on: cargo.passed_on(),
             test_name: cargo.filters.first().cloned(),
@@ -159,7 +154,6 @@ impl Request {
             build,
             libtest,
             no_run: cargo.no_run,
-            no_fail_fast: cargo.no_fail_fast,
             is_for_nextest: false,
             formats: run.format.clone(),
             packages: cargo.selection,
@@ -345,23 +339,11 @@ impl Request {
         format!("cargo interlock {command} --explore {}", words.join(" "))
     }
 
-    /// Returns the options of a command that builds no more than `test` needs. It keeps the options
-    /// that widen a search, because without them the test may pass with its bug.
+    /// Returns the options of a command that builds only the target of `test`. It keeps the selected members, which
+    /// decide the features, and the options that widen a search, because without them the test may pass with its bug.
     fn target_words(&self, test: &FoundModel, needs_faults: bool) -> Vec<String> {
         let mut build = self.typed_build();
         build.targets = vec![test.target_filter()];
-        // The meaning of a feature depends on the selected packages, and so may the files that the build writes.
-        if self.workspace.n_members() > 1
-            && !self.workspace.has_build_script()
-            && !test.build_may_write_files()
-            && build.cargo.features.is_empty()
-            && !build.cargo.all_features
-        {
-            build.selection = PackageArgs {
-                packages: vec![test.id.package.clone()],
-                ..PackageArgs::default()
-            };
-        }
         let mut words = build.to_shell_words();
         if self.explore.tolerate_faults {
             words.push("--faults --tolerate-faults".to_owned());

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use interlock_claims::internal::{
-    FileVersions, changed_code, concurrent_functions, function_lines,
+    FileVersions, callers_of, changed_code, concurrent_functions, function_lines, is_named_in,
 };
 use interlock_lints::internal::SourceLines;
 use interlock_model_runner::internal::Reach;
@@ -17,10 +17,25 @@ use interlock_source::{LoadOptions, Sources, Workspace};
 use super::request::Request;
 use crate::check::change::Change;
 use crate::config::Settings;
+use crate::git::repository_root;
 use crate::output::progress;
 
-/// The files that can change the behaviour of every test.
-const BUILD_FILES: [&str; 3] = ["Cargo.lock", "Cargo.toml", "build.rs"];
+/// The number of calls over which an unexecuted function is followed. Each costs a run of the tests.
+const N_CALLERS_MAX: usize = 4;
+
+/// The extensions of documents and their pictures.
+const DOCUMENTS: [&str; 8] = ["adoc", "gif", "jpg", "md", "pdf", "png", "rst", "svg"];
+/// The beginnings of the names of further files that no test is taken to read.
+const INERT_NAMES: [&str; 8] = [
+    ".gitignore",
+    "changelog",
+    "copying",
+    "interlock-regressions.toml",
+    "interlock.baseline",
+    "license",
+    "notice",
+    "readme",
+];
 
 /// The part of the workspace that a change concerns.
 pub(super) enum Scope {
@@ -32,9 +47,13 @@ pub(super) enum Scope {
 /// The changed functions, and the workspace that has them.
 pub(super) struct ChangedCode {
     functions: Vec<SourceLines>,
+    texts: Texts,
     sources: Sources,
     settings: Settings,
 }
+
+/// The source files by their paths, each with its old text if it has changed, and its text now.
+type Texts = BTreeMap<String, (Option<String>, String)>;
 
 impl Scope {
     /// Compares the working tree with its merge base with `revision`.
@@ -54,17 +73,18 @@ impl Scope {
                 .to_string()
         };
 
-        let mut texts = BTreeMap::new();
+        let mut texts = Texts::new();
         let change = Change::since(&sources, revision)?;
         for (file, old) in change.old_files() {
             let file = file.real_path().unwrap_or(file.clone());
+            let is_cargos = file.ends_with("Cargo.lock") || file.ends_with("Cargo.toml");
             // Cargo writes a lock file that the repository lacks.
-            if (old.is_some() && is_build_file(&file, &sources))
+            if (old.is_some() && (is_cargos || file.ends_with("build.rs")))
                 || request.workspace.runs_in_the_build(&file)
             {
                 return Ok(Scope::All(name_of(&file)));
             }
-            if !file.ends_with("Cargo.lock") && !file.ends_with("Cargo.toml") {
+            if !is_cargos {
                 let old = String::from_utf8_lossy(old.as_deref().unwrap_or_default()).into_owned();
                 texts.insert(name_of(&file), (Some(old), read(&file)?));
             }
@@ -74,24 +94,26 @@ impl Scope {
                 .entry(name_of(&file.absolute))
                 .or_insert((None, read(&file.absolute)?));
         }
-        let files = texts.iter().map(|(path, (old, text))| FileVersions {
-            path,
-            old_text: old.as_ref().unwrap_or(text),
-            text,
-        });
-        let data_files = change
-            .data_files
-            .iter()
-            .filter_map(|path| Some(path.rsplit('/').next()?.to_owned()));
-        let functions = match changed_code(
-            &Vec::from_iter(files),
-            &Vec::from_iter(BTreeSet::from_iter(data_files)),
-        ) {
+        let files = versions(&texts);
+        let name = |path: &str| path.rsplit('/').next().unwrap_or_default().to_owned();
+        // Such a file may be a submodule, a setting of cargo, or data whose name is computed.
+        let is_unplaced = |path: &&String| {
+            let is_submodule = repository_root(root).is_some_and(|top| top.join(path).is_dir());
+            is_submodule
+                || path.split('/').any(|folder| folder == ".cargo")
+                || !(is_inert(&name(path)) || is_named_in(&files, &name(path)))
+        };
+        if let Some(path) = change.data_files.iter().find(is_unplaced) {
+            return Ok(Scope::All(path.clone()));
+        }
+        let data_files = BTreeSet::from_iter(change.data_files.iter().map(|path| name(path)));
+        let functions = match changed_code(&files, &Vec::from_iter(data_files)) {
             Ok(functions) => functions,
             Err(file) => return Ok(Scope::All(file)),
         };
         Ok(Scope::Code(Box::new(ChangedCode {
             functions,
+            texts,
             sources,
             settings,
         })))
@@ -113,6 +135,35 @@ impl ChangedCode {
         progress(quiet || self.functions.is_empty(), &text);
         Reach::of(tests, &self.functions, options)
             .context("failed to find the changed code in the test binaries")
+    }
+
+    /// Adds the tests that execute the nearest callers of the changed code that none has executed. That code may need
+    /// another schedule. Returns the file of a function whose callers are all too far from a test.
+    pub(super) fn add_tests_of_callers(
+        &self,
+        tests: &[FoundModel],
+        options: &RunOptions,
+        reach: &mut Reach,
+    ) -> anyhow::Result<Option<String>> {
+        let unexecuted = |code: &[SourceLines], reach: &Reach| {
+            Vec::from_iter(reach.unexecuted.iter().map(|at| code[*at].clone()))
+        };
+        let (files, mut known) = (versions(&self.texts), self.functions.clone());
+        let mut open = unexecuted(&self.functions, reach);
+        for _ in 0..N_CALLERS_MAX {
+            let mut callers = callers_of(&files, &open);
+            callers.retain(|caller| !known.contains(caller));
+            if callers.is_empty() || reach.tests.len() == tests.len() {
+                return Ok(None);
+            }
+            let further = Reach::of(tests, &callers, options)
+                .context("failed to find the callers of the changed code in the test binaries")?;
+            open = unexecuted(&callers, &further);
+            known.extend(callers);
+            reach.add_tests_of(further);
+        }
+        let first = reach.unexecuted.first().filter(|_| !open.is_empty());
+        Ok(first.map(|at| self.functions[*at].file.clone()))
     }
 
     /// Returns the changed concurrent functions that no test has executed.
@@ -145,18 +196,20 @@ impl ChangedCode {
     }
 }
 
-/// Returns `true` for a manifest, lock file or build script of the workspace or of one of its packages.
-fn is_build_file(file: &Path, sources: &Sources) -> bool {
-    let project = &sources.project;
-    let packages = project
-        .packages
-        .iter()
-        .filter_map(|package| package.manifest.parent());
-    let mut folders = packages
-        .chain([project.root.as_path()])
-        .filter_map(|folder| folder.real_path().ok());
-    BUILD_FILES.iter().any(|name| file.ends_with(name))
-        && folders.any(|folder| file.parent() == Some(&folder))
+fn versions(texts: &Texts) -> Vec<FileVersions<'_>> {
+    Vec::from_iter(texts.iter().map(|(path, (old, text))| FileVersions {
+        path,
+        old_text: old.as_ref().unwrap_or(text),
+        text,
+    }))
+}
+
+/// Returns `true` for the name of a file that concerns only the code which names it.
+fn is_inert(name: &str) -> bool {
+    let name = name.to_lowercase();
+    let extension = name.rsplit_once('.').map(|(_, extension)| extension);
+    extension.is_some_and(|it| DOCUMENTS.contains(&it))
+        || INERT_NAMES.iter().any(|start| name.starts_with(start))
 }
 
 /// Returns the text of a file, which is empty if the change has deleted it.

@@ -79,23 +79,52 @@ fn only_the_tests_that_execute_a_change_are_explored() {
 }
 
 #[test]
-fn long_tests_wait_for_the_short_ones_and_a_build_script_concerns_all() {
-    let shop = shop("explore-since-order");
-    let long =
-        "#[test]\nfn long_day() { (0..30_000).for_each(|_| std::sync::Mutex::new(0).sell()); }";
-    shop.write("tests/shop.rs", format!("{TESTS}{long}"))
-        .write("build.rs", "mod tables;\nfn main() { tables::write() }")
+fn a_selected_test_gets_its_full_search() {
+    let shop = shop("explore-since-search");
+    shop.write("src/lib.rs", SHOP.replace("+= 1", "+= 2 - 1"));
+    let result = |flag: &str| {
+        let run = shop.run(&["test", "--explore", "two_sales", flag]);
+        let line = run.out.lines().find(|it| it.starts_with("test two_sales"));
+        line.unwrap().to_owned()
+    };
+    assert_eq!(result("--since=HEAD"), result("--no-fail-fast"));
+}
+
+#[test]
+fn a_function_that_only_runs_under_contention_selects_the_tests_of_its_callers() {
+    let shop = shop("explore-since-callers");
+    let source = |retry: &str| {
+        let sell = "match self.try_lock() { Ok(mut n) => *n += 1, Err(_) => wait(self) }";
+        let callees = "fn wait(till: &Mutex<u32>) { retry(till) }\nfn retry(till: &Mutex<u32>) {";
+        SHOP.replace("*self.lock().unwrap() += 1;", sell) + callees + retry + "}"
+    };
+    shop.write("src/lib.rs", source("*till.lock().unwrap() += 1"))
+        .commit();
+    since_head(&shop, &source("*till.lock().unwrap() = 1"))
+        .assert_exit(1, "test two_sales ... FAILED")
+        .assert_exit(1, "1 not affected");
+}
+
+#[test]
+fn a_change_that_cannot_be_placed_selects_all_tests_and_a_document_none() {
+    let shop = shop("explore-since-unplaced");
+    shop.write("build.rs", "mod tables;\nfn main() { tables::write() }")
         .write("tables.rs", "pub fn write() {}")
         .commit();
-    since_head(&shop, &SHOP.replace("+= 1", "+= 2 - 1")).assert_exit(0, "test long_day ... ok");
-    let racy = "let n = *self.lock().unwrap(); *self.lock().unwrap() = n + 1;";
-    since_head(&shop, &SHOP.replace("*self.lock().unwrap() += 1;", racy))
-        .assert_exit(1, "left out 1 longer test");
-    shop.run(&["test", "--explore", "--since=HEAD", "--no-fail-fast"])
-        .assert_exit(1, "test long_day ... ok");
-
-    shop.write("tables.rs", "pub fn write() { println!() }");
-    since_head(&shop, SHOP).assert_exit(0, "the change of tables.rs could concern any");
+    shop.write("docs/Guide.MD", "Sell.")
+        .write("LICENSE-MIT", "");
+    since_head(&shop, SHOP).assert_exit(0, "2 not affected");
+    for (file, text) in [
+        ("tables.rs", "pub fn write() { println!() }"),
+        ("settings/test.txt", "quick"),
+        (".cargo/config.toml", "[build]"),
+    ] {
+        shop.write(file, text);
+        since_head(&shop, SHOP)
+            .assert_exit(0, &format!("the change of {file} could concern any"))
+            .assert_exit(0, "2 passed");
+        shop.commit();
+    }
 }
 
 /// A dependency that only an example uses makes the tool build a mirror of the workspace.

@@ -53,6 +53,7 @@ mod explore_stress_loop;
 mod explore_system;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_workers;
+mod explore_workspaces;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod faults_cancel;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]

@@ -25,8 +25,8 @@ pub struct FileVersions<'a> {
 ///
 /// # Errors
 /// The file with this path has a change that could concern any code, such as that of a glob import.
-pub fn changed_code(
-    files: &[FileVersions<'_>],
+pub fn changed_code<'f>(
+    files: &[FileVersions<'f>],
     data_files: &[String],
 ) -> Result<Vec<SourceLines>, String> {
     let mut changed = Vec::new();
@@ -39,6 +39,23 @@ pub fn changed_code(
         {
             changed.push(lines_of(file, item));
             names.extend(defined_names(item).into_iter().map(str::to_owned));
+        }
+        for item in items.iter().filter(|item| !has_like(&old_items, item)) {
+            let siblings = |all: &'_ [WrittenItem<'f>]| {
+                let own = all.iter().filter(|other| other.owners == item.owners);
+                BTreeSet::from_iter(own.flat_map(imports))
+            };
+            let known = siblings(&old_items);
+            let added = imports(item).into_iter().filter(|it| !known.contains(it));
+            let added = added.filter_map(|path| Some((*path.last()?).to_owned()));
+            let added = BTreeSet::from_iter(added.filter(|name| name != "*" && name != "_"));
+            // A new name may shadow one of the prelude or of a glob, which other modules may have got from here.
+            match known.iter().any(|path| path.last() == Some(&"*"))
+                || item.tokens.first() == Some(&"pub")
+            {
+                true => names.extend(added),
+                false => changed.extend(users_of(added, std::slice::from_ref(file))),
+            }
         }
         for gone in old_items.iter().filter(|old| !has_like(&items, old)) {
             let mut siblings = items.iter().filter(|item| item.owners == gone.owners);
@@ -78,6 +95,40 @@ pub fn changed_code(
     changed.sort_by_key(|code| (code.file.clone(), *code.lines.start()));
     changed.dedup();
     Ok(changed)
+}
+
+/// Returns `true` if some code has the name of a data file in a string.
+#[must_use]
+pub fn is_named_in(files: &[FileVersions<'_>], name: &str) -> bool {
+    let has_string = |item: &WrittenItem<'_>| {
+        (item.tokens.iter()).any(|token| token.contains('"') && mentions(token, name))
+    };
+    let mut files = files.iter().filter(|file| file.text.contains(name));
+    files.any(|file| written_items(file.text).iter().any(has_string))
+}
+
+/// Returns the items that may call the functions among `code`. They are known by names, which can only add some.
+#[must_use]
+pub fn callers_of(files: &[FileVersions<'_>], code: &[SourceLines]) -> Vec<SourceLines> {
+    let mut names = BTreeSet::new();
+    for file in files {
+        if !code.iter().any(|it| it.file == file.path) {
+            continue;
+        }
+        for item in written_items(file.text) {
+            if let ("fn", name) = head(&item)
+                && code.contains(&lines_of(file, &item))
+            {
+                names.insert(name.to_owned());
+                // A method of a trait, such as `drop`, may be called without its name.
+                names.extend(implementing_type(&item).map(str::to_owned));
+            }
+        }
+    }
+    let mut callers = users_of(names, files);
+    callers.sort_by_key(|code| (code.file.clone(), *code.lines.start()));
+    callers.dedup();
+    callers
 }
 
 /// Returns the functions outside test code that lie in `code`, and that lock, wait or signal themselves.
@@ -319,6 +370,22 @@ fn share() { Arc::new(1); }";
                 Err("a.rs".to_owned())
             );
         }
+    }
+
+    #[test]
+    fn a_new_import_changes_the_users_of_the_name_that_it_shadows() {
+        let old_text = "use safe::*;\nfn sell() { add() }\nfn other() {}";
+        let text = &format!("{old_text}\nuse quick::add;");
+        let files = [FileVersions {
+            path: "a.rs",
+            old_text,
+            text,
+        }];
+        let changed = changed_code(&files, &[]).unwrap();
+        assert_eq!(
+            Vec::from_iter(changed.iter().map(|it| *it.lines.start())),
+            [2, 4]
+        );
     }
 
     #[test]

@@ -1,5 +1,5 @@
 //! The features of the packages whose scripts or macros write files. Those files come from the user's build, which
-//! unifies the features of all selected members. A suite is built alone, and with other features it would test a
+//! unifies the features of all selected members. If a suite is built alone, with other features it would test a
 //! mix that cargo never does.
 
 use std::collections::BTreeMap;
@@ -32,7 +32,10 @@ pub(super) fn unify(
     };
     let mut others = selected_members(workspace, ordinary);
     others.retain(|(member, _)| member.name != suite.package);
-    if !others.is_empty() && !differing(users_build, &built).is_empty() {
+    if !workspace.flags.builds_together
+        && !others.is_empty()
+        && !differing(users_build, &built).is_empty()
+    {
         let (mut together, mut unified) = (workspace.clone(), suite.clone());
         for (member, features) in others {
             together

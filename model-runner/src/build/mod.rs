@@ -89,6 +89,8 @@ impl From<std::io::Error> for BuildError {
 pub(crate) struct TestBinary {
     /// The target's name.
     pub(crate) name: String,
+    /// The id of its package.
+    pub(crate) package: String,
     pub(crate) kind: TargetKind,
     pub(crate) executable: PathBuf,
     /// The variables that cargo sets for the test: all if it is instrumented, and otherwise those
@@ -291,11 +293,12 @@ fn run_cargo(
                     programs.push(artifact.clone());
                     let program = &workspace.flags.program;
                     let is_wanted = (artifact.profile.test || program.is_some())
-                        && artifact.package_id == package.id;
+                        && (artifact.package_id == package.id || workspace.flags.builds_together);
                     let executable = artifact.executable.filter(|_| is_wanted);
                     binaries.extend(executable.map(|path| TestBinary {
                         kind: TargetKind::of(&artifact.target),
                         name: artifact.target.name,
+                        package: artifact.package_id.repr,
                         executable: path.into(),
                         program: program.clone(),
                         environment: variables.clone(),
@@ -311,7 +314,7 @@ fn run_cargo(
 
     let status = child.wait()?;
     if !status.success() {
-        return Err(failure_of(suite, status));
+        return Err(failure_of(workspace, suite, status));
     }
 
     binaries.sort_by(|a, b| (&a.name, &a.executable).cmp(&(&b.name, &b.executable)));
@@ -325,7 +328,7 @@ fn run_cargo(
     })
 }
 
-fn failure_of(suite: &Suite, status: ExitStatus) -> BuildError {
+fn failure_of(workspace: &ModelWorkspace, suite: &Suite, status: ExitStatus) -> BuildError {
     let label = suite.label();
     let label = if label.is_empty() {
         label
@@ -333,7 +336,10 @@ fn failure_of(suite: &Suite, status: ExitStatus) -> BuildError {
         format!(" ({label})")
     };
     BuildError::Failed {
-        package: suite.package.clone(),
+        package: match workspace.flags.builds_together {
+            true => workspace.name(),
+            false => suite.package.clone(),
+        },
         label,
         status: status.to_string(),
     }
@@ -418,31 +424,40 @@ fn command(
         let profile = workspace.flags.profile.as_deref().unwrap_or("dev");
         command.arg(format!("--config=profile.{profile}.panic='unwind'"));
     }
-    command
-        .arg("--manifest-path")
-        .arg(&package.manifest_path)
-        .args(["-p", &package.id.repr]);
-    for owner in workspace.feature_owners(&suite.package, &suite.features) {
-        command.args(["-p", &owner.id.repr]);
+    let instrumented = workspace.instrumented.as_ref();
+    let mirrored_manifest = instrumented.and_then(|it| it.mirrored_manifest.clone());
+    let is_mirrored = mirrored_manifest.is_some();
+    let mut members = vec![package];
+    if workspace.flags.builds_together {
+        members = workspace.overlaid_members().collect();
+        let root = mirrored_manifest.unwrap_or_else(|| workspace.root.join("Cargo.toml"));
+        command.arg("--manifest-path").arg(root);
+        command.args(workspace.flags.all_features.then_some("--all-features"));
+    } else {
+        command.arg("--manifest-path").arg(&package.manifest_path);
+    }
+    let owners = workspace.feature_owners(&suite.package, &suite.features);
+    for member in members.iter().copied().chain(owners) {
+        command.args(["-p", &member.id.repr]);
     }
     command.args(workspace.flags.profile_argument());
     build_in(&mut command, &target_directory(workspace, suite));
     if workspace.flags.is_copy {
         redirect_target_variable(&mut command, &workspace.target);
     }
-    let instrumented = workspace.instrumented.as_ref();
     if instrumented.is_none() {
         command.arg("--no-run");
         select_model_build(&mut command, workspace, suite);
     }
-    let is_mirrored = instrumented.is_some_and(|instrumented| instrumented.is_mirrored);
 
     if !suite.features.is_empty() {
         command.args(["--features", &suite.features.join(",")]);
     }
     let filters = &workspace.flags.targets;
-    for filter in filters.iter().filter(|filter| filter.applies_to(package)) {
-        command.arg(filter.to_string());
+    for filter in filters {
+        if members.iter().any(|member| filter.applies_to(member)) {
+            command.arg(filter.to_string());
+        }
     }
     command.args(&workspace.flags.passed_on);
     for (is_on, flag) in [

@@ -44,12 +44,15 @@ pub fn discover_tests(
     suites: &[Suite],
     options: BuildOptions,
 ) -> Result<Discovery, BuildError> {
-    let mut discovery = Discovery::default();
-    for suite in suites {
+    let (mut discovery, mut binaries) = (Discovery::default(), Vec::new());
+    for (idx, suite) in suites.iter().enumerate() {
         let package = workspace.package(&suite.package)?;
-        for binary in build_checked(workspace, suite, options)? {
-            let mut listed = list_binary(package, suite, &binary);
-            if listed.tests.as_ref().is_ok_and(Vec::is_empty) && may_hide_tests(package, &binary) {
+        if idx == 0 || !workspace.flags.builds_together {
+            binaries = build_checked(workspace, suite, options)?;
+        }
+        for binary in binaries.iter().filter(|it| it.package == package.id.repr) {
+            let mut listed = list_binary(package, suite, binary);
+            if listed.tests.as_ref().is_ok_and(Vec::is_empty) && may_hide_tests(package, binary) {
                 listed.tests = Err("its test harness prints no tests for `--list`".to_owned());
             }
             discovery.add_as(package, suite, &binary.kind.qualify(&binary.name), listed);

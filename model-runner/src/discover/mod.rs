@@ -152,13 +152,6 @@ impl FoundModel {
             .is_some_and(|n_threads| n_threads == "1")
     }
 
-    /// Returns `true` if a script or macro of the user's build may write outside the target directory.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn build_may_write_files(&self) -> bool {
-        (self.binary.users_build.as_ref()).is_some_and(|build| build.may_write_files())
-    }
-
     /// Makes the test run even if it is marked `#[ignore]`.
     pub fn include_ignored(&mut self) {
         self.is_included = true;

@@ -41,7 +41,7 @@ pub(crate) struct ExploreRequest {
     pub(crate) lists_uses: bool,
     /// `true` if that execution is the only one, and notes which changed functions it enters.
     pub(crate) is_dry_run: bool,
-    /// The file with the addresses of the changed functions, at which a search aims.
+    /// The file with the addresses of the changed functions, which a dry run watches.
     pub(crate) changes: Option<String>,
     /// The file and the symbol of a function. Only the first schedule is then run, for its steps in that function.
     pub(crate) follows: Option<(String, String)>,

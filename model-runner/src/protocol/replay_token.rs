@@ -26,6 +26,13 @@ pub fn has_optimised_build(token: &str) -> bool {
         .is_some_and(|seed| seed.starts_with('o'))
 }
 
+/// Returns `true` if such a token comes from a build of several members together. Older releases built each alone.
+#[must_use]
+pub fn has_joint_build(token: &str) -> bool {
+    let seed = token.split(':').nth(2);
+    seed.is_some_and(|seed| seed.trim_start_matches('o').starts_with('g'))
+}
+
 impl ReplayToken {
     /// Parses a replay token. Returns `None` if the text is not one.
     #[must_use]

@@ -20,6 +20,8 @@ pub struct Reach {
     /// The tests that do, or that may.
     pub tests: BTreeMap<ModelId, ReachingTest>,
     pub(super) dry_runs: BTreeMap<ModelId, DryRun>,
+    /// The indices of the changed functions that a test's binary has, but that no test was seen to execute.
+    pub unexecuted: BTreeSet<usize>,
 }
 
 /// A test that executes changed code.
@@ -34,8 +36,6 @@ pub struct ReachingTest {
     pub has_not_run: bool,
     /// The cost of one execution.
     pub work: u64,
-    /// The file with the addresses at which its search aims.
-    pub(super) aims: Option<String>,
 }
 
 impl Reach {
@@ -66,6 +66,9 @@ impl Reach {
         let file_of = |test: &FoundModel| addresses_file(test.executable()).display().to_string();
         let mut reach = Reach {
             dry_runs: dry_run(&tests, &|test| Some(file_of(test)), options),
+            unexecuted: (compiled.values().flatten())
+                .flat_map(|function| function.sources.iter().copied())
+                .collect(),
             ..Reach::default()
         };
         for test in tests {
@@ -74,6 +77,7 @@ impl Reach {
             let entered = dry_run.entered.iter().filter_map(|at| compiled.get(*at));
             let functions =
                 BTreeSet::from_iter(entered.flat_map(|function| &function.sources).copied());
+            reach.unexecuted.retain(|at| !functions.contains(at));
             let is_all_seen = dry_run.passed
                 && !dry_run.has_processes
                 && !dry_run.has_scenarios
@@ -84,12 +88,20 @@ impl Reach {
                     is_concurrent: dry_run.concurrent,
                     has_not_run: !reach.dry_runs.contains_key(&test.id),
                     work: dry_run.work,
-                    aims: is_all_seen.then(|| file_of(test)),
                 };
                 reach.tests.insert(test.id.clone(), reaching);
             }
         }
         Ok(reach)
+    }
+
+    /// Adds the tests that execute other code. Their `functions` stay empty, since the indices differ.
+    pub fn add_tests_of(&mut self, other: Reach) {
+        for (id, mut test) in other.tests {
+            test.functions.clear();
+            self.tests.entry(id).or_insert(test);
+        }
+        self.dry_runs.extend(other.dry_runs);
     }
 }
 

@@ -1,6 +1,5 @@
 //! Explores ordinary tests, each with a budget of its own in executions and steps.
 
-use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -17,9 +16,6 @@ use crate::protocol::subject::Subject;
 use crate::results::model_run::ModelRun;
 use crate::results::set_aside::SetAside;
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
-
-/// The costs of one execution that divide the tests of a change into short, longer and long ones.
-const WAVE_WORK: [u64; 2] = [10_000, 100_000];
 
 /// The options of each test's search.
 #[derive(Clone, Debug, Default)]
@@ -50,11 +46,8 @@ pub struct ExploreOptions {
     pub all_failures: bool,
     /// The file and the symbol of a function. Only the first schedule is then run, for its steps in that function.
     pub follows: Option<(String, String)>,
-    /// The changed code at which each search aims.
+    /// The dry runs that `--since` has made, which the search for pairs reuses.
     pub reach: Reach,
-    /// If this is set, the short tests of `reach` run first, and the longer ones only while no test has
-    /// failed but those with these full names.
-    pub excused_failures: Option<BTreeSet<String>>,
 }
 
 /// The limits of one test's search.
@@ -128,7 +121,6 @@ pub fn explore(
 
     // These results wait for plain runs, beside which no other test may run.
     let mut unsettled = BTreeMap::new();
-    let has_new_failure = Cell::new(false);
     let mut on_run_event = |event: RunEvent<'_>| match event {
         RunEvent::Started { name } => on_event(ExploreEvent::Started { name }),
         RunEvent::Paused { name } => on_event(ExploreEvent::Paused { name }),
@@ -160,18 +152,13 @@ pub fn explore(
                 on_event(ExploreEvent::Paused { name });
                 results.insert(id, result);
             } else {
-                has_new_failure.set(has_new_failure.get() || search.stops_after(&result));
                 on_event(ExploreEvent::Finished(&mut result));
                 results.insert(id, result);
             }
         }
     };
-    for wave in search
-        .waves(&searched)
-        .take_while(|_| !has_new_failure.get())
-    {
-        isolation::perform(wave, options, &mut on_run_event);
-    }
+    let jobs = searched.iter().map(|test| search.job_for(test));
+    isolation::perform(jobs.collect(), options, &mut on_run_event);
 
     let selected = Vec::from_iter(tests.iter().filter(|test| is_wanted(test)));
     let mut plain_runs = PlainRuns::new(&selected, options, ordinary);
@@ -227,27 +214,6 @@ impl ExploreOptions {
         !self.skips_plain_runs && updates::is_updating(result)
     }
 
-    /// Returns `true` if a result makes the longer searches needless.
-    fn stops_after(&self, result: &TestResult) -> bool {
-        result.outcome == TestOutcome::Failed
-            && (self.excused_failures.as_ref())
-                .is_some_and(|names| !names.contains(&result.run.name))
-    }
-
-    fn waves<'t>(&self, tests: &'t [FoundModel]) -> impl Iterator<Item = Vec<Job<'t>>> {
-        let mut waves = BTreeMap::<usize, Vec<Job<'t>>>::new();
-        for test in tests {
-            let reaching = self
-                .reach
-                .tests
-                .get(&test.id)
-                .filter(|_| self.excused_failures.is_some());
-            let wave = reaching.map_or(0, |it| WAVE_WORK.partition_point(|work| *work < it.work));
-            waves.entry(wave).or_default().push(self.job_for(test));
-        }
-        waves.into_values()
-    }
-
     fn job_for<'t>(&self, test: &'t FoundModel) -> Job<'t> {
         Job {
             search: self.request_for(&test.id),
@@ -271,11 +237,6 @@ impl ExploreOptions {
             lists_uses: self.lists_uses,
             all_failures: self.all_failures,
             follows: self.follows.clone(),
-            changes: self
-                .reach
-                .tests
-                .get(test)
-                .and_then(|test| test.aims.clone()),
             tolerates_faults: self.tolerating.contains(test),
             ..ExploreRequest::default()
         }

@@ -1,7 +1,7 @@
 //! The flags of cargo that hold for all builds of a workspace, and their meaning for one package.
 //!
-//! Cargo applies features to all selected members at once, whereas each member's tests are built
-//! alone here. So a member gets its own features, and `MEMBER?/FEATURE` for those that it depends on.
+//! Cargo applies features to all selected members at once, whereas models and audits build each member's
+//! tests alone. There a member gets its own features, and `MEMBER?/FEATURE` for those that it depends on.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -53,6 +53,8 @@ pub struct CargoFlags {
     pub passed_on: Vec<String>,
     /// `true` if an instrumented build optimises no library, as the replay of an older token needs.
     pub optimises_nothing: bool,
+    /// `true` if an instrumented build has all selected members at once, and so the features of `cargo test`.
+    pub builds_together: bool,
     /// The arguments of a program, if the only target is built as one and not as a test.
     pub program: Option<Vec<OsString>>,
     /// `true` if the user has not named that program, so that cargo would build the libraries of all selected members too.
@@ -332,6 +334,14 @@ impl ModelWorkspace {
         let Ok(package) = self.package(&suite.package) else {
             return suite;
         };
+        if self.flags.builds_together {
+            // A macro's tests are not built, so cargo would reject a feature that only it has.
+            suite.features.retain(|request| {
+                let accepts = |member: &Package| self.accepts(member, request);
+                self.overlaid_members().any(accepts) || !self.packages.iter().any(accepts)
+            });
+            return suite;
+        }
         let requests = std::mem::take(&mut suite.features);
         for request in &requests {
             if !self.accepts(package, request)
@@ -374,6 +384,12 @@ impl ModelWorkspace {
             }
         }
         suite
+    }
+
+    /// Returns the members whose tests are explored.
+    pub(crate) fn overlaid_members(&self) -> impl Iterator<Item = &Package> {
+        let members = self.packages.iter();
+        members.filter(|member| self.overlaid.contains_key(member.name.as_str()))
     }
 
     /// Returns the indirect dependencies of `package` that `features` name. Cargo accepts those

@@ -42,8 +42,8 @@ pub(crate) struct Instrumented {
     pub(crate) options: String,
     /// `true` if even the libraries that only compute are unoptimised.
     pub(crate) optimises_nothing: bool,
-    /// `true` if cargo builds a mirror of the workspace, whose lock file may lose entries.
-    pub(crate) is_mirrored: bool,
+    /// The root manifest of a mirror of the workspace, if cargo builds that. Its lock file may lose entries.
+    pub(crate) mirrored_manifest: Option<PathBuf>,
     /// `None` if the files are not the user's.
     pub(crate) users_build: Option<UsersBuild>,
     pub(crate) copies: PrivateCopies,

@@ -230,6 +230,11 @@ impl Execution {
 
     /// Notes that a thread starts to unwind.
     pub(crate) fn panics(&mut self, me: usize) {
+        // A library may panic at the refusal of io_uring, and the program then does without that thread.
+        let refused = self.threads[me].refused_call.take();
+        if refused.is_some() && refused == self.threads[me].user_calls().next() {
+            return;
+        }
         sys::interlock_panic();
         self.shared.outcome.n_panics += 1;
         self.log_panic(me);

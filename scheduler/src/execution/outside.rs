@@ -126,6 +126,17 @@ impl Execution {
         is_allowed
     }
 
+    /// Notes that a thread asks for io_uring. Returns `false` if the execution's token predates the refusal.
+    pub(crate) fn refuse_ring(&mut self, me: usize) -> bool {
+        let is_refused = self.uses_extended_emulation();
+        if is_refused {
+            self.shared.outcome.has_refused_ring = true;
+            let call = self.threads[me].user_calls().next();
+            self.threads[me].refused_call = call;
+        }
+        is_refused
+    }
+
     pub(crate) fn start_child(&mut self, me: usize) {
         self.detail(me, Detail::StartChild);
         self.outside.may_have_children = true;

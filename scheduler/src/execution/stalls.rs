@@ -47,7 +47,6 @@ impl Execution {
         } else {
             !self.top(me).is_logging
         };
-        let is_eligible = is_eligible && self.is_aimed_at(me);
         if is_eligible && self.shared.plan.stalls.needs_meeting && self.roster.runnable().len() > 1
         {
             self.shared.met_gaps.insert(mix(self.gap(me), 0));
@@ -61,24 +60,8 @@ impl Execution {
     /// Decides whether a task or joined future should yield at a site.
     pub(super) fn consider_yield(&mut self, me: usize, site: u64) {
         if self.shared.plan.strategy == Strategy::Stalls {
-            self.sampler.stalls.due_yield = self
-                .is_aimed_at(me)
-                .then(|| self.draw_visit(me, !site))
-                .flatten();
+            self.sampler.stalls.due_yield = self.draw_visit(me, !site);
         }
-    }
-
-    /// Returns `false` if a sweep aims at changed functions, and this step is neither in one nor the first after one.
-    fn is_aimed_at(&mut self, me: usize) -> bool {
-        let changes = &self.shared.changes;
-        if changes.functions().is_empty() || self.shared.plan.stalls.n_new_sites == 0 {
-            return true;
-        }
-        let thread = &mut self.threads[me];
-        let is_in_change = thread
-            .user_calls()
-            .any(|call| changes.position(call).is_some());
-        std::mem::replace(&mut thread.was_in_change, is_in_change) || is_in_change
     }
 
     /// Notes the stall that a decision may have made, so that the sweep goes on to other sites.

@@ -53,8 +53,8 @@ pub(super) struct Thread {
     /// The call site of the thread's last step, and the call in the workspace that led to it.
     pub(super) last_site: u64,
     pub(super) last_workspace_call: u32,
-    /// `true` if the last step that could have stalled was in a changed function.
-    pub(super) was_in_change: bool,
+    /// The user's call in which the thread was last refused io_uring.
+    pub(super) refused_call: Option<usize>,
     pub(super) batch: Batch,
     pub(super) branch_polls: BranchPolls,
     pub(super) locks: LockState,

@@ -99,6 +99,7 @@ pub fn instrument_in(
     if !request.tests.is_empty() && asked.len() != 1 {
         return Err(OverlayError::WhosePackage.into());
     }
+    workspace.flags.builds_together &= asked.len() > 1;
     let tests = stand_ins::existing(&request.tests)?;
     let ids = asked.iter().map(|package| package.id.clone()).collect();
     stand_ins::check_unique_test_names(&metadata, &ids, &tests)?;
@@ -111,6 +112,7 @@ pub fn instrument_in(
         (has_computing && flags.optimises_nothing) || graph::has_computing_library(&shown);
     let scheduler_options = json!({
         "optimised": has_computing && !optimises_nothing,
+        "together": workspace.flags.builds_together,
         "max_delay_ns": u64::try_from(tools.max_delay.as_nanos()).unwrap_or(u64::MAX),
         "keep_runtime": tools.keeps_runtime,
         // A dependency that the user asks for may be a logger, or run inside one.
@@ -165,7 +167,7 @@ pub fn instrument_in(
         users_wrapper,
         options: scheduler_options.to_string(),
         optimises_nothing,
-        is_mirrored: mirrored.is_some(),
+        mirrored_manifest: mirrored,
         copies,
     });
     Ok(Overlay {

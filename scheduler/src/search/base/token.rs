@@ -8,7 +8,7 @@
 //! The seed may be followed by `x`, for the extended emulations; by `n` for new random numbers, with
 //! their salt if the failure needs it; and by a dot and the day of the date, or `r` for the real one.
 //! Before it, `o` marks a build with optimised libraries, and the seed of a shared set-up ends in `+`.
-//! After the `o`, `t` varies the time of day, and `w` lets a program wait for ever. `v` ends an execution whose state
+//! After the `o`, `g` marks a build of several members together, `t` varies the time of day, and `w` lets a program wait for ever. `v` ends an execution whose state
 //! repeats, `p` lets a test wait for days, `m` mutes loggers, `k` is the plan's `keeps_workers`, `i` its
 //! `interrupts_calls`, `h` its `watches_call`, and `l` with a digit is the plan's `slice_shift`.
 //! Then comes a scenario, between `s` and `_`; one with the long timeout begins with `S`.
@@ -91,6 +91,7 @@ impl Schedule {
             .set_up_seed
             .map_or_else(String::new, |seed| format!("{seed:x}+"));
         let build = if self.plan.is_optimised { "o" } else { "" };
+        let members = if self.plan.is_built_together { "g" } else { "" };
         let date = if self.plan.varies_date { "t" } else { "" };
         let rest = if self.plan.may_rest { "w" } else { "" };
         let repetition = if self.plan.seeks_repetition { "v" } else { "" };
@@ -107,7 +108,7 @@ impl Schedule {
         let system = format_surroundings(&self.plan);
         let faults = format_faults(&self.plan.faults);
         format!(
-            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{date}{rest}{repetition}{patience}{loggers}{workers}{calls}{watch}{slice}{scenario}{set_up}{seed:x}{system}:{}{faults}",
+            "{VERSION}:{}{runtime}{limit}{pace}{order}:{build}{members}{date}{rest}{repetition}{patience}{loggers}{workers}{calls}{watch}{slice}{scenario}{set_up}{seed:x}{system}:{}{faults}",
             GRANULARITIES[granularity as usize].1,
             deviations.join(",")
         )
@@ -134,6 +135,7 @@ impl Schedule {
             return None;
         };
         let (is_optimised, seed) = letter(&[(true, 'o')], seed).unwrap_or((false, seed));
+        let (is_built_together, seed) = letter(&[(true, 'g')], seed).unwrap_or((false, seed));
         let (varies_date, seed) = letter(&[(true, 't')], seed).unwrap_or((false, seed));
         let (may_rest, seed) = letter(&[(true, 'w')], seed).unwrap_or((false, seed));
         let (seeks_repetition, seed) = letter(&[(true, 'v')], seed).unwrap_or((false, seed));
@@ -153,6 +155,7 @@ impl Schedule {
             scenario,
             set_up_seed,
             is_optimised,
+            is_built_together,
             varies_date,
             may_rest,
             seeks_repetition,
@@ -376,6 +379,7 @@ mod tests {
                 day: random.among(&[0, 20_817, REAL_DAY]),
                 granularity: random.among(&GRANULARITIES).0,
                 is_optimised: random.one_in(2),
+                is_built_together: random.one_in(2),
                 seeks_repetition: random.one_in(2),
                 is_patient: random.one_in(2),
                 mutes_loggers: random.one_in(2),

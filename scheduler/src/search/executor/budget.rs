@@ -50,8 +50,6 @@ pub(crate) struct Budget {
     pub(crate) steps: u64,
     /// The step count after which no further execution starts.
     total_steps: u64,
-    /// `true` if the sweep aims at changed functions.
-    is_aimed: bool,
     /// The partial runs of the test's beginning, which come on top.
     pub(crate) beginnings: Beginnings,
 }
@@ -99,7 +97,6 @@ impl Budget {
             .div_ceil(N_COMPLETE_MIN)
             .max(1);
         Budget {
-            is_aimed: request.changes.is_some(),
             beginnings: Beginnings::default(),
             n_executions: request.executions,
             steps: request.steps.unwrap_or(WORK_MAX),
@@ -137,9 +134,6 @@ impl Budget {
         let Ok(at) = CHECKPOINTS.binary_search(&spent.n_complete) else {
             return false;
         };
-        if self.is_aimed && stage == Stage::Samples {
-            return true;
-        }
         let has_few_runs =
             stage == Stage::OwnSites && spent.n_complete + self.beginnings.n_runs < N_UNSWEPT_RUNS;
         let mut enough = stage.enough().iter().filter(|_| !has_few_runs);

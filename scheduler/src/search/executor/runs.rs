@@ -182,6 +182,7 @@ impl<'a> Runs<'a> {
             run.outcome.test_thread = run.outcome.pair_threads[at];
         }
         run.schedule.plan.is_optimised = self.settings.is_optimised;
+        run.schedule.plan.is_built_together = self.settings.is_built_together;
         Some(run)
     }
 }

@@ -113,6 +113,7 @@ impl Search<'_> {
             run.outcome.has_further_runtime && run.outcome.seen.has(Seen::LOCAL_TASKS);
         coverage.has_panicked |= run.outcome.n_panics > 0;
         coverage.has_datagram_socket |= run.outcome.has_datagram_socket;
+        coverage.has_refused_ring |= run.outcome.has_refused_ring;
         coverage.has_rested |= run.outcome.rest != Rest::None;
         coverage.foreign_start = coverage.foreign_start.max(run.outcome.foreign_start);
         coverage.copes_with_taken_port |=

@@ -6,6 +6,7 @@
 //! samples look for it.
 
 use super::Search;
+use super::verdict::TruncationReason;
 use crate::json::json;
 use crate::search::base::protocol;
 use crate::search::base::token::Schedule;
@@ -19,6 +20,11 @@ const N_SAMPLES: u64 = 31;
 impl Search<'_> {
     /// Reports a failure, and then its control.
     pub(super) fn report_with_control(&mut self, failed: &Run) {
+        if self.needs_ring(failed) {
+            let conclusion =
+                self.cut_off(&TruncationReason::Unsupported("io_uring_setup".to_owned()));
+            return self.conclude(&conclusion);
+        }
         let settings = self.settings;
         let deadline = self.oracle.runs.deadline;
         let origin = if self.is_regression {
@@ -52,6 +58,15 @@ impl Search<'_> {
             (None, None) => return,
         };
         protocol::write(settings, &line);
+    }
+
+    /// Returns `true` if a test has been refused io_uring, and has no fallback with which any schedule passes.
+    fn needs_ring(&mut self, failed: &Run) -> bool {
+        if !failed.outcome.has_refused_ring || failed.has_cycle() {
+            return false;
+        }
+        self.seek_control(failed);
+        self.oracle.control.is_none()
     }
 
     /// Samples until a schedule passes. Returns the number of schedules, with the failure's own, or

@@ -59,9 +59,7 @@ impl Search<'_> {
     pub(super) fn search_small_test(&mut self, first: &Run) -> Result<(), Halt> {
         let n = self.budget.n_executions.map_or(N_SYSTEMATIC, |n| n / 4);
         // So few schedules would vary only the last steps of a longer test.
-        if self.n_choices[Granularity::Reduced as usize] > n
-            || self.settings.search.changes.is_some()
-        {
+        if self.n_choices[Granularity::Reduced as usize] > n {
             return Ok(());
         }
         let coarse = self.systematic(first, Granularity::Reduced, u32::MAX, n);

@@ -58,6 +58,7 @@ pub(super) struct Coverage {
     pub(super) computation: Option<Computation>,
     /// `true` if a program has come to rest.
     pub(super) has_rested: bool,
+    pub(super) has_refused_ring: bool,
     pub(super) n_sampled: u64,
     /// `true` if any execution had a choice of threads, tasks or futures, random numbers or a delay.
     pub(super) has_varied: bool,
@@ -286,6 +287,7 @@ impl Search<'_> {
     /// Returns the verdict of a search that the test does not need, for a reason.
     pub(super) fn passed_once(&mut self, reason: Note, end: SearchEnd) -> Conclusion {
         let mut notes = vec![reason];
+        notes.extend(self.coverage.has_refused_ring.then_some(Note::RefusedRing));
         notes.extend(lock_notes(&mut self.oracle.runs));
         notes.extend(self.coverage.late_failure.clone().map(Note::LateFailure));
         self.totals.end = end;
@@ -363,6 +365,7 @@ impl Search<'_> {
             (self.coverage.is_nondeterministic, Note::Nondeterministic),
             (self.oracle.runs.places.hints.are_lost, Note::LostHints),
             (self.has_missed_aims, Note::MissedAims),
+            (self.coverage.has_refused_ring, Note::RefusedRing),
             (
                 seen.has(Seen::LOCAL_TASKS) && self.oracle.runs.keeps_order(),
                 Note::KeptOrder,

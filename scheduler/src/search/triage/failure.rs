@@ -260,6 +260,7 @@ pub(crate) fn write(oracle: &mut Oracle<'_>, run: &Run, output: &str, table: Tab
         )));
     }
     notes.extend(run.outcome.has_stray_panic.then_some(Note::StrayPanic));
+    notes.extend(run.outcome.has_refused_ring.then_some(Note::RefusedRing));
     notes.extend(seen.has(Seen::INPUT).then_some(Note::EmptyInput));
     notes.extend(task_order::change(run).map(Note::ChangedOrder));
     if run.outcome.delay_ns > 0 {

@@ -120,7 +120,7 @@ unsafe fn dispatch(number: c_long, arguments: Arguments) -> Result {
 
             c::SYS_getrandom => process::getrandom(arguments),
             c::SYS_io_setup => process::set_up_queue("io_setup", number, arguments),
-            c::SYS_io_uring_setup => process::set_up_queue("io_uring_setup", number, arguments),
+            c::SYS_io_uring_setup => process::set_up_ring(arguments),
             c::SYS_kill => signals::kill(arguments),
             c::SYS_sched_getaffinity => process::sched_getaffinity(arguments),
             c::SYS_sched_yield => process::sched_yield(),

@@ -5,7 +5,7 @@ use super::time;
 use crate::execution::{self, N_PROCESSORS, with};
 use crate::shared::Seen;
 use crate::sys::linux::c::{self, c_int, c_long};
-use crate::sys::linux::kernel::{self, Arguments, Result};
+use crate::sys::linux::kernel::{self, Arguments, Errno, Result};
 
 /// The number of random bytes with which `std` seeds its hash maps.
 pub(in crate::sys) const HASH_KEY_BYTES: usize = 16;
@@ -65,6 +65,15 @@ pub(super) unsafe fn set_up_queue(name: &str, number: c_long, arguments: Argumen
         }
     });
     Ok(result)
+}
+
+/// Refuses io_uring as an old kernel would, so that the program's own fallback runs.
+pub(super) unsafe fn set_up_ring(arguments: Arguments) -> Result {
+    if with(|execution, me| execution.refuse_ring(me)) == Some(true) {
+        return Err(Errno(c::ENOSYS));
+    }
+    // SAFETY: the caller guarantees the call.
+    unsafe { kernel::call(c::SYS_io_uring_setup, arguments) }
 }
 
 pub(super) unsafe fn wait4([process, status, options, usage, ..]: Arguments) -> Result {

@@ -1,0 +1,87 @@
+//! Tests of what exploring meets in a server's workspace: several members, and io_uring.
+
+use super::harness::Scratch;
+
+const RACE: &str = "
+fn race() {
+    use std::sync::atomic::{AtomicU8, Ordering::SeqCst};
+    let n = AtomicU8::new(0);
+    let add = || n.store(n.load(SeqCst) + 1, SeqCst);
+    std::thread::scope(|scope| { scope.spawn(add); add() });
+    assert_eq!(n.into_inner(), 2);
+}";
+
+#[test]
+fn the_members_are_built_once_with_the_features_of_cargo_test() {
+    let scratch = Scratch::new("explore-together");
+    let manifest =
+        |name: &str, rest: &str| format!("[package]\nname = '{name}'\nedition = '2024'\n{rest}");
+    let root = "[workspace]\nresolver = '3'\nmembers = ['cli', 'store']\nexclude = ['base']";
+    let test = format!("#[test]\nfn sells() {{ if base::IS_QUICK {{ race() }} }}{RACE}");
+    scratch
+        .write("Cargo.toml", root)
+        .write(
+            "base/Cargo.toml",
+            manifest("base", "[features]\nquick = []"),
+        )
+        .write(
+            "base/src/lib.rs",
+            "pub const IS_QUICK: bool = cfg!(feature = \"quick\");",
+        )
+        .write(
+            "cli/Cargo.toml",
+            manifest(
+                "cli",
+                "[dependencies]\nbase = { path = '../base', features = ['quick'] }",
+            ),
+        )
+        .write("cli/src/lib.rs", "#[test]\nfn parses() {}")
+        .write(
+            "store/Cargo.toml",
+            manifest("store", "[dependencies]\nbase.path = '../base'"),
+        )
+        .write("store/src/lib.rs", test);
+
+    let run = scratch.run(&["test", "--explore"]);
+    run.assert_exit(1, "test sells ... FAILED")
+        .assert_exit(1, "test parses ... ok");
+    assert_eq!(run.err.matches("Compiling base").count(), 1, "{}", run.err);
+    let replay = run
+        .out
+        .lines()
+        .rfind(|line| line.contains("--replay"))
+        .unwrap();
+    let words = replay.split_whitespace().skip(2);
+    let words = Vec::from_iter(words.map(|word| word.trim_matches('\'')));
+    scratch.run(&words).assert_exit(1, "FAILED");
+
+    // A token without the letter of a joint build has the features of its member alone.
+    let old = "store/lib::sells=is1:rk:0:";
+    scratch
+        .run(&["test", "--explore", "--replay", old])
+        .assert_exit(0, "Compiling base");
+}
+
+#[test]
+fn io_uring_is_refused_so_that_a_fallback_runs() {
+    let scratch = Scratch::with_warm_target("explore-ring");
+    scratch.package(&format!(
+        "unsafe extern \"C\" {{ fn syscall(number: i64, ...) -> i64; }}
+        fn ring() -> std::io::Result<()> {{
+            let is_made = unsafe {{ syscall(425, 4_u64, [0_u64; 15].as_mut_ptr()) }} >= 0;
+            if is_made {{ Ok(()) }} else {{ Err(std::io::Error::last_os_error()) }}
+        }}
+        #[test]
+        fn falls_back() {{ assert!(std::thread::spawn(|| ring().unwrap()).join().is_err()) }}
+        #[test]
+        fn races() {{ assert_eq!(ring().unwrap_err().kind(), std::io::ErrorKind::Unsupported); race() }}
+        #[test]
+        fn needs_it() {{ ring().unwrap(); race() }}
+        {RACE}"
+    ));
+    scratch
+        .run(&["test", "--explore"])
+        .assert_exit(1, ", without io_uring)")
+        .assert_exit(1, "test races ... FAILED")
+        .assert_exit(1, "test needs_it ... not supported (io_uring_setup)");
+}
