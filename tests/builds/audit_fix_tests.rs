@@ -638,3 +638,44 @@ fn reports() {{ std::thread::spawn(|| Depot::default().report()).join().unwrap()
     one_command(&scratch, "HEAD", &["--no-run"]).assert_exit(0, "1 bug without a verdict");
     one_command(&scratch, "HEAD", &["--test", "reports"]).assert_exit(0, "audit result: ok");
 }
+
+#[test]
+fn the_test_of_a_race_gives_no_verdict_on_a_deadlock_of_the_same_function() {
+    let source = |name: &str, count: &str, report: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicU8, Ordering::SeqCst}};
+pub struct Shop {{ items: std::sync::Mutex<Vec<u8>>, sold: AtomicU8, hook: Box<dyn Fn(&Shop) + Sync> }}
+impl Shop {{
+    pub fn new() -> Shop {{ Shop {{ items: Vec::new().into(), sold: 0.into(), hook: Box::new(|shop| shop.report()) }} }}
+    pub fn report(&self) {{ println!(\"{{:?}}\", self.items.lock().unwrap()) }}
+    pub fn sell(&self, item: u8) {{ self.{name}(item) }}
+    fn {name}(&self, item: u8) {{
+        {count}
+        let mut items = self.items.lock().unwrap();
+        if item == 0 {{ {report} }}
+        items.push(item);
+    }}
+}}
+#[test]
+fn two_sales() {{
+    let shop = Shop::new();
+    std::thread::scope(|scope| {{ scope.spawn(|| shop.sell(1)); shop.sell(2) }});
+    assert_eq!(shop.sold.into_inner(), 2);
+}}"
+        )
+    };
+    let scratch = Scratch::with_warm_target("fix-two-bugs");
+    let lost_update = "self.sold.store(self.sold.load(SeqCst) + 1, SeqCst);";
+    for (name, open) in [
+        ("record", "1 claim GUARDED"),
+        ("note", "1 bug without a verdict"),
+    ] {
+        scratch
+            .package(&source("record", lost_update, "self.report()"))
+            .commit();
+        let fix = source(name, "self.sold.fetch_add(1, SeqCst);", "(self.hook)(self)");
+        scratch.package(&fix).commit();
+        one_command(&scratch, "HEAD", &["--test", "two_sales"])
+            .assert_exit(0, &format!("not verified ({open}"));
+    }
+}

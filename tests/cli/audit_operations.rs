@@ -258,7 +258,7 @@ fn a_bug_that_vanishes_with_its_function_stands_in_the_result() {
 }
 
 #[test]
-fn an_ok_says_that_an_unclaimed_part_of_the_fix_has_changed() {
+fn an_audit_is_not_ok_once_an_unclaimed_part_of_the_fix_has_changed() {
     let source = |count: &str, wake: &str| {
         let rest = format!(
             "pub fn get(&self) -> u64 {{ *self.open.lock().unwrap() }}
@@ -271,7 +271,7 @@ fn an_ok_says_that_an_unclaimed_part_of_the_fix_has_changed() {
     let later = |source: &str| scratch.package(source).run(&["audit", "out"]);
     later(&after).assert_exit(0, "audit result: ok\n");
     later(&after.replace("notify_all", "notify_one"))
-        .assert_exit(0, "ok (1 watched function changed since the fix)");
+        .assert_exit(0, "not verified (1 watched function changed since the fix)");
 }
 
 #[test]
@@ -368,6 +368,8 @@ fn an_added_lock_may_move_or_give_way_to_another_but_not_go() {
     later(sell("let twice = 2 * n;", "twice", &caller)).assert_exit(0, "has been edited");
     let other = "static SALES: Mutex<()> = Mutex::new(());\nlet _sale = SALES.lock().unwrap();";
     later(sell(other, "n", "")).assert_exit(0, "has been edited");
+    later(sell("", "2 * n", "").replace("sell(&self", "sell(&mut self"))
+        .assert_exit(0, "has been edited");
 }
 
 #[test]
@@ -384,10 +386,14 @@ fn an_added_wake_up_may_give_way_to_one_on_another_object() {
         &close(""),
         &close("self.closed.notify_all();"),
     );
-    scratch.package(&close(
-        "static EMPTY: Condvar = Condvar::new();\nEMPTY.notify_all();",
-    ));
-    (scratch.run(&["audit", "out"])).assert_exit(0, "has been edited");
+    let other = close("EMPTY.notify_all();") + "static EMPTY: Condvar = Condvar::new();";
+    (scratch.package(&other).run(&["audit", "out"])).assert_exit(3, "gone again");
+    let waiter = "drop(EMPTY.wait_while(self.open.lock().unwrap(), |open| *open > 0)); self.closed.notify_one(); }";
+    let moved = other.replace(
+        "drop(self.closed.wait_while(self.open.lock().unwrap(), |open| *open > 0)); }",
+        waiter,
+    );
+    (scratch.package(&moved).run(&["audit", "out"])).assert_exit(0, "has been edited");
 }
 
 #[test]
@@ -405,4 +411,23 @@ fn a_store_alone_is_not_the_lost_update_of_a_renamed_function() {
         "pub fn reset(&self) { self.sold.store(0, Release); }",
     ));
     (scratch.run(&["audit", "out"])).assert_exit(0, "not verified");
+    let setter = "fn set(&self, n: u64) { self.sold.store(n, Release); }";
+    scratch.package(&till("add", "self.set(self.peek() + n);\nn", setter));
+    (scratch.run(&["audit", "out"])).assert_exit(3, "gets `load` and `store` again");
+}
+
+#[test]
+fn a_verified_function_that_has_lost_an_added_lock_is_not_ok() {
+    let get = "pub fn get(&self) -> u64 { *self.open.lock().unwrap() }";
+    let source = |count: &str, guard: &str| {
+        let body = format!("{guard}\nlet open = self.open.lock().unwrap();\nn + {count}");
+        till("twice", &body, get)
+            + "static IO: Mutex<()> = Mutex::new(()); pub fn wipe() { drop(IO.lock()) }"
+    };
+    let after = source("*open", "let _io = IO.lock().unwrap();");
+    let scratch = audited("lost-addition", &source("self.get()", ""), &after);
+    let later = |source: &str| scratch.package(source).run(&["audit", "out"]);
+    later(&after).assert_exit(0, "audit result: ok\n");
+    later(&source("*open", "self.sold.fetch_add(1, Relaxed);"))
+        .assert_exit(0, "not verified (1 watched");
 }

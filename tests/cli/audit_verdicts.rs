@@ -204,7 +204,7 @@ fn a_fix_that_leaves_a_path_is_refuted_until_that_is_gone() {
     scratch.package(&released(&half, "second")).commit();
     scratch
         .run(&["audit", "out"])
-        .assert_exit(0, "audit result: ok (1 watched function changed");
+        .assert_exit(0, "audit result: not verified (1 watched function changed");
     one_command(&scratch, "HEAD~2..HEAD", &[]).assert_exit(0, "audit result: ok\n");
 }
 

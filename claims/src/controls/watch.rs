@@ -38,6 +38,8 @@ pub struct Watched {
     pub returned_operations: Option<Evidence>,
     /// `true` if an object is used as before the fix, whatever has shown that the old code is back.
     pub has_old_operations: bool,
+    /// `true` if the function lacks a signal or lock that the fix added, although something else may do its work.
+    pub lacks_addition: bool,
     /// A finding like one that the fix has removed, if that alone fails the audit.
     pub returned_bug: Option<Evidence>,
 }
@@ -161,6 +163,7 @@ impl Watched {
             is_line_claimed: false,
             returned_operations: None,
             has_old_operations: false,
+            lacks_addition: watch.lacks_addition(workspace),
             returned_bug: None,
         };
         // The operations may be back in a callee, while the function itself is in place.

@@ -76,7 +76,10 @@ impl WatchedObject {
             it.gained().next().is_some() && (it.lost().next().is_some() || cures.contains(&it.name))
         });
         for object in &mut objects {
-            object.n_lost = object.uses(after, object.telling()).len();
+            object.n_lost = match object.is_addition() {
+                true => object.count_waits(after),
+                false => object.uses(after, object.telling()).len(),
+            };
             object.n_gained = object.uses(after, object.gained()).len();
             object.n_cures = object.count_cures(&new);
         }
@@ -96,8 +99,12 @@ impl WatchedObject {
         self.new.iter().filter(|it| !self.old.contains(it))
     }
 
+    fn is_addition(&self) -> bool {
+        self.lost().next().is_none()
+    }
+
     fn is_added_lock(&self) -> bool {
-        self.lost().next().is_none() && self.gained().eq([ACQUIRE])
+        self.is_addition() && self.gained().eq([ACQUIRE])
     }
 
     fn has_orderings(&self) -> bool {
@@ -112,10 +119,15 @@ impl WatchedObject {
         let is_as_before = today.keys().all(|it| self.old.contains(it))
             && self.lost().all(|it| today.contains_key(it));
         // A lock around an atomic may do what the fix did, and so may the end of one around a blocking call.
-        let may_be_cured = self.lost().next().is_some()
+        let may_be_cured = !self.is_addition()
             && (is_locked(&trace, &self.name) != self.was_locked || self.is_retried(&trace));
-        if trace.is_cut || !is_as_before || may_be_cured || self.count_cures(&trace) > self.n_cures
-        {
+        // A signal on another object is of use only if a waiter has moved there too.
+        let has_cure = self.count_cures(&trace) > self.n_cures
+            && (!self.is_addition()
+                || self.is_added_lock()
+                || self.count_waits(workspace) < self.n_lost);
+        let is_exclusive = self.is_added_lock() && takes_mut_self(workspace, function);
+        if trace.is_cut || !is_as_before || may_be_cured || has_cure || is_exclusive {
             return None;
         }
         if let Some(lost) = self.lost().next() {
@@ -153,7 +165,7 @@ impl WatchedObject {
 
     /// Returns `true` if an added signal has moved to code that a function runs out of its trace's sight, such as a destructor.
     pub(super) fn is_signalled_from(&self, workspace: &Workspace, function: &Function) -> bool {
-        if self.lost().next().is_some() {
+        if !self.is_addition() {
             return false;
         }
         let (places, trees) = (self.uses(workspace, self.gained()), workspace.trees());
@@ -195,11 +207,12 @@ impl WatchedObject {
             let today = operations(&trace, &self.name, self.has_orderings());
             self.lost().all(|it| today.contains_key(it))
         };
+        // The place may be in a setter, whose caller has the rest.
         places.retain(|place| {
-            workspace
-                .find_functions(&place.item)
-                .into_iter()
-                .any(has_all)
+            let (name, functions) = (bare_name(&place.item), workspace.functions().iter());
+            let mut users =
+                functions.filter(|it| !it.is_test && workspace.text(it.span).contains(name));
+            users.any(has_all)
         });
         places.into_iter().max_by_key(|place| place.file == file)
     }
@@ -207,9 +220,9 @@ impl WatchedObject {
     /// Counts what can take the place of the fix: other objects of the kind that it has added, fences for an ordering,
     /// and else conditional exchanges.
     fn count_cures<'t>(&self, trace: &Trace<'t>) -> usize {
-        if self.lost().next().is_none() {
+        if self.is_addition() {
             let is_alike = |event: Event<'_, '_>| match self.is_added_lock() {
-                true => matches!(event.role(), Role::Acquire | Role::Atomic),
+                true => event.depth() == 0 && matches!(event.role(), Role::Acquire | Role::Atomic),
                 false => is_signal(event),
             };
             let mut others = objects_of(trace, &is_alike);
@@ -290,6 +303,11 @@ impl WatchedObject {
         })
     }
 
+    fn count_waits(&self, workspace: &Workspace) -> usize {
+        let waits = |event: Event<'_, '_>| matches!(event.role(), Role::Wait | Role::Receive);
+        self.places(workspace, &waits).len()
+    }
+
     fn is_in_use(&self, workspace: &Workspace) -> bool {
         !self.places(workspace, &|_| true).is_empty()
     }
@@ -346,6 +364,18 @@ impl Watch {
         })
     }
 
+    /// Returns `true` if the function is gone or lacks a signal or lock that the fix added.
+    pub(crate) fn lacks_addition(&self, workspace: &Workspace) -> bool {
+        let mut added = self.objects.iter().filter(|it| it.is_addition());
+        added.any(|object| {
+            let trees = workspace.trees();
+            !self.functions(workspace).into_iter().any(|function| {
+                let today = operations(&Trace::of(&trees, function), &object.name, false);
+                object.gained().all(|it| today.contains_key(it))
+            })
+        })
+    }
+
     /// Returns `true` if old `code` is now part of another cure, as a `load` is in a new loop around `compare_exchange`.
     pub(crate) fn is_cured_otherwise(
         &self,
@@ -355,7 +385,7 @@ impl Watch {
     ) -> bool {
         let trees = workspace.trees();
         let mut named = (self.objects.iter())
-            .filter(|it| it.lost().next().is_some())
+            .filter(|it| !it.is_addition())
             .filter(|it| words(code).any(|word| word == bare_name(&it.name)));
         named.any(|object| {
             let trace = Trace::of(&trees, function);
@@ -364,6 +394,14 @@ impl Watch {
             (is_needed && !object.is_written_in(code)) || object.is_retried(&trace)
         })
     }
+}
+
+fn takes_mut_self(workspace: &Workspace, function: &Function) -> bool {
+    let (head, _) = workspace
+        .text(function.span)
+        .split_once('{')
+        .unwrap_or_default();
+    tokens(head).contains("& mut self")
 }
 
 /// Returns `true` for an event on a lock, an atomic or a primitive for signals.

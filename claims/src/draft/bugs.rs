@@ -10,6 +10,7 @@ use super::suspects::Suspect;
 use super::{DraftClaim, DraftControl, prose};
 use crate::audit::listing::Listing;
 use crate::base::analysis::Analysis;
+use crate::base::analysis::{INVERSION, REENTRIES};
 use crate::base::evidence::Evidence;
 use crate::checks::outcome::Status;
 use crate::events::Role;
@@ -180,6 +181,15 @@ pub(super) fn challenge(change: &Change<'_, '_>, function: &FunctionChange<'_>, 
 
 pub(super) fn is_about_handle(check: &CheckKind) -> bool {
     matches!(check, CheckKind::LintAbsent { lint, .. } if ABOUT_HANDLES.contains(&&**lint))
+}
+
+/// Returns `true` for a check that rules out a deadlock of locks.
+pub(super) fn is_about_deadlock(check: &CheckKind) -> bool {
+    match check {
+        CheckKind::LintAbsent { lint, .. } => lint == INVERSION || REENTRIES.contains(&&**lint),
+        CheckKind::LockNotAcquiredWhile { .. } | CheckKind::LockNotReachable { .. } => true,
+        _ => false,
+    }
 }
 
 fn places(found: &Evidence) -> impl Iterator<Item = &Place> {

@@ -1,7 +1,7 @@
 //! Makes claims of the tests of a fix, or adds a test to the static claim about its bug.
 
 use super::added_tests::{make_ids_unique, test_claim};
-use super::bugs::is_about_handle;
+use super::bugs::{is_about_deadlock, is_about_handle};
 use super::fix::DraftedFix;
 use super::progress::Symptom;
 use super::test_choice::{FixTests, FoundTest, Origin};
@@ -103,6 +103,11 @@ impl Session<'_> {
             if failure.hangs() && is_about_handle(&kind) {
                 continue;
             }
+            // Neither does a failed assertion show a deadlock.
+            let shows_deadlock = failure.hangs() || matches!(method, Method::RecordedTest(_));
+            if !shows_deadlock && is_about_deadlock(&kind) {
+                continue;
+            }
             if is_only_claim && self.fix.only_function().is_some() {
                 return Some(idx);
             }
@@ -123,9 +128,7 @@ impl Session<'_> {
             let is_host = match status {
                 Some(Status::Fail) => true,
                 Some(Status::Pass) => false,
-                _ => {
-                    is_only_claim && (failure.hangs() || matches!(method, Method::RecordedTest(_)))
-                }
+                _ => is_only_claim && shows_deadlock,
             };
             if is_host {
                 return Some(idx);

@@ -466,7 +466,9 @@ impl<'a> Session<'a> {
         }
         self.races.extend(new_race);
         self.fix.settle(|function| {
-            function.bugs.len() <= 1 && sites(failure).any(|site| is_site_of(&function.path, site))
+            failure.hangs()
+                && function.bugs.len() <= 1
+                && sites(failure).any(|site| is_site_of(&function.path, site))
         });
         Ok(())
     }

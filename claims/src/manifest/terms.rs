@@ -99,7 +99,8 @@ pub struct WatchedObject {
     pub old: Vec<String>,
     /// Those after it.
     pub new: Vec<String>,
-    /// The number of places in the fixed workspace with an operation that only `old` has, except a plain `load`.
+    /// The number of places in the fixed workspace with an operation that only `old` has, except a plain `load`. If the fix
+    /// only adds an operation, it is the number of waits on the object.
     pub n_lost: usize,
     /// The number with one that only `new` has.
     pub n_gained: usize,

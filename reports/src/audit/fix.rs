@@ -1,10 +1,10 @@
 //! Says what has become of the edits of a fix, in the words that all formats share.
 
-use interlock_claims::Method;
 use interlock_claims::internal::{
     Audit, ClaimResult, Evidence, FixCoverage, FixOutline, Piece, Unguarded, Verdict, VerdictKind,
     WatchState, Watched,
 };
+use interlock_claims::{Method, Status};
 use serde_json::{Value, json};
 
 use crate::audit::report::AuditPage;
@@ -47,6 +47,13 @@ pub fn warning_lines(fix: &FixOutline) -> Vec<String> {
 #[must_use]
 pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
     let mut parts = unverified_parts(pages);
+    let n_edited: usize = pages.iter().map(count_unchecked_edits).sum();
+    if n_edited > 0 && parts.is_empty() {
+        parts.push(format!(
+            "{} changed since the fix",
+            counted(n_edited, "watched function")
+        ));
+    }
     let word = if parts.is_empty() {
         "ok"
     } else {
@@ -57,7 +64,9 @@ pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
         .filter(|page| page.fix.is_some())
         .flat_map(|page| &page.report.audit.claims);
     let is_only_tested = |it: &&ClaimResult| {
-        it.verdict == Verdict::Verified && it.claim.methods.iter().all(Method::is_executed)
+        let has_doubt = (it.checks.iter()).any(|check| check.outcome.status != Status::Pass);
+        it.verdict == Verdict::Verified
+            && (has_doubt || it.claim.methods.iter().all(Method::is_executed))
     };
     if let n_tested @ 1.. = of_fixes.filter(is_only_tested).count() {
         parts.push(format!(
@@ -72,13 +81,6 @@ pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
         ] {
             parts.extend((!warnings.is_empty()).then(|| counted(warnings.len(), noun)));
         }
-    }
-    let n_edited: usize = pages.iter().map(count_unchecked_edits).sum();
-    if n_edited > 0 && parts.is_empty() {
-        parts.push(format!(
-            "{} changed since the fix",
-            counted(n_edited, "watched function")
-        ));
     }
     match parts.is_empty() {
         true => word.to_owned(),
@@ -95,7 +97,8 @@ fn count_unchecked_edits(page: &AuditPage<'_>) -> usize {
     let synchronises = |edit: &Watched| edit.watch.fails || edit.watch.has_unclaimed_lines();
     let edits = page.report.audit.watched.iter();
     edits
-        .filter(|it| it.state != WatchState::InPlace && synchronises(it) && !is_claimed(it))
+        .filter(|it| it.state != WatchState::InPlace)
+        .filter(|it| it.lacks_addition || synchronises(it) && !is_claimed(it))
         .count()
 }
 
