@@ -135,3 +135,48 @@ fn a_range_judges_a_function_that_it_renames_and_then_fixes() {
     }
     one_command(&scratch, "HEAD~2..HEAD", &[]).assert_exit(0, "audit result: ok\n");
 }
+
+#[test]
+fn a_destructor_that_only_drops_the_handle_does_not_fix_a_leaked_task() {
+    let source = |in_drop: Option<&str>| {
+        let destructor =
+            in_drop.map(|body| format!("impl Drop for Pump {{ fn drop(&mut self) {{ {body} }} }}"));
+        format!(
+            "pub struct Pump {{ task: Option<tokio::task::JoinHandle<()>> }}
+            async fn beat() {{}}
+            impl Pump {{
+                pub fn new() -> Pump {{
+                    let task = tokio::spawn(async {{ loop {{ beat().await }} }});
+                    Pump {{ task: Some(task) }}
+                }}
+                pub fn abort(&self) {{ if let Some(task) = &self.task {{ task.abort() }} }}
+            }}
+            {}",
+            destructor.unwrap_or_default()
+        )
+    };
+    let bare = (source(None).replace(
+        "Option<tokio::task::JoinHandle<()>>",
+        "tokio::task::JoinHandle<()>",
+    ))
+    .replace("task: Some(task)", "task")
+    .replace(
+        "if let Some(task) = &self.task { task.abort() }",
+        "self.task.abort()",
+    );
+    let scratch = Scratch::new("open-points-destructor");
+    for (body, is_fix) in [
+        (
+            "if let Some(task) = self.task.take() { task.abort() }",
+            true,
+        ),
+        ("if let Some(task) = self.task.take() { drop(task) }", false),
+        ("self.task.take();", false),
+        ("self.task = None;", false),
+    ] {
+        scratch.package(&bare).commit();
+        scratch.package(&source(Some(body))).commit();
+        let run = one_command(&scratch, "HEAD", &[]);
+        assert_eq!(run.out.contains("VERIFIED"), is_fix, "{body}: {}", run.out);
+    }
+}

@@ -417,17 +417,18 @@ fn a_store_alone_is_not_the_lost_update_of_a_renamed_function() {
 }
 
 #[test]
-fn a_verified_function_that_has_lost_an_added_lock_is_not_ok() {
-    let get = "pub fn get(&self) -> u64 { *self.open.lock().unwrap() }";
-    let source = |count: &str, guard: &str| {
-        let body = format!("{guard}\nlet open = self.open.lock().unwrap();\nn + {count}");
-        till("twice", &body, get)
-            + "static IO: Mutex<()> = Mutex::new(()); pub fn wipe() { drop(IO.lock()) }"
+fn a_verified_function_that_has_lost_an_added_signal_is_not_ok() {
+    let source = |count: &str, call: &str, rest: &str| {
+        let body = format!("let open = self.open.lock().unwrap();\n{call}\nn + {count}");
+        let get = "pub fn get(&self) -> u64 { *self.open.lock().unwrap() }";
+        till("twice", &body, &format!("{get}\n{rest}"))
     };
-    let after = source("*open", "let _io = IO.lock().unwrap();");
-    let scratch = audited("lost-addition", &source("self.get()", ""), &after);
+    let fixed = |rest: &str| source("*open", "self.wake();", rest);
+    let after = fixed("fn wake(&self) { self.closed.notify_all(); }");
+    let scratch = audited("lost-addition", &source("self.get()", "", ""), &after);
     let later = |source: &str| scratch.package(source).run(&["audit", "out"]);
     later(&after).assert_exit(0, "audit result: ok\n");
-    later(&source("*open", "self.sold.fetch_add(1, Relaxed);"))
-        .assert_exit(0, "not verified (1 watched");
+    let in_one_caller =
+        "fn wake(&self) {}\npub fn end(&self) { self.twice(0); self.closed.notify_all(); }";
+    later(&fixed(in_one_caller)).assert_exit(0, "not verified (1 watched");
 }

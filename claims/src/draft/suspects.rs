@@ -350,9 +350,19 @@ impl Change<'_, '_> {
                 is_piece || own.touched.iter().any(|span| overlap(*span, place.span))
             })
         };
+        // The cure of a leaked task may be a new destructor of its owner, and nothing else.
+        let has_new_abort = |place: &interlock_lints::Place| {
+            let owner = place.item.rsplit_once("::").unwrap_or_default().0;
+            self.differences.iter().any(|own| {
+                own.before.is_none()
+                    && *own.function().path == *format!("{owner}::drop")
+                    && own.changes.iter().any(|edit| edit.role >= Role::Abort)
+            })
+        };
         finding.lint.level == Level::Deny
             || !finding.locks.is_empty()
-            || findings::places(finding).any(is_edited)
+            || (findings::places(finding).any(is_edited)
+                || ABOUT_HANDLES.contains(&finding.lint.id) && has_new_abort(&finding.primary))
                 && !self.only_moves(finding)
                 && !self.only_reads_elsewhere(finding)
     }

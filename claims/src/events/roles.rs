@@ -117,6 +117,14 @@ pub(super) fn is_logged(node: Node<'_>, role: Role) -> bool {
     role != Role::Acquire && role < Role::Atomic && node.ancestors().any(NodeFacts::is_format_macro)
 }
 
+/// Returns the role of dropping a primitive. The end of a handle only detaches its task.
+fn drop_of(value: Node<'_>) -> Role {
+    match value.content_type() {
+        Some(path) if path.ends_with("::JoinHandle") => Role::Store,
+        _ => Role::Close,
+    }
+}
+
 /// Returns the operation that a node performs, if it is an event.
 pub(super) fn operation(node: Node<'_>) -> Option<Operation<'_>> {
     let (name, subject, role) = match node.kind() {
@@ -125,7 +133,7 @@ pub(super) fn operation(node: Node<'_>) -> Option<Operation<'_>> {
         NodeKind::Assign
             if node.operand()?.name() == "None" && has_endpoint(node.last_child()?) =>
         {
-            (DROP, node.last_child(), Role::Close)
+            (DROP, node.last_child(), drop_of(node.last_child()?))
         }
         NodeKind::Assign | NodeKind::Update => {
             (UPDATE, node.last_child(), change_of(node.last_child()?))
@@ -196,13 +204,13 @@ fn call(node: Node<'_>) -> Option<Operation<'_>> {
         Role::Value
     } else if empties(node) {
         (name, subject) = (DROP, node.operand());
-        Role::Close
+        drop_of(subject?)
     } else if node.kind() == NodeKind::Call && Behaviour::MovesOut.has_name(name) {
         subject = node.operand();
         match subject? {
             value if name == DROP && is_guard(value) => Role::Release,
             value if name == DROP && empties(value) => return None,
-            value if name == DROP && value.content().is_some() => Role::Close,
+            value if name == DROP && value.content().is_some() => drop_of(value),
             value => change_of(value).max(Role::Store),
         }
     } else {

@@ -97,8 +97,10 @@ fn count_unchecked_edits(page: &AuditPage<'_>) -> usize {
     let synchronises = |edit: &Watched| edit.watch.fails || edit.watch.has_unclaimed_lines();
     let edits = page.report.audit.watched.iter();
     edits
-        .filter(|it| it.state != WatchState::InPlace)
-        .filter(|it| it.lacks_addition || synchronises(it) && !is_claimed(it))
+        .filter(|it| {
+            it.lacks_addition
+                || it.state != WatchState::InPlace && synchronises(it) && !is_claimed(it)
+        })
         .count()
 }
 
