@@ -2,6 +2,8 @@ name: cargo interlock
 description: Finds concurrency bugs in a Rust workspace and annotates their lines, explores its tests, reviews pull requests, and audits fixes
 
 inputs:
+  ci:
+    description: With `true`, run the parts that interlock.toml chooses, as `cargo interlock ci` does, on a pull request's change; otherwise the other inputs choose them
   since:
     description: Report only what has come since this git revision, and review it in the job's summary; a pull request's `base.sha` stands for its true base
   sarif:
@@ -37,7 +39,7 @@ inputs:
 
 outputs:
   reports:
-    description: The directory with those of review.md, review-verdict, fix.md (the drafted audit) and audits.md (the committed ones) that were made
+    description: The directory with summary.html, and those of review.md, review-verdict, fix.md (the drafted audit) and audits.md (the committed ones) that were made
     value: ${{ steps.summary.outputs.reports }}
 
 runs:
@@ -48,12 +50,14 @@ runs:
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
+        INPUT_CI: ${{ inputs.ci }}
         INPUT_SINCE: ${{ inputs.since }}
         INPUT_AUDIT_SINCE: ${{ inputs.audit-since }}
         INPUT_EXPLORE: ${{ inputs.explore }}
         INPUT_EXPLORE_SINCE: ${{ inputs.explore-since }}
         PR_BASE: ${{ github.event.pull_request.base.sha }}
         PR_HEAD: ${{ github.event.pull_request.head.sha }}
+        PR_COMMITS: ${{ github.event.pull_request.commits }}
         PR_BASE_BRANCH: ${{ github.event.pull_request.base.ref }}
         PR_BASE_URL: ${{ github.event.pull_request.base.repo.clone_url }}
       run: |
@@ -61,7 +65,7 @@ runs:
         audit_since=$(bash "$GITHUB_ACTION_PATH/.github/scripts/base" "$INPUT_AUDIT_SINCE")
         printf '%s\n' "since=$since" "audit-since=$audit_since" >> "$GITHUB_OUTPUT"
         # Without a base, all tests are explored.
-        if [ "$INPUT_EXPLORE" = true ] && base=$(bash "$GITHUB_ACTION_PATH/.github/scripts/base" "$INPUT_EXPLORE_SINCE" 2> /dev/null); then
+        if [[ $INPUT_EXPLORE == true || $INPUT_CI == true ]] && base=$(bash "$GITHUB_ACTION_PATH/.github/scripts/base" "$INPUT_EXPLORE_SINCE" 2> /dev/null); then
           echo "explore-since=$base" >> "$GITHUB_OUTPUT"
         fi
 
@@ -114,47 +118,22 @@ runs:
         key: ${{ steps.source.outputs.key }}
 
     - name: Put the tool on the path
-      id: tool
       shell: bash
       run: echo "$RUNNER_TEMP/cargo-interlock/bin" >> "$GITHUB_PATH"
 
-    - name: Check
-      if: inputs.shard == '' || startsWith(inputs.shard, '0/')
+    # Audits and tests build the project, so this keeps the job's toolchain.
+    - name: Run the job
+      id: summary
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
-        RUSTUP_TOOLCHAIN: "1.95"
+        INPUT_CI: ${{ inputs.ci }}
         INPUT_SINCE: ${{ steps.base.outputs.since }}
         INPUT_SARIF: ${{ inputs.sarif }}
-        INPUT_ARGS: ${{ inputs.args }}
-      run: |
-        read -r -a args <<< "${INPUT_ARGS//$'\n'/ }"
-        cargo-interlock check --message-format github \
-          ${INPUT_SINCE:+"--since=$INPUT_SINCE" "--message-format=review=${RUNNER_TEMP:?}/interlock-review.md"} \
-          ${INPUT_SINCE:+"--message-format=review-verdict=$RUNNER_TEMP/interlock-review-verdict"} \
-          ${INPUT_SARIF:+"--message-format=sarif=$INPUT_SARIF"} "${args[@]}"
-
-    # An audit may run tests, so it keeps the job's toolchain. It runs after a failed check too.
-    - name: Audit and summarise
-      id: summary
-      if: ${{ !cancelled() && steps.tool.outcome == 'success' && (inputs.shard == '' || startsWith(inputs.shard, '0/')) && (inputs.since != '' || inputs.audit-since != '' || inputs.audits != '') }}
-      shell: bash
-      working-directory: ${{ inputs.working-directory }}
-      env:
-        INPUT_SINCE: ${{ steps.base.outputs.since }}
         INPUT_ARGS: ${{ inputs.args }}
         INPUT_AUDIT_SINCE: ${{ steps.base.outputs.audit-since }}
         INPUT_AUDITS: ${{ inputs.audits }}
         INPUT_AUDIT_ARGS: ${{ inputs.audit-args }}
-      run: |
-        source "$GITHUB_ACTION_PATH/.github/scripts/summary"
-
-    # Last, because `check` would join the recorded run with its findings. It keeps the job's toolchain.
-    - name: Test and explore
-      if: ${{ !cancelled() && steps.tool.outcome == 'success' }}
-      shell: bash
-      working-directory: ${{ inputs.working-directory }}
-      env:
         INPUT_TEST: ${{ inputs.test }}
         INPUT_TEST_ARGS: ${{ inputs.test-args }}
         INPUT_EXPLORE: ${{ inputs.explore }}
@@ -164,4 +143,4 @@ runs:
         INPUT_SHARD: ${{ inputs.shard }}
         INPUT_JUNIT: ${{ inputs.junit }}
       run: |
-        source "$GITHUB_ACTION_PATH/.github/scripts/tests"
+        source "$GITHUB_ACTION_PATH/.github/scripts/job"

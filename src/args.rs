@@ -2,6 +2,7 @@
 
 mod audit;
 mod cargo;
+mod ci;
 mod explore;
 mod fix;
 mod graph;
@@ -24,6 +25,7 @@ pub(crate) use self::audit::{
     DecideArgs,
 };
 pub(crate) use self::cargo::{BuildArgs, CargoArgs, PackageArgs, TargetArgs};
+pub(crate) use self::ci::{CiArgs, CiService, Part};
 pub(crate) use self::explore::{CargoTestArgs, ExploreArgs, LibtestArgs, SuiteArgs};
 pub(crate) use self::fix::{FixArgs, WhyArgs};
 pub(crate) use self::graph::GraphArgs;
@@ -53,7 +55,7 @@ Exit codes:
   101  the command could not finish, or a build or a test of plain `test` failed";
 
 /// Finds deadlocks, races and hangs in Rust workspaces. Only `test`, `run`, `build`, `model`,
-/// `prove`, and audits with tests compile and run your code.
+/// `prove`, `ci`, and audits with tests compile and run your code.
 #[derive(Debug, Parser)]
 #[command(name = "cargo interlock", bin_name = "cargo interlock", version, about, after_help = EXIT_CODES)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -94,6 +96,8 @@ pub(crate) enum Command {
     Why(WhyArgs),
     /// Verify a fix, and keep its bug from coming back: this may run your tests
     Audit(AuditArgs),
+    /// Check, decide the committed audits, explore the tests and audit the change, with one summary: this runs your tests
+    Ci(CiArgs),
     /// List, run or replay models: tests that are written for loom or shuttle
     Model(ModelArgs),
     /// Describe a lint or a finding, with examples
@@ -107,6 +111,14 @@ pub(crate) enum Command {
         /// Instead, copy the library for scenarios into the workspace, as `interlock-scenarios`
         #[arg(long)]
         scenarios: bool,
+        /// Instead, write a job that runs `cargo interlock ci` on this service
+        #[arg(
+            long,
+            value_name = "SERVICE",
+            ignore_case = true,
+            conflicts_with = "scenarios"
+        )]
+        ci: Option<CiService>,
         #[command(flatten)]
         root: RootArgs,
     },

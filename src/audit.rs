@@ -32,12 +32,13 @@ mod write;
 use interlock_claims::internal::{Audit, ControlVerdict, FixCoverage, Terms, Verdict};
 use interlock_claims::{NotRunPolicy, Record};
 use interlock_reports::internal::{
-    NextCommand, ONLY_PINS, audit_result, claim_override, counted, fix_lines, only_pins,
+    CiPart, NextCommand, ONLY_PINS, audit_result, claim_override, counted, fix_lines, only_pins,
 };
 
 use crate::args::{AuditArgs, AuditCommand};
 use crate::ending::{advised, print_next, print_result};
 use crate::exit_code::{Outcome, UsageError};
+use crate::git::path_in_repository;
 use crate::output::{print_stderr, print_stderr_lines, progress};
 use decide::{Decided, Decider, RecordUse};
 pub(crate) use manifests::saved_audits;
@@ -97,8 +98,19 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
         return Ok(Outcome::NothingAnalysed);
     }
 
+    crate::ci::account::save(|| {
+        let pages = Vec::from_iter(decided.iter().map(write::page));
+        let path =
+            |idx: usize, file: &str| path_in_repository(&decided[idx].audit.target.root, file);
+        CiPart::of_audits(&pages, skipped.len(), &path)
+    });
     outputs.write(&selection, &decided, &skipped)?;
     Ok(conclude(&decided, args))
+}
+
+/// Returns `true` if `audit` without a manifest would find one.
+pub(crate) fn has_audits() -> bool {
+    Selection::of(None).is_ok()
 }
 
 /// Prints the result and the next command, and returns the outcome.

@@ -147,6 +147,7 @@ fn write(
     targets: &[Target<Format>],
     args: &CheckArgs,
 ) -> anyhow::Result<()> {
+    crate::ci::account::save(|| checked.ci_part());
     for target in targets {
         target.write(&checked.render(target, args.color))?;
     }

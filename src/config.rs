@@ -2,6 +2,7 @@
 //! failure threshold, the user's library models, orders of calls and of locks, and the tests that
 //! `cargo interlock model` runs.
 
+mod ci;
 pub(crate) mod lock_orders;
 mod locks_page;
 mod single_tests;
@@ -17,6 +18,7 @@ use interlock_source::{DeclaredOrder, LockOrder, Sources, UserModel};
 use serde::Deserialize;
 use toml::Spanned;
 
+pub(crate) use self::ci::CiSettings;
 use self::lock_orders::RawLockOrder;
 use self::single_tests::RawTest;
 use self::suites::{RawSuite, suite};
@@ -53,6 +55,7 @@ pub(crate) struct Settings {
     pub(crate) test_limits: BTreeMap<String, TestLimits>,
     /// The patterns of the features that the second pass leaves off.
     pub(crate) skipped_features: Vec<String>,
+    pub(crate) ci: CiSettings,
 }
 
 impl Settings {
@@ -101,6 +104,8 @@ struct RawConfig {
     package: BTreeMap<String, RawPackage>,
     #[serde(default)]
     test: BTreeMap<String, RawTest>,
+    #[serde(default)]
+    ci: CiSettings,
 }
 
 /// A `[package.NAME]` table.
@@ -152,7 +157,8 @@ struct Metadata {
 /// The tables of a manifest whose `metadata.interlock` may hold the configuration.
 const SECTIONS: [&str; 2] = ["workspace", "package"];
 
-const KEYS: [&str; 14] = [
+const KEYS: [&str; 15] = [
+    "ci",
     "keep-task-order",
     "lints",
     "fail-on",
@@ -327,6 +333,7 @@ fn settings_from_raw(mut written: RawConfig, text: &str, file: &Path) -> anyhow:
         has_stress_loop: written.has_stress_loop != Some(false),
         test_limits: single_tests::limits(&written.test, file)?,
         skipped_features: written.skipped_features,
+        ci: written.ci,
     })
 }
 

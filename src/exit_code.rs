@@ -40,6 +40,22 @@ const CODES: [(Outcome, u8); 8] = [
     (Outcome::Clean, 0),
 ];
 
+impl Outcome {
+    /// Returns the outcome of another process of this tool. One that was killed has not completed.
+    pub(crate) fn of_code(code: Option<i32>) -> Outcome {
+        let known = CODES.iter().find(|(_, own)| code == Some(i32::from(*own)));
+        known.map_or(Outcome::Incomplete, |(outcome, _)| *outcome)
+    }
+
+    /// Returns the position among the outcomes, of which the most severe is the first.
+    pub(crate) fn rank(self) -> usize {
+        CODES
+            .iter()
+            .position(|(known, _)| *known == self)
+            .unwrap_or(0)
+    }
+}
+
 impl From<Outcome> for ExitCode {
     fn from(outcome: Outcome) -> ExitCode {
         let code = CODES

@@ -22,7 +22,8 @@ use interlock_model_runner::internal::{
 };
 use interlock_model_runner::{FoundModel, ModelId, RunOptions};
 use interlock_reports::internal::{
-    ExploreReport, ExploredTest, NextCommand, SuiteStatus, TestStatus, counted, visible_line,
+    CiPart, ExploreReport, ExploredTest, NextCommand, SuiteStatus, TestStatus, counted,
+    visible_line,
 };
 
 use self::accepted::Accepted;
@@ -132,7 +133,9 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
         SuiteStatus::Failed => Outcome::Findings,
         SuiteStatus::Incomplete => Outcome::Undecided,
         SuiteStatus::Empty => {
-            print_stderr(&format!("error: {}", selection.why_empty(request)));
+            let why = selection.why_empty(request);
+            crate::ci::account::save(|| CiPart::of_line(&why));
+            print_stderr(&format!("error: {why}"));
             print_next(&match request
                 .program_command()
                 .filter(|_| selection.n_filtered_out == 0)

@@ -5,6 +5,7 @@ mod args;
 mod audit;
 mod baseline;
 mod check;
+mod ci;
 mod config;
 mod documents;
 mod each_feature;
@@ -92,6 +93,7 @@ fn run(arguments: &[std::ffi::OsString]) -> ExitCode {
     };
     result.unwrap_or_else(|error| {
         output::print_stderr(&format!("error: {error:#}"));
+        ci::account::save_error(&error);
         run::note_manifests_below(&error);
         ending::print_next(&ending::after_error(&error, &matches));
         of_error(&error).into()
@@ -102,7 +104,7 @@ fn run(arguments: &[std::ffi::OsString]) -> ExitCode {
 fn run_command(cli: Cli) -> anyhow::Result<Outcome> {
     let looks_for_tests = match &cli.command {
         Some(Command::Test(args)) => args.explores,
-        command => matches!(command, Some(Command::Model(_))),
+        command => matches!(command, Some(Command::Model(_) | Command::Ci(_))),
     };
     let outcome = dispatch(cli)?;
     if outcome == Outcome::NothingAnalysed && !looks_for_tests {
@@ -126,18 +128,20 @@ fn dispatch(cli: Cli) -> anyhow::Result<Outcome> {
         Some(Command::Prove(args)) => prove::run(&args),
         Some(Command::Why(args)) => why::run(&args),
         Some(Command::Audit(args)) => audit::run(&args),
+        Some(Command::Ci(args)) => ci::run(&args),
         Some(Command::Model(args)) => model::run(&args),
         Some(Command::Explain(args)) => explain::explain(args),
         Some(Command::Lints) => explain::list(),
         Some(Command::Models) => explain::list_models(),
         Some(Command::Init {
-            scenarios: false,
+            scenarios,
+            ci,
             root,
-        }) => setup::init(&root),
-        Some(Command::Init {
-            scenarios: true,
-            root,
-        }) => setup::init_scenarios(&root),
+        }) => match ci {
+            Some(service) => setup::init_ci(&root, service),
+            None if scenarios => setup::init_scenarios(&root),
+            None => setup::init(&root),
+        },
         Some(Command::Config { root, .. }) => setup::show_config(&root),
         Some(Command::Completions { shell }) => setup::completions(shell),
         Some(Command::Man) => setup::man(),

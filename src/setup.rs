@@ -9,7 +9,7 @@ use interlock_reports::internal::NextCommand;
 use interlock_reports::{lock_order_table, order_table, visible};
 use interlock_source::Sources;
 
-use crate::args::{Cli, RootArgs, WorkspaceArgs};
+use crate::args::{CiService, Cli, RootArgs, WorkspaceArgs};
 use crate::config::Settings;
 use crate::ending::{advised, command_line, print_next};
 use crate::exit_code::{Outcome, UsageError};
@@ -65,6 +65,12 @@ pub(crate) fn init(args: &RootArgs) -> anyhow::Result<Outcome> {
 pub(crate) fn init_scenarios(args: &RootArgs) -> anyhow::Result<Outcome> {
     let (sources, _) = read(args)?;
     crate::scenario_library::add(&sources.project.root)
+}
+
+/// Writes the job for a CI service.
+pub(crate) fn init_ci(args: &RootArgs, service: CiService) -> anyhow::Result<Outcome> {
+    let (sources, _) = read(args)?;
+    crate::ci::recipes::init(&sources.project.root, service)
 }
 
 /// Prints the configuration as TOML, with the origin of each value as a comment.

@@ -5,6 +5,7 @@
 //! its input in the given order, and the same input always produces the same bytes.
 
 mod audit;
+mod ci;
 mod compat;
 mod explain;
 mod explore;
@@ -65,6 +66,10 @@ pub mod internal {
     pub use crate::audit::report::{AuditPage, AuditReport, claim_override, claim_reason};
     pub use crate::audit::sarif::pages_sarif;
     pub use crate::audit::summary::{page_comment, pages_github_summary};
+    pub use crate::ci::job::{CiJob, CiResult, CiStatus};
+    pub use crate::ci::part::CiPart;
+    pub use crate::ci::services::{ci_github, ci_junit, ci_sarif};
+    pub use crate::ci::summary::{ci_html, ci_markdown, ci_text};
     pub use crate::explain::hang::{hang_json, hang_text};
     pub use crate::explain::proof::{proof_json, proof_markdown, proof_text, provable_text};
     pub use crate::explain::why::{why_second_pass_text, why_text_with};

@@ -5,7 +5,7 @@ use clap::{Command, CommandFactory};
 use super::Cli;
 
 const COMMANDS: [(&str, &str); 5] = [
-    ("Start with these", "check test audit"),
+    ("Start with these", "check test audit ci"),
     ("Then", "explain graph init"),
     ("Work with findings", "baseline why prove"),
     ("Investigate a program", "run build hang model"),

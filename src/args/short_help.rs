@@ -13,6 +13,7 @@ Start with these:
   check    Find deadlocks by reading the source (the default)
   test     Find deadlocks and races by running your tests
   audit    Verify a fix, and keep its bug from coming back
+  ci       Do all three as one CI job, with one summary
 
 Then:
   explain  Describe a lint or a finding, with examples
@@ -82,11 +83,11 @@ To find why a test is flaky (needs Linux):
       --since REV         Only the tests that execute your changes since REV
       --seed N            Try a different set of thread schedules
       --faults            Also fail writes, cancel futures and shrink queues
-      --replay TOKEN      Repeat a failure; each failure prints its token
+      --replay TOKEN      Repeat a failure, by the token or name that it printed
       --accept            Accept today's failures, and fail only on new ones
 
 Output:
-      --format FORMAT     human, json, junit, markdown or github;
+      --format FORMAT     human, json, junit, markdown, html or github;
                           FORMAT=PATH writes a file
 
 `cargo interlock test --help` lists all options.

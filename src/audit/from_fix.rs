@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use interlock_claims::internal::{Audit, Listing, Manifest, Verdict, parse_with_terms};
 use interlock_claims::shell_word;
-use interlock_reports::internal::{NextCommand, audit_draft};
+use interlock_reports::internal::{CiPart, NextCommand, audit_draft};
 
 use super::change::Change;
 use super::decide::{Decided, Start, finish};
@@ -15,10 +15,12 @@ use super::given_build::given_build;
 use super::manifests::{Loaded, MANIFEST, Selection, name_of, read_record, record_file};
 use super::new::path_to;
 use super::provenance::Checkout;
-use super::write::Outputs;
+use super::write::{Outputs, page};
 use crate::args::AuditArgs;
+use crate::ci::account;
 use crate::ending::{print_next, typed_with_value};
 use crate::exit_code::{Outcome, UsageError};
+use crate::git::path_in_repository;
 use crate::input::read_optional;
 use crate::output::{print_stderr, write_file};
 
@@ -54,15 +56,18 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
     if args.decide.no_run {
         trial.fix.claim_untried_tests();
     } else if let Err(error) = trial.try_tests() {
-        print_stderr(&format!(
-            "error: the tests of the fix do not compile, so no audit was written: {error}"
-        ));
+        let why = format!("the tests of the fix do not compile, so no audit was written: {error}");
+        account::save(|| CiPart::of_line(&why));
+        print_stderr(&format!("error: {why}"));
         let command = typed_with_value("--from-fix", revision, &["--faults"]) + " --no-run";
         print_next(&NextCommand::new("to audit only the source", command));
         return Ok(Outcome::Undecided);
     }
     trial.fix.print_remarks();
     let looks_like_fix = trial.fix.looks_like_fix();
+    account::save(|| {
+        CiPart::of_line("nothing in the change looks like the fix of a concurrency bug")
+    });
     if !looks_like_fix && !trial.fix.edits_function() {
         return Ok(trial.fix.give_up());
     }
@@ -84,6 +89,10 @@ pub(super) fn run(args: &AuditArgs, revision: &str, outputs: &Outputs) -> anyhow
         folder: None,
         files: vec![(loaded.file, loaded.argument)],
     };
+    if looks_like_fix {
+        let path = |file: &str| path_in_repository(&trial.fix.root, file);
+        account::save(|| CiPart::of_draft(&page(&decided[0]), &path));
+    }
     outputs.write(&selection, &decided, &Vec::new())?;
     super::summarise(&decided[0].audit, &loaded.terms);
     if !looks_like_fix {

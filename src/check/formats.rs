@@ -5,7 +5,8 @@ use interlock_lints::internal::{Report, sort_by_harm};
 use interlock_lints::{FindingWitnesses, Level};
 use interlock_lockgraph::LockGraph;
 use interlock_reports::internal::{
-    self as reports, first_screen, review_markdown, review_verdict, visible_line, without_commands,
+    self as reports, CiPart, first_screen, review_markdown, review_verdict, visible_line,
+    without_commands,
 };
 use interlock_reports::{Heading, HumanStyle, RepositoryFiles};
 use interlock_source::Workspace;
@@ -202,6 +203,16 @@ impl Checked<'_> {
                 )
             }
         }
+    }
+
+    /// Returns the account for a CI job: the review if there is one, and else the findings.
+    pub(super) fn ci_part(&self) -> CiPart {
+        if let Some(review) = &self.review {
+            return CiPart::of_review(review);
+        }
+        let root = self.workspace.root();
+        let files = RepositoryFiles::of(self.workspace, repository_root(root).unwrap_or(root));
+        CiPart::of_findings(self.report, self.fail_on, &files)
     }
 
     /// Returns the report with `notes` added to its coverage notes.

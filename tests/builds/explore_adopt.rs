@@ -169,7 +169,7 @@ fn the_action_fails_until_the_advised_commands_have_run() {
             ("shard", &shard),
             ("junit", junit),
         ];
-        bash(&scratch, &step("Test", &inputs))
+        bash(&scratch, &step("Run the job", &inputs))
     };
     let report = |name: &str| scratch.read(&format!("{junit}/{name}.xml"));
 

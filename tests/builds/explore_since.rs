@@ -63,7 +63,7 @@ fn only_the_tests_that_execute_a_change_are_explored() {
     assert!(!run.out.contains("greeting"), "{}", run.out);
 
     let action = step(
-        "Test and explore",
+        "Run the job",
         &[("explore", "true"), ("explore-since", "HEAD")],
     );
     bash(&shop, &action)

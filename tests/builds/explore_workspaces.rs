@@ -85,3 +85,35 @@ fn io_uring_is_refused_so_that_a_fallback_runs() {
         .assert_exit(1, "test races ... FAILED")
         .assert_exit(1, "test needs_it ... not supported (io_uring_setup)");
 }
+
+#[test]
+fn the_panic_of_a_library_at_that_refusal_fails_no_program() {
+    let scratch = Scratch::new("explore-ring-panic");
+    let library = "unsafe extern \"C\" { fn syscall(number: i64, ...) -> i64; }
+        fn ring() -> i64 { unsafe { syscall(425, 4_u64, [0_u64; 15].as_mut_ptr()) } }
+        pub fn start() { assert!(ring() >= 0) }
+        pub fn try_start() -> bool { ring() >= 0 }";
+    let program =
+        |worker: &str| format!("fn main() {{ std::thread::spawn(|| {worker}).join().ok(); }}");
+    scratch
+        .write(
+            ".cargo/config.toml",
+            "source.crates-io.replace-with = 'here'\nsource.here.directory = 'vendor'",
+        )
+        .write("vendor/ring/.cargo-checksum.json", r#"{"files":{}}"#)
+        .write(
+            "vendor/ring/Cargo.toml",
+            "[package]\nname = 'ring'\nversion = '1.0.0'\nedition = '2024'",
+        )
+        .write("vendor/ring/src/lib.rs", library)
+        .write(
+            "Cargo.toml",
+            "[package]\nname = 'log'\nedition = '2024'\n[dependencies]\nring = '1'\n[workspace]",
+        )
+        .write("src/main.rs", program("ring::start()"));
+    scratch
+        .run(&["run", "--explore"])
+        .assert_exit(0, "without io_uring");
+    scratch.write("src/main.rs", program("{ ring::try_start(); panic!() }"));
+    assert_ne!(scratch.run(&["run", "--explore"]).code, 0);
+}

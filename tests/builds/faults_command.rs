@@ -66,7 +66,8 @@ fn a_mistyped_flag_or_input_is_refused() {
     scratch
         .run(&["test", "--faults"])
         .assert_exit(2, "--explore");
-    bash(&scratch, &step("Test", &[("faults", "true")])).assert_exit(2, "needs \"explore: true\"");
+    bash(&scratch, &step("Run the job", &[("faults", "true")]))
+        .assert_exit(2, "needs \"explore: true\"");
 }
 
 #[test]
@@ -117,7 +118,7 @@ fn check_formats(scratch: &Scratch) {
             "--verbose --format=json=out.json --format=markdown=out.md",
         ),
     ];
-    let run = bash(scratch, &step("Test", &inputs));
+    let run = bash(scratch, &step("Run the job", &inputs));
     run.assert_exit(1, "appends ... FAILED (after a fault: io)")
         .assert_exit(1, "syncs ... ok (not concurrent; 1 fault tried)")
         .assert_exit(1, "idles ... ok (not concurrent; no fault to try)")

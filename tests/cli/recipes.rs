@@ -31,7 +31,7 @@ fn double_lock() -> String {
 }
 
 fn action(inputs: &[(&str, &str)]) -> String {
-    step("Check", inputs)
+    step("Run the job", inputs)
 }
 
 /// Asserts that `script` passes on clean code and exits with `code` on a double lock.
@@ -80,23 +80,29 @@ fn the_action_passes_its_inputs_on_as_text() {
     assert!(scratch.0.join("a $b.sarif").exists());
 }
 
-/// Runs the action's audit, and returns the run and the job's summary.
+/// Runs the action, and returns the run and the job's summary.
 fn audit_step(scratch: &Scratch, inputs: &[(&str, &str)]) -> (Run, String) {
     scratch.write("target/summary.md", "earlier\n");
-    let variables = "GITHUB_OUTPUT=target/output GITHUB_STEP_SUMMARY=target/summary.md\n";
-    let run = bash(scratch, &(variables.to_owned() + &step("Audit", inputs)));
+    let variables = "export GITHUB_OUTPUT=target/output GITHUB_STEP_SUMMARY=target/summary.md\n";
+    let run = bash(scratch, &(variables.to_owned() + &action(inputs)));
     (run, scratch.read("target/summary.md"))
 }
 
 #[test]
 fn the_action_appends_a_committed_audit_to_the_summary() {
     let scratch = Scratch::new("recipe-summary");
-    for (source, code, verdict) in [(CLEAN, 0, "VERIFIED"), (&double_lock(), 3, "REFUTED")] {
+    for (source, code, verdict) in [
+        (CLEAN, 0, "1 audit, ok"),
+        (&double_lock(), 3, "**REFUTED**"),
+    ] {
         scratch.package(source).write("audit.toml", AUDIT);
         let (run, summary) = audit_step(&scratch, &[("audits", "audit.toml")]);
         run.assert_exit(code, "");
-        assert!(summary.starts_with("earlier\n# Audit"), "{summary}");
-        assert!(summary.contains(&format!("**{verdict}**")), "{summary}");
+        assert!(
+            summary.starts_with("earlier\n\n# cargo interlock"),
+            "{summary}"
+        );
+        assert!(summary.contains(verdict), "{summary}");
     }
 }
 
@@ -106,7 +112,7 @@ fn the_action_audits_a_fix_and_passes_any_other_change() {
     let buggy = scratch.package(&double_lock()).commit();
     let fixed = scratch.package(CLEAN).commit();
     scratch.package(&format!("{CLEAN}fn more() {{}}")).commit();
-    for (since, text) in [(buggy, "**VERIFIED**"), (fixed, "**UNCHANGED**")] {
+    for (since, text) in [(buggy, "**VERIFIED**"), (fixed, "UNCHANGED")] {
         let (run, summary) = audit_step(&scratch, &[("audit-since", &since)]);
         run.assert_exit(0, "");
         assert!(summary.contains(text), "{summary}");
@@ -187,13 +193,14 @@ fn every_toolchain_is_the_stated_rust_version() {
 #[test]
 fn the_action_refuses_inputs_that_would_run_no_test() {
     let scratch = Scratch::new("recipe-test-inputs");
-    bash(&scratch, &step("Test", &[("explore", "false")])).assert_exit(0, "");
+    scratch.package(CLEAN);
+    bash(&scratch, &action(&[("explore", "false")])).assert_exit(0, "");
     for (inputs, message) in [
         (&[("test", "yes")][..], "true or false"),
         (&[("explore", "1")], "true or false"),
         (&[("test", "true"), ("shard", "1/2")], "explore: true"),
         (&[("explore", "true"), ("shard", "/2")], "must be I/N"),
     ] {
-        bash(&scratch, &step("Test", inputs)).assert_exit(2, message);
+        bash(&scratch, &action(inputs)).assert_exit(2, message);
     }
 }

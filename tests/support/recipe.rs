@@ -49,6 +49,7 @@ pub(crate) fn step(name: &str, inputs: &[(&str, &str)]) -> String {
 
 pub(crate) fn bash(scratch: &Scratch, script: &str) -> Run {
     let tool = Path::new(env!("CARGO_BIN_EXE_cargo-interlock"));
+    std::fs::create_dir_all(scratch.0.join("target")).unwrap();
     let output = Command::new("bash")
         .args([
             "-eo",

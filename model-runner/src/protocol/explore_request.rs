@@ -11,6 +11,9 @@ pub(crate) const PROGRAM_VARIABLE: &str = "INTERLOCK_OVERLAY_PROGRAM";
 /// The number of lines that the file of [`ExploreRequest::changes`] may have.
 pub(crate) const CHANGED_FUNCTIONS_MAX: usize = 1 << 14;
 
+/// The variable that is set for a plain run whose test is known to do without io_uring.
+pub(crate) const FALLBACK_VARIABLE: &str = "INTERLOCK_OVERLAY_HAS_FALLBACK";
+
 /// The budget and the strategy of a search. A field that is `None` has the scheduler's default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ExploreRequest {

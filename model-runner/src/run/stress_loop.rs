@@ -11,6 +11,7 @@ use crate::discover::FoundModel;
 use crate::process::child::{Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
 use crate::protocol::exploration::StressLoop;
+use crate::protocol::explore_request::FALLBACK_VARIABLE;
 use crate::protocol::explore_result::WORK_MAX;
 use crate::protocol::failure::{Diagnosis, Failure, FailureKind};
 use crate::protocol::note::{Note, NoteKind};
@@ -264,7 +265,10 @@ fn repeat(test: &FoundModel, extent: Loop, options: &RunOptions, cpu_ms: &mut u6
             memory_bytes: options.memory_bytes,
             kept_bytes: super::KEPT_BYTES,
         };
-        let ended = match run_unscheduled(test, test.command(), limits) {
+        // A test that passes under no schedule without io_uring gets no loop.
+        let mut command = test.command();
+        command.env(FALLBACK_VARIABLE, "1");
+        let ended = match run_unscheduled(test, command, limits) {
             Ok((ended, None)) => ended,
             Ok((_, Some(reason))) => {
                 return StressLoop {

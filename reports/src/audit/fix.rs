@@ -88,6 +88,11 @@ pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
     }
 }
 
+/// Returns `true` if the last line of an audit that refutes nothing is `ok`.
+pub(crate) fn is_verified(page: &AuditPage<'_>) -> bool {
+    unverified_parts(std::slice::from_ref(page)).is_empty() && count_unchecked_edits(page) == 0
+}
+
 /// Counts the watched functions that have changed since the fix, in synchronisation that no claim is about.
 fn count_unchecked_edits(page: &AuditPage<'_>) -> usize {
     let is_claimed = |edit: &Watched| {

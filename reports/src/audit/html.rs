@@ -16,21 +16,27 @@ const SIGNATURE: &str =
 #[must_use]
 pub fn pages_html(pages: &[AuditPage<'_>]) -> String {
     let names: Vec<&str> = pages.iter().map(|own| own.report.name).collect();
-    let mut page = format!(
+    let article = |own: &AuditPage<'_>| {
+        let body = html(&page_markdown(&own.travelling()));
+        format!("<article>\n{body}{SIGNATURE}</article>\n")
+    };
+    let title = format!("Audit: {}", names.join(", "));
+    document(&title, &String::from_iter(pages.iter().map(article)))
+}
+
+/// Returns a page with this markup as its body.
+pub(crate) fn document(title: &str, body: &str) -> String {
+    format!(
         "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">\n\
-         <title>Audit: {}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n",
-        escaped(&names.join(", "))
-    );
-    for own in pages {
-        let body = html(&page_markdown(&own.travelling()));
-        page += &format!("<article>\n{body}{SIGNATURE}</article>\n");
-    }
-    page + "</body>\n</html>\n"
+         <title>{}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>\n{body}</body>\n</html>\n",
+        escaped(title)
+    )
 }
 
-fn html(markdown: &str) -> String {
+/// Converts Markdown, in which only the [`FOLDS`] count as markup.
+pub(crate) fn html(markdown: &str) -> String {
     let events: Vec<Event<'_>> = Parser::new_ext(markdown, Options::ENABLE_TABLES).collect();
     let mut shown = Vec::new();
     let (mut is_in_local_link, mut is_in_diff) = (false, false);

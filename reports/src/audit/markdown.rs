@@ -38,12 +38,13 @@ use link::Links;
 /// The version of the document's layout. It is incremented when a field is moved or removed.
 const SCHEMA: u32 = 4;
 
-/// The line that opens each kind of [`Fold`], and the one that closes any. They are the only HTML in
+/// The line that opens each kind of [`Fold`], the one that opens a whole report in a job's summary, and the one that closes any. They are the only HTML in
 /// a report.
-pub(crate) const FOLDS: [&str; 4] = [
+pub(crate) const FOLDS: [&str; 5] = [
     "<details><summary>All evidence</summary>\n",
     "<details><summary>Show the rows</summary>\n",
     "<details><summary>Blind spots and provenance</summary>\n",
+    "<details><summary>The full report</summary>\n",
     "</details>\n",
 ];
 
@@ -121,23 +122,32 @@ pub fn page_brief(page: &AuditPage<'_>) -> String {
     String::from_iter(shown.map(|part| part.text)) + "`--format markdown` prints all evidence.\n"
 }
 
+/// Returns the result that the title of an audit gives, as unescaped text.
+pub(crate) fn page_outcome(page: &AuditPage<'_>) -> String {
+    let (links, no_code) = (Links::of(&page.report), Listing::default());
+    summary::outcome(page, &sections(page, &links, &no_code))
+}
+
+fn sections<'a>(
+    page: &'a AuditPage<'a>,
+    links: &'a Links,
+    no_code: &'a Listing,
+) -> Vec<Section<'a>> {
+    let claims = page.report.audit.claims.iter().enumerate();
+    Vec::from_iter(claims.map(|(idx, result)| Section {
+        page,
+        position: idx + 1,
+        result,
+        listing: page.listings.get(idx).unwrap_or(no_code),
+        links,
+    }))
+}
+
 /// Renders the sections of a report. Each ends with an empty line.
 pub(crate) fn parts(page: &AuditPage<'_>) -> Vec<Part> {
     let (audit, provenance) = (page.report.audit, page.report.provenance);
     let (links, no_code) = (Links::of(&page.report), Listing::default());
-    let sections = Vec::from_iter(
-        audit
-            .claims
-            .iter()
-            .enumerate()
-            .map(|(idx, result)| Section {
-                page,
-                position: idx + 1,
-                result,
-                listing: page.listings.get(idx).unwrap_or(&no_code),
-                links: &links,
-            }),
-    );
+    let sections = sections(page, &links, &no_code);
 
     let opening = summary::title(page, &sections) + &summary::summary(page, &links, &sections);
     let mut parts = vec![Part::new(PartKind::Frame, &opening)];

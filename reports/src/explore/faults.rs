@@ -12,13 +12,13 @@ use crate::text::visible::visible_line;
 const N_NOTES_MAX: usize = 10;
 
 /// A note, which stands for all those with its topic and line.
-pub(super) struct LineNote<'a> {
-    pub(super) note: &'a FaultNote,
+pub(crate) struct LineNote<'a> {
+    pub(crate) note: &'a FaultNote,
     tests: Vec<&'a str>,
 }
 
 impl LineNote<'_> {
-    pub(super) fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let mut text = format!(
             "{}\n  in the test {}",
             note_text(self.note),
@@ -32,7 +32,7 @@ impl LineNote<'_> {
 }
 
 /// Returns one note for each topic and line, sorted by these.
-pub(super) fn line_notes(report: &ExploreReport) -> Vec<LineNote<'_>> {
+pub(crate) fn line_notes(report: &ExploreReport) -> Vec<LineNote<'_>> {
     let mut by_line = BTreeMap::new();
     for test in &report.tests {
         for note in test.result.faults.iter().flat_map(|search| &search.notes) {
@@ -67,7 +67,7 @@ pub(crate) fn note_paragraphs(report: &ExploreReport) -> Vec<String> {
 }
 
 /// Returns the notes of one test.
-pub(super) fn test_notes(test: &ExploredTest) -> Vec<String> {
+pub(crate) fn test_notes(test: &ExploredTest) -> Vec<String> {
     let Some(search) = &test.result.faults else {
         return Vec::new();
     };
@@ -82,7 +82,7 @@ pub(super) fn test_notes(test: &ExploredTest) -> Vec<String> {
 }
 
 /// Returns the notes that count the faults of a run.
-pub(super) fn totals(report: &ExploreReport) -> Vec<String> {
+pub(crate) fn totals(report: &ExploreReport) -> Vec<String> {
     if report.faults.is_empty() {
         return Vec::new();
     }

@@ -1,6 +1,6 @@
 //! The results of `test --explore` as Markdown: the summary, the failures, and a folded table of all tests.
 
-use crate::explore::causes::causes;
+use crate::explore::causes::{Cause, causes};
 use crate::explore::faults::{LineNote, line_notes};
 use crate::explore::report::{ExploreReport, TestStatus};
 use crate::explore::words::{Extent, account, notes, order_help, summary, verdict};
@@ -40,19 +40,7 @@ pub fn explore_markdown(report: &ExploreReport, version: &str) -> String {
                 code(&test.result.run.name),
                 prose(&verdict(test))
             );
-            if let Some(failure) = &test.result.run.failure {
-                text += &format!("\n{}", fenced("text", &headline(failure)));
-                text.extend(failure.story.as_ref().map(story_markdown));
-            }
-            let details = account(test, Extent::AfterStory, test.replay.as_ref());
-            if !details.is_empty() {
-                text += &format!("\n{}", fenced("text", &details));
-            }
-            text.extend(
-                cause
-                    .others_sentence()
-                    .map(|it| format!("\n{}\n", prose(&it))),
-            );
+            text += &cause_markdown(&cause);
         }
     }
 
@@ -75,4 +63,23 @@ pub fn explore_markdown(report: &ExploreReport, version: &str) -> String {
         );
     }
     text + "\n</details>\n"
+}
+
+/// Renders the account of the first test of a cause, and the names of the others.
+pub(crate) fn cause_markdown(cause: &Cause<'_>) -> String {
+    let (test, mut text) = (cause.first, String::new());
+    if let Some(failure) = &test.result.run.failure {
+        text += &format!("\n{}", fenced("text", &headline(failure)));
+        text.extend(failure.story.as_ref().map(story_markdown));
+    }
+    let details = account(test, Extent::AfterStory, test.replay.as_ref());
+    if !details.is_empty() {
+        text += &format!("\n{}", fenced("text", &details));
+    }
+    text.extend(
+        cause
+            .others_sentence()
+            .map(|it| format!("\n{}\n", prose(&it))),
+    );
+    text
 }

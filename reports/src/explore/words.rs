@@ -155,7 +155,7 @@ fn has_note(test: &ExploredTest, topic: &str) -> bool {
 }
 
 /// Returns the account of a test that a document has, which ends with the command that replays it.
-pub(super) fn details(test: &ExploredTest) -> String {
+pub(crate) fn details(test: &ExploredTest) -> String {
     account(test, Extent::Story, test.replay.as_ref())
 }
 
@@ -277,7 +277,7 @@ pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
     notes
 }
 
-pub(super) fn unreached(function: &UnreachedFunction) -> String {
+pub(crate) fn unreached(function: &UnreachedFunction) -> String {
     format!(
         "`{}` is concurrent and has changed, but no test was seen to execute it",
         function.path
@@ -352,7 +352,7 @@ pub(crate) fn summary(report: &ExploreReport) -> String {
     format!("{}. {}", suite_word(report.status()), counts(report))
 }
 
-pub(super) fn counts(report: &ExploreReport) -> String {
+pub(crate) fn counts(report: &ExploreReport) -> String {
     let ms = report.elapsed_ms;
     let time = format!("finished in {}.{:02}s", ms / 1000, ms % 1000 / 10);
     if report.is_program {

@@ -129,11 +129,17 @@ fn push_finding(text: &mut String, position: usize, finding: &Finding, files: &d
         "- fingerprint: {}\n\n",
         code(&finding.fingerprint)
     ));
-    text.push_str(&source(&finding.primary, files, 0));
-    push_steps(text, finding, files);
+    text.push_str(&finding_markdown(finding, files));
+}
+
+/// Renders the code, the steps and the help of a finding.
+pub(crate) fn finding_markdown(finding: &Finding, files: &dyn Files) -> String {
+    let mut text = source(&finding.primary, files, 0);
+    push_steps(&mut text, finding, files);
     if let Some(help) = &finding.help.text() {
         text.push_str(&format!("\n**Help:** {}\n", prose(help)));
     }
+    text
 }
 
 fn push_steps(text: &mut String, finding: &Finding, files: &dyn Files) {

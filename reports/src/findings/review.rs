@@ -20,22 +20,33 @@ const N_FUNCTIONS_MAX: usize = 3;
 /// Renders a review. Its first line has the verdict, and is the only one if there is no item.
 #[must_use]
 pub fn review_markdown(review: &Review) -> String {
+    let (verdict, summary) = head(review);
+    let items = review_items(review);
+    let gap = if items.is_empty() { "" } else { "\n" };
+    format!("**{verdict}**: {summary}\n{gap}{items}")
+}
+
+/// Returns the first line of a review, as unescaped text.
+pub(crate) fn review_line(review: &Review) -> String {
+    let (verdict, summary) = head(review);
+    format!("{verdict}: {summary}")
+}
+
+/// Renders the list of a review's items.
+pub(crate) fn review_items(review: &Review) -> String {
     let items = &review.items;
-    let head = head(review);
     // The topics take turns, so that a long one hides no other.
     let mut by_turn = Vec::from_iter(0..items.len());
     by_turn.sort_by_key(|idx| idx - items.partition_point(|it| it.topic < items[*idx].topic));
 
-    let mut n_words = head.split_whitespace().count();
+    let mut n_words = review_line(review).split_whitespace().count();
     by_turn.retain(|idx| {
         n_words += line(&items[*idx]).split_whitespace().count();
         n_words <= N_WORDS_MAX
     });
     by_turn.sort_unstable();
 
-    let mut text = head;
-    text.extend(by_turn.first().map(|_| "\n"));
-    text.extend(by_turn.iter().map(|idx| line(&items[*idx])));
+    let mut text = String::from_iter(by_turn.iter().map(|idx| line(&items[*idx])));
     if let n_left_out @ 1.. = items.len() - by_turn.len() {
         text += &format!("\nAnd {n_left_out} more.\n");
     }
@@ -56,7 +67,8 @@ pub fn review_verdict(review: &Review) -> String {
     format!("{word}\n")
 }
 
-fn head(review: &Review) -> String {
+/// Returns the verdict of a review, and its reasons.
+fn head(review: &Review) -> (&'static str, String) {
     let verdict = match review.verdict() {
         ReviewVerdict::NewWarnings => "NEW WARNINGS",
         ReviewVerdict::Incomplete => "INCOMPLETE",
@@ -71,7 +83,7 @@ fn head(review: &Review) -> String {
         }
         ReviewVerdict::Changed if review.items.is_empty() => match changed_functions(review) {
             Some(names) => {
-                format!("no known risk, but code that synchronises is edited in {names}")
+                format!("code that synchronises is edited in {names}")
             }
             None => format!("{} came or went", counted(review.n_notes, "note")),
         },
@@ -90,7 +102,7 @@ fn head(review: &Review) -> String {
     } else {
         ""
     };
-    format!("**{verdict}**: {summary}.{cut}\n")
+    (verdict, format!("{summary}.{cut}"))
 }
 
 /// Names the functions that synchronise in a new way and have no item, as a place to start reading.

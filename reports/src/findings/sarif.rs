@@ -24,7 +24,7 @@ pub(crate) const NOT_IN_PATHS: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'_');
 
 /// The maximum number of results. GitHub rejects a run with more.
-const N_RESULTS_MAX: usize = 25_000;
+pub(crate) const N_RESULTS_MAX: usize = 25_000;
 /// The maximum number of locations per result that GitHub keeps.
 pub(crate) const N_LOCATIONS_MAX: usize = 100;
 

@@ -36,9 +36,12 @@ pub(crate) fn headline(failure: &Failure) -> String {
 /// Returns the place of a failure's annotation: that of its last fault, whose handling is at stake, or else a line of its
 /// race or cycle, or else its last step.
 pub(crate) fn place_of_failure(failure: Option<&Failure>, path: RepositoryPath<'_>) -> String {
-    let Some(failure) = failure else {
-        return String::new();
-    };
+    let places = Vec::from_iter(failure.into_iter().flat_map(places_of_failure));
+    first_place(places.iter().map(|(file, line)| (file, *line)), path)
+}
+
+/// Returns the candidates for that place, the best first.
+pub(crate) fn places_of_failure(failure: &Failure) -> Vec<(Option<String>, Option<u32>)> {
     let decisive = failure.story.iter().flat_map(Story::decisive_steps);
     let mut sites = Vec::from_iter(
         decisive
@@ -66,7 +69,7 @@ pub(crate) fn place_of_failure(failure: Option<&Failure>, path: RepositoryPath<'
             .rev()
             .map(|it| (it.file.clone(), it.line)),
     );
-    first_place(places.iter().map(|(file, line)| (file, *line)), path)
+    places
 }
 
 /// Returns the causes of a run's result, and the notes that help with its failure.

@@ -232,7 +232,7 @@ impl Execution {
     pub(crate) fn panics(&mut self, me: usize) {
         // A library may panic at the refusal of io_uring, and the program then does without that thread.
         let refused = self.threads[me].refused_call.take();
-        if refused.is_some() && refused == self.threads[me].user_calls().next() {
+        if refused.is_some() && refused == self.call_from_workspace(me) {
             return;
         }
         sys::interlock_panic();

@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use super::Execution;
 use super::threads::{State, Wait};
 use crate::shared::{Emulation, Seen, Stop};
+use crate::source::Source;
 use crate::sys::{self, Ports};
 use crate::trace::Detail;
 
@@ -131,10 +132,15 @@ impl Execution {
         let is_refused = self.uses_extended_emulation();
         if is_refused {
             self.shared.outcome.has_refused_ring = true;
-            let call = self.threads[me].user_calls().next();
-            self.threads[me].refused_call = call;
+            self.threads[me].refused_call = self.call_from_workspace(me);
         }
         is_refused
+    }
+
+    /// Returns the innermost call of a thread that the workspace's own code has made.
+    pub(super) fn call_from_workspace(&self, me: usize) -> Option<usize> {
+        let mut calls = self.threads[me].user_calls();
+        calls.find(|call| self.symbols.class(call.wrapping_sub(1)).source != Source::Other)
     }
 
     pub(crate) fn start_child(&mut self, me: usize) {

@@ -53,7 +53,7 @@ pub(super) struct Thread {
     /// The call site of the thread's last step, and the call in the workspace that led to it.
     pub(super) last_site: u64,
     pub(super) last_workspace_call: u32,
-    /// The user's call in which the thread was last refused io_uring.
+    /// The workspace's call in which the thread was last refused io_uring.
     pub(super) refused_call: Option<usize>,
     pub(super) batch: Batch,
     pub(super) branch_polls: BranchPolls,

@@ -85,7 +85,8 @@ fn a_merge_commit_is_compared_with_its_first_parent() {
         request.assert_base(&clone, &request.start, &request.main);
         check_since(&clone, &request.main).assert_exit(0, "");
         let (run, _) = audit_step(&clone, &[("base.outputs.audit-since", &request.main)]);
-        run.assert_exit(0, "VERIFIED");
+        run.assert_exit(1, "VERIFIED")
+            .assert_exit(1, "ci result: FAILED in check\n");
     }
 }
 

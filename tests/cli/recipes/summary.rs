@@ -1,100 +1,178 @@
-//! Tests the job's summary of a pull request.
+//! Tests the one summary of a job, through the action and through `cargo interlock ci`.
 
-use super::{AUDIT, CLEAN, action, audit_step, bash, double_lock, step};
-use crate::harness::Scratch;
+use super::{AUDIT, CLEAN, audit_step, bash, command, double_lock};
+use crate::harness::{Run, Scratch};
+
+/// Keeps a job from building the tests.
+const STATIC: &str =
+    "[ci]\nparts = ['check', 'review', 'audits', 'fix']\nargs.fix = ['--no-run']\n";
 
 /// Returns a repository whose last commit is the change.
 fn change(name: &str, before: &str, after: &str) -> Scratch {
     let scratch = Scratch::new(name);
-    scratch.package(before).write("audit.toml", AUDIT).commit();
+    scratch
+        .package(before)
+        .write("audit.toml", AUDIT)
+        .write("interlock.toml", STATIC)
+        .commit();
     scratch.package(after).commit();
     scratch
 }
 
+fn job(scratch: &Scratch, more: &[&str]) -> Run {
+    scratch.run(&[&["ci", "--since=HEAD~", "--format=markdown"], more].concat())
+}
+
+fn first_lines(summary: &str) -> String {
+    Vec::from_iter(summary.lines().take(15)).join("\n")
+}
+
 #[test]
-fn a_fix_that_brings_a_warning_is_headed_by_the_warning() {
+fn a_fix_that_brings_a_bug_is_headed_by_that_bug() {
+    let other = "pub fn other(m: &std::sync::Mutex<u8>) { let a = m.lock(); let b = m.lock(); }";
     let scratch = change(
         "summary-warning",
         &double_lock(),
-        &format!(
-            "{CLEAN}pub fn other(m: &std::sync::Mutex<u8>) {{ let a = m.lock(); let b = m.lock(); }}"
-        ),
+        &format!("{CLEAN}{other}"),
     );
-    bash(&scratch, &action(&[("since", "HEAD~")])).assert_exit(1, "::error");
     let (run, summary) = audit_step(&scratch, &[("since", "HEAD~"), ("audit-since", "HEAD~")]);
-    run.assert_exit(0, "# Audit");
+    run.assert_exit(1, "::error file=src/lib.rs,line=7,");
+    let lines = Vec::from_iter(summary.lines().skip(2));
+    assert!(lines[0].contains(": FAILED in check"), "{summary}");
+    assert!(lines[2].starts_with("- **FAILED**: deadlock"), "{summary}");
     assert!(
-        summary.starts_with("earlier\n**NEW WARNINGS**"),
+        lines[3].starts_with("- **VERIFIED**: a deadlock in `sample::append` is fixed"),
         "{summary}"
     );
-    assert!(!summary.contains("VERIFIED"), "{summary}");
 
     let output = scratch.read("target/output");
     let folder = output.trim().strip_prefix("reports=").unwrap();
-    assert!(
-        scratch
-            .read(&format!("{folder}/fix.md"))
-            .contains("# Audit")
-    );
+    for (file, text) in [
+        ("fix.md", "# Audit"),
+        ("review.md", "**NEW WARNINGS**"),
+        ("review-verdict", "new-warnings"),
+        ("summary.html", "<details><summary>The full report"),
+    ] {
+        assert!(
+            scratch.read(&format!("{folder}/{file}")).contains(text),
+            "{file}"
+        );
+    }
 }
 
 #[test]
-fn the_draft_of_a_fix_is_shown_however_the_review_is_worded() {
-    let scratch = change("summary-reworded", &double_lock(), CLEAN);
-    let check = action(&[("since", "HEAD~")]);
-    let reword = r#"echo 'Better.' > "$RUNNER_TEMP/interlock-review.md""#;
-    bash(&scratch, &format!("{check}\n{reword}")).assert_exit(0, "");
-    let (run, summary) = audit_step(&scratch, &[("since", "HEAD~"), ("audit-since", "HEAD~")]);
-    run.assert_exit(0, "");
-    assert!(summary.starts_with("earlier\nBetter.\n"), "{summary}");
-    assert!(summary.contains("The drafted audit"), "{summary}");
-}
+fn a_comment_passes_in_ten_lines_and_the_review_replaces_no_file_of_the_check() {
+    let scratch = change("summary-line", CLEAN, &format!("// A log.{CLEAN}"));
+    let run = job(&scratch, &[]);
+    run.assert_exit(0, "on `sample`: ok\n")
+        .assert_exit(0, "**audits**: 1 audit, ok");
+    assert!(run.out.lines().count() <= 10, "{}", run.out);
 
-#[test]
-fn an_ordinary_change_gets_one_line_and_no_file_of_the_check_is_replaced() {
-    let scratch = change("summary-line", CLEAN, &format!("{CLEAN}pub fn more() {{}}"));
-    let args = "--each-feature --format json=all.json";
-    let (run, summary) = audit_step(
-        &scratch,
-        &[
-            ("audit-since", "HEAD~"),
-            ("audits", "audit.toml"),
-            ("args", args),
-        ],
-    );
-    run.assert_exit(0, "");
-    assert!(summary.starts_with("earlier\n**UNCHANGED**"), "{summary}");
-    assert!(summary.ends_with("audits pass.\n"), "{summary}");
-    assert_eq!(summary.lines().count(), 2, "{summary}");
+    let words = [
+        "--parts=review",
+        "--arg=check=--each-feature",
+        "--arg=check=--format",
+        "--arg=check=json=all.json",
+    ];
+    job(&scratch, &words).assert_exit(0, "**review**: UNCHANGED");
     assert!(!scratch.0.join("all.json").exists());
 }
 
 #[test]
-fn a_failed_committed_audit_is_the_one_verdict() {
+fn a_failed_audit_is_named_first_and_in_every_format() {
     let scratch = change("summary-failed", CLEAN, &double_lock());
-    let (run, summary) = audit_step(&scratch, &[("since", "HEAD~"), ("audits", "audit.toml")]);
-    run.assert_exit(3, "");
-    let (open, fold) = summary.split_once("<details>").unwrap();
-    assert!(open.starts_with("earlier\n**AUDIT FAILED**"), "{open}");
-    assert_eq!(open.matches("**").count(), 2, "{open}");
-    assert!(open.contains("reentrant-lock"), "{open}");
-    assert!(fold.contains("**REFUTED**"), "{fold}");
+    let formats = [
+        "--format=sarif=out.sarif",
+        "--format=junit=out.xml",
+        "--format=github=out.txt",
+    ];
+    let run = job(&scratch, &formats);
+    run.assert_exit(3, "FAILED in check, audits")
+        .assert_exit(3, "cargo interlock audit\n");
+    assert!(
+        first_lines(&run.out).contains("the claim is refuted; check 1 fails"),
+        "{}",
+        run.out
+    );
+
+    let sarif: serde_json::Value = serde_json::from_str(&scratch.read("out.sarif")).unwrap();
+    let results = sarif["runs"][0]["results"].as_array().unwrap();
+    let rules = Vec::from_iter(results.iter().map(|it| it["ruleId"].as_str().unwrap()));
+    assert_eq!(rules, ["reentrant-lock", "audit"]);
+    assert_eq!(scratch.read("out.xml").matches("<failure ").count(), 2);
+    assert_eq!(
+        scratch
+            .read("out.txt")
+            .matches("::error file=src/lib.rs")
+            .count(),
+        2
+    );
 }
 
 #[test]
-fn only_a_wrong_input_fails_the_job_through_a_draft() {
-    let scratch = change("summary-draft", CLEAN, "");
-    for (status, code, text) in [(2, 2, ""), (3, 0, ""), (4, 0, ""), (101, 0, "::warning")] {
-        scratch.write("target/summary.md", "");
-        let script = format!(
-            "cargo-interlock() {{ return {status}; }}\nGITHUB_OUTPUT=target/output GITHUB_STEP_SUMMARY=target/summary.md\n{}",
-            step("Audit", &[("audit-since", "HEAD~")])
-        );
-        bash(&scratch, &script).assert_exit(code, text);
-        assert!(
-            scratch
-                .read("target/summary.md")
-                .starts_with("**INCOMPLETE**")
-        );
-    }
+fn an_incomplete_fix_fails_the_job_only_if_the_user_opts_in() {
+    let source = |first: &str| {
+        format!(
+            "{CLEAN}fn len(node: &Node) -> usize {{ node.log.lock().unwrap().len() }}
+            pub fn report(node: &Node) -> usize {{
+                let log = node.log.lock().unwrap();
+                let first = {first};
+                first + len(node)
+            }}"
+        )
+    };
+    let scratch = change(
+        "summary-incomplete",
+        &source("len(node)"),
+        &source("log.len()"),
+    );
+    job(&scratch, &["--parts=fix"])
+        .assert_exit(0, ": ok (1 warning)")
+        .assert_exit(0, "**warning**: the fix is incomplete");
+    scratch.write(
+        "interlock.toml",
+        format!("{STATIC}fail-on-incomplete-fix = true"),
+    );
+    job(&scratch, &["--parts=fix"]).assert_exit(3, "**FAILED**: the fix is incomplete");
+}
+
+#[test]
+fn a_part_without_an_answer_fails_the_job_and_says_why() {
+    let scratch = change("summary-errors", CLEAN, &format!("// A log.{CLEAN}"));
+    job(&scratch, &["--parts=check", "--arg=check=--help"])
+        .assert_exit(4, "its command gave no result");
+    job(&scratch, &["--since=fix=absent"]).assert_exit(2, "incomplete in fix");
+    scratch.write("audit.toml", "[target");
+    let run = job(&scratch, &["--format=github"]);
+    run.assert_exit(2, "::error title=audits::incomplete: ");
+    assert!(first_lines(&run.out).contains("audit.toml"), "{}", run.out);
+    scratch.write("interlock.toml", "[ci]\nparts = ['explor']");
+    job(&scratch, &[]).assert_exit(2, "`explore`");
+}
+
+#[test]
+fn init_writes_a_job_that_runs_and_replaces_no_file() {
+    let scratch = change("summary-init", CLEAN, &double_lock());
+    scratch
+        .run(&["init", "--ci=github"])
+        .assert_exit(0, "wrote");
+    let workflow = ".github/workflows/interlock.yml";
+    assert!(scratch.read(workflow).contains("ci: true"));
+    audit_step(&scratch, &[("ci", "true"), ("explore-since", "HEAD~")])
+        .0
+        .assert_exit(3, "NEW WARNINGS");
+    scratch.write(workflow, "mine");
+    scratch
+        .run(&["init", "--ci=GitHub"])
+        .assert_exit(2, "exists already");
+    assert_eq!(scratch.read(workflow), "mine");
+
+    scratch.write(".gitlab-ci.yml", "mine");
+    scratch
+        .run(&["init", "--ci=gitlab"])
+        .assert_exit(0, "`include`");
+    assert_eq!(scratch.read(".gitlab-ci.yml"), "mine");
+    let script = command(&scratch.read(".gitlab/interlock.yml"));
+    bash(&scratch, &format!("OUT=out\n{script}")).assert_exit(3, "ci result: FAILED");
+    assert!(scratch.read("out/junit.xml").contains("<failure"));
 }

@@ -167,7 +167,7 @@ fn unread(audit: &Audit) -> Option<String> {
 }
 
 /// Returns the result in a few words, as unescaped text.
-fn outcome(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
+pub(super) fn outcome(page: &AuditPage<'_>, sections: &[Section<'_>]) -> String {
     let refuted = with_verdict(sections, |kind| kind == VerdictKind::Refuted);
     let mut returned = refuted.clone();
     returned.retain(|it| it.result.claim.methods != [Method::Watches]);

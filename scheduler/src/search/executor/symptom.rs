@@ -9,6 +9,9 @@ use crate::search::base::places::Place;
 use crate::subject::{MAIN, test_paths};
 use crate::sys::Signal;
 
+/// The way in which `std` prints the error of a refused io_uring. A thread's panic at it is the tool's doing.
+const REFUSED_CALL: &str = "Os { code: 38,";
+
 /// The number of characters of a message.
 const MESSAGE_CHARS_MAX: usize = 2_000;
 /// The prefixes of the lines that follow the message of a panic.
@@ -78,6 +81,7 @@ impl Symptom {
         if let Kind::Panic(last) = &kind {
             panics.retain(|panic| panic != last);
         }
+        panics.retain(|panic| !panic.message.contains(REFUSED_CALL));
         let mut earlier_panics = Vec::from_iter(panics.pop());
         earlier_panics.extend(panics.into_iter().next());
         earlier_panics.dedup_by(|a, b| a.place == b.place);

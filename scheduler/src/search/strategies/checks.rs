@@ -111,7 +111,7 @@ impl Search<'_> {
         coverage.starts_paused |= run.outcome.starts_paused;
         coverage.has_further_runtime |=
             run.outcome.has_further_runtime && run.outcome.seen.has(Seen::LOCAL_TASKS);
-        coverage.has_panicked |= run.outcome.n_panics > 0;
+        coverage.has_panicked |= run.outcome.n_panics > 0 || run.outcome.has_refused_ring;
         coverage.has_datagram_socket |= run.outcome.has_datagram_socket;
         coverage.has_refused_ring |= run.outcome.has_refused_ring;
         coverage.has_rested |= run.outcome.rest != Rest::None;

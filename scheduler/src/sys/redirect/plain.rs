@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering::Release;
 
 use super::supervisor::Supervisor;
 use super::{MAILBOX, spawn};
+use crate::explore_request::FALLBACK_VARIABLE;
 use crate::json::json;
 use crate::private_copy::{Obstacle, Scope, Stop, texts, write_back};
 use crate::private_folder::{Keeping, Part, PrivateFolder};
@@ -108,7 +109,7 @@ fn supervise(
             } else {
                 // The runner knows whether the run has failed.
                 let doubt = supervisor.doubt().map(str::to_owned);
-                let stop = supervisor.end_execution(false);
+                let stop = supervisor.end_execution(std::env::var_os(FALLBACK_VARIABLE).is_some());
                 if let Some(doubt) = stop.map(|stop| stop.to_string()).or(doubt) {
                     let _ = std::fs::write(folder.path(Part::Doubt), doubt);
                 }

@@ -1,0 +1,30 @@
+//! The account that a command leaves for the job of which it is a part.
+
+use interlock_reports::internal::CiPart;
+
+use crate::output::print_stderr;
+
+/// The variable that names the file for the account.
+pub(super) const FILE_VARIABLE: &str = "INTERLOCK_CI_PART";
+
+/// Saves an account in place of any earlier one, if this command is a part of a job.
+pub(crate) fn save(account: impl FnOnce() -> CiPart) {
+    if let Some(file) = std::env::var_os(FILE_VARIABLE)
+        && let Err(error) = std::fs::write(file, account().to_json())
+    {
+        // The job takes a missing account for an incomplete part.
+        print_stderr(&format!(
+            "warning: failed to save the results for the job: {error}"
+        ));
+    }
+}
+
+/// Saves the error with which a command ends. The findings of an earlier account stay.
+pub(crate) fn save_error(error: &anyhow::Error) {
+    save(|| {
+        let saved =
+            std::env::var_os(FILE_VARIABLE).and_then(|file| std::fs::read_to_string(file).ok());
+        let earlier = saved.as_deref().and_then(CiPart::parse);
+        earlier.unwrap_or_default().with_line(&format!("{error:#}"))
+    });
+}
