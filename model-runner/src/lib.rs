@@ -75,7 +75,7 @@ pub mod internal {
     pub use crate::collect::programs::OrdinaryBuild;
     pub use crate::discover::guidance::Guidance;
     pub use crate::process::interrupt::{catch_interrupt, is_interrupted};
-    pub use crate::process::late_builds::{guard_late_builds, unless_edited};
+    pub use crate::process::late_builds::guard_late_builds;
     pub use crate::process::notice::{FileNotice, on_file_notice};
     pub use crate::process::temporary_copy::{TEMPORARY_COPY_MARKER, take_stopped_build};
     pub use crate::protocol::abridge::StepRow;
@@ -101,7 +101,6 @@ pub mod internal {
     pub use crate::run::pairs::{PairCounts, PairSearch};
     pub use crate::run::replay::{Debugger, ReplaySteps, Replayed, replay_test};
     pub use crate::run::sequence::SerialRuns;
-    pub use crate::run::test_run::ordinary_cargo_test;
     pub use crate::run::updates::{CargoTest, keep_updates};
     pub use crate::run::{
         RunEvent, Runs, describe_all, replay, run_all, run_in_rounds, run_without_twins,

@@ -20,7 +20,8 @@ pub(crate) struct CiArgs {
     pub(crate) format: Vec<String>,
 }
 
-/// A part of a job. They run in this order, because `check` would join a recorded run with its findings.
+/// A part of a job. They run in this order, because `check` would use a recorded run, and the audit of the change the
+/// schedules that exploring saves.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Part {
@@ -30,10 +31,10 @@ pub(crate) enum Part {
     Review,
     /// The committed audits
     Audits,
-    /// `test --explore`
-    Explore,
     /// `audit --from-fix` on the change
     Fix,
+    /// `test --explore`
+    Explore,
     /// Plain `test`, which records the locks
     Test,
 }

@@ -19,8 +19,8 @@ const USUAL_PARTS: [Part; 5] = [
     Part::Check,
     Part::Review,
     Part::Audits,
-    Part::Explore,
     Part::Fix,
+    Part::Explore,
 ];
 
 /// The flags of `check` that write, or that conflict with a review. The first take a value.

@@ -679,3 +679,37 @@ fn two_sales() {{
             .assert_exit(0, &format!("not verified ({open}"));
     }
 }
+
+#[test]
+fn the_saved_schedule_of_another_bug_does_not_make_a_fix_incomplete() {
+    let scratch = Scratch::with_warm_target("fix-other-schedule");
+    let source = |count: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicU8, Ordering::SeqCst}};
+#[derive(Default)]
+pub struct Shop {{ items: std::sync::Mutex<Vec<u8>>, sold: AtomicU8 }}
+impl Shop {{
+    pub fn count(&self) -> usize {{ self.items.lock().unwrap().len() }}
+    pub fn sell(&self, item: u8) {{
+        self.sold.store(self.sold.load(SeqCst) + 1, SeqCst);
+        let items = self.items.lock().unwrap();
+        if item == 0 {{ dbg!({count}, items.capacity()); }}
+    }}
+}}
+#[test]
+fn two_sales() {{
+    let shop = Shop::default();
+    std::thread::scope(|scope| {{ scope.spawn(|| shop.sell(1)); shop.sell(2) }});
+    assert_eq!(shop.sold.into_inner(), 2);
+}}"
+        )
+    };
+    scratch.package(&source("self.count()"));
+    scratch
+        .run(&["test", "--explore"])
+        .assert_exit(1, "saved the failing schedules");
+    scratch.commit();
+    scratch.package(&source("items.len()")).commit();
+    one_command(&scratch, "HEAD", &["--format=markdown"])
+        .assert_exit(0, "not verified (1 test failed with the fix");
+}

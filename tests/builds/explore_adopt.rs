@@ -66,7 +66,10 @@ fn entries(scratch: &Scratch, file: &str) -> Vec<String> {
 
 /// Runs the first printed command that contains `flag`, in a shell.
 fn paste(scratch: &Scratch, run: &Run, flag: &str) -> Run {
-    let line = run.out.lines().find(|line| line.contains(flag)).unwrap();
+    let mut lines = run.err.lines().chain(run.out.lines());
+    let line = lines
+        .find(|line| line.contains(flag) && !line.starts_with("==>"))
+        .unwrap();
     let (_, arguments) = line.split_once("cargo interlock ").unwrap();
     bash(scratch, &format!("cargo-interlock {arguments}"))
 }

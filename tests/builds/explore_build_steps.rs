@@ -509,9 +509,8 @@ pub(crate) fn run_in_user(top: &Scratch, command: &str) -> Run {
     bash(top, &format!("{setup}; {command}"))
 }
 
-#[test]
-fn no_ordinary_build_takes_up_an_edit_that_follows_the_first_test() {
-    let package = Scratch::new("explore-late-build");
+/// Explores a test that updates a snapshot, and calls `edit` with the package's root during its first execution.
+fn explore_while_editing(package: &Scratch, edit: impl FnOnce(&Path) + Send + 'static) -> Run {
     let editor = TcpListener::bind("127.0.0.1:0").unwrap();
     let test = format!(
         r#"#[test] fn updates() {{
@@ -520,29 +519,61 @@ fn no_ordinary_build_takes_up_an_edit_that_follows_the_first_test() {
         }}"#,
         editor.local_addr().unwrap()
     );
-    package
-        .package(&test)
-        .write("snapshot", "old")
-        .write("api", "mine");
+    package.write("src/lib.rs", test).write("snapshot", "old");
     let root = package.0.clone();
     std::thread::spawn(move || {
         let _first_execution = editor.accept().unwrap();
         // Files are dated by a coarse clock.
         std::thread::sleep(std::time::Duration::from_millis(50));
-        fs::write(
-            root.join("build.rs"),
-            r#"fn main() { std::fs::write("api", "generated").unwrap() }"#,
-        )
-        .unwrap();
+        edit(&root);
     });
+    bash(package, r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore"#)
+}
 
-    bash(
-        &package,
-        r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore"#,
-    )
-    .assert_exit(0, "`build.rs` has changed since the tests began");
+#[test]
+fn no_ordinary_build_takes_up_an_edit_that_follows_the_first_test() {
+    let package = Scratch::new("explore-late-build");
+    package.package("").write("api", "mine");
+    let script = r#"fn main() { std::fs::write("api", "generated").unwrap() }"#;
+    explore_while_editing(&package, move |root| {
+        fs::write(root.join("build.rs"), script).unwrap()
+    })
+    .assert_exit(0, "`build.rs` has changed while this command ran");
     assert_eq!(
         [package.read("api"), package.read("snapshot")],
         ["mine", "old"]
     );
+}
+
+#[test]
+fn an_older_manifest_that_is_moved_into_place_leaves_the_lock_file_alone() {
+    let package = Scratch::new("explore-late-manifest");
+    let manifest = package.package("").read("Cargo.toml");
+    package
+        .write("Cargo.toml.min", &manifest)
+        .write(
+            "Cargo.toml",
+            manifest + "[dependencies]\npinned.path = 'pinned'",
+        )
+        .write(
+            "pinned/Cargo.toml",
+            "[package]\nname = 'pinned'\nedition = '2021'",
+        )
+        .write("pinned/src/lib.rs", "");
+    let edit = |root: &Path| {
+        fs::rename(root.join("Cargo.toml.min"), root.join("Cargo.toml")).unwrap();
+    };
+    explore_while_editing(&package, edit).assert_exit(0, "has changed while this command ran");
+    assert!(package.read("Cargo.lock").contains("pinned"));
+}
+
+#[test]
+fn the_edit_of_a_note_stops_no_build() {
+    let package = Scratch::new("explore-late-note");
+    package.package("").write("docs/notes.md", "");
+    explore_while_editing(&package, |root| {
+        fs::write(root.join("docs/notes.md"), "mine").unwrap()
+    })
+    // The last run follows that build, and meets the editor.
+    .assert_exit(0, "server");
 }

@@ -307,6 +307,17 @@ impl<'a> Session<'a> {
         let is_own = || match test.origin {
             Origin::Named => true,
             Origin::Added => run.depends_on_concurrency() || self.unrelated(&[test]).is_empty(),
+            // A change that has a bug of its own is not aimed at every older failure that passes through its code.
+            Origin::Saved
+                if self
+                    .fix
+                    .draft
+                    .claims
+                    .iter()
+                    .any(|it| !it.account.is_incomplete) =>
+            {
+                false
+            }
             Origin::Changed | Origin::Saved => {
                 sites(run).any(|site| watches().any(|watch| watch.has_site(site)))
             }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use interlock_model_runner::internal::{ordinary_cargo_test, unless_edited};
 use interlock_model_runner::{RunOptions, TestBinaries, TestTarget, TestVerdict};
 
 use super::runner::Site;
@@ -349,15 +348,7 @@ fn build_binaries(
     // The builds of a temporary copy are private already.
     if !site.shared.is_for_copy() {
         if !site.is_drafting && recording.is_none() {
-            return unless_edited(|| {
-                TestBinaries::build_with(
-                    &workspace,
-                    target,
-                    options,
-                    private.as_ref(),
-                    &ordinary_cargo_test,
-                )
-            });
+            return TestBinaries::build_ordinary(&workspace, target, options, private.as_ref());
         } else if let Some(tools) = &site.overlay {
             workspace.make_users_build(target, options)?;
             workspace.make_builds_private(tools, &site.shared.path, options)?;

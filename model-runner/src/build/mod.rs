@@ -33,6 +33,7 @@ use cargo_metadata::{Artifact, BuildScript, Message, Package};
 use interlock_source::internal::configured_environment;
 
 use crate::build::instrument::environment::{self, Environment};
+use crate::process::late_builds::{Steps, unless_edited};
 use crate::process::private_copy::{PrivateCopies, PrivateCopy};
 use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
 use crate::suite::instrumented::{PrivateRuns, UsersBuild};
@@ -181,6 +182,20 @@ pub(crate) struct Products {
 }
 
 impl Products {
+    /// Like [`Products::of`], for an ordinary build on the user's real files.
+    pub(crate) fn of_ordinary(
+        cargo: &Command,
+        steps: Steps,
+        flags: &CargoFlags,
+    ) -> std::io::Result<Products> {
+        unless_edited(steps, |temporary| {
+            let mut cargo = private_step::copy_of(cargo);
+            cargo.envs(temporary.map(|it| ("TMPDIR", it)));
+            let products = Products::of(cargo.stderr(flags.stderr()))?;
+            Ok((products.status.success(), products))
+        })
+    }
+
     /// Runs a command of cargo that builds. It may have chosen a format of JSON.
     pub(crate) fn of(cargo: &mut Command) -> std::io::Result<Products> {
         let is_format =

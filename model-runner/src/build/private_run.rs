@@ -54,7 +54,7 @@ impl PrivateRuns {
         kept: Option<&Path>,
         mut start: impl FnMut(&mut Command) -> Ended,
     ) -> Result<Ended, String> {
-        crate::process::late_builds::note_test();
+        crate::process::late_builds::note_start();
         let mut under_runner = self.runner.split_first().map(|(program, arguments)| {
             let mut runner = Command::new(program);
             runner.args(arguments);

@@ -202,7 +202,17 @@ pub(super) fn have_had_changes(folder: &Path) -> bool {
 
 /// Returns the command with which `launcher` starts `command`.
 pub(crate) fn launched_by(mut launcher: Command, command: &Command) -> Command {
-    launcher.arg(command.get_program()).args(command.get_args());
+    launcher.arg(command.get_program());
+    with_settings_of(launcher, command)
+}
+
+/// Returns a command with the same program, arguments, variables and directory.
+pub(crate) fn copy_of(command: &Command) -> Command {
+    with_settings_of(Command::new(command.get_program()), command)
+}
+
+fn with_settings_of(mut launcher: Command, command: &Command) -> Command {
+    launcher.args(command.get_args());
     for (name, value) in command.get_envs() {
         match value {
             Some(value) => launcher.env(name, value),

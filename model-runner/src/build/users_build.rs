@@ -14,7 +14,7 @@ use cargo_metadata::{Artifact, PackageId};
 
 use super::wrapper::{FOLDER_VARIABLE, PROBE_VARIABLE, RUSTC};
 use super::{Products, build_in, cargo, generated_files, private_step, scripts};
-use crate::process::late_builds::unless_edited;
+use crate::process::late_builds::Steps;
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::{LocalPackage, UsersBuild, UsersProducts};
@@ -122,7 +122,10 @@ impl UsersBuild {
     }
 
     fn run_cargo(&self) -> io::Result<UsersProducts> {
-        let built = self.products()?;
+        let built = self.products(match self.may_write_files() {
+            true => Steps::MayWrite,
+            false => Steps::OnlyRead,
+        })?;
         let has_run = |id: &PackageId| built.scripts.iter().any(|script| script.package_id == *id);
         let has_failed = !built.status.success();
         if has_failed {
@@ -165,13 +168,13 @@ impl UsersBuild {
         })
     }
 
-    fn products(&self) -> io::Result<Products> {
+    fn products(&self, steps: Steps) -> io::Result<Products> {
         let mut cargo = cargo(&self.folder);
         if self.arguments.iter().any(|word| word == "--doc") {
             // Cargo has no `--no-run` for doctests. So rustdoc ends before it expands any macro.
             cargo.env("CARGO_ENCODED_RUSTDOCFLAGS", "--version");
         }
-        unless_edited(|| Products::of(cargo.args(&self.arguments).stderr(self.flags.stderr())))
+        Products::of_ordinary(cargo.args(&self.arguments), steps, &self.flags)
     }
 }
 
@@ -184,7 +187,8 @@ impl ModelWorkspace {
     pub fn make_users_build(&self, target: &TestTarget, options: BuildOptions) -> io::Result<()> {
         let mut narrowed = self.clone();
         narrowed.flags = self.flags_for(target);
-        UsersBuild::plan(&narrowed, Vec::new(), target.clone(), options).products()?;
+        UsersBuild::plan(&narrowed, Vec::new(), target.clone(), options)
+            .products(Steps::MayWrite)?;
         Ok(())
     }
 }

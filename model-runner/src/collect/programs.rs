@@ -12,7 +12,7 @@ use cargo_metadata::{Artifact, CrateType, Target};
 
 use crate::build::{Products, TestBinary, cargo};
 use crate::discover::FoundModel;
-use crate::process::late_builds::unless_edited;
+use crate::process::late_builds::Steps;
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::target_filter::TargetKind;
@@ -105,7 +105,7 @@ impl OrdinaryBuild<'_> {
             .stderr(self.workspace.flags.stderr());
         let is_real = self.workspace.private_cargo.is_none() && !self.workspace.flags.is_copy;
         let built = match is_real {
-            true => unless_edited(|| Products::of(&mut cargo))?,
+            true => Products::of_ordinary(&cargo, Steps::MayWrite, &self.workspace.flags)?,
             false => Products::of(&mut cargo)?,
         };
         match built.status.success() {

@@ -16,6 +16,7 @@ use super::private_folder::{
     ANNOUNCED_LINK, CopyRequest, Expected, FOLDER_VARIABLE, Keeping, Part, PrivateFolder,
     ServerAccess, remove_all,
 };
+use super::project::{caches, project_of};
 use super::temporary_copy::{TEMPORARY_COPY_MARKER, temporary_copy_around};
 use crate::build::private_step::may_use_servers;
 use crate::protocol::exploration::{Exploration, WriteBack};
@@ -274,38 +275,4 @@ fn open_lock(folder: &PrivateFolder, part: Part) -> io::Result<File> {
         .append(true)
         .create(true)
         .open(folder.path(part))
-}
-
-/// Returns the repository that a workspace is in, or else its root. A repository of dotfiles does not count.
-fn project_of(root: &Path) -> PathBuf {
-    let home = std::env::home_dir().and_then(|home| home.real_path().ok());
-    let holds_home = |folder: &Path| home.as_ref().is_some_and(|home| home.starts_with(folder));
-    // The repository that holds the temporary directory is not that of a copy.
-    let is_in_project = |folder: &&Path| !folder.join(TEMPORARY_COPY_MARKER).exists();
-    let repository = root
-        .ancestors()
-        .take_while(is_in_project)
-        .find(|folder| folder.join(".git").exists());
-    repository
-        .filter(|folder| !holds_home(folder))
-        .unwrap_or(root)
-        .to_owned()
-}
-
-/// Returns the places in cargo's home that hold only what it can make again.
-fn caches() -> Vec<PathBuf> {
-    const NAMES: [&str; 6] = [
-        ".global-cache",
-        ".global-cache-journal",
-        ".package-cache",
-        ".package-cache-mutate",
-        "git",
-        "registry",
-    ];
-    let chosen = std::env::var_os("CARGO_HOME").map(PathBuf::from);
-    let home = chosen.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
-    let home = home.and_then(|home| home.real_path().ok());
-    home.iter()
-        .flat_map(|home| NAMES.map(|name| home.join(name)))
-        .collect()
 }

@@ -432,7 +432,7 @@ fn start(
     if is_interrupted() {
         return job.run.clone().cut_off(CutReason::Interrupted);
     }
-    crate::process::late_builds::note_test();
+    crate::process::late_builds::note_start();
     let mut options = options.clone();
     options.budget = job.time_limit.unwrap_or(options.budget);
     if let Some(deadline) = job.deadline {

@@ -12,6 +12,7 @@ use crate::build::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
 use crate::build::{BUILD_DIR_VARIABLE, build_in, env_table};
 use crate::discover::LIST_LIMITS;
 use crate::process::child::{self, Ended, Limits, Liveness, Stop, Termination};
+use crate::process::late_builds::{Steps, unless_edited};
 use crate::run::{KEPT_BYTES, RunOptions};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
@@ -82,6 +83,34 @@ impl TestBinaries {
             }
             command
         })
+    }
+
+    /// Builds as the user's own `cargo test` does, on the real files.
+    ///
+    /// # Errors
+    /// The build fails, or would have to write after the user has edited a file.
+    #[doc(hidden)]
+    pub fn build_ordinary(
+        workspace: &ModelWorkspace,
+        target: &TestTarget,
+        options: BuildOptions,
+        private: Option<&PrivateRuns>,
+    ) -> std::io::Result<TestBinaries> {
+        let build =
+            || TestBinaries::build_with(workspace, target, options, private, &ordinary_cargo_test);
+        let built = unless_edited(Steps::MayWrite, |temporary| {
+            let Some(temporary) = temporary else {
+                return Ok((true, Some(build()?)));
+            };
+            // The listing of the tests needs to write elsewhere. It follows, when nothing is left to build.
+            let status = for_target(ordinary_cargo_test(), workspace, target, options)
+                .args(["--no-run", "--quiet"])
+                .env("TMPDIR", temporary)
+                .stderr(workspace.flags.stderr())
+                .status()?;
+            Ok((status.success(), None))
+        })?;
+        built.map_or_else(build, Ok)
     }
 
     /// Builds `target` with a prepared `cargo test`. With `private`, each run gets a private copy of the user's files.
@@ -255,8 +284,7 @@ impl Binary {
 }
 
 /// Returns the user's own `cargo test`.
-#[must_use]
-pub fn ordinary_cargo_test() -> Command {
+fn ordinary_cargo_test() -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.arg("test");
     command

@@ -11,11 +11,12 @@ use super::RunOptions;
 use super::explore::ExploreEvent;
 use super::plain::{n_tried_in_vain, reported_result};
 use crate::build::launcher::{LAUNCHER, launcher_variables, without_scheduler};
+use crate::build::private_step::copy_of;
 use crate::build::{TestBinary, cargo};
 use crate::discover::FoundModel;
 use crate::process::child::{self, Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
-use crate::process::late_builds::unless_edited;
+use crate::process::late_builds::{Steps, unless_edited};
 use crate::process::notice::{FileNotice, as_shown};
 use crate::process::private_copy::PrivateCopies;
 use crate::protocol::exploration::WriteBack;
@@ -149,12 +150,19 @@ impl LastRun<'_> {
             .env("GIT_OPTIONAL_LOCKS", "0");
 
         // A build on the copy would be a change that cannot be kept.
-        cargo
-            .arg("--no-run")
-            .stdin(Stdio::null())
-            .stdout(Stdio::null());
-        let is_built =
-            binary.users_artifacts().is_some() || unless_edited(|| cargo.status())?.success();
+        cargo.arg("--no-run");
+        // If a step had changes, the ordinary build is made already.
+        let is_built = binary.users_artifacts().is_some()
+            || unless_edited(Steps::OnlyRead, |temporary| {
+                let mut cargo = copy_of(&cargo);
+                cargo.envs(temporary.map(|it| ("TMPDIR", it)));
+                let is_built = cargo
+                    .stdin(Stdio::null())
+                    .stdout(Stdio::null())
+                    .status()?
+                    .success();
+                Ok((is_built, is_built))
+            })?;
         if is_interrupted() {
             return Ok(refused(INTERRUPTED));
         } else if !is_built {

@@ -96,7 +96,7 @@ pub fn claim_reason(result: &ClaimResult) -> Option<String> {
 }
 
 /// Describes each failing check by its first counterexample, or by the failure of its run.
-fn failures(result: &ClaimResult) -> Vec<String> {
+pub(crate) fn failures(result: &ClaimResult) -> Vec<String> {
     let checks = (1..).zip(&result.checks);
     let failed = checks.filter(|(_, check)| check.outcome.status == Status::Fail);
     let failure = |(number, check): (usize, &interlock_claims::internal::CheckResult)| {

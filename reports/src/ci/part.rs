@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::audit::fix::{audit_result, is_verified};
 use crate::audit::markdown::page_outcome;
-use crate::audit::report::{AuditPage, claim_reason, first_place, holds, joined_lines};
+use crate::audit::report::{AuditPage, claim_reason, failures, first_place, holds, joined_lines};
 use crate::audit::summary::page_comment;
 use crate::explore::causes::{Cause, causes};
 use crate::explore::faults::line_notes;
@@ -248,7 +248,11 @@ impl Item {
         let open = page.report.audit.claims.iter().filter(is_open);
         let worst = open.min_by_key(|result| result.verdict != Verdict::Refuted);
         let mut title = page_outcome(page);
-        title.extend(worst.and_then(claim_reason).map(|why| format!("; {why}")));
+        let reason = |result: &ClaimResult| match result.verdict {
+            Verdict::Refuted => Some(failures(result).join("; ")),
+            _ => claim_reason(result),
+        };
+        title.extend(worst.and_then(reason).map(|why| format!("; {why}")));
         Item {
             kind: match worst {
                 Some(result) if result.verdict == Verdict::Refuted => ItemKind::Failed,

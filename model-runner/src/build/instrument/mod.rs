@@ -26,6 +26,7 @@ use crate::build::patches::Profile;
 use crate::build::wrapper::computing::UNOPTIMISED_VARIABLE;
 use crate::build::wrapper::{self, RUSTC};
 use crate::build::{TestBinary, macros, mirror, private_step};
+use crate::process::late_builds;
 use crate::process::notice::FileNotice;
 use crate::process::private_copy::{Places, PrivateCopies};
 use crate::stand_ins::{self, Overlay, OverlayError, OverlayRequest};
@@ -91,6 +92,7 @@ pub fn instrument_in(
         metadata(manifest, (request, flags), &tools, &platform, options)
     };
     let metadata = resolve(manifest, options).map_err(OverlayError::from)?;
+    late_builds::note_workspace(&metadata);
     if let Some(target) = target {
         target.clone_into(&mut workspace.target);
     }
@@ -322,6 +324,7 @@ impl Instrumented {
         if let Some(users_build) = &self.users_build {
             users_build.artifacts()?;
         }
+        late_builds::note_start();
         macros::start_server_of(&self.users_wrapper);
         let destination = scheduler::Destination::of(workspace);
         scheduler::install(&self.tools.scheduler, &self.platform, destination, options)?;

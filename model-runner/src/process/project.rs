@@ -1,0 +1,41 @@
+//! The places that are the user's own, and those that cargo can fill again.
+
+use std::path::{Path, PathBuf};
+
+use interlock_source::internal::RealPath;
+
+use super::temporary_copy::TEMPORARY_COPY_MARKER;
+
+/// Returns the repository that a workspace is in, or else its root. A repository of dotfiles does not count.
+pub(super) fn project_of(root: &Path) -> PathBuf {
+    let home = std::env::home_dir().and_then(|home| home.real_path().ok());
+    let holds_home = |folder: &Path| home.as_ref().is_some_and(|home| home.starts_with(folder));
+    // The repository that holds the temporary directory is not that of a copy.
+    let is_in_project = |folder: &&Path| !folder.join(TEMPORARY_COPY_MARKER).exists();
+    let repository = root
+        .ancestors()
+        .take_while(is_in_project)
+        .find(|folder| folder.join(".git").exists());
+    repository
+        .filter(|folder| !holds_home(folder))
+        .unwrap_or(root)
+        .to_owned()
+}
+
+/// Returns the places in cargo's home that hold only what it can make again.
+pub(super) fn caches() -> Vec<PathBuf> {
+    const NAMES: [&str; 6] = [
+        ".global-cache",
+        ".global-cache-journal",
+        ".package-cache",
+        ".package-cache-mutate",
+        "git",
+        "registry",
+    ];
+    let chosen = std::env::var_os("CARGO_HOME").map(PathBuf::from);
+    let home = chosen.or_else(|| Some(std::env::home_dir()?.join(".cargo")));
+    let home = home.and_then(|home| home.real_path().ok());
+    home.iter()
+        .flat_map(|home| NAMES.map(|name| home.join(name)))
+        .collect()
+}
