@@ -3,7 +3,7 @@
 //!
 //! Run `cargo bench -p cargo-interlock --bench against_syn -- [MANIFEST ..]`. Without arguments it
 //! measures the fixtures. The workspace is copied first and never modified. Each figure is the
-//! median of interleaved rounds, each run in its own process on two threads. `docs/precision.md`
+//! median of interleaved rounds, each run in its own process on two threads. `examples/precision/README.md`
 //! has the budgets.
 //!
 //! The time has no single cause: on tikv, allocation takes a quarter of a cold run, and no function

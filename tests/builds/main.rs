@@ -6,6 +6,7 @@
 
 mod audit_fix_tests;
 mod audit_runs;
+mod audit_witnesses;
 mod audits;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod cargo_flags;

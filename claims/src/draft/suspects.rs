@@ -102,18 +102,8 @@ const SOURCES: [(Kind, Weight, Source); 7] = [
 /// Returns at most `limit` bugs, and adds a remark to `draft` for each suspect that is left out.
 pub(super) fn search(change: &Change<'_, '_>, limit: usize, draft: &mut Draft) -> Found {
     let (mut found, mut remarks) = (Found::default(), BTreeSet::new());
-    let (mut hanging, mut hidden) = (BTreeSet::new(), Vec::new());
-    for finding in change.added_deadlocks() {
-        let at = Evidence::of_finding(change.after.workspace, finding).located();
-        remarks.insert(format!(
-            "a function to which the change adds a deadlock, at {at}"
-        ));
-        let mut items = findings::places(finding).map(|place| place.item.clone());
-        match is_cycle(finding) {
-            true => found.unfixed.extend(items),
-            false => hanging.extend(items.next()),
-        }
-    }
+    let hanging = found.note_added_deadlocks(change, &mut remarks);
+    let mut hidden = Vec::new();
 
     // Each claimed suspect comes with the index of its bug.
     let (mut claimed, mut checks) = (Vec::<(Suspect, usize)>::new(), BTreeSet::new());
@@ -219,6 +209,27 @@ fn remark_on_rejected(rejected: &[String], draft: &mut Draft) {
 }
 
 impl Found {
+    /// Notes the cycles that a change adds, and returns the functions to which it adds a second acquisition.
+    fn note_added_deadlocks(
+        &mut self,
+        change: &Change<'_, '_>,
+        remarks: &mut BTreeSet<String>,
+    ) -> BTreeSet<String> {
+        let mut hanging = BTreeSet::new();
+        for finding in change.added_deadlocks() {
+            let at = Evidence::of_finding(change.after.workspace, finding).located();
+            remarks.insert(format!(
+                "a function to which the change adds a deadlock, at {at}"
+            ));
+            let mut items = findings::places(finding).map(|place| place.item.clone());
+            match is_cycle(finding) {
+                true => self.unfixed.extend(items),
+                false => hanging.extend(items.next()),
+            }
+        }
+        hanging
+    }
+
     /// Withdraws the claims about cycles that are only hidden in another of their functions.
     fn drop_bugs_of(&mut self, hidden: &[Suspect], claimed: &[(Suspect, usize)]) {
         let is_hidden = |own: &Suspect| {

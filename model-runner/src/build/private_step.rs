@@ -13,6 +13,7 @@ use std::process::{Command, ExitStatus};
 use super::launcher::{LAUNCHER, launcher_variables, without_scheduler};
 use super::{BUILD_DIR_VARIABLE, TestBinary};
 use crate::process::private_copy::PrivateCopies;
+use crate::process::project::{REAL_FILES_VARIABLE, may_use_real_files};
 use crate::process::read_only;
 use crate::process::temporary_copy::note_stopped_build;
 
@@ -23,8 +24,6 @@ pub(super) const USERS_BUILD_VARIABLE: &str = "INTERLOCK_AFTER_USERS_BUILD";
 /// The variable with which a step ends the build if it needs the user's, because cargo would go on to run the tests.
 /// It names a file that the step then creates.
 pub(super) const STOPS_VARIABLE: &str = "INTERLOCK_STEPS_STOP";
-/// The variable with which the user lets a step or a draft's test that can have no copy write to the real files.
-pub(crate) const REAL_FILES_VARIABLE: &str = "INTERLOCK_REAL_FILES";
 
 /// The file in the build's directory which says that a step may have had changes. It stays, because a step that is
 /// not due in this build may be in the user's.
@@ -183,11 +182,6 @@ pub(super) fn check_unguarded_script(reason: &str) -> io::Result<()> {
 /// Returns `true` if the user allows all servers. Those of a CI job are made for it, and its audits need them.
 pub(crate) fn may_use_servers() -> bool {
     may_use_real_files() || std::env::var_os("CI").is_some()
-}
-
-/// Returns `true` if the user has set [`REAL_FILES_VARIABLE`].
-pub(crate) fn may_use_real_files() -> bool {
-    std::env::var_os(REAL_FILES_VARIABLE).is_some_and(|value| value == "1")
 }
 
 /// Returns `true` in a step that finds the files of the user's build.

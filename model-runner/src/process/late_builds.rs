@@ -13,10 +13,9 @@ use std::time::SystemTime;
 
 use cargo_metadata::Metadata;
 
-use super::project::{caches, project_of};
+use super::project::{caches, may_use_real_files, project_of};
 use super::read_only;
 use super::temporary_copy::temporary_copy_around;
-use crate::build::private_step::may_use_real_files;
 
 /// The `TMPDIR` of a read-only build, in the target directory.
 const TEMPORARY_FOLDER: &str = "interlock-tmp";

@@ -12,7 +12,7 @@ pub(crate) mod private_copy;
 #[cfg(unix)]
 #[allow(dead_code, reason = "the scheduler uses other parts")]
 mod private_folder;
-mod project;
+pub(crate) mod project;
 pub(crate) mod read_only;
 mod silence;
 mod standstill;

@@ -6,6 +6,14 @@ use interlock_source::internal::RealPath;
 
 use super::temporary_copy::TEMPORARY_COPY_MARKER;
 
+/// The variable with which the user lets a step or a draft's test that can have no copy write to the real files.
+pub(crate) const REAL_FILES_VARIABLE: &str = "INTERLOCK_REAL_FILES";
+
+/// Returns `true` if the user has set [`REAL_FILES_VARIABLE`].
+pub(crate) fn may_use_real_files() -> bool {
+    std::env::var_os(REAL_FILES_VARIABLE).is_some_and(|value| value == "1")
+}
+
 /// Returns the repository that a workspace is in, or else its root. A repository of dotfiles does not count.
 pub(super) fn project_of(root: &Path) -> PathBuf {
     let home = std::env::home_dir().and_then(|home| home.real_path().ok());

@@ -13,7 +13,7 @@ mod users_runner;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
@@ -144,17 +144,13 @@ pub fn instrument_in(
     // The mirror needs the files that the scripts write.
     let users_build = (!flags.is_copy)
         .then(|| begin_users_build(&workspace, (&metadata, &ids), request, &tools, options));
-    let mirrors = workspace.target.join("mirrors");
-    let folder = mirrors.join(digest(&workspace.root));
-    let mirrored = mirror::create(&metadata, &asked, &tests, &folder)?;
-    // A mirror that only saves time is given up if cargo rejects it, as it does for absolute paths.
-    let unlocked = BuildOptions {
-        locked: false,
-        ..options
-    };
-    let mirrored = mirrored.filter(|manifest| {
-        fits_mirror(flags) && (!tests.is_empty() || resolve(Some(manifest), unlocked).is_ok())
-    });
+    let mirrored = mirror_of(&workspace, &metadata, (&asked, &tests), |manifest| {
+        let unlocked = BuildOptions {
+            locked: false,
+            ..options
+        };
+        resolve(Some(manifest), unlocked).is_ok()
+    })?;
     if let Some(manifest) = &mirrored {
         workspace.packages = ModelWorkspace::load(Some(manifest))
             .map_err(OverlayError::from)?
@@ -179,6 +175,26 @@ pub fn instrument_in(
         notes,
         lock,
     })
+}
+
+/// Makes the mirror of a workspace for these members and added tests, and returns its manifest if the build uses it.
+fn mirror_of(
+    workspace: &ModelWorkspace,
+    metadata: &Metadata,
+    (asked, tests): (&[Package], &[PathBuf]),
+    resolves: impl FnOnce(&Path) -> bool,
+) -> Result<Option<PathBuf>, OverlayError> {
+    let mirrors = workspace.target.join("mirrors");
+    let mirrored = mirror::create(
+        metadata,
+        asked,
+        tests,
+        &mirrors.join(digest(&workspace.root)),
+    )?;
+    // A mirror that only saves time is given up if cargo rejects it, as it does for absolute paths.
+    Ok(mirrored.filter(|manifest| {
+        fits_mirror(&workspace.flags) && (!tests.is_empty() || resolves(manifest))
+    }))
 }
 
 /// Waits for the lock of the build's folder, and prepares that.

@@ -16,7 +16,7 @@ use interlock_source::internal::RealPath;
 
 use super::canary::LockFile;
 use crate::build::instrument::scheduler::{self, Destination};
-use crate::build::private_step::{self, SCHEDULER_VARIABLE, STOPS_VARIABLE, USERS_BUILD_VARIABLE};
+use crate::build::private_step::{SCHEDULER_VARIABLE, STOPS_VARIABLE, USERS_BUILD_VARIABLE};
 use crate::build::wrapper::PROBE_VARIABLE;
 use crate::process::private_copy::{Places, PrivateCopies};
 use crate::stand_ins::is_macro;
@@ -68,7 +68,7 @@ impl StepPlan {
             |member: &Package| is_macro(member) || !member.dependencies.is_empty();
         let has_steps = local.iter().any(|package| package.has_script)
             || packages.is_none_or(|members| members.iter().any(may_have_macros));
-        if !has_steps || private_step::may_use_real_files() {
+        if !has_steps || crate::process::project::may_use_real_files() {
             return None;
         }
 

@@ -36,6 +36,8 @@ pub(crate) struct Symptom {
 struct Panic {
     message: String,
     place: Place,
+    /// `true` if it unwraps the error of a call that the kernel seems to lack.
+    is_at_refusal: bool,
 }
 
 enum Kind {
@@ -81,7 +83,7 @@ impl Symptom {
         if let Kind::Panic(last) = &kind {
             panics.retain(|panic| panic != last);
         }
-        panics.retain(|panic| !panic.message.contains(REFUSED_CALL));
+        panics.retain(|panic| !panic.is_at_refusal);
         let mut earlier_panics = Vec::from_iter(panics.pop());
         earlier_panics.extend(panics.into_iter().next());
         earlier_panics.dedup_by(|a, b| a.place == b.place);
@@ -250,6 +252,7 @@ fn parse_panic(report: &str) -> Option<Panic> {
     Some(Panic {
         message: text.join("\n").trim_end().to_owned(),
         place: (file.to_owned(), line.parse().ok()?),
+        is_at_refusal: text.first().is_some_and(|line| line.contains(REFUSED_CALL)),
     })
 }
 

@@ -1,0 +1,104 @@
+//! Tests of which bug a failing test is taken to show.
+
+use super::audit_subject::one_command;
+use super::harness::Scratch;
+
+#[test]
+fn a_test_gives_the_verdict_on_a_function_that_its_fix_renames() {
+    let scratch = Scratch::with_warm_target("fix-renames");
+    let source = |name: &str, count: &str| {
+        format!(
+            "#[derive(Default)]
+pub struct Depot {{ shelf: std::sync::Mutex<Vec<u32>> }}
+impl Depot {{
+    pub fn count(&self) -> usize {{ self.shelf.lock().unwrap().len() }}
+    fn {name}(&self) -> usize {{
+        let shelf = self.shelf.lock().unwrap();
+        shelf.len() + {count}
+    }}
+    pub fn report(&self) -> usize {{ self.{name}() }}
+}}
+#[test]
+fn reports() {{ std::thread::spawn(|| Depot::default().report()).join().unwrap(); }}"
+        )
+    };
+    scratch.package(&source("twice", "self.count()")).commit();
+    scratch.package(&source("double", "shelf.len()")).commit();
+    one_command(&scratch, "HEAD", &["--no-run"]).assert_exit(0, "1 bug without a verdict");
+    one_command(&scratch, "HEAD", &["--test", "reports"]).assert_exit(0, "audit result: ok");
+}
+
+#[test]
+fn the_test_of_a_race_gives_no_verdict_on_a_deadlock_of_the_same_function() {
+    let source = |name: &str, count: &str, report: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicU8, Ordering::SeqCst}};
+pub struct Shop {{ items: std::sync::Mutex<Vec<u8>>, sold: AtomicU8, hook: Box<dyn Fn(&Shop) + Sync> }}
+impl Shop {{
+    pub fn new() -> Shop {{ Shop {{ items: Vec::new().into(), sold: 0.into(), hook: Box::new(|shop| shop.report()) }} }}
+    pub fn report(&self) {{ println!(\"{{:?}}\", self.items.lock().unwrap()) }}
+    pub fn sell(&self, item: u8) {{ self.{name}(item) }}
+    fn {name}(&self, item: u8) {{
+        {count}
+        let mut items = self.items.lock().unwrap();
+        if item == 0 {{ {report} }}
+        items.push(item);
+    }}
+}}
+#[test]
+fn two_sales() {{
+    let shop = Shop::new();
+    std::thread::scope(|scope| {{ scope.spawn(|| shop.sell(1)); shop.sell(2) }});
+    assert_eq!(shop.sold.into_inner(), 2);
+}}"
+        )
+    };
+    let scratch = Scratch::with_warm_target("fix-two-bugs");
+    let lost_update = "self.sold.store(self.sold.load(SeqCst) + 1, SeqCst);";
+    for (name, open) in [
+        ("record", "1 claim GUARDED"),
+        ("note", "1 bug without a verdict"),
+    ] {
+        scratch
+            .package(&source("record", lost_update, "self.report()"))
+            .commit();
+        let fix = source(name, "self.sold.fetch_add(1, SeqCst);", "(self.hook)(self)");
+        scratch.package(&fix).commit();
+        one_command(&scratch, "HEAD", &["--test", "two_sales"])
+            .assert_exit(0, &format!("not verified ({open}"));
+    }
+}
+
+#[test]
+fn the_saved_schedule_of_another_bug_does_not_make_a_fix_incomplete() {
+    let scratch = Scratch::with_warm_target("fix-other-schedule");
+    let source = |count: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicU8, Ordering::SeqCst}};
+#[derive(Default)]
+pub struct Shop {{ items: std::sync::Mutex<Vec<u8>>, sold: AtomicU8 }}
+impl Shop {{
+    pub fn count(&self) -> usize {{ self.items.lock().unwrap().len() }}
+    pub fn sell(&self, item: u8) {{
+        self.sold.store(self.sold.load(SeqCst) + 1, SeqCst);
+        let items = self.items.lock().unwrap();
+        if item == 0 {{ dbg!({count}, items.capacity()); }}
+    }}
+}}
+#[test]
+fn two_sales() {{
+    let shop = Shop::default();
+    std::thread::scope(|scope| {{ scope.spawn(|| shop.sell(1)); shop.sell(2) }});
+    assert_eq!(shop.sold.into_inner(), 2);
+}}"
+        )
+    };
+    scratch.package(&source("self.count()"));
+    scratch
+        .run(&["test", "--explore"])
+        .assert_exit(1, "saved the failing schedules");
+    scratch.commit();
+    scratch.package(&source("items.len()")).commit();
+    one_command(&scratch, "HEAD", &["--format=markdown"])
+        .assert_exit(0, "not verified (1 test failed with the fix");
+}
