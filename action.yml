@@ -64,6 +64,10 @@ runs:
         since=$(bash "$GITHUB_ACTION_PATH/.github/scripts/base" "$INPUT_SINCE")
         audit_since=$(bash "$GITHUB_ACTION_PATH/.github/scripts/base" "$INPUT_AUDIT_SINCE")
         printf '%s\n' "since=$since" "audit-since=$audit_since" >> "$GITHUB_OUTPUT"
+        if [ "$INPUT_CI" = true ]; then
+          base=$(bash "$GITHUB_ACTION_PATH/.github/scripts/base" "$PR_BASE")
+          echo "pull-request=$base" >> "$GITHUB_OUTPUT"
+        fi
         # Without a base, all tests are explored.
         if [[ $INPUT_EXPLORE == true || $INPUT_CI == true ]] && base=$(bash "$GITHUB_ACTION_PATH/.github/scripts/base" "$INPUT_EXPLORE_SINCE" 2> /dev/null); then
           echo "explore-since=$base" >> "$GITHUB_OUTPUT"
@@ -128,6 +132,7 @@ runs:
       working-directory: ${{ inputs.working-directory }}
       env:
         INPUT_CI: ${{ inputs.ci }}
+        INPUT_BASE: ${{ steps.base.outputs.pull-request }}
         INPUT_SINCE: ${{ steps.base.outputs.since }}
         INPUT_SARIF: ${{ inputs.sarif }}
         INPUT_ARGS: ${{ inputs.args }}

@@ -41,8 +41,8 @@ use crate::exit_code::{Outcome, UsageError};
 use crate::git::path_in_repository;
 use crate::output::{print_stderr, print_stderr_lines, progress};
 use decide::{Decided, Decider, RecordUse};
-pub(crate) use manifests::saved_audits;
 use manifests::{Loaded, Selection};
+pub(crate) use manifests::{audit_places, saved_audits};
 use write::Outputs;
 
 /// Decides the claims of one or several audits, and writes the reports.
@@ -106,11 +106,6 @@ pub(crate) fn run(args: &AuditArgs) -> anyhow::Result<Outcome> {
     });
     outputs.write(&selection, &decided, &skipped)?;
     Ok(conclude(&decided, args))
-}
-
-/// Returns `true` if `audit` without a manifest would find one.
-pub(crate) fn has_audits() -> bool {
-    Selection::of(None).is_ok()
 }
 
 /// Prints the result and the next command, and returns the outcome.

@@ -50,13 +50,15 @@ pub(crate) fn run(args: &CiArgs) -> anyhow::Result<Outcome> {
     let plan = Plan::of(args, folder.path())?;
 
     let (mut results, mut failures) = (Vec::new(), Vec::new());
-    for &part in &plan.parts {
-        let (status, account) = match plan.step(part) {
+    let steps = (plan.parts.iter())
+        .flat_map(|part| plan.steps(*part).into_iter().map(|step| (*part, step)));
+    for (idx, (part, step)) in steps.enumerate() {
+        let (status, account) = match step {
             Step::Skip(status, why) => (status, CiPart::of_line(&why)),
             Step::Run { words, formats } => {
                 print_stderr_lines(&format!("\n==> {}", command_line(&words)));
                 let (outcome, account) =
-                    run_part(&words, &formats, &folder.path().join(part.name()))?;
+                    run_part(&words, &formats, &folder.path().join(idx.to_string()))?;
                 let status = status_of(&plan, part, outcome);
                 if matches!(status, CiStatus::Failed | CiStatus::Incomplete) {
                     failures.push((outcome, words));

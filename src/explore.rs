@@ -39,6 +39,7 @@ use crate::args::{ProgramArgs, TestArgs};
 use crate::config::{self, suggestion};
 use crate::ending::{print_next, retry};
 use crate::exit_code::Outcome;
+use crate::git::path_in_repository;
 use crate::model::{Built, build};
 use crate::model_failures::Failures;
 use crate::output::{print, print_stderr};
@@ -104,13 +105,15 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
     )?;
 
     report.elapsed_ms += u64::try_from(dry_run_time.as_millis()).unwrap_or_default();
+    let mut selection_notes = Vec::from_iter(request.unselected_members());
     match scope {
         Some(Scope::Code(code)) => report.unreached = code.unreached(&reach),
-        Some(Scope::All(file)) => report.notes.push(format!(
+        Some(Scope::All(file)) => selection_notes.push(format!(
             "all tests were explored, because the change of {file} could concern any"
         )),
         None => {}
     }
+    report.notes.extend(selection_notes.iter().cloned());
 
     let gone = GoneTests::new(request, &built.discovery);
     let written = accepted.finish(&gone, &mut report);
@@ -126,9 +129,16 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
         next_command(request, &report)
     };
     offer_replay(request, &accepted, &mut report);
+    let path = |file: &str| path_in_repository(&request.workspace.root, file);
+    crate::ci::account::save(|| CiPart::of_explored(&report, &selection_notes, &path));
     printer.finish(&report)?;
     written?;
-    Ok(match report.status() {
+    Ok(outcome(request, &selection, &report))
+}
+
+/// Returns the outcome of a run, and says why it had no test.
+fn outcome(request: &Request, selection: &Selection<'_>, report: &ExploreReport) -> Outcome {
+    match report.status() {
         SuiteStatus::Ok => Outcome::Clean,
         SuiteStatus::Failed => Outcome::Findings,
         SuiteStatus::Incomplete => Outcome::Undecided,
@@ -145,7 +155,7 @@ fn run(request: &Request) -> anyhow::Result<Outcome> {
             });
             Outcome::NothingAnalysed
         }
-    })
+    }
 }
 
 /// Explores the selected tests, and prints each result as it comes.

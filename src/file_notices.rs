@@ -9,6 +9,7 @@ pub(crate) fn print(notice: &FileNotice) {
     let level = match notice {
         FileNotice::Updated { .. }
         | FileNotice::NotCreated(_)
+        | FileNotice::Regenerated { .. }
         | FileNotice::Printed(_)
         | FileNotice::Dropped(_)
         | FileNotice::Recovered(_) => "note",

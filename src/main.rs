@@ -50,7 +50,7 @@ fn main() -> ExitCode {
     if let Some(code) = model_overlay::wrap_compiler() {
         return code;
     }
-    interlock_model_runner::internal::guard_late_builds();
+    interlock_model_runner::internal::guard_late_builds(ci::account::builds_file());
     // A panic is a bug in this tool, so exit with the code for an internal error.
     let outcome = std::panic::catch_unwind(|| run(&arguments()));
     match outcome {

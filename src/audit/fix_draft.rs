@@ -12,7 +12,7 @@ use interlock_claims::internal::{
 use interlock_claims::{TestCheck, shell_word};
 use interlock_model_runner::can_instrument;
 use interlock_reports::internal::{NextCommand, warning_lines};
-use interlock_source::internal::{LineState, RealPath, TestFunction, discover};
+use interlock_source::internal::{LineState, RealPath, TestFunction, discover, line_states};
 use interlock_source::{LoadError, LoadOptions, Project, Workspace};
 
 use super::change::{Change, ChangedFile};
@@ -313,6 +313,7 @@ impl FixDraft {
         };
         fix.add_later_tests(&mut tree, &later)?;
         fix.read_doubted_features()?;
+        fix.note_unread_uses(&tree)?;
         if !reading.is_widened {
             fix.find_tests(&tree, request, &later)?;
         }
@@ -352,6 +353,53 @@ impl FixDraft {
         if needed.build != self.build {
             self.second_build = Some(analysed(needed.sources)?);
             self.drafted.draft.fix.get_or_insert_default().second_build = Some(needed.build);
+        }
+        Ok(())
+    }
+
+    /// Notes the code of the changed files that names a claimed lock, and that no feature lets the checks read.
+    fn note_unread_uses(&mut self, tree: &Tree) -> anyhow::Result<()> {
+        let fields = self
+            .drafted
+            .objects
+            .iter()
+            .filter_map(|lock| lock.rsplit("::").next());
+        let (fields, mut sources) = (Vec::from_iter(fields), None);
+        for file in &self.change.files {
+            let text = tree.text(file);
+            let is_separator = |sign: char| !sign.is_alphanumeric() && sign != '_';
+            let named = |line: &str| {
+                fields
+                    .iter()
+                    .find(|it| line.split(is_separator).any(|word| word == **it))
+            };
+            let uses = Vec::from_iter(
+                (1..)
+                    .zip(text.lines())
+                    .filter_map(|(n, line)| Some((n, named(line)?))),
+            );
+            if uses.is_empty() {
+                continue;
+            }
+            let sources = match &mut sources {
+                Some(sources) => sources,
+                None => sources.insert(load(&self.build, self.after.root())?),
+            };
+            let lines = Vec::from_iter(uses.iter().map(|(number, _)| *number));
+            let states = line_states(sources, &tree.top.join(&file.name), &lines);
+            let unread = uses.iter().zip(states).find_map(|((number, field), state)| match state {
+                LineState::Off(predicate, switches) if !switches.as_ref().is_some_and(adds_features) => Some(format!(
+                    "`{field}` is also used at {}:{number}, which is behind `cfg({predicate})` and was not read",
+                    file.name
+                )),
+                _ => None,
+            });
+            self.drafted
+                .draft
+                .fix
+                .get_or_insert_default()
+                .unsettled_bugs
+                .extend(unread);
         }
         Ok(())
     }

@@ -136,14 +136,23 @@ fn select_claims(audits: &mut Vec<Loaded>, ids: &[String]) -> Result<(), UsageEr
     Ok(())
 }
 
-/// Reads the audits of the workspace in `root`, from `audit.toml` and `audits/` there and above.
-pub(crate) fn saved_audits(root: &Path) -> Vec<SavedAudit> {
-    let root = root.real_path().unwrap_or_else(|_| root.to_owned());
-    let top = crate::git::repository_root(&root).unwrap_or(&root);
+/// Returns the manifests and the directories of audits in a workspace's root, and above it in its repository.
+pub(crate) fn audit_places(root: &Path) -> Vec<PathBuf> {
+    let top = crate::git::repository_root(root).unwrap_or(root);
     let folders = root
         .ancestors()
         .take_while(|folder| folder.starts_with(top));
     let places = folders.flat_map(|folder| [folder.join(MANIFEST), folder.join(AUDITS)]);
+    places
+        .filter(|place| Selection::of(Some(place)).is_ok())
+        .collect()
+}
+
+/// Reads the audits of the workspace in `root`, from `audit.toml` and `audits/` there and above.
+pub(crate) fn saved_audits(root: &Path) -> Vec<SavedAudit> {
+    let root = root.real_path().unwrap_or_else(|_| root.to_owned());
+    let top = crate::git::repository_root(&root).unwrap_or(&root);
+    let places = audit_places(&root).into_iter();
     let selections = places.filter_map(|place| Selection::of(Some(&place)).ok());
 
     let mut audits = Vec::new();

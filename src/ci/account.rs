@@ -1,11 +1,19 @@
 //! The account that a command leaves for the job of which it is a part.
 
+use std::path::PathBuf;
+
 use interlock_reports::internal::CiPart;
 
 use crate::output::print_stderr;
 
 /// The variable that names the file for the account.
 pub(super) const FILE_VARIABLE: &str = "INTERLOCK_CI_PART";
+
+/// Returns the file by which the parts know when the job began to build. On a CI service nobody edits meanwhile.
+pub(crate) fn builds_file() -> Option<PathBuf> {
+    let account = std::env::var_os(FILE_VARIABLE).filter(|_| std::env::var_os("CI").is_none())?;
+    Some(PathBuf::from(account).with_file_name("builds"))
+}
 
 /// Saves an account in place of any earlier one, if this command is a part of a job.
 pub(crate) fn save(account: impl FnOnce() -> CiPart) {

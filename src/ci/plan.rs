@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use clap::Parser;
 use interlock_model_runner::can_instrument;
 use interlock_model_runner::internal::SCHEDULED_PLATFORMS;
 use interlock_reports::internal::CiStatus;
 use interlock_source::LoadOptions;
 use interlock_source::internal::discover;
 
-use crate::args::{CiArgs, Part};
+use crate::args::{CiArgs, Cli, Command, Part};
+use crate::audit::audit_places;
 use crate::config::{self, CiSettings};
 use crate::exit_code::UsageError;
 use crate::git::{commit_of, git};
@@ -69,8 +71,10 @@ impl Plan {
             dir: std::env::current_dir().context("failed to find the current directory")?,
             ..LoadOptions::default()
         };
-        let project = discover(&options).context("failed to load the workspace")?;
-        let mut settings = config::load(&project.root)?.ci;
+        // The arguments of a part may name a manifest elsewhere. Otherwise each part says what is missing.
+        let project = discover(&options).ok();
+        let root = project.as_ref().map_or(&options.dir, |it| &it.root).clone();
+        let mut settings = config::load(&root)?.ci;
         for argument in &args.arguments {
             let wrong = || {
                 UsageError(format!(
@@ -104,17 +108,16 @@ impl Plan {
         // A service gives an empty base for a push.
         since.retain(|_, revision| !revision.is_empty());
 
-        let name = project
-            .root
-            .file_name()
-            .unwrap_or_default()
-            .to_string_lossy();
         Ok(Plan {
-            workspace: match &project.packages[..] {
-                [only] => only.name.clone(),
-                _ => name.into_owned(),
+            workspace: match project.as_ref().map(|it| &it.packages[..]) {
+                Some([only]) => only.name.clone(),
+                _ => root
+                    .file_name()
+                    .unwrap_or_default()
+                    .to_string_lossy()
+                    .into_owned(),
             },
-            root: project.root.clone(),
+            root,
             parts,
             settings,
             has_named_parts: !args.parts.is_empty(),
@@ -128,7 +131,34 @@ impl Plan {
         self.has_named_parts || self.settings.parts.is_some() || !self.arguments(part).is_empty()
     }
 
-    pub(super) fn step(&self, part: Part) -> Step {
+    /// Returns the work of a part. Only the audits may need several commands, one for each of their places.
+    pub(super) fn steps(&self, part: Part) -> Vec<Step> {
+        if part != Part::Audits || self.names_audit() {
+            return vec![self.step(part, None)];
+        }
+        let here = std::env::current_dir().unwrap_or_default();
+        let step =
+            |place: &PathBuf| self.step(part, Some(place.strip_prefix(&here).unwrap_or(place)));
+        match &audit_places(&self.root)[..] {
+            [] => vec![Step::Skip(
+                CiStatus::Idle,
+                "no audit is committed".to_owned(),
+            )],
+            places => places.iter().map(step).collect(),
+        }
+    }
+
+    /// Returns `true` if the arguments of the audits name a manifest, or are left to their command to refuse.
+    fn names_audit(&self) -> bool {
+        let words = ["cargo-interlock", "audit"].into_iter();
+        let words = words.chain(self.arguments(Part::Audits).iter().map(String::as_str));
+        match Cli::try_parse_from(words).map(|cli| cli.command) {
+            Ok(Some(Command::Audit(args))) => args.manifest.is_some(),
+            _ => true,
+        }
+    }
+
+    fn step(&self, part: Part, audits: Option<&Path>) -> Step {
         let since = self.since.get(&part);
         let since_flag = Vec::from_iter(since.map(|revision| format!("--since={revision}")));
         let unread = |format: &str| format!("--format={format}={}", self.unread.display());
@@ -152,13 +182,10 @@ impl Plan {
                 let shared = without_writing(self.arguments(Part::Check));
                 run(&["check"], &[since_flag, shared].concat(), unread("review"))
             }
-            (Part::Audits, _)
-                if self.arguments(part).iter().all(|it| it.starts_with('-'))
-                    && !crate::audit::has_audits() =>
-            {
-                Step::Skip(CiStatus::Idle, "no audit is committed".to_owned())
+            (Part::Audits, _) => {
+                let place = Vec::from_iter(audits.map(|it| it.display().to_string()));
+                run(&["audit"], &place, unread("json"))
             }
-            (Part::Audits, _) => run(&["audit"], &[], unread("json")),
             (Part::Explore, _) if !can_instrument(&self.root) => {
                 let platforms = SCHEDULED_PLATFORMS.join(" and ");
                 Step::Skip(

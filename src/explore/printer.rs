@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use interlock_reports::internal::{
-    CiPart, ExploreReport, ExploreStyle, ExploredTest, explore_end, explore_github, explore_html,
+    ExploreReport, ExploreStyle, ExploredTest, explore_end, explore_github, explore_html,
     explore_json, explore_junit, explore_line, explore_markdown, explore_start, explore_text,
     visible_line,
 };
@@ -121,9 +121,6 @@ impl Printer {
     /// Prints the end of the text, and writes every document that can be written.
     pub(super) fn finish(mut self, report: &ExploreReport) -> anyhow::Result<()> {
         self.show(&explore_end(report, self.style));
-        crate::ci::account::save(|| {
-            CiPart::of_explored(report, &|file| path_in_repository(&self.root, file))
-        });
         let version = env!("CARGO_PKG_VERSION");
         let plain = ExploreStyle {
             verbose: self.style.verbose,

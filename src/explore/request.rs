@@ -12,7 +12,7 @@ use interlock_model_runner::internal::{
     TargetFilter, TargetKind,
 };
 use interlock_model_runner::{FoundModel, ModelWorkspace, RunOptions, Shard};
-use interlock_reports::internal::ExploreStyle;
+use interlock_reports::internal::{ExploreStyle, counted};
 
 use crate::args::{
     CargoTestArgs, ExploreArgs, LibtestArgs, ModelBuildArgs, ModelLimitArgs, OverlaySearchArgs,
@@ -201,6 +201,16 @@ impl Request {
                 .targets
                 .iter()
                 .any(|filter| *filter != TargetFilter::All)
+    }
+
+    /// Returns the note on the members that cargo leaves out by default in the root of a workspace.
+    pub(super) fn unselected_members(&self) -> Option<String> {
+        let n_selected = self.build.selection.packages.len();
+        let is_in_root = std::env::current_dir().is_ok_and(|here| here == self.workspace.root);
+        (n_selected > 0 && is_in_root && !self.packages.narrows() && !self.is_program()).then(|| {
+            let members = counted(self.workspace.n_members() - n_selected, "member");
+            format!("as under cargo, {members} of the workspace ran no test; `--workspace` selects all")
+        })
     }
 
     pub(super) fn run_options(&self, built: &Built) -> RunOptions {

@@ -25,16 +25,19 @@ const N_CALLERS_MAX: usize = 4;
 
 /// The extensions of documents and their pictures.
 const DOCUMENTS: [&str; 8] = ["adoc", "gif", "jpg", "md", "pdf", "png", "rst", "svg"];
-/// The beginnings of the names of further files that no test is taken to read.
-const INERT_NAMES: [&str; 8] = [
+/// The folders in which a document may be the data of a test.
+const DATA_FOLDERS: [&str; 6] = ["fixtures", "snapshots", "src", "test", "testdata", "tests"];
+/// The beginnings of the names of documents that have no extension, or `txt`.
+const PLAIN_DOCUMENTS: [&str; 5] = ["changelog", "copying", "license", "notice", "readme"];
+/// The ends of the names of git's list and of this tool's own files, which no test is taken to read.
+const OWN_FILES: [&str; 7] = [
     ".gitignore",
-    "changelog",
-    "copying",
+    ".sarif",
+    "audit.toml",
     "interlock-regressions.toml",
     "interlock.baseline",
-    "license",
-    "notice",
-    "readme",
+    "report.html",
+    "verdicts.json",
 ];
 
 /// The part of the workspace that a change concerns.
@@ -89,6 +92,15 @@ impl Scope {
                 texts.insert(name_of(&file), (Some(old), read(&file)?));
             }
         }
+        // A file of Rust may be included or read too, and one that no crate has can only be.
+        let changed = Vec::from_iter(texts.keys().cloned());
+        let compiled =
+            BTreeSet::from_iter(sources.files.iter().map(|file| name_of(&file.absolute)));
+        let foreign = Vec::from_iter(
+            changed
+                .iter()
+                .filter(|it| !compiled.contains(*it) && root.join(it).exists()),
+        );
         for file in &sources.files {
             texts
                 .entry(name_of(&file.absolute))
@@ -101,12 +113,18 @@ impl Scope {
             let is_submodule = repository_root(root).is_some_and(|top| top.join(path).is_dir());
             is_submodule
                 || path.split('/').any(|folder| folder == ".cargo")
-                || !(is_inert(&name(path)) || is_named_in(&files, &name(path)))
+                || !(is_inert(path) || is_named_in(&files, &name(path)))
         };
-        if let Some(path) = change.data_files.iter().find(is_unplaced) {
+        if let Some(path) = change.data_files.iter().chain(foreign).find(is_unplaced) {
             return Ok(Scope::All(path.clone()));
         }
-        let data_files = BTreeSet::from_iter(change.data_files.iter().map(|path| name(path)));
+        let data_files = BTreeSet::from_iter(
+            change
+                .data_files
+                .iter()
+                .chain(&changed)
+                .map(|path| name(path)),
+        );
         let functions = match changed_code(&files, &Vec::from_iter(data_files)) {
             Ok(functions) => functions,
             Err(file) => return Ok(Scope::All(file)),
@@ -204,12 +222,19 @@ fn versions(texts: &Texts) -> Vec<FileVersions<'_>> {
     }))
 }
 
-/// Returns `true` for the name of a file that concerns only the code which names it.
-fn is_inert(name: &str) -> bool {
-    let name = name.to_lowercase();
-    let extension = name.rsplit_once('.').map(|(_, extension)| extension);
-    extension.is_some_and(|it| DOCUMENTS.contains(&it))
-        || INERT_NAMES.iter().any(|start| name.starts_with(start))
+/// Returns `true` for the path of a file that concerns only the code which names it.
+fn is_inert(path: &str) -> bool {
+    let path = path.to_lowercase();
+    let (folders, name) = path.rsplit_once('/').unwrap_or(("", &path));
+    let is_document = match Path::new(name).extension().and_then(|it| it.to_str()) {
+        Some(extension) if extension != "txt" => DOCUMENTS.contains(&extension),
+        _ => PLAIN_DOCUMENTS.iter().any(|start| name.starts_with(start)),
+    };
+    OWN_FILES.iter().any(|end| name.ends_with(end))
+        || is_document
+            && !folders
+                .split('/')
+                .any(|folder| DATA_FOLDERS.contains(&folder))
 }
 
 /// Returns the text of a file, which is empty if the change has deleted it.

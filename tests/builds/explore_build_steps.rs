@@ -577,3 +577,27 @@ fn the_edit_of_a_note_stops_no_build() {
     // The last run follows that build, and meets the editor.
     .assert_exit(0, "server");
 }
+
+#[test]
+fn a_manifest_that_is_edited_during_the_ordinary_build_leaves_the_lock_file_alone() {
+    let package = Scratch::new("explore-early-manifest");
+    let manifest = package.package("#[test] fn passes() {}").read("Cargo.toml");
+    // The script stands for a user who saves at that moment.
+    let script = r#"fn main() { let _ = std::fs::rename("Cargo.toml.min", "Cargo.toml"); }"#;
+    package
+        .write("build.rs", script)
+        .write("Cargo.toml.min", &manifest)
+        .write(
+            "Cargo.toml",
+            manifest + "[dependencies]\npinned.path = 'pinned'",
+        )
+        .write(
+            "pinned/Cargo.toml",
+            "[package]\nname = 'pinned'\nedition = '2021'",
+        )
+        .write("pinned/src/lib.rs", "");
+    package
+        .run(&["test", "--explore"])
+        .assert_exit(101, "--locked");
+    assert!(package.read("Cargo.lock").contains("pinned"));
+}

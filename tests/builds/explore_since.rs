@@ -118,6 +118,9 @@ fn a_change_that_cannot_be_placed_selects_all_tests_and_a_document_none() {
         ("tables.rs", "pub fn write() { println!() }"),
         ("settings/test.txt", "quick"),
         (".cargo/config.toml", "[build]"),
+        ("notices.json", "[]"),
+        ("tests/fixtures/page.md", "A page."),
+        ("tests/fixtures/input.rs", "fn main() {}"),
     ] {
         shop.write(file, text);
         since_head(&shop, SHOP)

@@ -83,7 +83,8 @@ fn io_uring_is_refused_so_that_a_fallback_runs() {
         .run(&["test", "--explore"])
         .assert_exit(1, ", without io_uring)")
         .assert_exit(1, "test races ... FAILED")
-        .assert_exit(1, "test needs_it ... not supported (io_uring_setup)");
+        .assert_exit(1, "test needs_it ... not supported (io_uring_setup)")
+        .assert_exit(1, "this is its bug: called `Result::unwrap()`");
 }
 
 #[test]
@@ -116,4 +117,34 @@ fn the_panic_of_a_library_at_that_refusal_fails_no_program() {
         .assert_exit(0, "without io_uring");
     scratch.write("src/main.rs", program("{ ring::try_start(); panic!() }"));
     assert_ne!(scratch.run(&["run", "--explore"]).code, 0);
+}
+
+#[test]
+fn a_macro_among_the_members_turns_its_features_on_and_runs_no_test() {
+    let scratch = Scratch::new("explore-together-macro");
+    let manifest =
+        |name: &str, rest: &str| format!("[package]\nname = '{name}'\nedition = '2024'\n{rest}");
+    let derive = "[lib]\nproc-macro = true\n[dependencies]\nbase = { path = '../base', features = ['quick'] }";
+    scratch
+        .write(
+            "Cargo.toml",
+            "[workspace]\nresolver = '3'\nmembers = ['base', 'derive']",
+        )
+        .write(
+            "base/Cargo.toml",
+            manifest("base", "[features]\nquick = []"),
+        )
+        .write(
+            "base/src/lib.rs",
+            "#[cfg(feature = \"quick\")]\n#[test]\nfn is_quick() {}",
+        )
+        .write("derive/Cargo.toml", manifest("derive", derive))
+        .write(
+            "derive/src/lib.rs",
+            "#[test]\nfn writes() { std::fs::write(\"made\", \"\").unwrap() }",
+        );
+    scratch
+        .run(&["test", "--explore"])
+        .assert_exit(0, "test is_quick ... ok");
+    assert!(!scratch.0.join("derive/made").exists());
 }

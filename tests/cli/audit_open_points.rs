@@ -180,3 +180,85 @@ fn a_destructor_that_only_drops_the_handle_does_not_fix_a_leaked_task() {
         assert_eq!(run.out.contains("VERIFIED"), is_fix, "{body}: {}", run.out);
     }
 }
+
+#[test]
+fn a_comparison_of_two_objects_does_not_prove_their_order() {
+    let bank = |fee: &str| {
+        format!(
+            "pub struct Account {{ pub id: u32, pub balance: std::sync::Mutex<i64> }}
+            pub fn transfer(from: &Account, to: &Account, n: i64) {{
+                let fee = {fee};
+                let mut source = from.balance.lock().unwrap();
+                let mut target = to.balance.lock().unwrap();
+                *source -= n + fee;
+                *target += n;
+            }}
+            pub fn swap(one: &Account, other: &Account) {{ transfer(one, other, 1); transfer(other, one, 1) }}"
+        )
+    };
+    let scratch = Scratch::new("open-points-comparison");
+    scratch.package(&bank("0")).commit();
+    scratch
+        .package(&bank("i64::from(from.id > to.id)"))
+        .commit();
+    let run = one_command(&scratch, "HEAD", &[]);
+    run.assert_exit(0, "not verified (1 claim GUARDED")
+        .assert_exit(0, "are held at once");
+}
+
+#[test]
+fn a_deadlock_that_moves_to_another_lock_is_not_ok() {
+    let scratch = with_bug("other-lock");
+    let moved = "let spare = self.spare.lock().unwrap();";
+    let source = depot(
+        &format!("{LOCK}\n{moved}"),
+        "if shelf.len() < spare.len() {",
+    );
+    let sort = "pub fn sort(&self) { let _spare = self.spare.lock(); let _shelf = self.shelf.lock(); }\npub fn is_full";
+    scratch
+        .package(&source.replace("pub fn is_full", sort))
+        .commit();
+    one_command(&scratch, "HEAD", &["--out", "out"])
+        .assert_exit(0, "brings another deadlock there");
+    scratch
+        .run(&["audit", "out"])
+        .assert_exit(0, "not verified");
+}
+
+#[test]
+fn a_use_of_the_lock_behind_another_platform_stands_in_the_result() {
+    let scratch = Scratch::new("open-points-platform");
+    let other = "#[cfg(target_os = \"haiku\")]\npub fn clear(&self) { let _shelf = self.shelf.lock(); self.is_full(); }\npub fn is_full";
+    for condition in [OLD, NEW] {
+        scratch
+            .package(&depot(LOCK, condition).replace("pub fn is_full", other))
+            .commit();
+    }
+    one_command(&scratch, "HEAD", &[])
+        .assert_exit(0, "`shelf` is also used at src/lib.rs:10")
+        .assert_exit(0, "not verified");
+}
+
+#[test]
+fn a_range_that_takes_back_the_fix_of_a_race_is_not_ok() {
+    let source = |condition: &str, count: &str| {
+        depot(LOCK, condition)
+            + &format!(
+                "\nuse std::sync::atomic::{{AtomicU8, Ordering::SeqCst}};\npub fn sell(sold: &AtomicU8) {{\n{count}\n}}"
+            )
+    };
+    let racy = "sold.store(sold.load(SeqCst) + 1, SeqCst);";
+    let scratch = Scratch::new("open-points-taken-back");
+    for (condition, count) in [
+        (OLD, racy),
+        (NEW, racy),
+        (NEW, "sold.fetch_add(1, SeqCst);"),
+        (NEW, racy),
+    ] {
+        scratch.package(&source(condition, count)).commit();
+    }
+    one_command(&scratch, "HEAD~3..HEAD~", &[]).assert_exit(0, "audit result: ok");
+    one_command(&scratch, "HEAD~3..HEAD", &[])
+        .assert_exit(0, "has its old code again at the end")
+        .assert_exit(0, "not verified");
+}

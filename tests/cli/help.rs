@@ -2,7 +2,7 @@
 
 use super::harness::{interlock_in, root};
 
-const TAUGHT: [&str; 6] = ["check", "test", "audit", "explain", "graph", "init"];
+const TAUGHT: [&str; 7] = ["check", "test", "audit", "ci", "explain", "graph", "init"];
 
 fn help(line: &str) -> String {
     let run = interlock_in(root(), &Vec::from_iter(line.split_whitespace()));
@@ -44,7 +44,7 @@ fn short_help_fits_one_screen() {
 }
 
 #[test]
-fn short_help_teaches_six_commands_and_the_reference_has_all() {
+fn short_help_teaches_seven_commands_and_the_reference_has_all() {
     assert_eq!(commands(&help("-h")), TAUGHT);
     let long = help("--help");
     assert_eq!(commands(&long)[..TAUGHT.len()], TAUGHT);

@@ -10,7 +10,9 @@ use std::sync::Arc;
 
 use interlock_lints::internal::Finding;
 use interlock_lints::{Certainty, Subject, subject};
-use interlock_source::{Acquisition, Function, Goal, LockFamily, Point, PointKind, Workspace};
+use interlock_source::{
+    Acquisition, Function, Goal, LockFamily, Point, PointKind, Wait, Workspace,
+};
 
 use crate::Assumed;
 use crate::base::analysis::REENTRIES;
@@ -140,6 +142,7 @@ pub(super) fn doubts(
             }
             "lock-order-inversion" => {
                 doubts.extend(cycle_doubt(context, &guard, functions[0]));
+                doubts.extend(instance_doubt(context, &guard, functions));
                 Goal::HiddenOrder
             }
             _ => continue,
@@ -187,6 +190,32 @@ pub(super) fn cycle_doubt(
         );
         let place = Place::new(context.analysis.workspace, guard.span, &function.path);
         let (name, evidence) = (class.to_string(), Evidence::new(certainty, place, message));
+        Doubt::new(&name, evidence, Some(Assumed::Call(name.clone())))
+    })
+}
+
+/// Returns a doubt if the functions hold two locks of the guard's class at once. The lint takes any comparison of their
+/// objects for an order.
+fn instance_doubt(
+    context: &CheckContext<'_, '_>,
+    guard: &Acquisition,
+    functions: &[&Function],
+) -> Option<Doubt> {
+    let (workspace, class) = (context.analysis.workspace, &guard.lock.class);
+    let (body, point) = points(workspace, functions).find(|(body, point)| {
+        point
+            .held
+            .iter()
+            .any(|held| held.acquisition.lock.class == *class)
+            && (workspace.effects(body, point).iter()).any(|effect| {
+                effect.acquisition.lock.class == *class && effect.acquisition.wait != Wait::Never
+            })
+    })?;
+    let name = class.to_string();
+    (!context.assumes_harmless(&name)).then(|| {
+        let certainty = Certainty::Assumed("two threads take them in opposite orders".to_owned());
+        let message = format!("two locks `{class}` are held at once, and no check shows that all threads take them in one order");
+        let evidence = Evidence::new(certainty, Place::new(workspace, point.span, &body.item), message);
         Doubt::new(&name, evidence, Some(Assumed::Call(name.clone())))
     })
 }

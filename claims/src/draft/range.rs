@@ -8,10 +8,12 @@ use super::bug_list::ListedBug;
 use super::fix::{Change, DraftedFix};
 use super::history::BlamedLines;
 use super::progress::Progress;
+use super::watches::watches;
 use super::{DraftClaim, FixCommit};
 use crate::base::analysis::Analysis;
+use crate::controls::watch::{WatchState, Watched};
 use crate::controls::watched_bugs::{Acceptance, AcceptsNothing};
-use crate::events::difference::differences;
+use crate::events::difference::{FunctionChange, differences};
 
 /// The versions of a workspace by which one commit of a range is judged.
 #[derive(Clone, Copy)]
@@ -53,6 +55,9 @@ impl DraftedFix {
                     .filter(|bug| own.is_aimed_at(bug) && !self.judged.contains(&bug.id)),
             );
             if aims.is_empty() {
+                if own.bugs.iter().all(|bug| !own.is_aimed_at(bug)) {
+                    self.note_undone_edits(step, &edits);
+                }
                 return;
             }
 
@@ -94,6 +99,21 @@ impl DraftedFix {
             self.objects.extend(drafted.objects);
             self.unread.extend(drafted.unread);
         });
+    }
+
+    /// Notes the functions whose new synchronisation the range takes back. Only a test may have shown their bugs.
+    fn note_undone_edits(&mut self, step: CommitInRange<'_>, edits: &[FunctionChange<'_>]) {
+        let Some(outline) = &mut self.draft.fix else {
+            return;
+        };
+        for watch in watches((step.before, step.after), edits, &[]) {
+            if watch.fails && Watched::of(step.end, &watch).state == WatchState::OldCode {
+                outline.unsettled_bugs.push(format!(
+                    "commit {:.12} changes the synchronisation of `{}`, which has its old code again at the end of the range",
+                    step.commit.id, watch.function
+                ));
+            }
+        }
     }
 }
 

@@ -221,6 +221,19 @@ impl Found {
             remarks.insert(format!(
                 "a function to which the change adds a deadlock, at {at}"
             ));
+            // The bug may only have moved to another lock.
+            let mut lost = change
+                .removed(LintGroup::Guards, |_| true)
+                .into_iter()
+                .flat_map(findings::places);
+            if let Some(place) =
+                lost.find(|old| findings::places(finding).any(|new| new.item == old.item))
+            {
+                self.leave_open(
+                    &place.item,
+                    &format!("the change brings another deadlock there, at {at}"),
+                );
+            }
             let mut items = findings::places(finding).map(|place| place.item.clone());
             match is_cycle(finding) {
                 true => self.unfixed.extend(items),

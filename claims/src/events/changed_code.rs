@@ -41,6 +41,13 @@ pub fn changed_code<'f>(
             names.extend(defined_names(item).into_iter().map(str::to_owned));
         }
         for item in items.iter().filter(|item| !has_like(&old_items, item)) {
+            if let ("mod", name) = head(item)
+                && item.tokens.last() == Some(&";")
+                && !old_items.iter().any(|old| head(old) == head(item))
+                && !has_new_module(files, name)
+            {
+                return Err(file.path.to_owned());
+            }
             let siblings = |all: &'_ [WrittenItem<'f>]| {
                 let own = all.iter().filter(|other| other.owners == item.owners);
                 BTreeSet::from_iter(own.flat_map(imports))
@@ -85,8 +92,11 @@ pub fn changed_code<'f>(
                         };
                     }
                 }
-                // Without a method of a trait, such as `drop`, its type behaves in another way.
-                "fn" if !has_namesake => names.extend(implementing_type(gone).map(str::to_owned)),
+                // Its calls may now go to a glob or a trait. Without a method such as `drop`, its type behaves in another way.
+                "fn" if !has_namesake => {
+                    let lost = implementing_type(gone).into_iter().chain([head(gone).1]);
+                    names.extend(lost.map(str::to_owned));
+                }
                 _ => {}
             }
         }
@@ -168,6 +178,17 @@ pub(crate) fn synchronises(workspace: &Workspace, function: &Function) -> bool {
     let trace = Trace::of(&trees, function);
     let mut events = trace.events().take_while(|event| event.depth() == 0);
     events.any(|event| event.strength() >= Role::Read || event.role() == Role::Suspend)
+}
+
+/// Returns `true` if the change adds the file of a module with this name, so that all its items count as changed.
+fn has_new_module(files: &[FileVersions<'_>], name: &str) -> bool {
+    let endings = [format!("{name}.rs"), format!("{name}/mod.rs")];
+    let mut new = files.iter().filter(|file| file.old_text.is_empty());
+    new.any(|file| {
+        endings
+            .iter()
+            .any(|ending| std::path::Path::new(file.path).ends_with(ending))
+    })
 }
 
 fn has_like(items: &[WrittenItem<'_>], item: &WrittenItem<'_>) -> bool {
@@ -259,7 +280,7 @@ fn implementing_type<'a>(item: &'a WrittenItem<'_>) -> Option<&'a str> {
         .find(|word| word.starts_with(char::is_uppercase))
 }
 
-/// Returns the items that use these names, directly or through constants and macros.
+/// Returns the items that use these names, directly or through constants, types and macros.
 fn users_of(mut names: BTreeSet<String>, files: &[FileVersions<'_>]) -> Vec<SourceLines> {
     let mut users = Vec::new();
     let mut open = Vec::from_iter(names.clone());
@@ -276,10 +297,8 @@ fn users_of(mut names: BTreeSet<String>, files: &[FileVersions<'_>]) -> Vec<Sour
                     continue;
                 }
                 users.push(lines_of(file, &item));
-                if !matches!(head(&item).0, "enum" | "struct") {
-                    let defined = defined_names(&item).into_iter().map(str::to_owned);
-                    open.extend(defined.filter(|name| names.insert(name.clone())));
-                }
+                let defined = defined_names(&item).into_iter().map(str::to_owned);
+                open.extend(defined.filter(|name| names.insert(name.clone())));
             }
         }
     }
@@ -386,6 +405,36 @@ fn share() { Arc::new(1); }";
             Vec::from_iter(changed.iter().map(|it| *it.lines.start())),
             [2, 4]
         );
+    }
+
+    #[test]
+    fn a_removed_function_changes_its_callers_and_a_type_the_users_of_its_owner() {
+        let changed = |old_text, text| {
+            changed_code(
+                &[FileVersions {
+                    path: "a.rs",
+                    old_text,
+                    text,
+                }],
+                &[],
+            )
+        };
+        let lines = |old_text, text| {
+            Vec::from_iter(
+                changed(old_text, text)
+                    .unwrap()
+                    .iter()
+                    .map(|it| *it.lines.start()),
+            )
+        };
+        assert_eq!(
+            lines("fn f() { add() }\nfn add() {}", "fn f() { add() }"),
+            [1]
+        );
+        let types = "struct Outer(Inner);\nfn f() { size_of::<Outer>(); }\nstruct Inner(u8);";
+        let wider = types.replace("u8", "u64");
+        assert_eq!(lines(types, &wider), [1, 2, 3]);
+        assert_eq!(changed("", "mod older;"), Err("a.rs".to_owned()));
     }
 
     #[test]

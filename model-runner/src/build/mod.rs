@@ -253,36 +253,7 @@ fn run_cargo(
     let package = workspace.package(&suite.package)?;
     let private = workspace.for_models_of(&suite.package, options)?;
     let workspace = private.as_ref().unwrap_or(workspace);
-    let prepared = |words: &[&str], options| {
-        let mut command = command(words, workspace, package, suite, options);
-        if let Some(instrumented) = &workspace.instrumented {
-            instrumented.prepare(&mut command, workspace, options)?;
-        }
-        std::io::Result::Ok(command)
-    };
-    let mut command = if workspace.flags.program.is_some() {
-        let status = prepared(&["build"], options)?
-            .stdin(Stdio::null())
-            .status()?;
-        if !status.success() {
-            return Err(
-                std::io::Error::other(format!("the program did not build ({status})")).into(),
-            );
-        }
-        // Only `run` tells the program's environment. It would print the command line of the runner.
-        prepared(
-            &["run", "--message-format=json"],
-            BuildOptions {
-                quiet: true,
-                ..options
-            },
-        )?
-    } else {
-        prepared(
-            &["test", "--message-format=json-render-diagnostics"],
-            options,
-        )?
-    };
+    let mut command = reporting_command(workspace, package, suite, options)?;
     let mut child = command
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
@@ -308,7 +279,7 @@ fn run_cargo(
                     programs.push(artifact.clone());
                     let program = &workspace.flags.program;
                     let is_wanted = (artifact.profile.test || program.is_some())
-                        && (artifact.package_id == package.id || workspace.flags.builds_together);
+                        && is_explored(workspace, package, &artifact);
                     let executable = artifact.executable.filter(|_| is_wanted);
                     binaries.extend(executable.map(|path| TestBinary {
                         kind: TargetKind::of(&artifact.target),
@@ -341,6 +312,58 @@ fn run_cargo(
         libraries,
         programs,
     })
+}
+
+/// Returns the command of cargo that prints the products of a suite and their environment. A program is built first.
+fn reporting_command(
+    workspace: &ModelWorkspace,
+    package: &Package,
+    suite: &Suite,
+    options: BuildOptions,
+) -> std::io::Result<Command> {
+    let prepared = |words: &[&str], options| {
+        let mut command = command(words, workspace, package, suite, options);
+        if let Some(instrumented) = &workspace.instrumented {
+            instrumented.prepare(&mut command, workspace, options)?;
+        }
+        std::io::Result::Ok(command)
+    };
+    if workspace.flags.program.is_none() {
+        let mut command = prepared(
+            &["test", "--message-format=json-render-diagnostics"],
+            options,
+        )?;
+        if workspace.flags.builds_together {
+            // If a cargo does not give the tests of a macro to the runner, they must not run on the real files.
+            command.args(["--", "--list"]);
+        }
+        return Ok(command);
+    }
+
+    let status = prepared(&["build"], options)?
+        .stdin(Stdio::null())
+        .status()?;
+    if !status.success() {
+        return Err(std::io::Error::other(format!(
+            "the program did not build ({status})"
+        )));
+    }
+    // Only `run` tells the program's environment. It would print the command line of the runner.
+    let quiet = BuildOptions {
+        quiet: true,
+        ..options
+    };
+    prepared(&["run", "--message-format=json"], quiet)
+}
+
+/// Returns `true` if a product of the build for `package` belongs to a member whose tests are wanted.
+fn is_explored(workspace: &ModelWorkspace, package: &Package, artifact: &Artifact) -> bool {
+    let mut members = workspace.packages.iter();
+    artifact.package_id == package.id
+        || workspace.flags.builds_together
+            && members.any(|it| {
+                it.id == artifact.package_id && workspace.overlaid.contains_key(it.name.as_str())
+            })
 }
 
 fn failure_of(workspace: &ModelWorkspace, suite: &Suite, status: ExitStatus) -> BuildError {
@@ -442,9 +465,11 @@ fn command(
     let instrumented = workspace.instrumented.as_ref();
     let mirrored_manifest = instrumented.and_then(|it| it.mirrored_manifest.clone());
     let is_mirrored = mirrored_manifest.is_some();
+    // The lock file is up to date, unless the user has since edited a manifest.
+    let is_resolved = instrumented.is_some() && !workspace.flags.is_copy;
     let mut members = vec![package];
     if workspace.flags.builds_together {
-        members = workspace.overlaid_members().collect();
+        members = workspace.joint_members().collect();
         let root = mirrored_manifest.unwrap_or_else(|| workspace.root.join("Cargo.toml"));
         command.arg("--manifest-path").arg(root);
         command.args(workspace.flags.all_features.then_some("--all-features"));
@@ -482,7 +507,7 @@ fn command(
             !suite.lib && suite.tests.is_empty() && filters.is_empty(),
             "--tests",
         ),
-        (options.locked && !is_mirrored, "--locked"),
+        ((options.locked || is_resolved) && !is_mirrored, "--locked"),
         (options.offline, "--offline"),
         (options.quiet, "--quiet"),
     ] {

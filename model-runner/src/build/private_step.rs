@@ -13,7 +13,7 @@ use std::process::{Command, ExitStatus};
 use super::launcher::{LAUNCHER, launcher_variables, without_scheduler};
 use super::{BUILD_DIR_VARIABLE, TestBinary};
 use crate::process::private_copy::PrivateCopies;
-use crate::process::project::{REAL_FILES_VARIABLE, may_use_real_files};
+use crate::process::project::{REAL_FILES_VARIABLE, may_use_real_files, may_use_servers};
 use crate::process::read_only;
 use crate::process::temporary_copy::note_stopped_build;
 
@@ -177,11 +177,6 @@ pub(super) fn check_unguarded_script(reason: &str) -> io::Result<()> {
     );
     note_stopped_build(&text)?;
     Err(io::Error::other(text))
-}
-
-/// Returns `true` if the user allows all servers. Those of a CI job are made for it, and its audits need them.
-pub(crate) fn may_use_servers() -> bool {
-    may_use_real_files() || std::env::var_os("CI").is_some()
 }
 
 /// Returns `true` in a step that finds the files of the user's build.

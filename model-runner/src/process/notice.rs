@@ -35,6 +35,13 @@ pub enum FileNotice {
         /// The reason, which is only shown.
         reason: String,
     },
+    /// An ordinary build has replaced a file that had changed during an earlier one.
+    Regenerated {
+        /// The file's own path.
+        path: PathBuf,
+        /// The place of its old content.
+        copy: PathBuf,
+    },
     /// The tests get only the variables of cargo's runner, which is this command.
     RunnerSkipped(String),
     /// The run whose changes are kept has printed this.
@@ -105,6 +112,12 @@ impl fmt::Display for FileNotice {
                  the real files",
                 listed(tests),
                 listed(paths)
+            ),
+            FileNotice::Regenerated { path, copy } => write!(
+                f,
+                "a build has written {} again; if you have just edited it, your version is in {}",
+                path.display(),
+                copy.display()
             ),
             FileNotice::RunnerSkipped(runner) => write!(
                 f,

@@ -16,9 +16,8 @@ use super::private_folder::{
     ANNOUNCED_LINK, CopyRequest, Expected, FOLDER_VARIABLE, Keeping, Part, PrivateFolder,
     ServerAccess, remove_all,
 };
-use super::project::{caches, project_of};
+use super::project::{caches, may_use_servers, project_of};
 use super::temporary_copy::{TEMPORARY_COPY_MARKER, temporary_copy_around};
-use crate::build::private_step::may_use_servers;
 use crate::protocol::exploration::{Exploration, WriteBack};
 
 /// The directory of the processes' folders, in that of the build.

@@ -14,6 +14,11 @@ pub(crate) fn may_use_real_files() -> bool {
     std::env::var_os(REAL_FILES_VARIABLE).is_some_and(|value| value == "1")
 }
 
+/// Returns `true` if the user allows all servers. Those of a CI job are made for it, and its audits need them.
+pub(crate) fn may_use_servers() -> bool {
+    may_use_real_files() || std::env::var_os("CI").is_some()
+}
+
 /// Returns the repository that a workspace is in, or else its root. A repository of dotfiles does not count.
 pub(super) fn project_of(root: &Path) -> PathBuf {
     let home = std::env::home_dir().and_then(|home| home.real_path().ok());

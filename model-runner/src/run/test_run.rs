@@ -5,7 +5,8 @@ use std::io::{BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use cargo_metadata::Message;
+use cargo_metadata::camino::Utf8PathBuf;
+use cargo_metadata::{Message, PackageId};
 
 use crate::build::private_run::run_privately;
 use crate::build::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
@@ -96,21 +97,22 @@ impl TestBinaries {
         options: BuildOptions,
         private: Option<&PrivateRuns>,
     ) -> std::io::Result<TestBinaries> {
-        let build =
-            || TestBinaries::build_with(workspace, target, options, private, &ordinary_cargo_test);
+        let cargo_test = |temporary: Option<&Path>| {
+            let mut cargo = for_target(ordinary_cargo_test(), workspace, target, options);
+            cargo.envs(temporary.map(|it| ("TMPDIR", it)));
+            cargo
+        };
+        // Each call of cargo builds what is due.
         let built = unless_edited(Steps::MayWrite, |temporary| {
-            let Some(temporary) = temporary else {
-                return Ok((true, Some(build()?)));
-            };
-            // The listing of the tests needs to write elsewhere. It follows, when nothing is left to build.
-            let status = for_target(ordinary_cargo_test(), workspace, target, options)
-                .args(["--no-run", "--quiet"])
-                .env("TMPDIR", temporary)
-                .stderr(workspace.flags.stderr())
-                .status()?;
-            Ok((status.success(), None))
+            Ok((
+                true,
+                compile(cargo_test(temporary), workspace, target, options)?,
+            ))
         })?;
-        built.map_or_else(build, Ok)
+        let environments = unless_edited(Steps::MayWrite, |temporary| {
+            Ok((true, environments(&workspace.root, cargo_test(temporary))?))
+        })?;
+        Ok(TestBinaries::of(built, environments, workspace, private))
     }
 
     /// Builds `target` with a prepared `cargo test`. With `private`, each run gets a private copy of the user's files.
@@ -122,36 +124,19 @@ impl TestBinaries {
         private: Option<&PrivateRuns>,
         cargo_test: &dyn Fn() -> Command,
     ) -> std::io::Result<TestBinaries> {
-        let mut child = for_target(cargo_test(), workspace, target, options)
-            .args(["--no-run", "--message-format=json-render-diagnostics"])
-            .args(options.quiet.then_some("--quiet"))
-            .stdout(Stdio::piped())
-            .stderr(workspace.flags.stderr())
-            .spawn()?;
+        let cargo_test = || for_target(cargo_test(), workspace, target, options);
+        let built = compile(cargo_test(), workspace, target, options)?;
+        let environments = environments(&workspace.root, cargo_test())?;
+        Ok(TestBinaries::of(built, environments, workspace, private))
+    }
 
-        let messages = child.stdout.take().map(BufReader::new);
-        let mut built = Vec::new();
-        for message in messages.into_iter().flat_map(Message::parse_stream) {
-            if let Message::CompilerArtifact(artifact) = message?
-                && artifact.profile.test
-            {
-                built.extend(artifact.executable.map(|path| (artifact.package_id, path)));
-            }
-        }
-        let status = child.wait()?;
-        if !status.success() {
-            return Err(std::io::Error::other(format!("cargo ended with {status}")));
-        }
-
-        // Other members may be selected only for their features.
-        if let Some(Ok(package)) = target.package.as_ref().map(|name| workspace.package(name)) {
-            built.retain(|(id, _)| *id == package.id);
-        }
-
-        let mut environments = environments(
-            &workspace.root,
-            for_target(cargo_test(), workspace, target, options),
-        )?;
+    /// Lists the tests of the built binaries, whose `environments` are by their paths.
+    fn of(
+        built: Vec<(PackageId, Utf8PathBuf)>,
+        mut environments: BTreeMap<String, BTreeMap<String, String>>,
+        workspace: &ModelWorkspace,
+        private: Option<&PrivateRuns>,
+    ) -> TestBinaries {
         let mut binaries = Vec::new();
         for (id, executable) in built {
             let Some(package) = workspace.packages.iter().find(|package| package.id == id) else {
@@ -186,7 +171,7 @@ impl TestBinaries {
             }
             binaries.push(binary);
         }
-        Ok(TestBinaries(binaries))
+        TestBinaries(binaries)
     }
 
     /// Returns the name of every test, with its package.
@@ -290,6 +275,41 @@ fn ordinary_cargo_test() -> Command {
     command
 }
 
+/// Builds the test binaries of `target` with a `cargo test` that selects it, and returns them with their packages.
+fn compile(
+    mut cargo_test: Command,
+    workspace: &ModelWorkspace,
+    target: &TestTarget,
+    options: BuildOptions,
+) -> std::io::Result<Vec<(PackageId, Utf8PathBuf)>> {
+    let mut child = cargo_test
+        .args(["--no-run", "--message-format=json-render-diagnostics"])
+        .args(options.quiet.then_some("--quiet"))
+        .stdout(Stdio::piped())
+        .stderr(workspace.flags.stderr())
+        .spawn()?;
+
+    let messages = child.stdout.take().map(BufReader::new);
+    let mut built = Vec::new();
+    for message in messages.into_iter().flat_map(Message::parse_stream) {
+        if let Message::CompilerArtifact(artifact) = message?
+            && artifact.profile.test
+        {
+            built.extend(artifact.executable.map(|path| (artifact.package_id, path)));
+        }
+    }
+    let status = child.wait()?;
+    if !status.success() {
+        return Err(std::io::Error::other(format!("cargo ended with {status}")));
+    }
+
+    // Other members may be selected only for their features.
+    if let Some(Ok(package)) = target.package.as_ref().map(|name| workspace.package(name)) {
+        built.retain(|(id, _)| *id == package.id);
+    }
+    Ok(built)
+}
+
 /// Adds the arguments that select `target` to a `cargo test`.
 fn for_target(
     cargo_test: Command,
@@ -312,7 +332,11 @@ fn environments(
     root: &Path,
     mut cargo_test: Command,
 ) -> std::io::Result<BTreeMap<String, BTreeMap<String, String>>> {
-    let mut script = tempfile::NamedTempFile::new()?;
+    // A read-only build can write to no other temporary folder than cargo's.
+    let mut variables = cargo_test.get_envs();
+    let temporary = variables.find_map(|(name, value)| value.filter(|_| name == "TMPDIR"));
+    let mut script =
+        tempfile::NamedTempFile::new_in(temporary.map_or_else(std::env::temp_dir, PathBuf::from))?;
     script.write_all(PRINTING_RUNNER.as_bytes())?;
     let Some(path) = script
         .path()

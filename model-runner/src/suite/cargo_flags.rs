@@ -9,7 +9,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use cargo_metadata::{MetadataCommand, Package};
+use cargo_metadata::{MetadataCommand, Package, Target};
 use interlock_source::internal::RealPath;
 
 use crate::suite::features::enabled;
@@ -335,10 +335,10 @@ impl ModelWorkspace {
             return suite;
         };
         if self.flags.builds_together {
-            // A macro's tests are not built, so cargo would reject a feature that only it has.
+            // Cargo would reject a feature of a member that is left out.
             suite.features.retain(|request| {
                 let accepts = |member: &Package| self.accepts(member, request);
-                self.overlaid_members().any(accepts) || !self.packages.iter().any(accepts)
+                self.joint_members().any(accepts) || !self.packages.iter().any(accepts)
             });
             return suite;
         }
@@ -386,10 +386,15 @@ impl ModelWorkspace {
         suite
     }
 
-    /// Returns the members whose tests are explored.
-    pub(crate) fn overlaid_members(&self) -> impl Iterator<Item = &Package> {
+    /// Returns the members of a joint build: also those without explored tests, since they turn features on. Cargo would run the
+    /// tests of a macro if the build is for another platform.
+    pub(crate) fn joint_members(&self) -> impl Iterator<Item = &Package> {
+        let is_native = self.flags.target.is_none();
         let members = self.packages.iter();
-        members.filter(|member| self.overlaid.contains_key(member.name.as_str()))
+        members.filter(move |member| {
+            self.is_selected(member)
+                && (is_native || !member.targets.iter().any(Target::is_proc_macro))
+        })
     }
 
     /// Returns the indirect dependencies of `package` that `features` name. Cargo accepts those

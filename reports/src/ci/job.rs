@@ -44,6 +44,8 @@ pub enum CiStatus {
 #[derive(Clone, Copy)]
 pub(super) struct Entry<'a> {
     pub(super) part: &'static str,
+    /// The position of its result in the job.
+    pub(super) result_idx: usize,
     pub(super) kind: ItemKind,
     pub(super) item: &'a Item,
 }
@@ -53,7 +55,9 @@ impl CiJob {
     pub(super) fn verdict(&self) -> String {
         let names = |status| {
             let parts = self.parts.iter().filter(|it| it.status == status);
-            Vec::from_iter(parts.map(|it| it.name)).join(", ")
+            let mut names = Vec::from_iter(parts.map(|it| it.name));
+            names.dedup();
+            names.join(", ")
         };
         let [failed, incomplete, not_run] =
             [CiStatus::Failed, CiStatus::Incomplete, CiStatus::NotRun].map(names);
@@ -88,7 +92,7 @@ impl CiJob {
     /// Returns all items, the gravest first. Within one kind the parts take turns, so that a long one hides no other.
     pub(super) fn entries(&self) -> Vec<Entry<'_>> {
         let mut entries = Vec::new();
-        for result in &self.parts {
+        for (result_idx, result) in self.parts.iter().enumerate() {
             for (turn, item) in result.part.items.iter().enumerate() {
                 let kind = match item.kind {
                     ItemKind::Failed if !result.status.fails_job() => ItemKind::Warning,
@@ -99,6 +103,7 @@ impl CiJob {
                     turn,
                     Entry {
                         part: result.name,
+                        result_idx,
                         kind,
                         item,
                     },

@@ -13,7 +13,7 @@ use crate::explore::causes::{Cause, causes};
 use crate::explore::faults::line_notes;
 use crate::explore::markdown::cause_markdown;
 use crate::explore::report::{ExploreReport, TestStatus};
-use crate::explore::words::{counts, details, unreached, verdict};
+use crate::explore::words::{counts, details, has_note, unreached, verdict};
 use crate::findings::coverage_text;
 use crate::findings::explanation::{headline, plain_explanation};
 use crate::findings::markdown::finding_markdown;
@@ -115,9 +115,13 @@ impl CiPart {
         }
     }
 
-    /// Returns the part of `test --explore`.
+    /// Returns the part of `test --explore`, whose `notes` say how the tests were selected.
     #[must_use]
-    pub fn of_explored(report: &ExploreReport, path: RepositoryPath<'_>) -> CiPart {
+    pub fn of_explored(
+        report: &ExploreReport,
+        notes: &[String],
+        path: RepositoryPath<'_>,
+    ) -> CiPart {
         let statuses = [
             TestStatus::Failed,
             TestStatus::NotExplored,
@@ -139,6 +143,15 @@ impl CiPart {
             items.push(Item::notice("not-tested", unreached(function), place));
         }
         let mut line = counts(report);
+        if let n_tests @ 1.. = report
+            .tests
+            .iter()
+            .filter(|it| has_note(it, "no-io-uring"))
+            .count()
+        {
+            line += &format!("; {n_tests} ran without io_uring");
+        }
+        line.extend(notes.iter().map(|note| format!("; {note}")));
         if !report.unreached.is_empty() {
             let functions = counted(report.unreached.len(), "changed function");
             line += &format!("; no test executes {functions}");

@@ -107,7 +107,7 @@ pub fn ci_junit(job: &CiJob) -> String {
     let entries = job.entries();
     let mut text = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
     text += &format!("<testsuites name=\"{}\">\n", escaped(&job.workspace));
-    for result in &job.parts {
+    for (idx, result) in job.parts.iter().enumerate() {
         let own = match result.status {
             _ if is_unexplained(result) => Some("error"),
             CiStatus::NotRun | CiStatus::Idle => Some("skipped"),
@@ -117,7 +117,7 @@ pub fn ci_junit(job: &CiJob) -> String {
         let mut cases = vec![(result.name, own, line.as_str(), line.as_str())];
         for entry in entries
             .iter()
-            .filter(|it| it.part == result.name && it.kind < ItemKind::Notice)
+            .filter(|it| it.result_idx == idx && it.kind < ItemKind::Notice)
         {
             let element = match entry.kind {
                 ItemKind::Failed => Some("failure"),

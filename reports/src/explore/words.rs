@@ -149,7 +149,7 @@ pub(super) fn limits_of_a_pass(test: &ExploredTest) -> Vec<(&'static str, String
     limits
 }
 
-fn has_note(test: &ExploredTest, topic: &str) -> bool {
+pub(crate) fn has_note(test: &ExploredTest, topic: &str) -> bool {
     let kind = NoteKind::Topic(topic.to_owned());
     test.result.run.notes.iter().any(|it| it.kind == kind)
 }

@@ -88,7 +88,7 @@ fn a_failed_audit_is_named_first_and_in_every_format() {
     ];
     let run = job(&scratch, &formats);
     run.assert_exit(3, "FAILED in check, audits")
-        .assert_exit(3, "cargo interlock audit\n");
+        .assert_exit(3, "cargo interlock audit audit.toml\n");
     assert!(
         first_lines(&run.out).contains("the claim is refuted; check 1 fails"),
         "{}",
@@ -158,7 +158,7 @@ fn init_writes_a_job_that_runs_and_replaces_no_file() {
         .assert_exit(0, "wrote");
     let workflow = ".github/workflows/interlock.yml";
     assert!(scratch.read(workflow).contains("ci: true"));
-    audit_step(&scratch, &[("ci", "true"), ("explore-since", "HEAD~")])
+    audit_step(&scratch, &[("ci", "true"), ("pull-request", "HEAD~")])
         .0
         .assert_exit(3, "NEW WARNINGS");
     scratch.write(workflow, "mine");
@@ -175,4 +175,19 @@ fn init_writes_a_job_that_runs_and_replaces_no_file() {
     let script = command(&scratch.read(".gitlab/interlock.yml"));
     bash(&scratch, &format!("OUT=out\n{script}")).assert_exit(3, "ci result: FAILED");
     assert!(scratch.read("out/junit.xml").contains("<failure"));
+}
+
+#[test]
+fn the_audits_of_every_place_are_decided() {
+    let scratch = change("summary-places", CLEAN, &format!("// A log.{CLEAN}"));
+    let other = AUDIT
+        .replace("'.'", "'../..'")
+        .replace("within = 'append'", "within = 'absent'");
+    scratch.write("audits/other/audit.toml", other);
+    let run = job(
+        &scratch,
+        &["--parts=audits", "--arg=audits=--jobs", "--arg=audits=2"],
+    );
+    run.assert_exit(4, "1 audit, ok")
+        .assert_exit(4, "`other`: ");
 }

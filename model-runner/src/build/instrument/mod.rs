@@ -91,7 +91,9 @@ pub fn instrument_in(
     let resolve = |manifest: Option<&Path>, options| {
         metadata(manifest, (request, flags), &tools, &platform, options)
     };
-    let metadata = resolve(manifest, options).map_err(OverlayError::from)?;
+    let locked = options.locked || late_builds::is_lock_file_final(&workspace.root);
+    let metadata =
+        resolve(manifest, BuildOptions { locked, ..options }).map_err(OverlayError::from)?;
     late_builds::note_workspace(&metadata);
     if let Some(target) = target {
         target.clone_into(&mut workspace.target);
@@ -101,7 +103,8 @@ pub fn instrument_in(
     if !request.tests.is_empty() && asked.len() != 1 {
         return Err(OverlayError::WhosePackage.into());
     }
-    workspace.flags.builds_together &= asked.len() > 1;
+    let has_several_members = workspace.joint_members().count() > 1;
+    workspace.flags.builds_together &= has_several_members && flags.program.is_none();
     let tests = stand_ins::existing(&request.tests)?;
     let ids = asked.iter().map(|package| package.id.clone()).collect();
     stand_ins::check_unique_test_names(&metadata, &ids, &tests)?;
@@ -127,12 +130,7 @@ pub fn instrument_in(
     notes.extend(native);
     notes.extend(graph::unpatched_notes(&built));
 
-    let configuration = configuration_at(&workspace.configured_folder());
-    let users_wrapper = RUSTC.users_program(|key| configured_program(&configuration, key));
-    let name = build_folder_name(&workspace.root, &users_wrapper);
-    workspace
-        .target
-        .push(name + if optimises_nothing { "-all" } else { "" });
+    let users_wrapper = choose_folder(&mut workspace, optimises_nothing);
     let (lock, mut copies) = take_folder(&workspace, &metadata, waits)?;
     // Only audits choose a directory. They run a test many times, and on old code too.
     if target.is_some() {
@@ -175,6 +173,16 @@ pub fn instrument_in(
         notes,
         lock,
     })
+}
+
+/// Gives a workspace the directory of its instrumented build, and returns the user's compiler wrapper, on which that depends.
+fn choose_folder(workspace: &mut ModelWorkspace, optimises_nothing: bool) -> PathBuf {
+    let configuration = configuration_at(&workspace.configured_folder());
+    let users_wrapper = RUSTC.users_program(|key| configured_program(&configuration, key));
+    let name = build_folder_name(&workspace.root, &users_wrapper);
+    let suffix = if optimises_nothing { "-all" } else { "" };
+    workspace.target.push(name + suffix);
+    users_wrapper
 }
 
 /// Makes the mirror of a workspace for these members and added tests, and returns its manifest if the build uses it.

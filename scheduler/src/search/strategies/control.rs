@@ -11,6 +11,7 @@ use crate::json::json;
 use crate::search::base::protocol;
 use crate::search::base::token::Schedule;
 use crate::search::executor::run::{Ending, Run};
+use crate::search::executor::symptom;
 use crate::search::triage::failure::{self, Origin};
 use crate::shared::Seen;
 
@@ -20,7 +21,10 @@ const N_SAMPLES: u64 = 31;
 impl Search<'_> {
     /// Reports a failure, and then its control.
     pub(super) fn report_with_control(&mut self, failed: &Run) {
+        let output = self.oracle.runs.server.output();
         if self.needs_ring(failed) {
+            let symptom = symptom::message(failed, &output, &self.settings.test);
+            self.coverage.failure_without_ring = Some(symptom);
             let conclusion =
                 self.cut_off(&TruncationReason::Unsupported("io_uring_setup".to_owned()));
             return self.conclude(&conclusion);

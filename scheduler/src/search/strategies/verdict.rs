@@ -59,6 +59,8 @@ pub(super) struct Coverage {
     /// `true` if a program has come to rest.
     pub(super) has_rested: bool,
     pub(super) has_refused_ring: bool,
+    /// The failure of a test that no schedule passes without io_uring.
+    pub(super) failure_without_ring: Option<String>,
     pub(super) n_sampled: u64,
     /// `true` if any execution had a choice of threads, tasks or futures, random numbers or a delay.
     pub(super) has_varied: bool,
@@ -408,7 +410,12 @@ impl Search<'_> {
                 cut,
             ),
         ];
-        let mut notes = Vec::new();
+        let mut notes = Vec::from_iter(
+            self.coverage
+                .failure_without_ring
+                .clone()
+                .map(Note::NeedsRing),
+        );
         for (applies, note) in candidates {
             if applies {
                 notes.push(note);
