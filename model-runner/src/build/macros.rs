@@ -62,7 +62,7 @@ fn run_compiler_with(
                 generated_files::note(folder, &step, &features(rustc), differs)?;
                 Ok(result)
             }
-            Step::UsesServer(error) => return Err(error),
+            Step::UsesServer(error) => Err(error),
             Step::NotPrivate(reason) => {
                 private_step::run_read_only(folder, command, &reason, start)
             }
