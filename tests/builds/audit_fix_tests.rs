@@ -523,7 +523,7 @@ fn adds() {
         .assert_exit(0, "VERIFIED     add-no-check-then-act");
     scratch
         .run(&["audit", "out"])
-        .assert_exit(0, "audit result: ok\n");
+        .assert_exit(0, "audit result: ok (1 claim only for the cases");
 }
 
 #[test]

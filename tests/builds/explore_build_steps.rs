@@ -601,3 +601,23 @@ fn a_manifest_that_is_edited_during_the_ordinary_build_leaves_the_lock_file_alon
         .assert_exit(101, "--locked");
     assert!(package.read("Cargo.lock").contains("pinned"));
 }
+
+#[test]
+fn a_file_that_is_saved_during_one_build_and_replaced_by_the_next_is_kept() {
+    let package = Scratch::new("explore-regenerated");
+    // In its first run, the script stands for a user who saves at that moment.
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=absent");
+        let is_first = !std::path::Path::new("api").exists();
+        std::fs::write("api", if is_first { "mine" } else { "generated" }).unwrap();
+    }"#;
+    package
+        .package(r#"#[test] fn updates() { std::fs::write("snapshot", "new").unwrap() }"#)
+        .write("build.rs", script)
+        .write("snapshot", "old");
+    let commands = r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore
+        echo "kept: $(cat target/interlock/replaced/build-*/*-api)""#;
+    bash(&package, commands)
+        .assert_exit(0, "api again; if you have just edited it")
+        .assert_exit(0, "kept: mine");
+}

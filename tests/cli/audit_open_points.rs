@@ -177,7 +177,8 @@ fn a_destructor_that_only_drops_the_handle_does_not_fix_a_leaked_task() {
         scratch.package(&bare).commit();
         scratch.package(&source(Some(body))).commit();
         let run = one_command(&scratch, "HEAD", &[]);
-        assert_eq!(run.out.contains("VERIFIED"), is_fix, "{body}: {}", run.out);
+        assert_eq!(run.out.contains("GUARDED"), is_fix, "{body}: {}", run.out);
+        assert!(!run.out.contains("VERIFIED"), "{body}: {}", run.out);
     }
 }
 

@@ -35,6 +35,14 @@ pub(crate) const EXHAUSTIVE: [&str; 8] = [
     "unused-suppression",
 ];
 
+/// Those of them that fall silent once the code has another form, whether or not it still does the harm. That settles a
+/// written claim about the form, but not a drafted one, which says that a bug is fixed.
+const ABOUT_FORM: [&str; 3] = [
+    "dropped-task-handle",
+    "let-underscore-guard",
+    "temporary-guard-extended",
+];
+
 /// Runs the check. With `lock`, only the findings and guards of that lock class count.
 pub(crate) fn check(
     context: &CheckContext<'_, '_>,
@@ -154,7 +162,8 @@ pub(super) fn doubts(
 
 /// Returns a doubt if the lint only knows common shapes of its bug.
 fn shape_doubt(context: &CheckContext<'_, '_>, lint: &str, function: &Function) -> Option<Doubt> {
-    let is_exhaustive = REENTRIES.contains(&lint) || EXHAUSTIVE.contains(&lint);
+    let is_exhaustive = (REENTRIES.contains(&lint) || EXHAUSTIVE.contains(&lint))
+        && !(context.is_guarded && ABOUT_FORM.contains(&lint));
     (!is_exhaustive && !context.assumes_harmless(lint)).then(|| {
         let certainty =
             Certainty::Assumed("the bug has a shape that the lint does not know".to_owned());
