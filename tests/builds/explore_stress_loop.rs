@@ -38,6 +38,13 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
     }
     #[test] fn crashes() { beside(|| if is_plain() { std::process::abort() }) }
     #[test] fn hangs() { beside(|| while is_plain() { thread::park() }) }
+    #[test] fn polls() { beside(|| while is_plain() { thread::sleep(Duration::from_millis(1)) }) }
+    #[test] fn is_thorough() {
+        let count = std::sync::Mutex::new(0);
+        let add = || for _ in 0..3 { *count.lock().unwrap() += 1 };
+        thread::scope(|scope| { scope.spawn(add); add() });
+        assert!(!is_plain());
+    }
     #[test] fn fails_once() { beside(|| assert!(!is_plain() || is_ordinary(), "rare")) }"#;
     let package = package("fails", tests);
     package.write("data", "mine");
@@ -51,6 +58,8 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
         .assert_exit(1, "test has_a_distant_deadline ... FAILED")
         .assert_exit(1, "test crashes ... FAILED")
         .assert_exit(1, "test hangs ... FAILED")
+        .assert_exit(1, "test is_thorough ... FAILED")
+        .assert_exit(1, "test polls ... not explored (it keeps running")
         .assert_exit(
             1,
             "test fails_once ... not explored (it failed once without the scheduler",
@@ -58,7 +67,7 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
     assert_eq!(package.read("data"), "mine");
 
     package.write("interlock.toml", "stress-loop = false");
-    explore(&package, &[]).assert_exit(0, "5 passed");
+    explore(&package, &[]).assert_exit(0, "7 passed");
 }
 
 #[test]
@@ -93,6 +102,7 @@ fn a_real_timeout_fails_nothing_and_some_tests_get_no_loop() {
     package.write("interlock.toml", "test.sends_datagrams.steps = 20_000");
     explore(&package, &[])
         .assert_exit(0, "6 passed")
+        .assert_exit(0, "without a stress loop)")
         .assert_exit(0, "but the stress loop was cut short)")
         .assert_exit(0, "but a run on the real clock timed out)")
         .assert_exit(0, "which may only have been too slow");

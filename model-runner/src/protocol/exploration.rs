@@ -82,6 +82,13 @@ pub(crate) struct StressLoop {
     pub(crate) obstacle: Option<String>,
 }
 
+impl StressLoop {
+    /// Returns `true` if a limit has ended the last run, without a failure.
+    pub(crate) fn is_unfinished(&self) -> bool {
+        self.n_runs > 0 && !self.has_ended && self.failure.is_none()
+    }
+}
+
 /// The result of looking for a schedule under which a failing test passes.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
 #[serde(default)]

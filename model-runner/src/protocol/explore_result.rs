@@ -31,6 +31,8 @@ pub(crate) struct ExploreResult {
     pub(crate) n_unswept_sites: u64,
     /// The length of the stress loop that should follow.
     pub(crate) n_plain_runs: u64,
+    /// The time that one of its runs should take.
+    pub(crate) plain_ms: u64,
     /// `true` if a thread has panicked in an execution that did not fail.
     pub(crate) bears_panics: bool,
 }
@@ -90,6 +92,7 @@ impl Display for ExploreResult {
         writeln!(f, "is_regression {}", self.is_regression)?;
         writeln!(f, "n_unswept_sites {}", self.n_unswept_sites)?;
         writeln!(f, "n_plain_runs {}", self.n_plain_runs)?;
+        writeln!(f, "plain_ms {}", self.plain_ms)?;
         writeln!(f, "bears_panics {}", self.bears_panics)?;
         writeln!(f, "wants_more {}", self.wants_more)
     }
@@ -126,6 +129,7 @@ impl ExploreResult {
             "is_regression" => self.is_regression = value.parse().ok()?,
             "n_unswept_sites" => self.n_unswept_sites = value.parse().ok()?,
             "n_plain_runs" => self.n_plain_runs = value.parse().ok()?,
+            "plain_ms" => self.plain_ms = value.parse().ok()?,
             "bears_panics" => self.bears_panics = value.parse().ok()?,
             "wants_more" => self.wants_more = value.parse().ok()?,
             _ => return None,
@@ -153,6 +157,7 @@ mod tests {
                 wants_more: true,
                 n_unswept_sites: 5,
                 n_plain_runs: 6,
+                plain_ms: 7,
                 bears_panics: true,
             };
             assert_eq!(result.to_string().parse(), Ok(result));

@@ -170,6 +170,9 @@ pub fn explore(
         if stress_loop::seems_endless(&result) {
             stress_loop::check_endless(test, &mut result, options);
         }
+        if stress_loop::is_overdue(&result) {
+            stress_loop::check_overdue(test, &mut result, options);
+        }
         stress_loop::settle(&job, &mut plain_runs, options, &mut result);
         if let Some(n_tried) = n_tried_in_vain(&result) {
             plain_runs.judge(&job, &mut result, n_tried);
@@ -206,6 +209,7 @@ impl ExploreOptions {
         !self.skips_plain_runs
             && (has_failed_in_loop
                 || stress_loop::seems_endless(result)
+                || stress_loop::is_overdue(result)
                 || n_tried_in_vain(result).is_some())
     }
 

@@ -28,6 +28,9 @@ const TIME_MIN: Duration = Duration::from_secs(2);
 /// The limits of the loop that confirms a failure. An optimised or uninstrumented test may fail less often.
 const N_CONFIRMING_RUNS: u64 = 1_000;
 const CONFIRMING_TIME: Duration = Duration::from_secs(20);
+/// The factor by which that time must exceed what a run should take to tell a hang, and the number of runs that look for one.
+const OVERDUE_FACTOR: u32 = 10;
+const N_OVERDUE_RUNS: u64 = 20;
 /// The factor by which the search for a replay may be larger than the first.
 const SEARCH_FACTOR: u64 = 3;
 /// The search for a failure that only needs a slow thread: its delays as a multiple of the failed run's time, and its size.
@@ -67,7 +70,11 @@ pub(super) fn follow_search(test: &FoundModel, run: &mut ModelRun, options: &Run
         run.exploration.stress_loop =
             repeat(test, Loop::after(run), options, &mut run.exploration.cpu_ms);
     }
-    if let Some(reason) = &run.exploration.stress_loop.obstacle {
+    let done = &run.exploration.stress_loop;
+    let unfinished = done
+        .is_unfinished()
+        .then_some("it was still running at the loop's end");
+    if let Some(reason) = done.obstacle.as_deref().or(unfinished) {
         let text = format!(
             "the stress loop was cut short, because a run without the scheduler gave no result: {reason}"
         );
@@ -113,6 +120,37 @@ pub(super) fn check_endless(test: &FoundModel, result: &mut TestResult, options:
             .notes
             .retain(|note| note.kind != NoteKind::FirstExecution);
         result.run.notes.insert(0, Note::about("plain-run", text));
+    }
+}
+
+/// Returns `true` if a plain run of a passing test has taken far longer than its executions suggest, and has not ended.
+pub(super) fn is_overdue(result: &TestResult) -> bool {
+    let exploration = &result.run.exploration;
+    let search = exploration.result.unwrap_or_default();
+    let expected_ms = search.plain_ms + exploration.cpu_ms / search.n_complete.max(1);
+    result.outcome == TestOutcome::Passed
+        && exploration.stress_loop.is_unfinished()
+        && Duration::from_millis(expected_ms) * OVERDUE_FACTOR < CONFIRMING_TIME
+}
+
+/// Withdraws the pass of such a test, unless it ends while no other test runs. It may only be slow, so it does not fail.
+pub(super) fn check_overdue(test: &FoundModel, result: &mut TestResult, options: &RunOptions) {
+    let longer = Loop {
+        n_runs: N_OVERDUE_RUNS,
+        time: CONFIRMING_TIME,
+        ..Loop::after(&result.run)
+    };
+    let done = repeat(test, longer, options, &mut result.cpu_ms);
+    if done.failure.is_some() {
+        result.run.exploration.stress_loop = done;
+    } else if done.is_unfinished() && done.duration > CONFIRMING_TIME / 2 {
+        let reason = "it keeps running without the scheduler";
+        result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason.to_owned()));
+        let text = format!(
+            "the {} ends in every execution, but two plain runs have not, one of them alone. It may wait for an update that a race in plain memory has lost",
+            test.subject().noun()
+        );
+        result.run.notes.insert(0, Note::about("stress-loop", text));
     }
 }
 

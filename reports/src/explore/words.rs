@@ -18,7 +18,7 @@ use crate::text::visible::{visible, visible_line};
 const WARNINGS: [NoteKind; 2] = [NoteKind::LateFailure, NoteKind::LeftCycle];
 
 /// The topics of the notes that a passing test's own line mentions, and their words there.
-const LIMITS_OF_A_PASS: [(&str, &str); 10] = [
+const LIMITS_OF_A_PASS: [(&str, &str); 11] = [
     ("one-thread", " on one thread, which the test needs"),
     ("workers-in-part", ", partly on one thread"),
     ("head-start", ", in which no task interrupted the test"),
@@ -27,6 +27,7 @@ const LIMITS_OF_A_PASS: [(&str, &str); 10] = [
     ("one-order", ", in which nothing could vary"),
     ("timed-loop", ", with few rounds of a timed loop"),
     ("no-io-uring", ", without io_uring"),
+    ("no-loop", ", without a stress loop"),
     ("real-timeout", ", but a run on the real clock timed out"),
     ("cut-loop", ", but the stress loop was cut short"),
 ];

@@ -27,6 +27,7 @@ pub(crate) enum Note {
     LostHints,
     MissedAims,
     RefusedRing,
+    NoLoop,
     /// The test fails in this way under every schedule, after io_uring was refused.
     NeedsRing(String),
     KeptOrder,
@@ -148,6 +149,7 @@ impl Note {
             Note::Nondeterministic => ("nondeterministic", NONDETERMINISM.into()),
             Note::LostHints => ("lost-hints", "the findings of `check` could not be read, so the search does not try their lines first".into()),
             Note::NeedsRing(failure) => ("needs-io-uring", format!("no schedule passes; if the test has a fallback, this is its bug: {failure}")),
+            Note::NoLoop => ("no-loop", "the test sleeps for too long to be run without the scheduler; a higher --steps pays for that".to_owned()),
             Note::RefusedRing => ("no-io-uring", "the test ran without io_uring, which was refused as by an old kernel".into()),
             Note::MissedAims => ("missed-aims", "the search may miss a finding's lines: the test takes locks through too many calls".into()),
             Note::UndecidedScenarios(n) => ("undecided-scenarios", format!("executions whose waits or results were not judged, because their calls have too many orders or none with the same results: {n}")),

@@ -1,14 +1,14 @@
 //! The length of the stress loop, with which the runner follows a thin search (`model-runner/src/run/stress_loop.rs`).
 //!
 //! The loop may cost a fifth of the search. A test with 6 executions of a second each so gets about ten plain runs,
-//! and one that sleeps for a minute gets none.
+//! and one that sleeps for a minute gets none. A thorough search is followed by a single run.
 
 use super::Search;
 use crate::explore_result::SearchEnd;
 use crate::search::executor::run::Run;
 use crate::shared::Seen;
 
-/// The number of whole executions from which a search that has nothing left to try needs no loop.
+/// The number of whole executions from which a search that has nothing left to try is thorough.
 pub(super) const N_THOROUGH: u64 = 100;
 /// The part of the search's work that the loop may cost.
 const LOOP_DIVISOR: u64 = 5;
@@ -19,7 +19,7 @@ const NS_PER_WORK: u64 = 1_000;
 /// The work of a search from which the test gets a run in any case, which the runner may cut short.
 const ONE_RUN_WORK: u64 = 4_000_000;
 /// The cost of a run that even the smallest search can afford.
-const CHEAP_RUN_WORK: u64 = 30_000;
+const CHEAP_RUN_WORK: u64 = 100_000;
 /// The number of runs of a test that no schedule has passed, before the scheduler gets the blame.
 const N_RUNS_AFTER_FAILURE: u64 = 50;
 /// The possible numbers of runs. Work varies a little with dates and ports, which should not change the result.
@@ -33,10 +33,26 @@ pub(super) fn plain_work(first: &Run) -> Option<u64> {
 }
 
 impl Search<'_> {
-    /// Returns the number of plain runs that should follow the search.
-    pub(super) fn n_plain_runs(&self) -> u64 {
+    /// Returns the time that a plain run should take, in milliseconds.
+    pub(super) fn plain_ms(&self) -> u64 {
+        self.coverage
+            .plain_work
+            .unwrap_or(0)
+            .saturating_mul(NS_PER_WORK)
+            / 1_000_000
+    }
+
+    /// Returns `true` if the search is thin, and only the cost of a run leaves it without a loop.
+    pub(super) fn lacks_loop(&self) -> bool {
+        self.is_thin()
+            && self.may_loop()
+            && self.coverage.plain_work.is_some()
+            && self.n_plain_runs() == 0
+    }
+
+    fn is_thin(&self) -> bool {
         let (coverage, totals) = (&self.coverage, &self.totals);
-        let is_thin = match totals.end {
+        match totals.end {
             SearchEnd::Sequential | SearchEnd::Complete | SearchEnd::Executions => false,
             SearchEnd::Sampled => {
                 totals.n_complete < N_THOROUGH
@@ -45,22 +61,35 @@ impl Search<'_> {
                     || coverage.timed_loop.is_some()
             }
             _ => true,
-        };
+        }
+    }
+
+    fn may_loop(&self) -> bool {
+        let coverage = &self.coverage;
         // Nothing undoes what a test tells another process, and a server never ends.
         let is_harmless = !coverage.seen.has(Seen::PROCESS)
             && !coverage.has_datagram_socket
             && !coverage.has_rested;
-        let is_wanted = is_thin && is_harmless && self.budget.n_executions.is_none();
-        if is_wanted && coverage.has_failed {
-            return N_RUNS_AFTER_FAILURE;
-        }
-        let Some(plain_work) = coverage.plain_work.filter(|_| is_wanted) else {
+        is_harmless && self.budget.n_executions.is_none()
+    }
+
+    /// Returns the number of plain runs that should follow the search.
+    pub(super) fn n_plain_runs(&self) -> u64 {
+        let n_max = match self.totals.end {
+            _ if !self.may_loop() => return 0,
+            _ if self.is_thin() && self.coverage.has_failed => return N_RUNS_AFTER_FAILURE,
+            _ if self.is_thin() => u64::MAX,
+            // No number of executions sees plain memory, or the real time that a computation takes.
+            SearchEnd::Sampled | SearchEnd::Complete => 1,
+            _ => return 0,
+        };
+        let Some(plain_work) = self.coverage.plain_work else {
             return 0;
         };
 
         let runs = &self.oracle.runs;
         let work = runs.work + runs.set_up_work + self.budget.beginnings.work;
-        let n_affordable = work / LOOP_DIVISOR / plain_work;
+        let n_affordable = n_max.min(work / LOOP_DIVISOR / plain_work);
         (N_RUNS.into_iter().find(|n| *n <= n_affordable)).unwrap_or(u64::from(
             work >= ONE_RUN_WORK || plain_work <= CHEAP_RUN_WORK,
         ))

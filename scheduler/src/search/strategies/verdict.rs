@@ -232,6 +232,7 @@ impl Search<'_> {
             wants_more: self.totals.wants_more,
             n_unswept_sites: self.coverage.n_unswept_sites.unwrap_or(0),
             n_plain_runs: self.n_plain_runs(),
+            plain_ms: self.plain_ms(),
             bears_panics: self.coverage.has_panicked,
         };
         let mut line =
@@ -264,6 +265,7 @@ impl Search<'_> {
             SearchEnd::Sampled
         };
         let mut notes = self.notes();
+        notes.extend(self.lacks_loop().then_some(Note::NoLoop));
         notes.extend(
             (self.coverage.has_choice && !self.coverage.has_varied).then_some(Note::OneOrder),
         );
