@@ -122,7 +122,7 @@ fn check_text(scratch: &Scratch) {
         "| both have paid",
         "test result: FAILED. 3 passed (2 not concurrent); 1 failed; 1 ignored; finished in",
         "next, to repeat it",
-        "\n    cargo interlock test --explore --package till --lib ",
+        "\n    cargo interlock test --explore --lib ",
         "\n",
     ] {
         let found = rest.split_once(part);

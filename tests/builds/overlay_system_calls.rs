@@ -59,6 +59,8 @@ fn every_emulated_call_gives_the_result_of_the_real_one() {
     untested.extend(emulated_system_calls());
     assert!(untested.contains("pthread_create"), "{untested:?}");
     assert!(untested.contains("SYS_futex"), "{untested:?}");
+    // That call is refused on purpose.
+    untested.remove("SYS_io_uring_setup");
     for line in &real {
         for name in line.split('\t').nth(1).unwrap().split(' ') {
             untested.remove(name);
