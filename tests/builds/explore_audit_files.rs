@@ -507,3 +507,43 @@ fn a_feature_that_a_draft_turns_on_makes_no_script_due_in_the_users_build() {
     bash(&package, draft).assert_exit(0, "VERIFIED");
     assert_eq!(package.read("notes"), "mine");
 }
+
+#[test]
+fn an_audit_runs_a_script_that_is_always_due_once_on_the_real_files() {
+    let package = Scratch::new("explore-audit-due");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=absent");
+        std::fs::write("runs", std::fs::read_to_string("runs").unwrap() + "x").unwrap();
+    }"#;
+    let manifest = "target.path = '.'\n[[claim]]\nid = 'a'\ntitle = 'A'\ncheck = [{ kind = 'test', test = 'answers' }]";
+    package
+        .package("#[test] fn answers() {}")
+        .write("build.rs", script)
+        .write("runs", "")
+        .write("audit.toml", manifest);
+    let run = bash(&package, r#""$TOOL" audit"#);
+    assert_eq!(package.read("runs"), "x", "{}{}", run.out, run.err);
+}
+
+#[test]
+fn a_file_that_is_saved_during_one_build_and_replaced_by_the_next_is_kept() {
+    let package = Scratch::new("explore-regenerated");
+    // In its first run, the script stands for a user who saves at that moment.
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=absent");
+        let is_first = !std::path::Path::new("api").exists();
+        std::fs::write("api", if is_first { "mine" } else { "generated" }).unwrap();
+    }"#;
+    let manifest = "target.path = '.'\n[[claim]]\nid = 'a'\ntitle = 'A'\ncheck = [\
+                    { kind = 'test', test = 'inner', target = 'lib' }, { kind = 'test', test = 'outer', target = 'outer' }]";
+    package
+        .package("#[test] fn inner() {}")
+        .write("tests/outer.rs", "#[test] fn outer() {}")
+        .write("build.rs", script)
+        .write("audit.toml", manifest);
+    let commands = r#"unset CARGO_TARGET_DIR; "$TOOL" audit || true
+        echo "kept: $(cat target/interlock/replaced/build-*/*-api)""#;
+    bash(&package, commands)
+        .assert_exit(0, "api again; if you have just edited it")
+        .assert_exit(0, "kept: mine");
+}

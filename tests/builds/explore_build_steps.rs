@@ -598,26 +598,41 @@ fn a_manifest_that_is_edited_during_the_ordinary_build_leaves_the_lock_file_alon
         .write("pinned/src/lib.rs", "");
     package
         .run(&["test", "--explore"])
-        .assert_exit(101, "--locked");
+        .assert_exit(0, "passes ... ok");
     assert!(package.read("Cargo.lock").contains("pinned"));
 }
 
 #[test]
-fn a_file_that_is_saved_during_one_build_and_replaced_by_the_next_is_kept() {
-    let package = Scratch::new("explore-regenerated");
-    // In its first run, the script stands for a user who saves at that moment.
-    let script = r#"fn main() {
-        println!("cargo:rerun-if-changed=absent");
-        let is_first = !std::path::Path::new("api").exists();
-        std::fs::write("api", if is_first { "mine" } else { "generated" }).unwrap();
-    }"#;
-    package
-        .package(r#"#[test] fn updates() { std::fs::write("snapshot", "new").unwrap() }"#)
-        .write("build.rs", script)
-        .write("snapshot", "old");
-    let commands = r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore
-        echo "kept: $(cat target/interlock/replaced/build-*/*-api)""#;
-    bash(&package, commands)
-        .assert_exit(0, "api again; if you have just edited it")
-        .assert_exit(0, "kept: mine");
+fn an_edit_of_a_generated_file_beside_the_project_stops_the_build_that_would_replace_it() {
+    let top = Scratch::new("explore-late-sibling");
+    // The tool's build is the first to run the macro. The test's compilation then waits for the editor.
+    let macros = format!(
+        r#"use proc_macro::TokenStream as Code;
+        #[proc_macro] pub fn export(input: Code) -> Code {{ std::fs::write("{0}/api", "generated").unwrap(); input }}
+        #[proc_macro] pub fn wait(input: Code) -> Code {{
+            eprintln!("waiting");
+            while std::fs::read_to_string("{0}/state").unwrap() != "saved" {{ std::thread::sleep(std::time::Duration::from_millis(20)) }}
+            input
+        }}"#,
+        top.0.display()
+    );
+    let manifest = "package = { name = 'user', edition = '2021' }\nworkspace = {}\ndependencies.macros.path = 'macros'";
+    top.write("api", "generated")
+        .write("state", "")
+        .write("user/Cargo.toml", manifest)
+        .write("user/src/lib.rs", "macros::export!();")
+        .write(
+            "user/tests/all.rs",
+            "macros::wait!(); #[test] fn passes() {}",
+        )
+        .write(
+            "user/macros/Cargo.toml",
+            "package = { name = 'macros', edition = '2021' }\nlib.proc-macro = true",
+        )
+        .write("user/macros/src/lib.rs", macros);
+    let commands = r#""$TOOL" test --explore --test all 2> ../log &
+        until grep -q waiting ../log || ! kill -0 $!; do sleep 0.1; done
+        printf mine > ../api; printf saved > ../state; wait; cat ../log"#;
+    run_in_user(&top, commands).assert_exit(0, "api` has changed while this command ran");
+    assert_eq!(top.read("api"), "mine");
 }

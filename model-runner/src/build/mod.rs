@@ -188,9 +188,7 @@ impl Products {
         steps: Steps,
         flags: &CargoFlags,
     ) -> std::io::Result<Products> {
-        unless_edited(steps, |temporary| {
-            let mut cargo = private_step::copy_of(cargo);
-            cargo.envs(temporary.map(|it| ("TMPDIR", it)));
+        unless_edited(&|| private_step::copy_of(cargo), steps, |mut cargo| {
             let products = Products::of(cargo.stderr(flags.stderr()))?;
             Ok((products.status.success(), products))
         })

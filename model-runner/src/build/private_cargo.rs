@@ -5,7 +5,6 @@
 
 use std::ffi::OsString;
 use std::io;
-use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::process::{Command, ExitStatus};
 
@@ -16,6 +15,7 @@ use super::instrument::scheduler;
 use super::private_step::{self, Step};
 use super::redirect_target_variable;
 use crate::process::private_copy::{Places, PrivateCopies};
+use crate::process::read_only;
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::{Instrumentation, PrivateCargo};
@@ -134,7 +134,7 @@ pub(super) fn run(words: &[OsString]) -> io::Result<ExitStatus> {
     let mut cargo = Command::new(program);
     cargo.args(arguments);
     redirect_target_variable(&mut cargo, &launchers);
-    use_own_sccache_server(&mut cargo);
+    read_only::use_own_sccache_server(&mut cargo);
     match private_step::run_on_copy(folder, scheduler.as_ref(), &cargo, Command::status)? {
         Step::Ended { result, .. } => Ok(result),
         Step::UsesServer(error) => Err(error),
@@ -144,15 +144,5 @@ pub(super) fn run(words: &[OsString]) -> io::Result<ExitStatus> {
             }
             private_step::run_read_only(folder, &mut cargo, &reason, Command::status)
         }
-    }
-}
-
-/// Has sccache start a server for this build alone. The user's server would run the macros on the real files.
-fn use_own_sccache_server(cargo: &mut Command) {
-    let unused = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|socket| socket.local_addr());
-    cargo.env_remove("SCCACHE_SERVER_UDS");
-    // Without a loopback interface, there is no such server either.
-    if let Ok(address) = unused {
-        cargo.env("SCCACHE_SERVER_PORT", address.port().to_string());
     }
 }

@@ -14,7 +14,7 @@ use cargo_metadata::{Artifact, PackageId};
 
 use super::wrapper::{FOLDER_VARIABLE, PROBE_VARIABLE, RUSTC};
 use super::{Products, build_in, cargo, generated_files, private_step, scripts};
-use crate::process::late_builds::Steps;
+use crate::process::late_builds::{Steps, note_outputs};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::{LocalPackage, UsersBuild, UsersProducts};
@@ -174,6 +174,7 @@ impl UsersBuild {
             // Cargo has no `--no-run` for doctests. So rustdoc ends before it expands any macro.
             cargo.env("CARGO_ENCODED_RUSTDOCFLAGS", "--version");
         }
+        note_outputs(private_step::written_files(&self.instrumented));
         Products::of_ordinary(cargo.args(&self.arguments), steps, &self.flags)
     }
 }

@@ -8,21 +8,26 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
-use cargo_metadata::Metadata;
+use cargo_metadata::{Metadata, Target};
 
 use super::notice::FileNotice;
 use super::project::{caches, may_use_real_files, project_of};
 use super::read_only;
 use super::temporary_copy::temporary_copy_around;
+use interlock_source::internal::RealPath;
 
 /// The `TMPDIR` of a read-only build, in the target directory.
 const TEMPORARY_FOLDER: &str = "interlock-tmp";
 
 /// The folder for the old versions of files, in the target directory.
 const REPLACED_FOLDER: &str = "interlock/replaced";
+
+/// The instruction with which a build script names an input.
+const INPUT_KEY: &str = "rerun-if-changed=";
 
 /// The state of this process, if it is one command.
 static COMMAND: Mutex<Option<UsersFiles>> = Mutex::new(None);
@@ -40,7 +45,11 @@ pub(crate) enum Steps {
 struct UsersFiles {
     /// The repositories of the user's workspaces, and the packages that those have by path.
     folders: BTreeSet<PathBuf>,
-    /// Their target directories.
+    /// The local packages that have a build script, each with its name.
+    scripted: BTreeSet<(String, PathBuf)>,
+    /// The files that steps have been seen to write.
+    outputs: BTreeSet<PathBuf>,
+    /// The target directories.
     builds: BTreeSet<PathBuf>,
     /// The root of the first workspace.
     root: Option<PathBuf>,
@@ -88,6 +97,10 @@ pub(crate) fn note_workspace(metadata: &Metadata) {
         let dependencies = package.dependencies.iter().filter_map(|it| it.path.clone());
         let folders = dependencies.chain([package.manifest_path.with_file_name("")]);
         files.folders.extend(folders.map(PathBuf::from));
+        if package.targets.iter().any(Target::is_custom_build) {
+            let folder = package.manifest_path.with_file_name("");
+            (files.scripted).insert((package.name.to_string(), folder.into()));
+        }
     }
     let builds = metadata
         .build_directory
@@ -103,23 +116,31 @@ pub(crate) fn note_start() {
     }
 }
 
-/// Makes an ordinary build through `build`, which returns whether it has succeeded, with its products. It may be called twice,
-/// and gives cargo the `TMPDIR` that it gets.
+/// Notes files that the steps of a build write, wherever those are.
+pub(crate) fn note_outputs(outputs: BTreeSet<PathBuf>) {
+    if let Some(files) = &mut *command() {
+        files.outputs.extend(outputs);
+    }
+}
+
+/// Makes an ordinary build through `build`, which gets a command from `cargo`, and returns whether that has succeeded, with its
+/// products. It may be called twice.
 ///
 /// # Errors
 /// The build may need to write, and a file has changed; or `build` fails.
 pub(crate) fn unless_edited<T: Send>(
+    cargo: &(impl Fn() -> Command + Sync),
     steps: Steps,
-    mut build: impl FnMut(Option<&Path>) -> io::Result<(bool, T)> + Send,
+    mut build: impl FnMut(Command) -> io::Result<(bool, T)> + Send,
 ) -> io::Result<T> {
     let Some(files) = command().clone().filter(|_| !may_use_real_files()) else {
-        return Ok(build(None)?.1);
+        return Ok(build(cargo())?.1);
     };
     let began = SystemTime::now();
     if let Some(since) = files.since {
         let is_edited = || files.changed_files(since).into_iter().next();
         let read_only = match steps == Steps::OnlyRead || is_edited().is_some() {
-            true => files.build_read_only(&mut build)?,
+            true => files.build_read_only(cargo(), &mut build)?,
             false => None,
         };
         match (read_only, is_edited()) {
@@ -142,7 +163,7 @@ pub(crate) fn unless_edited<T: Send>(
     }
 
     let saved = files.save_recent_files()?;
-    let result = build(None);
+    let result = build(cargo());
     if let Some(files) = &mut *command() {
         files.start.get_or_insert(began);
         files.advance(SystemTime::now());
@@ -201,7 +222,8 @@ impl UsersFiles {
     /// Calls `build` so that it can write only to its own directories, unless the kernel cannot ensure that.
     fn build_read_only<T: Send>(
         &self,
-        build: &mut (impl FnMut(Option<&Path>) -> T + Send),
+        mut cargo: Command,
+        build: &mut (impl FnMut(Command) -> T + Send),
     ) -> io::Result<Option<T>> {
         let mut writable = Vec::from_iter(self.builds.iter().cloned());
         writable.iter().try_for_each(fs::create_dir_all)?;
@@ -210,43 +232,79 @@ impl UsersFiles {
         };
         fs::create_dir_all(&temporary)?;
         writable.extend(caches());
-        Ok(read_only::except(&writable, || build(Some(&temporary))))
+        read_only::use_own_sccache_server(cargo.env("TMPDIR", temporary));
+        Ok(read_only::except(&writable, || build(cargo)))
     }
 
     /// Returns the files that have been written or moved since then, and after them the folders that have gained or lost one.
     fn changed_files(&self, since: SystemTime) -> Vec<PathBuf> {
-        let is_outermost = |folder: &&PathBuf| {
-            !folder
-                .ancestors()
-                .skip(1)
-                .any(|it| self.folders.contains(it))
-        };
-        let mut changed = Vec::new();
-        for folder in self.folders.iter().filter(is_outermost) {
-            self.add_changed(folder, since, &mut changed);
+        let (mut seen, mut changed) = (BTreeSet::new(), Vec::new());
+        let others = self.outputs.iter().cloned().chain(self.inputs_of_scripts());
+        for path in self.folders.iter().cloned().chain(others) {
+            self.add_changed(&path, since, &mut seen, &mut changed);
         }
         changed
     }
 
-    fn add_changed(&self, path: &Path, since: SystemTime, changed: &mut Vec<PathBuf>) {
-        if self.builds.contains(path)
+    /// Returns the paths whose change makes a local script due, as its earlier runs have named them.
+    fn inputs_of_scripts(&self) -> Vec<PathBuf> {
+        // The runs are in `[TRIPLE/]PROFILE/build/PACKAGE-HASH`.
+        let outer = Vec::from_iter(self.builds.iter().flat_map(|build| entries(build)));
+        let inner = outer.iter().flat_map(|it| entries(it));
+        let profiles = inner.chain(outer.iter().cloned());
+        let mut inputs = Vec::new();
+        for run in profiles.flat_map(|profile| entries(&profile.join("build"))) {
+            let name = run.file_name().unwrap_or_default().to_string_lossy();
+            let name = name.rsplit_once('-').map(|(package, _)| package);
+            for (_, folder) in self.scripted.iter().filter(|it| Some(&*it.0) == name) {
+                let output = fs::read_to_string(run.join("output")).unwrap_or_default();
+                let named = (output.lines())
+                    .filter_map(|line| line.strip_prefix("cargo:"))
+                    .filter_map(|rest| rest.trim_start_matches(':').strip_prefix(INPUT_KEY));
+                inputs.extend(named.map(|path| folder.join(path)));
+            }
+        }
+        inputs
+    }
+
+    /// Follows links. `seen` has the real paths of the folders that have been entered.
+    fn add_changed(
+        &self,
+        path: &Path,
+        since: SystemTime,
+        seen: &mut BTreeSet<PathBuf>,
+        changed: &mut Vec<PathBuf>,
+    ) {
+        if !path.is_dir() {
+            let is_new = has_changed(path, since) && !changed.iter().any(|it| it == path);
+            return changed.extend(is_new.then(|| path.to_owned()));
+        }
+        let real = path.real_path().unwrap_or_else(|_| path.to_owned());
+        // A link to the home folder, say, leads to far more than a build reads.
+        let is_above = |folder: &PathBuf| folder.starts_with(&real) && *folder != real;
+        if path.is_symlink() && self.folders.iter().any(is_above) {
+            return;
+        }
+        if (self.builds.iter()).any(|it| path.starts_with(it) || real.starts_with(it))
+            || !seen.insert(real)
             || path.ends_with(".git")
             || path.join("CACHEDIR.TAG").exists()
         {
             return;
         }
-        for entry in fs::read_dir(path).into_iter().flatten().flatten() {
-            match entry.file_type() {
-                _ if self.builds.contains(&entry.path()) => {}
-                Ok(kind) if kind.is_dir() => self.add_changed(&entry.path(), since, changed),
-                _ => changed.extend(has_changed(&entry.path(), since).then(|| entry.path())),
-            }
+        for entry in entries(path) {
+            self.add_changed(&entry, since, seen, changed);
         }
         // The making of a target directory changes the folder around it.
         let holds_build =
             (self.builds.iter()).any(|it| it.parent() == Some(path) && has_begun(it, since));
         changed.extend((has_changed(path, since) && !holds_build).then(|| path.to_owned()));
     }
+}
+
+fn entries(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.map(|entry| entry.path()).collect()
 }
 
 fn has_changed(path: &Path, since: SystemTime) -> bool {

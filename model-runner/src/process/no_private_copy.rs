@@ -63,7 +63,7 @@ impl PrivateCopy {
         match *self {}
     }
 
-    pub(crate) fn has_changes(&self) -> bool {
+    pub(crate) fn written_paths(&self) -> Option<String> {
         match *self {}
     }
 

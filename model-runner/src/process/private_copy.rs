@@ -202,10 +202,10 @@ impl PrivateCopy {
         serde_json::from_slice(&fs::read(self.folder.path(Part::WriteBack)).ok()?).ok()
     }
 
-    /// Returns `true` if a step of a build has ended, and has written to a file on this copy.
-    pub(crate) fn has_changes(&self) -> bool {
+    /// Returns the paths to which an ended step of a build has written on this copy, if it has. A NUL follows each.
+    pub(crate) fn written_paths(&self) -> Option<String> {
         await_users(&self.folder);
-        self.folder.path(Part::Changed).exists()
+        fs::read_to_string(self.folder.path(Part::Changed)).ok()
     }
 
     /// Returns `true` if such a step was stopped before it connected to a server.
@@ -214,7 +214,7 @@ impl PrivateCopy {
         self.folder.path(Part::Server).exists()
     }
 
-    /// Like [`PrivateCopy::has_changes`], but not for a file that has got the content that it had.
+    /// Returns `true` if one of those has got another content than it had.
     pub(crate) fn differs(&self) -> bool {
         await_users(&self.folder);
         self.folder.path(Part::Differs).exists()

@@ -3,7 +3,9 @@
 //!
 //! See <https://docs.kernel.org/userspace-api/landlock.html>.
 
+use std::net::{Ipv4Addr, TcpListener};
 use std::path::PathBuf;
+use std::process::Command;
 
 /// Calls `start`, whose processes can write only below `writable`. Returns `None`, without calling it, if the
 /// kernel cannot ensure that.
@@ -40,4 +42,14 @@ fn restrict_this_thread(writable: &[PathBuf]) -> Result<(), landlock::RulesetErr
         .add_rules(path_beneath_rules(["/dev/null", "/dev/tty"], writes))?
         .restrict_self()?;
     Ok(())
+}
+
+/// Has sccache start a server for this build alone. The user's server would run the macros on the real files.
+pub(crate) fn use_own_sccache_server(cargo: &mut Command) {
+    let unused = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|socket| socket.local_addr());
+    cargo.env_remove("SCCACHE_SERVER_UDS");
+    // Without a loopback interface, there is no such server either.
+    if let Ok(address) = unused {
+        cargo.env("SCCACHE_SERVER_PORT", address.port().to_string());
+    }
 }

@@ -1,12 +1,13 @@
 //! Builds a workspace's ordinary tests, and runs one named test in its own process.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{BufReader, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 
 use cargo_metadata::camino::Utf8PathBuf;
 use cargo_metadata::{Message, PackageId};
+use tempfile::NamedTempFile;
 
 use crate::build::private_run::run_privately;
 use crate::build::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
@@ -26,7 +27,7 @@ const ONE_PASSED: &str = "test result: ok. 1 passed;";
 
 /// The script that cargo runs instead of each test binary. It prints the binary's path as `BINARY_VARIABLE`, and then the
 /// environment that cargo has prepared.
-const PRINTING_RUNNER: &str = r#"printf "INTERLOCK_TEST_BINARY=%s\000" "$1"; env -0"#;
+const PRINTING_RUNNER: &str = r#"printf "\000INTERLOCK_TEST_BINARY=%s\000" "$1"; env -0"#;
 const BINARY_VARIABLE: &str = "INTERLOCK_TEST_BINARY";
 
 /// The built binaries of a [`TestTarget`].
@@ -97,21 +98,16 @@ impl TestBinaries {
         options: BuildOptions,
         private: Option<&PrivateRuns>,
     ) -> std::io::Result<TestBinaries> {
-        let cargo_test = |temporary: Option<&Path>| {
-            let mut cargo = for_target(ordinary_cargo_test(), workspace, target, options);
-            cargo.envs(temporary.map(|it| ("TMPDIR", it)));
-            cargo
-        };
-        // Each call of cargo builds what is due.
-        let built = unless_edited(Steps::MayWrite, |temporary| {
-            Ok((
-                true,
-                compile(cargo_test(temporary), workspace, target, options)?,
-            ))
+        let cargo_test = || for_target(ordinary_cargo_test(), workspace, target, options);
+        // A second call of cargo might run a script again.
+        let printed = unless_edited(&cargo_test, Steps::MayWrite, |mut cargo| {
+            cargo.args(reporting_arguments(options));
+            let script = print_environments(&workspace.root, &mut cargo)?;
+            cargo.args(script.is_none().then_some("--no-run"));
+            Ok((true, printed_by(cargo, workspace)?))
         })?;
-        let environments = unless_edited(Steps::MayWrite, |temporary| {
-            Ok((true, environments(&workspace.root, cargo_test(temporary))?))
-        })?;
+        let built = test_binaries(&printed, workspace, target)?;
+        let environments = environments_in(&printed, &workspace.root)?;
         Ok(TestBinaries::of(built, environments, workspace, private))
     }
 
@@ -125,8 +121,16 @@ impl TestBinaries {
         cargo_test: &dyn Fn() -> Command,
     ) -> std::io::Result<TestBinaries> {
         let cargo_test = || for_target(cargo_test(), workspace, target, options);
-        let built = compile(cargo_test(), workspace, target, options)?;
-        let environments = environments(&workspace.root, cargo_test())?;
+        let mut cargo = cargo_test();
+        cargo.arg("--no-run").args(reporting_arguments(options));
+        let built = test_binaries(&printed_by(cargo, workspace)?, workspace, target)?;
+
+        let mut cargo = cargo_test();
+        let printed = match print_environments(&workspace.root, cargo.env(RECORD_VARIABLE, ""))? {
+            Some(_script) => cargo.output()?.stdout,
+            None => Vec::new(),
+        };
+        let environments = environments_in(&printed, &workspace.root)?;
         Ok(TestBinaries::of(built, environments, workspace, private))
     }
 
@@ -275,32 +279,37 @@ fn ordinary_cargo_test() -> Command {
     command
 }
 
-/// Builds the test binaries of `target` with a `cargo test` that selects it, and returns them with their packages.
-fn compile(
-    mut cargo_test: Command,
+fn reporting_arguments(options: BuildOptions) -> impl Iterator<Item = &'static str> {
+    let quiet = options.quiet.then_some("--quiet");
+    ["--message-format=json-render-diagnostics"]
+        .into_iter()
+        .chain(quiet)
+}
+
+/// Runs a command of cargo that must succeed, and returns its stdout.
+fn printed_by(mut cargo: Command, workspace: &ModelWorkspace) -> std::io::Result<Vec<u8>> {
+    let Output { status, stdout, .. } = cargo.stderr(workspace.flags.stderr()).output()?;
+    match status.success() {
+        true => Ok(stdout),
+        false => Err(std::io::Error::other(format!("cargo ended with {status}"))),
+    }
+}
+
+/// Returns the test binaries of `target` that cargo's messages name, with their packages.
+fn test_binaries(
+    printed: &[u8],
     workspace: &ModelWorkspace,
     target: &TestTarget,
-    options: BuildOptions,
 ) -> std::io::Result<Vec<(PackageId, Utf8PathBuf)>> {
-    let mut child = cargo_test
-        .args(["--no-run", "--message-format=json-render-diagnostics"])
-        .args(options.quiet.then_some("--quiet"))
-        .stdout(Stdio::piped())
-        .stderr(workspace.flags.stderr())
-        .spawn()?;
-
-    let messages = child.stdout.take().map(BufReader::new);
     let mut built = Vec::new();
-    for message in messages.into_iter().flat_map(Message::parse_stream) {
-        if let Message::CompilerArtifact(artifact) = message?
-            && artifact.profile.test
-        {
-            built.extend(artifact.executable.map(|path| (artifact.package_id, path)));
+    for message in Message::parse_stream(printed) {
+        match message? {
+            Message::CompilerArtifact(artifact) if artifact.profile.test => {
+                built.extend(artifact.executable.map(|path| (artifact.package_id, path)));
+            }
+            Message::BuildFinished(_) => break,
+            _ => {}
         }
-    }
-    let status = child.wait()?;
-    if !status.success() {
-        return Err(std::io::Error::other(format!("cargo ended with {status}")));
     }
 
     // Other members may be selected only for their features.
@@ -325,25 +334,24 @@ fn for_target(
     command
 }
 
-/// Returns the environment that `cargo test` gives each binary, by the binary's path. Tests are not
-/// run through cargo, because its child could then be neither watched nor stopped. The result is
-/// empty without a Unix shell.
-fn environments(
+/// Has `cargo test` print the environment of each binary in place of running it, for as long as the returned script exists.
+/// There is none without a Unix shell. Tests are not run through cargo, because its child could then be neither watched nor stopped.
+fn print_environments(
     root: &Path,
-    mut cargo_test: Command,
-) -> std::io::Result<BTreeMap<String, BTreeMap<String, String>>> {
+    cargo_test: &mut Command,
+) -> std::io::Result<Option<NamedTempFile>> {
     // A read-only build can write to no other temporary folder than cargo's.
     let mut variables = cargo_test.get_envs();
     let temporary = variables.find_map(|(name, value)| value.filter(|_| name == "TMPDIR"));
     let mut script =
-        tempfile::NamedTempFile::new_in(temporary.map_or_else(std::env::temp_dir, PathBuf::from))?;
+        NamedTempFile::new_in(temporary.map_or_else(std::env::temp_dir, PathBuf::from))?;
     script.write_all(PRINTING_RUNNER.as_bytes())?;
     let Some(path) = script
         .path()
         .to_str()
         .filter(|path| cfg!(unix) && !path.contains(char::is_whitespace))
     else {
-        return Ok(BTreeMap::new());
+        return Ok(None);
     };
     // Only the variable overrules every runner of the user's, which would start the binaries on the real files.
     let runner_variable = Platform::of(root, None)?.runner_variable();
@@ -354,9 +362,16 @@ fn environments(
             "--",
             "--list",
         ])
-        .env(&runner_variable, format!("sh {path}"))
-        .env(RECORD_VARIABLE, "");
-    let printed = cargo_test.output()?.stdout;
+        .env(&runner_variable, format!("sh {path}"));
+    Ok(Some(script))
+}
+
+/// Returns the environments that this script has printed, by the paths of their binaries.
+fn environments_in(
+    printed: &[u8],
+    root: &Path,
+) -> std::io::Result<BTreeMap<String, BTreeMap<String, String>>> {
+    let runner_variable = Platform::of(root, None)?.runner_variable();
     let entries = printed.split(|byte| *byte == 0);
     let entries = entries.filter_map(|entry| str::from_utf8(entry).ok()?.split_once('='));
 

@@ -153,9 +153,7 @@ impl LastRun<'_> {
         cargo.arg("--no-run");
         // If a step had changes, the ordinary build is made already.
         let is_built = binary.users_artifacts().is_some()
-            || unless_edited(Steps::OnlyRead, |temporary| {
-                let mut cargo = copy_of(&cargo);
-                cargo.envs(temporary.map(|it| ("TMPDIR", it)));
+            || unless_edited(&|| copy_of(&cargo), Steps::OnlyRead, |mut cargo| {
                 let is_built = cargo
                     .stdin(Stdio::null())
                     .stdout(Stdio::null())

@@ -77,6 +77,12 @@ impl Changes {
         !self.is_empty() || !self.claimed.is_empty()
     }
 
+    /// Returns the paths for which that holds.
+    pub(crate) fn written(&self) -> impl Iterator<Item = &PathBuf> {
+        let changed = (self.by_path.iter()).filter(|(_, change)| change.scope != Scope::Index);
+        changed.map(|(path, _)| path).chain(&self.claimed)
+    }
+
     /// Returns the changed paths in a scope.
     pub(crate) fn paths(&self, scope: Scope) -> impl Iterator<Item = &Path> {
         let changes = self

@@ -124,7 +124,9 @@ fn supervise(
                         String::from_iter(inputs.map(|(path, _)| format!("{}\0", path.display())));
                     let _ = std::fs::write(folder.path(Part::Inputs), inputs);
                     if changes.has_written() {
-                        let _ = std::fs::write(folder.path(Part::Changed), "");
+                        let paths = changes.written().map(|it| format!("{}\0", it.display()));
+                        let _ =
+                            std::fs::write(folder.path(Part::Changed), String::from_iter(paths));
                     }
                     if differs {
                         let _ = std::fs::write(folder.path(Part::Differs), "");
