@@ -24,7 +24,7 @@ const LAYERS: [(&str, &str); 5] = [
     ),
     (
         "reports",
-        "text story model findings explore graph explain page audit compat sample",
+        "text story model findings explore graph explain page audit ci compat sample",
     ),
 ];
 
