@@ -547,3 +547,32 @@ fn a_file_that_is_saved_during_one_build_and_replaced_by_the_next_is_kept() {
         .assert_exit(0, "api again; if you have just edited it")
         .assert_exit(0, "kept: mine");
 }
+
+#[test]
+fn a_draft_makes_the_same_ordinary_build_only_once() {
+    let package = Scratch::new("explore-draft-due");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-changed=absent");
+        std::fs::write("runs", std::fs::read_to_string("runs").unwrap_or_default() + "x").unwrap();
+    }"#;
+    let source = |end: &str| {
+        format!(
+            "pub fn pay(coins: &std::sync::Mutex<u8>) -> u8 {{ let held = coins.lock().unwrap(); {end} }}
+            pub fn count(coins: &std::sync::Mutex<u8>) -> u8 {{ *coins.try_lock().unwrap() }}"
+        )
+    };
+    package
+        .package(&source("count(coins)"))
+        .write("build.rs", script)
+        .write(".gitignore", "runs\ntarget\nCargo.lock")
+        .commit();
+    package
+        .package(&source("*held"))
+        .write(
+            "tests/pay.rs",
+            "#[test] fn pays() { sample::pay(&Default::default()); }",
+        )
+        .commit();
+    bash(&package, r#""$TOOL" audit --from-fix HEAD"#).assert_exit(0, "VERIFIED");
+    assert_eq!(package.read("runs"), "x");
+}

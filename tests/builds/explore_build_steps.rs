@@ -608,7 +608,12 @@ fn an_edit_of_a_generated_file_beside_the_project_stops_the_build_that_would_rep
     // The tool's build is the first to run the macro. The test's compilation then waits for the editor.
     let macros = format!(
         r#"use proc_macro::TokenStream as Code;
-        #[proc_macro] pub fn export(input: Code) -> Code {{ std::fs::write("{0}/api", "generated").unwrap(); input }}
+        #[proc_macro] pub fn export(input: Code) -> Code {{
+            for file in ["{0}/api", "{0}/new"] {{
+                if std::fs::read(file).unwrap_or_default() != b"generated" {{ std::fs::write(file, "generated").unwrap() }}
+            }}
+            input
+        }}
         #[proc_macro] pub fn wait(input: Code) -> Code {{
             eprintln!("waiting");
             while std::fs::read_to_string("{0}/state").unwrap() != "saved" {{ std::thread::sleep(std::time::Duration::from_millis(20)) }}

@@ -172,6 +172,7 @@ pub(crate) struct BuiltSuite {
 }
 
 /// The result of a build that is not instrumented.
+#[derive(Clone)]
 pub(crate) struct Products {
     pub(crate) status: ExitStatus,
     pub(crate) artifacts: Vec<Artifact>,

@@ -15,7 +15,7 @@ use super::instrument::scheduler;
 use super::private_step::{self, Step};
 use super::redirect_target_variable;
 use crate::process::private_copy::{Places, PrivateCopies};
-use crate::process::read_only;
+use crate::process::{late_builds, read_only};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::{Instrumentation, PrivateCargo};
@@ -40,6 +40,7 @@ impl ModelWorkspace {
         options: BuildOptions,
     ) -> io::Result<()> {
         let scheduler = scheduler::install_for_host(self, tools, options)?;
+        late_builds::note_private_build(folder);
         self.private_cargo = scheduler.map(|scheduler| PrivateCargo {
             wrapper: tools.wrapper.clone(),
             scheduler,

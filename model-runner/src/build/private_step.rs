@@ -5,18 +5,21 @@
 //! a warm `cargo test` leaves alone. So each runs on a private copy, in which only the build's directory is real.
 //! Its other files come from the user's own build (`users_build`). A step that can have no copy may only read them.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, ExitStatus};
 
+use interlock_source::internal::RealPath;
+
+use super::files::shared_folder;
 use super::launcher::{LAUNCHER, launcher_variables, without_scheduler};
 use super::{BUILD_DIR_VARIABLE, TestBinary};
 use crate::process::private_copy::PrivateCopies;
 use crate::process::project::{REAL_FILES_VARIABLE, may_use_real_files, may_use_servers};
 use crate::process::read_only;
 use crate::process::temporary_copy::note_stopped_build;
+use crate::process::used_files;
 
 /// The variable with the path of the scheduler's library. A build that a step starts lacks it.
 pub(super) const SCHEDULER_VARIABLE: &str = "INTERLOCK_STEPS_SCHEDULER";
@@ -26,8 +29,8 @@ pub(super) const USERS_BUILD_VARIABLE: &str = "INTERLOCK_AFTER_USERS_BUILD";
 /// It names a file that the step then creates.
 pub(super) const STOPS_VARIABLE: &str = "INTERLOCK_STEPS_STOP";
 
-/// The file in the build's directory which says that a step may have had changes, and lists those that are known. It
-/// stays, because a step that is not due in this build may be in the user's.
+/// The file in the build's directory which says that a step may have had changes. It stays, because a step that is
+/// not due in this build may be in the user's.
 const CHANGES_FILE: &str = "steps-change-files";
 /// The `TMPDIR` of read-only steps, in the build's directory. It stays, because a script's result may name its files.
 const TEMPORARY_FOLDER: &str = "tmp-of-steps";
@@ -78,7 +81,7 @@ pub(super) fn run<T>(
         }
     );
     if !stands_alone && let Some(stop_file) = std::env::var_os(STOPS_VARIABLE) {
-        note_changes(folder, "")?;
+        fs::write(folder.join(CHANGES_FILE), "")?;
         fs::write(stop_file, "")?;
         return Err(io::Error::other(
             "it may write outside the target directory, so the build will start again after an ordinary one",
@@ -107,7 +110,14 @@ pub(super) fn run_on_copy<T>(
     let mut launcher = launched_by(Command::new(LAUNCHER), command);
     let copy = without_scheduler(&binary, launcher.envs(variables))?;
     let result = start(&mut launcher)?;
-    let (written, differs, inputs) = (copy.written_paths(), copy.differs(), copy.inputs());
+    let (has_changes, differs, inputs) = (copy.has_changes(), copy.differs(), copy.inputs());
+    // The tool itself may write its libraries at any time.
+    let (mut used, own) = (
+        copy.used_files(),
+        shared_folder().and_then(|it| it.real_path().ok()),
+    );
+    used.retain(|path| own.as_ref().is_none_or(|own| !path.starts_with(own)));
+    used_files::note(folder, used)?;
     let has_met_server = copy.has_met_server();
     // A step that has merely failed, whatever the doubts, would leave half of its work in the real files.
     if let Err(reason) = copy.finish(true) {
@@ -119,12 +129,12 @@ pub(super) fn run_on_copy<T>(
         );
         note_stopped_build(&text)?;
         return Ok(Step::UsesServer(io::Error::other(text)));
-    } else if let Some(paths) = &written {
-        note_changes(folder, paths)?;
+    } else if has_changes {
+        fs::write(folder.join(CHANGES_FILE), "")?;
     }
     Ok(Step::Ended {
         result,
-        has_changes: written.is_some(),
+        has_changes,
         differs,
         inputs,
     })
@@ -144,7 +154,7 @@ pub(super) fn run_read_only(
         return start(command);
     }
     // Nothing tells whether the step has tried to write, and ignored the error.
-    note_changes(folder, "")?;
+    fs::write(folder.join(CHANGES_FILE), "")?;
     let temporary = folder.join(TEMPORARY_FOLDER);
     fs::create_dir_all(&temporary)?;
     command.env("TMPDIR", temporary);
@@ -188,24 +198,6 @@ pub(super) fn follows_users_build() -> bool {
 /// Returns `true` if a step in this directory has ever had changes.
 pub(super) fn have_had_changes(folder: &Path) -> bool {
     folder.join(CHANGES_FILE).exists()
-}
-
-/// Returns the files to which those steps have written.
-pub(super) fn written_files(folder: &Path) -> BTreeSet<PathBuf> {
-    let paths = fs::read_to_string(folder.join(CHANGES_FILE)).unwrap_or_default();
-    let paths = paths.split_terminator('\0').map(PathBuf::from);
-    paths.filter(|path| path.is_file()).collect()
-}
-
-/// Notes that a step may have had changes. A NUL follows each of their `paths`.
-fn note_changes(folder: &Path, paths: &str) -> io::Result<()> {
-    let known = written_files(folder);
-    let is_new = |path: &&str| !known.contains(Path::new(path.trim_end_matches('\0')));
-    let new = String::from_iter(paths.split_inclusive('\0').filter(is_new));
-    let mut appending = fs::File::options();
-    (appending.append(true).create(true))
-        .open(folder.join(CHANGES_FILE))?
-        .write_all(new.as_bytes())
 }
 
 /// Returns the command with which `launcher` starts `command`.

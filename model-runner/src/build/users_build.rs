@@ -4,21 +4,28 @@
 //! A command makes it at most once. With a local build script it comes first, because a script that writes only
 //! what differs leaves no sign on a copy. Otherwise it waits until a step has had changes, or a test needs it.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use cargo_metadata::{Artifact, PackageId};
 
 use super::wrapper::{FOLDER_VARIABLE, PROBE_VARIABLE, RUSTC};
 use super::{Products, build_in, cargo, generated_files, private_step, scripts};
-use crate::process::late_builds::{Steps, note_outputs};
+use crate::process::late_builds::{self, Steps};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::{LocalPackage, UsersBuild, UsersProducts};
 use crate::suite::test_target::TestTarget;
+
+/// The directory and the arguments of a call of cargo.
+type CargoCall = (PathBuf, Vec<OsString>);
+
+/// The builds that have succeeded in this command.
+static MADE: Mutex<BTreeMap<CargoCall, Products>> = Mutex::new(BTreeMap::new());
 
 impl UsersBuild {
     /// Plans the build with the features of `target`.
@@ -174,8 +181,18 @@ impl UsersBuild {
             // Cargo has no `--no-run` for doctests. So rustdoc ends before it expands any macro.
             cargo.env("CARGO_ENCODED_RUSTDOCFLAGS", "--version");
         }
-        note_outputs(private_step::written_files(&self.instrumented));
-        Products::of_ordinary(cargo.args(&self.arguments), steps, &self.flags)
+        late_builds::note_private_build(&self.instrumented);
+        // An audit plans the same build for each of its trials. A script that is always due would run each time.
+        let call = (self.folder.clone(), self.arguments.clone());
+        let made = || MADE.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(products) = made().get(&call) {
+            return Ok(products.clone());
+        }
+        let products = Products::of_ordinary(cargo.args(&self.arguments), steps, &self.flags)?;
+        if products.status.success() && late_builds::is_one_command() {
+            made().insert(call, products.clone());
+        }
+        Ok(products)
     }
 }
 

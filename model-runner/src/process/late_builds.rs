@@ -13,12 +13,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
 use cargo_metadata::{Metadata, Target};
+use interlock_source::internal::RealPath;
 
 use super::notice::FileNotice;
 use super::project::{caches, may_use_real_files, project_of};
-use super::read_only;
 use super::temporary_copy::temporary_copy_around;
-use interlock_source::internal::RealPath;
+use super::{read_only, used_files};
 
 /// The `TMPDIR` of a read-only build, in the target directory.
 const TEMPORARY_FOLDER: &str = "interlock-tmp";
@@ -47,8 +47,8 @@ struct UsersFiles {
     folders: BTreeSet<PathBuf>,
     /// The local packages that have a build script, each with its name.
     scripted: BTreeSet<(String, PathBuf)>,
-    /// The files that steps have been seen to write.
-    outputs: BTreeSet<PathBuf>,
+    /// The directories of the tool's own builds.
+    private_builds: BTreeSet<PathBuf>,
     /// The target directories.
     builds: BTreeSet<PathBuf>,
     /// The root of the first workspace.
@@ -57,7 +57,7 @@ struct UsersFiles {
     start: Option<SystemTime>,
     /// That time, or the one at which the last build that could write has ended.
     since: Option<SystemTime>,
-    /// The file through which the commands of one job hand these times on.
+    /// The file through which the commands of one job hand on these times, and their builds.
     shared: Option<PathBuf>,
 }
 
@@ -65,12 +65,13 @@ struct UsersFiles {
 /// that has last had the file `shared`.
 pub fn guard_late_builds(shared: Option<PathBuf>) {
     let saved = shared.as_ref().and_then(|file| fs::read(file).ok());
-    let (start, since) =
+    let (start, since, private_builds) =
         (saved.and_then(|json| serde_json::from_slice(&json).ok())).unwrap_or_default();
     // Elsewhere, the tests themselves change the real files.
     *command() = cfg!(target_os = "linux").then(|| UsersFiles {
         start,
         since,
+        private_builds,
         shared,
         ..UsersFiles::default()
     });
@@ -116,11 +117,17 @@ pub(crate) fn note_start() {
     }
 }
 
-/// Notes files that the steps of a build write, wherever those are.
-pub(crate) fn note_outputs(outputs: BTreeSet<PathBuf>) {
+/// Notes the directory of one of the tool's own builds, which lists the files that its steps use.
+pub(crate) fn note_private_build(folder: &Path) {
     if let Some(files) = &mut *command() {
-        files.outputs.extend(outputs);
+        files.private_builds.insert(folder.to_owned());
+        files.hand_on();
     }
+}
+
+/// Returns `true` if this process is one command, which has no use for the same build twice.
+pub(crate) fn is_one_command() -> bool {
+    command().is_some()
 }
 
 /// Makes an ordinary build through `build`, which gets a command from `cargo`, and returns whether that has succeeded, with its
@@ -185,11 +192,12 @@ impl UsersFiles {
     fn advance(&mut self, since: SystemTime) {
         self.start.get_or_insert(since);
         self.since = Some(since);
-        if let Some((file, json)) = self
-            .shared
-            .as_ref()
-            .zip(serde_json::to_vec(&(self.start, self.since)).ok())
-        {
+        self.hand_on();
+    }
+
+    fn hand_on(&self) {
+        let state = serde_json::to_vec(&(self.start, self.since, &self.private_builds));
+        if let Some((file, json)) = self.shared.as_ref().zip(state.ok()) {
             // Without the file, the next command guards its builds from its own start.
             let _ = fs::write(file, json);
         }
@@ -239,7 +247,12 @@ impl UsersFiles {
     /// Returns the files that have been written or moved since then, and after them the folders that have gained or lost one.
     fn changed_files(&self, since: SystemTime) -> Vec<PathBuf> {
         let (mut seen, mut changed) = (BTreeSet::new(), Vec::new());
-        let others = self.outputs.iter().cloned().chain(self.inputs_of_scripts());
+        let used = self
+            .private_builds
+            .iter()
+            .flat_map(|it| used_files::read(it));
+        let is_users = |file: &PathBuf| !self.builds.iter().any(|it| file.starts_with(it));
+        let others = used.filter(is_users).chain(self.inputs_of_scripts());
         for path in self.folders.iter().cloned().chain(others) {
             self.add_changed(&path, since, &mut seen, &mut changed);
         }

@@ -46,3 +46,4 @@ mod tests {
         assert_eq!(cpu_ms(std::process::id()).is_some(), WATCHES_MEMORY);
     }
 }
+pub(crate) mod used_files;

@@ -63,7 +63,11 @@ impl PrivateCopy {
         match *self {}
     }
 
-    pub(crate) fn written_paths(&self) -> Option<String> {
+    pub(crate) fn used_files(&self) -> Vec<PathBuf> {
+        match *self {}
+    }
+
+    pub(crate) fn has_changes(&self) -> bool {
         match *self {}
     }
 

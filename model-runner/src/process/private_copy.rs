@@ -202,10 +202,18 @@ impl PrivateCopy {
         serde_json::from_slice(&fs::read(self.folder.path(Part::WriteBack)).ok()?).ok()
     }
 
-    /// Returns the paths to which an ended step of a build has written on this copy, if it has. A NUL follows each.
-    pub(crate) fn written_paths(&self) -> Option<String> {
+    /// Returns `true` if a step of a build has ended, and has written to a file on this copy.
+    pub(crate) fn has_changes(&self) -> bool {
         await_users(&self.folder);
-        fs::read_to_string(self.folder.path(Part::Changed)).ok()
+        self.folder.path(Part::Changed).exists()
+    }
+
+    /// Returns the regular files that such a step has written, or has found outside the project.
+    pub(crate) fn used_files(&self) -> Vec<PathBuf> {
+        await_users(&self.folder);
+        let paths = fs::read_to_string(self.folder.path(Part::Used)).unwrap_or_default();
+        let paths = paths.split_terminator('\0').map(PathBuf::from);
+        paths.filter(|path| path.is_file()).collect()
     }
 
     /// Returns `true` if such a step was stopped before it connected to a server.
@@ -214,7 +222,7 @@ impl PrivateCopy {
         self.folder.path(Part::Server).exists()
     }
 
-    /// Returns `true` if one of those has got another content than it had.
+    /// Like [`PrivateCopy::has_changes`], but not for a file that has got the content that it had.
     pub(crate) fn differs(&self) -> bool {
         await_users(&self.folder);
         self.folder.path(Part::Differs).exists()

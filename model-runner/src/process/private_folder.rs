@@ -44,6 +44,8 @@ pub(crate) enum Part {
     WriteBack,
     /// An empty file, which says that a step of a build has written to a file on its copy.
     Changed,
+    /// The paths that it has written, and those that it has found outside the project, each followed by a null byte.
+    Used,
     /// An empty file, if the result of that differs from the real files.
     Differs,
     /// The files of the project that such a step has found, each followed by a null byte.
@@ -136,6 +138,7 @@ impl Part {
             Part::Expected => "expected",
             Part::WriteBack => "write-back",
             Part::Changed => "changed",
+            Part::Used => "used",
             Part::Differs => "differs",
             Part::Inputs => "inputs",
         }

@@ -254,6 +254,13 @@ impl PrivateCopy {
         inputs
     }
 
+    /// Returns the files that a step of a build has seen elsewhere, but in no cache.
+    pub(crate) fn found_outside(&mut self) -> BTreeSet<PathBuf> {
+        let mut found = self.originals.outside.clone();
+        found.retain(|path| self.scope_of(path) == Scope::Outside);
+        found
+    }
+
     /// Returns a file whose copy the test has changed or locked while it had the real one open.
     pub(crate) fn stale_file(&mut self) -> Option<PathBuf> {
         let mut stale = self.stale_files.clone().into_iter();

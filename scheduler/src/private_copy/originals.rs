@@ -31,6 +31,8 @@ pub(super) struct Originals {
     listings: HashMap<OsString, BTreeSet<OsString>>,
     /// All that has been looked at, in the project or not, if the changes are to be kept.
     pub(super) read_set: Option<ReadSet>,
+    /// The regular files that a step of a build has found outside the project.
+    pub(super) outside: BTreeSet<PathBuf>,
 }
 
 impl Original {
@@ -64,6 +66,7 @@ impl Originals {
             known: HashMap::new(),
             listings: HashMap::new(),
             read_set: (request.keeping == Keeping::Now).then(ReadSet::default),
+            outside: BTreeSet::new(),
         })
     }
 
@@ -134,6 +137,12 @@ impl Originals {
             .or_else(|| self.mirror.as_ref()?.original_at(path));
         if let Some(read_set) = &mut self.read_set {
             read_set.add(path, original.as_ref().map(|file| &file.metadata));
+        }
+        let is_file = original
+            .as_ref()
+            .is_some_and(|file| file.metadata.is_file());
+        if is_file && self.request.keeping == Keeping::OnlyBuild && !self.is_in_project(path) {
+            self.outside.insert(path.to_owned());
         }
         let is_directory = original.as_ref().is_some_and(|file| file.metadata.is_dir());
         if is_directory || self.remembers(path) {

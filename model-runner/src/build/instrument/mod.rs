@@ -349,6 +349,7 @@ impl Instrumented {
             users_build.artifacts()?;
         }
         late_builds::note_start();
+        late_builds::note_private_build(&workspace.target);
         macros::start_server_of(&self.users_wrapper);
         let destination = scheduler::Destination::of(workspace);
         scheduler::install(&self.tools.scheduler, &self.platform, destination, options)?;

@@ -124,10 +124,12 @@ fn supervise(
                         String::from_iter(inputs.map(|(path, _)| format!("{}\0", path.display())));
                     let _ = std::fs::write(folder.path(Part::Inputs), inputs);
                     if changes.has_written() {
-                        let paths = changes.written().map(|it| format!("{}\0", it.display()));
-                        let _ =
-                            std::fs::write(folder.path(Part::Changed), String::from_iter(paths));
+                        let _ = std::fs::write(folder.path(Part::Changed), "");
                     }
+                    let found = supervisor.with_copy(|copy| copy.found_outside());
+                    let used = changes.written().chain(&found);
+                    let used = String::from_iter(used.map(|path| format!("{}\0", path.display())));
+                    let _ = std::fs::write(folder.path(Part::Used), used);
                     if differs {
                         let _ = std::fs::write(folder.path(Part::Differs), "");
                     }
