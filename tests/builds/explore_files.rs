@@ -483,7 +483,7 @@ impl Subject {
         self.explore("does_not_wait --executions=6")
             .assert_exit(0, "a test leaves a program running");
         assert_eq!(self.package.read("bundle"), "written");
-        self.explore("fails_on_the_real_clock")
+        self.explore("fails_on_the_real_clock --executions=6")
             .assert_exit(4, "without the scheduler has failed: assertion failed");
         let texts =
             ["today", "words", "log.1", "config", "settings"].map(|name| self.package.read(name));
