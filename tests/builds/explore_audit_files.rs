@@ -576,3 +576,44 @@ fn a_draft_makes_the_same_ordinary_build_only_once() {
     bash(&package, r#""$TOOL" audit --from-fix HEAD"#).assert_exit(0, "VERIFIED");
     assert_eq!(package.read("runs"), "x");
 }
+
+#[test]
+fn an_audit_builds_only_its_target_on_the_real_files_and_as_configured_here() {
+    let top = Scratch::new("explore-audit-target");
+    let script = r#"fn main() {
+        println!("cargo:rerun-if-env-changed=NO_NOTES");
+        if std::env::var("NO_NOTES").is_err() { std::fs::write("notes", "generated").unwrap() }
+    }"#;
+    let macros = r#"#[proc_macro] pub fn export(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
+        std::fs::write(std::env::var("CARGO_MANIFEST_DIR").unwrap() + "/api", "generated").unwrap();
+        input
+    }"#;
+    let package = |name: &str, rest: &str| {
+        format!("package = {{ name = '{name}', edition = '2021' }}\n{rest}")
+    };
+    top.write("Cargo.toml", "workspace.members = ['app']")
+        .write(
+            "macros/Cargo.toml",
+            package("macros", "lib.proc-macro = true"),
+        )
+        .write("macros/src/lib.rs", macros)
+        .write(
+            "app/Cargo.toml",
+            package("app", "dependencies.macros.path = '../macros'"),
+        )
+        .write("app/.cargo/config.toml", "env.NO_NOTES = '1'")
+        .write("app/build.rs", script)
+        .write("app/src/lib.rs", "")
+        .write("app/tests/export.rs", "macros::export!();")
+        .write("app/tests/own.rs", "#[test] fn passes() {}")
+        .write("app/api", "mine")
+        .write("app/notes", "mine");
+    for explore in [true, false] {
+        let check = format!("kind = 'test', test = 'passes', target = 'own', explore = {explore}");
+        let manifest =
+            format!("target.path = '.'\n[[claim]]\nid = 'a'\ntitle = 'A'\ncheck = [{{ {check} }}]");
+        top.write("app/audit.toml", manifest);
+        bash(&top, r#"cd app; "$TOOL" audit"#).assert_exit(4, "check 1 was never seen to fail");
+        assert_eq!([top.read("app/api"), top.read("app/notes")], ["mine"; 2]);
+    }
+}

@@ -347,7 +347,8 @@ fn build_binaries(
     let private = site.private_runs()?;
     // The builds of a temporary copy are private already.
     if !site.shared.is_for_copy() {
-        if !site.is_drafting && recording.is_none() {
+        let is_ordinary = site.overlay.is_none() || workspace.is_configured_as_at_root();
+        if is_ordinary && !site.is_drafting && recording.is_none() {
             return TestBinaries::build_ordinary(&workspace, target, options, private.as_ref());
         } else if let Some(tools) = &site.overlay {
             workspace.make_users_build(target, options)?;

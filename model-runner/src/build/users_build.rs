@@ -48,6 +48,10 @@ impl UsersBuild {
         arguments.extend(chosen);
         let targets = flags.targets.iter().filter(|_| !flags.is_only_program);
         arguments.extend(targets.map(|target| target.to_string().into()));
+        // The selected members lack the targets of a dependency.
+        if !flags.tests_a_dependency() {
+            arguments.extend(flags.checked_targets.iter().map(Into::into));
+        }
         UsersBuild {
             folder,
             arguments,

@@ -41,6 +41,8 @@ pub struct CargoFlags {
     pub given_manifest: Option<PathBuf>,
     /// The user's selection, if the tool has narrowed that to `packages`.
     pub users_selection: Option<UsersSelection>,
+    /// The arguments that select the targets of an audit's check, to which the user's own build is limited.
+    pub checked_targets: Vec<String>,
     /// `--all-features`.
     pub all_features: bool,
     /// `--profile`.
@@ -166,8 +168,16 @@ impl ModelWorkspace {
     #[doc(hidden)]
     #[must_use]
     pub fn flags_for(&self, target: &TestTarget) -> CargoFlags {
+        let only_targets = TestTarget {
+            name: target.name.clone(),
+            ..TestTarget::default()
+        };
+        let flags = CargoFlags {
+            checked_targets: only_targets.arguments(),
+            ..self.flags.clone()
+        };
         let Some(name) = &target.package else {
-            return self.flags.clone();
+            return flags;
         };
         let packages = self.users_packages();
         let is_built = (packages.iter())
@@ -186,7 +196,7 @@ impl ModelWorkspace {
         CargoFlags {
             packages: vec![name.clone()],
             users_selection: is_built.then_some(UsersSelection { packages, features }),
-            ..self.flags.clone()
+            ..flags
         }
     }
 
@@ -301,10 +311,29 @@ impl ModelWorkspace {
             "--manifest-path".into(),
             self.root.join("Cargo.toml").into(),
         ]);
-        if flags.follows_working_folder || self.given_manifest().is_some() {
-            return (".".into(), arguments);
+        (self.ordinary_folder(), arguments)
+    }
+
+    fn ordinary_folder(&self) -> PathBuf {
+        match self.flags.follows_working_folder || self.given_manifest().is_some() {
+            true => ".".into(),
+            false => self.working_folder(),
         }
-        (self.working_folder(), arguments)
+    }
+
+    /// Returns `true` if cargo reads the same configuration in the user's own build as in the workspace's root.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_configured_as_at_root(&self) -> bool {
+        let [own, root] = [self.ordinary_folder(), self.root.clone()].map(|folder| {
+            let folder = folder.real_path().unwrap_or(folder);
+            let names = [".cargo/config", ".cargo/config.toml"];
+            let files = folder
+                .ancestors()
+                .flat_map(|above| names.map(|name| above.join(name)));
+            Vec::from_iter(files.filter(|file| file.exists()))
+        });
+        own == root
     }
 
     /// Returns `target` with the features that its package is built with. One that the package has
