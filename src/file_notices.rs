@@ -14,6 +14,7 @@ pub(crate) fn print(notice: &FileNotice) {
         | FileNotice::Dropped(_)
         | FileNotice::Recovered(_) => "note",
         FileNotice::NotUpdated { .. }
+        | FileNotice::HalfUpdated(_)
         | FileNotice::NotPutBack { .. }
         | FileNotice::RunnerSkipped(_)
         | FileNotice::SetAside(_)

@@ -641,3 +641,23 @@ fn an_edit_of_a_generated_file_beside_the_project_stops_the_build_that_would_rep
     run_in_user(&top, commands).assert_exit(0, "api` has changed while this command ran");
     assert_eq!(top.read("api"), "mine");
 }
+
+#[test]
+fn an_update_that_was_killed_is_named_once_and_a_whole_one_never() {
+    let package = Scratch::new("explore-half-update");
+    package
+        .package(r#"#[test] fn updates() { std::fs::write("snapshot", "new").unwrap() }"#)
+        .write("snapshot", "old");
+    let explore = || {
+        bash(
+            &package,
+            r#"unset CARGO_TARGET_DIR; "$TOOL" test --explore"#,
+        )
+    };
+    explore().assert_exit(0, "has updated `snapshot`");
+    assert!(!explore().err.contains("half done"));
+    package.write("target/interlock/replaced/1.unfinished", "");
+    explore().assert_exit(0, "may be half done; to take it back");
+    assert!(!explore().err.contains("half done"));
+    assert_eq!(package.read("target/interlock/replaced/1/snapshot"), "old");
+}

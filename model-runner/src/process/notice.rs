@@ -35,6 +35,8 @@ pub enum FileNotice {
         /// The reason, which is only shown.
         reason: String,
     },
+    /// The process that made an update was killed. This folder has the old versions of all its files.
+    HalfUpdated(PathBuf),
     /// An ordinary build has replaced a file that had changed during an earlier one.
     Regenerated {
         /// The file's own path.
@@ -112,6 +114,11 @@ impl fmt::Display for FileNotice {
                  the real files",
                 listed(tests),
                 listed(paths)
+            ),
+            FileNotice::HalfUpdated(replaced) => write!(
+                f,
+                "an update of your files was killed, and may be half done; to take it back, copy the files from {} to your project, and remove those named `.interlock-*`",
+                replaced.display()
             ),
             FileNotice::Regenerated { path, copy } => write!(
                 f,

@@ -12,9 +12,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use interlock_source::internal::{RealPath, tool_directory};
 
 use super::journal;
+use super::notice::FileNotice;
 use super::private_folder::{
     ANNOUNCED_LINK, CopyRequest, Expected, FOLDER_VARIABLE, Keeping, Part, PrivateFolder,
-    ServerAccess, remove_all,
+    ServerAccess, UNFINISHED_EXTENSION, remove_all,
 };
 use super::project::{caches, may_use_servers, project_of};
 use super::temporary_copy::{TEMPORARY_COPY_MARKER, temporary_copy_around};
@@ -22,6 +23,8 @@ use crate::protocol::exploration::{Exploration, WriteBack};
 
 /// The directory of the processes' folders, in that of the build.
 const FOLDERS: &str = "private";
+/// The folder for the old versions of updated files, in the tool's directory.
+const REPLACED: &str = "replaced";
 
 /// The directories of a workspace and of its build.
 pub(crate) struct Places<'a> {
@@ -50,6 +53,17 @@ pub(crate) struct PrivateCopy {
     _owner: File,
 }
 
+/// Names the old versions of files whose writer has not reached its end, once.
+fn tell_unfinished_updates(replaced: &Path) {
+    for entry in fs::read_dir(replaced).into_iter().flatten().flatten() {
+        let marker = entry.path();
+        if marker.extension() == Some(UNFINISHED_EXTENSION.as_ref()) {
+            FileNotice::HalfUpdated(marker.with_extension("")).tell();
+            let _ = fs::remove_file(marker);
+        }
+    }
+}
+
 fn since_1970_ns(time: SystemTime) -> u64 {
     let elapsed = time.duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX)
@@ -63,6 +77,7 @@ impl PrivateCopies {
             &tool_directory(places.root, places.target, None),
         ] {
             journal::recover(&tool.join("undo"))?;
+            tell_unfinished_updates(&tool.join(REPLACED));
         }
         let build = places.build.real_path()?;
         let folders = build.join(FOLDERS);
@@ -90,7 +105,7 @@ impl PrivateCopies {
             build,
             caches: caches(),
             keeping: Keeping::Later,
-            replaced: tool.join("replaced"),
+            replaced: tool.join(REPLACED),
             started_ns: since_1970_ns(SystemTime::now()),
             ..CopyRequest::default()
         };

@@ -16,6 +16,9 @@ pub(crate) const TEMPORARY_PREFIX: &str = "interlock-";
 /// The link in a [`PrivateFolder`] to the `TMPDIR` that its process is about to create.
 pub(crate) const ANNOUNCED_LINK: &std::ffi::CStr = c"announced";
 
+/// The extension of the file beside a folder of old versions, which exists while the user's files are being changed.
+pub(crate) const UNFINISHED_EXTENSION: &str = "unfinished";
+
 /// The folder of one process.
 #[derive(Clone, Debug)]
 pub(crate) struct PrivateFolder(PathBuf);

@@ -17,7 +17,7 @@ use super::changes::{Change, Changes, Scope, Version};
 use super::copies::CHANGED_BYTES_MAX;
 use super::originals::{changed_ns, is_unchanged};
 use super::{FileId, PrivateCopy, id_of};
-use crate::private_folder::{CopyRequest, Expected, remove_all};
+use crate::private_folder::{CopyRequest, Expected, UNFINISHED_EXTENSION, remove_all};
 use crate::sys::files;
 
 /// The unit in which a file is compared with its new content. An unchanged hole stays one.
@@ -122,7 +122,10 @@ pub(crate) fn write_back(
     check_read_set(copy).inspect_err(|_| remove_all(&folder))?;
 
     let answer = files::uninterrupted(|| {
+        let marker = folder.with_extension(UNFINISHED_EXTENSION);
+        let _ = fs::write(&marker, "");
         let failed = apply(&steps, &leases).err();
+        let _ = fs::remove_file(marker);
         failed.map_or_else(Vec::new, |(path, error)| {
             let step_idx = steps
                 .iter()
