@@ -43,6 +43,8 @@ mod explore_recovery;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_replay;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_saved_files;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_search;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_since;

@@ -189,7 +189,8 @@ impl Products {
         steps: Steps,
         flags: &CargoFlags,
     ) -> std::io::Result<Products> {
-        unless_edited(&|| private_step::copy_of(cargo), steps, |mut cargo| {
+        let copy = || private_step::copy_of(cargo);
+        unless_edited(&copy, steps, flags.asker(), |mut cargo| {
             let products = Products::of(cargo.stderr(flags.stderr()))?;
             Ok((products.status.success(), products))
         })

@@ -49,8 +49,9 @@ impl UsersBuild {
         let targets = flags.targets.iter().filter(|_| !flags.is_only_program);
         arguments.extend(targets.map(|target| target.to_string().into()));
         // The selected members lack the targets of a dependency.
-        if !flags.tests_a_dependency() {
-            arguments.extend(flags.checked_targets.iter().map(Into::into));
+        match flags.tests_a_dependency() {
+            true => arguments.push("--tests".into()),
+            false => arguments.extend(flags.checked_targets.iter().map(Into::into)),
         }
         UsersBuild {
             folder,

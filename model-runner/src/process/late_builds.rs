@@ -15,16 +15,13 @@ use std::time::SystemTime;
 use cargo_metadata::{Metadata, Target};
 use interlock_source::internal::RealPath;
 
-use super::notice::FileNotice;
 use super::project::{caches, may_use_real_files, project_of};
+use super::saved_files::{self, SavedFiles};
 use super::temporary_copy::temporary_copy_around;
 use super::{read_only, used_files};
 
 /// The `TMPDIR` of a read-only build, in the target directory.
 const TEMPORARY_FOLDER: &str = "interlock-tmp";
-
-/// The folder for the old versions of files, in the target directory.
-const REPLACED_FOLDER: &str = "interlock/replaced";
 
 /// The instruction with which a build script names an input.
 const INPUT_KEY: &str = "rerun-if-changed=";
@@ -39,6 +36,15 @@ pub(crate) enum Steps {
     OnlyRead,
     /// They may.
     MayWrite,
+}
+
+/// The party that has chosen the members, targets and features of a build.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Asker {
+    /// The command stands for one of cargo's, which would make the same build.
+    User,
+    /// An audit, a proof or a model needs the build.
+    Tool,
 }
 
 #[derive(Clone, Default)]
@@ -138,6 +144,7 @@ pub(crate) fn is_one_command() -> bool {
 pub(crate) fn unless_edited<T: Send>(
     cargo: &(impl Fn() -> Command + Sync),
     steps: Steps,
+    asker: Asker,
     mut build: impl FnMut(Command) -> io::Result<(bool, T)> + Send,
 ) -> io::Result<T> {
     let Some(files) = command().clone().filter(|_| !may_use_real_files()) else {
@@ -169,23 +176,14 @@ pub(crate) fn unless_edited<T: Send>(
         }
     }
 
-    let saved = files.save_recent_files()?;
+    let saved = files.save_files(asker)?;
     let result = build(cargo());
     if let Some(files) = &mut *command() {
         files.start.get_or_insert(began);
         files.advance(SystemTime::now());
     }
-    saved.into_iter().try_for_each(settle_copy)?;
+    saved.settle()?;
     Ok(result?.1)
-}
-
-/// Removes the copy of a file that is as it was, and else tells of it.
-fn settle_copy((path, copy): (PathBuf, PathBuf)) -> io::Result<()> {
-    if fs::read(&path).ok() == Some(fs::read(&copy)?) {
-        return fs::remove_file(copy);
-    }
-    FileNotice::Regenerated { path, copy }.tell();
-    Ok(())
 }
 
 impl UsersFiles {
@@ -203,28 +201,22 @@ impl UsersFiles {
         }
     }
 
-    /// Copies the files that have changed during an earlier build. Nothing tells whether that has written them, or the user.
-    fn save_recent_files(&self) -> io::Result<Vec<(PathBuf, PathBuf)>> {
-        let Some((start, target)) = self.start.zip(self.builds.first()) else {
-            return Ok(Vec::new());
+    /// Copies the files that have changed during an earlier build, since nothing tells whether that has written them or the user.
+    /// For a build that the user has not asked for, it copies their uncommitted work too.
+    fn save_files(&self, asker: Asker) -> io::Result<SavedFiles> {
+        let Some(target) = self.builds.first() else {
+            return Ok(SavedFiles::default());
         };
-        let time = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        let folder = target
-            .join(REPLACED_FOLDER)
-            .join(format!("build-{}", time.as_millis()));
-        let mut saved = Vec::new();
-        for path in self
-            .changed_files(start)
-            .into_iter()
-            .filter(|it| it.is_file())
-        {
-            let name = path.file_name().unwrap_or_default().to_string_lossy();
-            let copy = folder.join(format!("{}-{name}", saved.len()));
-            fs::create_dir_all(&folder)?;
-            fs::copy(&path, &copy)?;
-            saved.push((path, copy));
+        let recent = self
+            .start
+            .iter()
+            .flat_map(|start| self.changed_files(*start));
+        let mut files = BTreeSet::from_iter(recent);
+        if asker == Asker::Tool {
+            let all = self.changed_files(SystemTime::UNIX_EPOCH);
+            files.extend(saved_files::uncommitted(&self.folders, all));
         }
-        Ok(saved)
+        SavedFiles::save(target, files)
     }
 
     /// Calls `build` so that it can write only to its own directories, unless the kernel cannot ensure that.
@@ -280,7 +272,7 @@ impl UsersFiles {
         inputs
     }
 
-    /// Follows links. `seen` has the real paths of the folders that have been entered.
+    /// Follows links. `seen` has the files in `changed`, and the real paths of the folders that have been entered.
     fn add_changed(
         &self,
         path: &Path,
@@ -289,7 +281,7 @@ impl UsersFiles {
         changed: &mut Vec<PathBuf>,
     ) {
         if !path.is_dir() {
-            let is_new = has_changed(path, since) && !changed.iter().any(|it| it == path);
+            let is_new = has_changed(path, since) && seen.insert(path.to_owned());
             return changed.extend(is_new.then(|| path.to_owned()));
         }
         let real = path.real_path().unwrap_or_else(|_| path.to_owned());

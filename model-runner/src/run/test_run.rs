@@ -100,7 +100,8 @@ impl TestBinaries {
     ) -> std::io::Result<TestBinaries> {
         let cargo_test = || for_target(ordinary_cargo_test(), workspace, target, options);
         // A second call of cargo might run a script again.
-        let printed = unless_edited(&cargo_test, Steps::MayWrite, |mut cargo| {
+        let asker = workspace.flags.asker();
+        let printed = unless_edited(&cargo_test, Steps::MayWrite, asker, |mut cargo| {
             cargo.args(reporting_arguments(options));
             let script = print_environments(&workspace.root, &mut cargo)?;
             cargo.args(script.is_none().then_some("--no-run"));
