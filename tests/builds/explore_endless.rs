@@ -89,6 +89,25 @@ fn a_ticker_keeps_no_test_alive_but_may_end_a_long_wait() {
 }
 
 #[test]
+fn a_lease_whose_ticker_is_too_fast_to_follow_is_no_hang() {
+    let tests = r#"
+    fn await_lease(n_days: u64) {
+        let (expiry, expired) = mpsc::channel();
+        let end = std::time::Instant::now() + Duration::from_secs(n_days * 86_400);
+        thread::spawn(move || {
+            while std::time::Instant::now() < end { thread::sleep(Duration::from_millis(100)) }
+            expiry.send(()).unwrap();
+        });
+        expired.recv().unwrap();
+    }
+    #[test] fn for_a_day() { await_lease(1) }
+    #[test] fn for_ever() { await_lease(99_999) }"#;
+    explore("fast-ticker", tests, &[SMALL])
+        .assert_exit(1, "test for_a_day ... not explored")
+        .assert_exit(1, "test for_ever ... FAILED");
+}
+
+#[test]
 fn a_call_that_only_counts_the_beats_of_a_ticker_has_two_days_to_return() {
     let tests = r#"
     pub fn count_beats(n_max: u64) {

@@ -13,7 +13,7 @@ const TIMERS_MAX: u32 = 1_000;
 /// The virtual time beyond which a timer is taken never to fire: one day.
 const NEVER_NS: u64 = 86_400 * 1_000_000_000;
 /// The time for which the test's thread may wait under a patient plan.
-const PATIENT_WAIT_MAX_NS: u64 = 2 * NEVER_NS;
+pub(crate) const PATIENT_WAIT_MAX_NS: u64 = 2 * NEVER_NS;
 /// The number of steps that a wait for a timer counts as, because it takes about as long.
 const TIMER_STEPS: u64 = 50;
 /// The real time for which an execution waits for the world outside before it gives up, and before it
@@ -249,6 +249,10 @@ impl Execution {
             return;
         }
         let is_stalled = self.is_stalled();
+        if is_stalled && std::mem::take(&mut self.shared.plan.leaps) {
+            self.sleep_until(now_ns + PATIENT_WAIT_MAX_NS);
+            return self.reset_watchdog();
+        }
 
         let cycle = self.shared.outcome.cycle;
         if cycle != Certainty::None && (deadline_ns.is_some() || is_open) {

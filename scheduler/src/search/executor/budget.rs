@@ -149,7 +149,8 @@ impl Budget {
     /// Returns a round value of `--steps` with which a test is explored, given the step count of one
     /// execution. Samples switch more often than the default schedule, so it leaves them room.
     pub(crate) fn needed_for(&self, counted_steps: u64) -> u64 {
-        let needed = (counted_steps * N_COMPLETE_MIN)
+        let needed = counted_steps
+            .saturating_mul(N_COMPLETE_MIN)
             .max(self.steps)
             .saturating_mul(2);
         let unit = 10_u64.pow(needed.max(1).ilog10());

@@ -6,8 +6,9 @@
 
 use super::plans::N_EXTREME;
 use super::stages::NO_LIMIT_SHIFT;
+use super::verdict::TruncationReason;
 use super::{Halt, Search};
-use crate::execution::WAIT_MAX_NS;
+use crate::execution::{PATIENT_WAIT_MAX_NS, WAIT_MAX_NS};
 use crate::search::base::token::Schedule;
 use crate::search::executor::run::{Ending, Run};
 use crate::shared::{Plan, Repetition, Rest};
@@ -17,19 +18,46 @@ use crate::subject::Subject;
 const REPETITION_DIVISOR: u64 = 32;
 /// The part for each execution that tries to reach the end.
 const END_DIVISOR: u64 = 3;
+/// The work of an execution whose clock leaps, as a multiple of that before the leap.
+const LEAP_FACTOR: u64 = 3;
 
 impl Search<'_> {
-    /// Runs a plan again that has waited for long while timers fired, and returns the execution if more time lets it pass.
-    pub(super) fn pass_with_patience(&mut self, plan: Plan) -> Result<Option<Run>, Halt> {
-        let schedule = Schedule::of(Plan {
+    /// Runs a plan again that has `failed` by waiting for long while timers fired, and returns the execution if more time
+    /// lets it pass.
+    pub(super) fn pass_with_patience(&mut self, plan: Plan, failed: Box<Run>) -> Result<Run, Halt> {
+        let patient = self.run_uncounted(Plan {
             is_patient: true,
             work_max: self.work_max,
             ..plan
-        });
+        })?;
+        if patient.ending == Ending::Passed {
+            return Ok(patient);
+        }
+        if patient.ending != Ending::Steps {
+            return Err(Halt::Failed(failed));
+        }
+
+        // A fast ticker has used up the work before the days were over. A lease that reads the clock ends after a leap too.
+        let leapt = self.run_uncounted(Plan {
+            leaps: true,
+            work_max: failed.outcome.work().saturating_mul(LEAP_FACTOR),
+            ..plan
+        })?;
+        if leapt.ending != Ending::Passed {
+            return Err(Halt::Failed(failed));
+        }
+        self.coverage.long_loop = self.busy_lines(&failed);
+        let n_parts = PATIENT_WAIT_MAX_NS.div_ceil(failed.outcome.now_ns.max(1));
+        let n_steps = failed.outcome.counted_steps().saturating_mul(n_parts);
+        let needed = self.budget.needed_for(n_steps);
+        Err(Halt::CutOff(TruncationReason::Work(needed)))
+    }
+
+    fn run_uncounted(&mut self, plan: Plan) -> Result<Run, Halt> {
         let spent = (self.oracle.runs.work, self.oracle.runs.counted_steps);
-        let run = self.oracle.run(&schedule).ok_or(Halt::OutOfTime)?;
+        let run = self.oracle.run(&Schedule::of(plan));
         (self.oracle.runs.work, self.oracle.runs.counted_steps) = spent;
-        Ok(Some(run).filter(|run| run.ending == Ending::Passed))
+        run.ok_or(Halt::OutOfTime)
     }
 
     /// Fails if the state of a test repeats. Returns `true` if it may do so.

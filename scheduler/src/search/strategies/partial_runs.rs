@@ -244,7 +244,7 @@ impl Search<'_> {
     }
 
     /// Returns the lines of test code below which an execution has taken most of its steps.
-    fn busy_lines(&mut self, run: &Run) -> Option<Listing> {
+    pub(super) fn busy_lines(&mut self, run: &Run) -> Option<Listing> {
         let mut places = Vec::new();
         for call in run.outcome.busy_calls.busiest() {
             let place = self.oracle.runs.places.place(call);

@@ -190,7 +190,7 @@ impl Search<'_> {
             .saturating_mul(UNCOUNTED_FACTOR);
         let mut run = match self.run_default(plan) {
             Err(Halt::Failed(failed)) if failed.ending == Ending::OnlyTimers => {
-                let patient = self.pass_with_patience(plan)?.ok_or(Halt::Failed(failed))?;
+                let patient = self.pass_with_patience(plan, failed)?;
                 self.coverage.long_wait = Some(Duration::from_nanos(patient.outcome.now_ns));
                 plan.is_patient = true;
                 self.run_default(plan)?
