@@ -544,7 +544,7 @@ fn a_file_that_is_saved_during_one_build_and_replaced_by_the_next_is_kept() {
     let commands = r#"unset CARGO_TARGET_DIR; "$TOOL" audit || true
         echo "kept: $(cat target/interlock/replaced/build-*/*-api)""#;
     bash(&package, commands)
-        .assert_exit(0, "api has changed during the build")
+        .assert_exit(0, "api again; if you had edited it")
         .assert_exit(0, "kept: mine");
 }
 

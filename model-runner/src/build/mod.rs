@@ -20,6 +20,7 @@ mod private_cargo;
 pub(crate) mod private_run;
 pub(crate) mod private_step;
 pub(crate) mod recording;
+pub(crate) mod saving;
 mod scripts;
 pub(crate) mod shared_folder;
 mod users_build;
@@ -33,7 +34,7 @@ use cargo_metadata::{Artifact, BuildScript, Message, Package};
 use interlock_source::internal::configured_environment;
 
 use crate::build::instrument::environment::{self, Environment};
-use crate::process::late_builds::{Steps, unless_edited};
+use crate::process::late_builds::Steps;
 use crate::process::private_copy::{PrivateCopies, PrivateCopy};
 use crate::suite::cargo_flags::{BuildOptions, CargoFlags};
 use crate::suite::instrumented::{PrivateRuns, UsersBuild};
@@ -189,8 +190,7 @@ impl Products {
         steps: Steps,
         flags: &CargoFlags,
     ) -> std::io::Result<Products> {
-        let copy = || private_step::copy_of(cargo);
-        unless_edited(&copy, steps, flags.asker(), |mut cargo| {
+        saving::ordinary_build(&|| private_step::copy_of(cargo), steps, |mut cargo| {
             let products = Products::of(cargo.stderr(flags.stderr()))?;
             Ok((products.status.success(), products))
         })

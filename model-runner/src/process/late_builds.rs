@@ -13,15 +13,18 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
 use cargo_metadata::{Metadata, Target};
-use interlock_source::internal::RealPath;
+use interlock_source::internal::{RealPath, tool_directory};
 
+use super::notice::FileNotice;
 use super::project::{caches, may_use_real_files, project_of};
-use super::saved_files::{self, SavedFiles};
 use super::temporary_copy::temporary_copy_around;
 use super::{read_only, used_files};
 
 /// The `TMPDIR` of a read-only build, in the target directory.
 const TEMPORARY_FOLDER: &str = "interlock-tmp";
+
+/// The folder for the old versions of files, in the target directory.
+const REPLACED_FOLDER: &str = "interlock/replaced";
 
 /// The instruction with which a build script names an input.
 const INPUT_KEY: &str = "rerun-if-changed=";
@@ -38,13 +41,14 @@ pub(crate) enum Steps {
     MayWrite,
 }
 
-/// The party that has chosen the members, targets and features of a build.
+/// The way in which a build gets at the user's files.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Asker {
-    /// The command stands for one of cargo's, which would make the same build.
-    User,
-    /// An audit, a proof or a model needs the build.
-    Tool,
+pub(crate) enum Access {
+    ReadOnly,
+    /// It may write, since nothing has changed.
+    Guarded,
+    /// The user allows the real files, or this process is no command.
+    Free,
 }
 
 #[derive(Clone, Default)]
@@ -59,6 +63,8 @@ struct UsersFiles {
     builds: BTreeSet<PathBuf>,
     /// The root of the first workspace.
     root: Option<PathBuf>,
+    /// The tool's own directory for that workspace.
+    tool: Option<PathBuf>,
     /// The time at which the first build or test began.
     start: Option<SystemTime>,
     /// That time, or the one at which the last build that could write has ended.
@@ -99,6 +105,9 @@ pub(crate) fn note_workspace(metadata: &Metadata) {
         return;
     };
     files.root.get_or_insert_with(|| root.to_owned());
+    let intermediates = metadata.build_directory.as_ref().map(AsRef::as_ref);
+    let tool = || tool_directory(root, metadata.target_directory.as_ref(), intermediates);
+    files.tool.get_or_insert_with(tool);
     files.folders.insert(project_of(root));
     for package in metadata.packages.iter().filter(|it| it.source.is_none()) {
         let dependencies = package.dependencies.iter().filter_map(|it| it.path.clone());
@@ -131,6 +140,12 @@ pub(crate) fn note_private_build(folder: &Path) {
     }
 }
 
+/// Returns the root of the user's workspace, the tool's directory for it, and the target directories.
+pub(crate) fn users_folders() -> Option<(PathBuf, PathBuf, Vec<PathBuf>)> {
+    let files = command().clone()?;
+    Some((files.root?, files.tool?, Vec::from_iter(files.builds)))
+}
+
 /// Returns `true` if this process is one command, which has no use for the same build twice.
 pub(crate) fn is_one_command() -> bool {
     command().is_some()
@@ -144,17 +159,16 @@ pub(crate) fn is_one_command() -> bool {
 pub(crate) fn unless_edited<T: Send>(
     cargo: &(impl Fn() -> Command + Sync),
     steps: Steps,
-    asker: Asker,
-    mut build: impl FnMut(Command) -> io::Result<(bool, T)> + Send,
+    mut build: impl FnMut(Command, Access) -> io::Result<(bool, T)> + Send,
 ) -> io::Result<T> {
     let Some(files) = command().clone().filter(|_| !may_use_real_files()) else {
-        return Ok(build(cargo())?.1);
+        return Ok(build(cargo(), Access::Free)?.1);
     };
     let began = SystemTime::now();
     if let Some(since) = files.since {
         let is_edited = || files.changed_files(since).into_iter().next();
         let read_only = match steps == Steps::OnlyRead || is_edited().is_some() {
-            true => files.build_read_only(cargo(), &mut build)?,
+            true => build_read_only(cargo(), &mut |cargo| build(cargo, Access::ReadOnly))?,
             false => None,
         };
         match (read_only, is_edited()) {
@@ -176,14 +190,39 @@ pub(crate) fn unless_edited<T: Send>(
         }
     }
 
-    let saved = files.save_files(asker)?;
-    let result = build(cargo());
+    let saved = files.save_recent_files()?;
+    let result = build(cargo(), Access::Guarded);
     if let Some(files) = &mut *command() {
         files.start.get_or_insert(began);
         files.advance(SystemTime::now());
     }
-    saved.settle()?;
+    saved.into_iter().try_for_each(settle_copy)?;
     Ok(result?.1)
+}
+
+/// Calls `build` so that it can write only to its own directories, unless the kernel cannot ensure that.
+pub(crate) fn build_read_only<T: Send>(
+    mut cargo: Command,
+    build: &mut (impl FnMut(Command) -> T + Send),
+) -> io::Result<Option<T>> {
+    let (_, _, mut writable) = users_folders().unwrap_or_default();
+    writable.iter().try_for_each(fs::create_dir_all)?;
+    let Some(temporary) = writable.first().map(|it| it.join(TEMPORARY_FOLDER)) else {
+        return Ok(None);
+    };
+    fs::create_dir_all(&temporary)?;
+    writable.extend(caches());
+    read_only::use_own_sccache_server(cargo.env("TMPDIR", temporary));
+    Ok(read_only::except(&writable, || build(cargo)))
+}
+
+/// Removes the copy of a file that is as it was, and else tells of it.
+pub(crate) fn settle_copy((path, copy): (PathBuf, PathBuf)) -> io::Result<()> {
+    if fs::read(&path).ok() == Some(fs::read(&copy)?) {
+        return fs::remove_file(copy);
+    }
+    FileNotice::Regenerated { path, copy }.tell();
+    Ok(())
 }
 
 impl UsersFiles {
@@ -201,39 +240,28 @@ impl UsersFiles {
         }
     }
 
-    /// Copies the files that have changed during an earlier build, since nothing tells whether that has written them or the user.
-    /// For a build that the user has not asked for, it copies their uncommitted work too.
-    fn save_files(&self, asker: Asker) -> io::Result<SavedFiles> {
-        let Some(target) = self.builds.first() else {
-            return Ok(SavedFiles::default());
+    /// Copies the files that have changed during an earlier build. Nothing tells whether that has written them, or the user.
+    fn save_recent_files(&self) -> io::Result<Vec<(PathBuf, PathBuf)>> {
+        let Some((start, target)) = self.start.zip(self.builds.first()) else {
+            return Ok(Vec::new());
         };
-        let recent = self
-            .start
-            .iter()
-            .flat_map(|start| self.changed_files(*start));
-        let mut files = BTreeSet::from_iter(recent);
-        if asker == Asker::Tool {
-            let all = self.changed_files(SystemTime::UNIX_EPOCH);
-            files.extend(saved_files::uncommitted(&self.folders, all));
+        let time = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let folder = target
+            .join(REPLACED_FOLDER)
+            .join(format!("build-{}", time.as_millis()));
+        let mut saved = Vec::new();
+        for path in self
+            .changed_files(start)
+            .into_iter()
+            .filter(|it| it.is_file())
+        {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            let copy = folder.join(format!("{}-{name}", saved.len()));
+            fs::create_dir_all(&folder)?;
+            fs::copy(&path, &copy)?;
+            saved.push((path, copy));
         }
-        SavedFiles::save(target, files)
-    }
-
-    /// Calls `build` so that it can write only to its own directories, unless the kernel cannot ensure that.
-    fn build_read_only<T: Send>(
-        &self,
-        mut cargo: Command,
-        build: &mut (impl FnMut(Command) -> T + Send),
-    ) -> io::Result<Option<T>> {
-        let mut writable = Vec::from_iter(self.builds.iter().cloned());
-        writable.iter().try_for_each(fs::create_dir_all)?;
-        let Some(temporary) = writable.first().map(|it| it.join(TEMPORARY_FOLDER)) else {
-            return Ok(None);
-        };
-        fs::create_dir_all(&temporary)?;
-        writable.extend(caches());
-        read_only::use_own_sccache_server(cargo.env("TMPDIR", temporary));
-        Ok(read_only::except(&writable, || build(cargo)))
+        Ok(saved)
     }
 
     /// Returns the files that have been written or moved since then, and after them the folders that have gained or lost one.

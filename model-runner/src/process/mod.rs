@@ -14,7 +14,6 @@ pub(crate) mod private_copy;
 mod private_folder;
 pub(crate) mod project;
 pub(crate) mod read_only;
-mod saved_files;
 mod silence;
 mod standstill;
 pub(crate) mod temporary_copy;

@@ -35,6 +35,10 @@ impl PrivateCopies {
         Ok(self)
     }
 
+    pub(crate) fn save_real_files(&mut self, _: &[PathBuf]) -> PathBuf {
+        PathBuf::new()
+    }
+
     pub(crate) fn real_places(&self) -> Vec<PathBuf> {
         Vec::new()
     }

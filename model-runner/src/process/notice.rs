@@ -37,7 +37,7 @@ pub enum FileNotice {
     },
     /// The process that made an update was killed. This folder has the old versions of all its files.
     HalfUpdated(PathBuf),
-    /// A file that may hold an edit has changed during an ordinary build.
+    /// An ordinary build has replaced a file that may have held an edit.
     Regenerated {
         /// The file's own path.
         path: PathBuf,
@@ -122,7 +122,7 @@ impl fmt::Display for FileNotice {
             ),
             FileNotice::Regenerated { path, copy } => write!(
                 f,
-                "{} has changed during the build; if a build step has replaced an edit of yours, that is in {}",
+                "a build has written {} again; if you had edited it, your version is in {}",
                 path.display(),
                 copy.display()
             ),

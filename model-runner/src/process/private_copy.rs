@@ -137,6 +137,18 @@ impl PrivateCopies {
         Ok(self)
     }
 
+    /// Lets a build work on the real files. Returns the new folder for the old versions of those outside `builds`.
+    pub(crate) fn save_real_files(&mut self, builds: &[PathBuf]) -> PathBuf {
+        let request = &mut self.request;
+        request.keeping = Keeping::AtOnce;
+        let builds = builds.iter().filter_map(|it| it.real_path().ok());
+        let is_apart = |folder: &PathBuf| !request.project.starts_with(folder);
+        request.caches.extend(builds.filter(is_apart));
+        let name = format!("build-{}", request.started_ns / 1_000_000);
+        request.replaced.push(name);
+        request.replaced.clone()
+    }
+
     /// Returns the places in which a step of a build may change the real files.
     pub(crate) fn real_places(&self) -> Vec<PathBuf> {
         let mut places = self.request.caches.clone();

@@ -66,6 +66,8 @@ pub(crate) enum Keeping {
     Now,
     /// This is a step of a build. Its changes to [`CopyRequest::build`] and to the caches are real, and no others.
     OnlyBuild,
+    /// This is an ordinary build. All its changes are real, and the old versions go to [`CopyRequest::replaced`].
+    AtOnce,
 }
 
 /// The processes that are stopped before they connect to a server which they have not started.
@@ -123,7 +125,7 @@ impl CopyRequest {
 impl Keeping {
     /// Returns `true` for a run that must find all files as cargo would give them to it.
     pub(crate) fn is_as_under_cargo(self) -> bool {
-        matches!(self, Keeping::Now | Keeping::OnlyBuild)
+        matches!(self, Keeping::Now | Keeping::OnlyBuild | Keeping::AtOnce)
     }
 }
 
@@ -253,6 +255,7 @@ impl PrivateFolder {
                 Some("Later") => Keeping::Later,
                 Some("Now") => Keeping::Now,
                 Some("OnlyBuild") => Keeping::OnlyBuild,
+                Some("AtOnce") => Keeping::AtOnce,
                 _ => Keeping::Never,
             },
             replaced: next()?,

@@ -11,10 +11,11 @@ use tempfile::NamedTempFile;
 
 use crate::build::private_run::run_privately;
 use crate::build::recording::{RECORD_VARIABLE, TESTS_VARIABLE};
+use crate::build::saving::ordinary_build;
 use crate::build::{BUILD_DIR_VARIABLE, build_in, env_table};
 use crate::discover::LIST_LIMITS;
 use crate::process::child::{self, Ended, Limits, Liveness, Stop, Termination};
-use crate::process::late_builds::{Steps, unless_edited};
+use crate::process::late_builds::Steps;
 use crate::run::{KEPT_BYTES, RunOptions};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
@@ -100,8 +101,7 @@ impl TestBinaries {
     ) -> std::io::Result<TestBinaries> {
         let cargo_test = || for_target(ordinary_cargo_test(), workspace, target, options);
         // A second call of cargo might run a script again.
-        let asker = workspace.flags.asker();
-        let printed = unless_edited(&cargo_test, Steps::MayWrite, asker, |mut cargo| {
+        let printed = ordinary_build(&cargo_test, Steps::MayWrite, |mut cargo| {
             cargo.args(reporting_arguments(options));
             let script = print_environments(&workspace.root, &mut cargo)?;
             cargo.args(script.is_none().then_some("--no-run"));

@@ -16,7 +16,7 @@ use crate::build::{TestBinary, cargo};
 use crate::discover::FoundModel;
 use crate::process::child::{self, Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
-use crate::process::late_builds::{Asker, Steps, unless_edited};
+use crate::process::late_builds::{Steps, unless_edited};
 use crate::process::notice::{FileNotice, as_shown};
 use crate::process::private_copy::PrivateCopies;
 use crate::protocol::exploration::WriteBack;
@@ -153,19 +153,14 @@ impl LastRun<'_> {
         cargo.arg("--no-run");
         // If a step had changes, the ordinary build is made already.
         let is_built = binary.users_artifacts().is_some()
-            || unless_edited(
-                &|| copy_of(&cargo),
-                Steps::OnlyRead,
-                Asker::User,
-                |mut cargo| {
-                    let is_built = cargo
-                        .stdin(Stdio::null())
-                        .stdout(Stdio::null())
-                        .status()?
-                        .success();
-                    Ok((is_built, is_built))
-                },
-            )?;
+            || unless_edited(&|| copy_of(&cargo), Steps::OnlyRead, |mut cargo, _| {
+                let is_built = cargo
+                    .stdin(Stdio::null())
+                    .stdout(Stdio::null())
+                    .status()?
+                    .success();
+                Ok((is_built, is_built))
+            })?;
         if is_interrupted() {
             return Ok(refused(INTERRUPTED));
         } else if !is_built {

@@ -12,7 +12,6 @@ use std::process::Stdio;
 use cargo_metadata::{MetadataCommand, Package, Target};
 use interlock_source::internal::RealPath;
 
-use crate::process::late_builds::Asker;
 use crate::suite::features::enabled;
 use crate::suite::target_filter::TargetFilter;
 use crate::suite::test_target::TestTarget;
@@ -98,14 +97,6 @@ impl CargoFlags {
                 .iter()
                 .all(|name| selection.packages.contains(name))
         })
-    }
-
-    /// Returns the party that has chosen an ordinary build with these flags.
-    pub(crate) fn asker(&self) -> Asker {
-        match self.typed {
-            Some(_) => Asker::User,
-            None => Asker::Tool,
-        }
     }
 
     /// Returns the place for cargo's progress and errors.

@@ -13,6 +13,7 @@
 //!   what no copy covers.
 //! - [`changes`] compares the copy with the originals, and [`write_back`] is the only code that writes to
 //!   the user's files. It first checks the [`read_set`].
+//! - [`saving`] takes the place of all these for a build on the real files.
 
 mod changes;
 mod copies;
@@ -21,6 +22,7 @@ mod mirror;
 mod originals;
 mod read_set;
 mod redirect;
+mod saving;
 mod servers;
 mod shadows;
 mod store;
@@ -80,6 +82,8 @@ pub(crate) struct PrivateCopy {
     /// The files for which it should have been: the test has the real ones open, and changes or locks copies.
     stale_files: Vec<PathBuf>,
     shortcuts: Shortcuts,
+    /// The real files that a build has changed or created, each with the size of its saved version.
+    saved: HashMap<PathBuf, u64>,
 }
 
 /// What a process needs in order to redirect most paths by their text alone, without asking.
@@ -216,6 +220,7 @@ impl PrivateCopy {
             uses_server: false,
             can_start_again,
             stale_files: Vec::new(),
+            saved: HashMap::new(),
         })
     }
 

@@ -10,6 +10,7 @@ use super::lookup::{Entry, Found, Node, ends_in_slash, is_deleted, reversed_name
 use super::mirror::Mirror;
 use super::originals::Original;
 use super::{Access, Intent, PrivateCopy, Refusal, Stop, id_of};
+use crate::private_folder::Keeping;
 use crate::sys::files::{self, EADDRINUSE, EEXIST, EINVAL, EISDIR, ELOOP, ENOENT, EPERM, EROFS};
 
 /// The longest path in the address of a socket (unix(7)).
@@ -31,6 +32,10 @@ impl PrivateCopy {
         accesses: &[Access<'_>],
     ) -> Result<Vec<Option<PathBuf>>> {
         self.processes.insert(process);
+        if self.request.keeping == Keeping::AtOnce {
+            let unchanged = |access: &Access<'_>| self.save_before(*access).map(|()| None);
+            return accesses.iter().map(unchanged).collect();
+        }
         if let [from, to] = accesses {
             self.check_devices(process, *from, *to)?;
         }

@@ -25,7 +25,7 @@ use crate::build::files::digest;
 use crate::build::patches::Profile;
 use crate::build::wrapper::computing::UNOPTIMISED_VARIABLE;
 use crate::build::wrapper::{self, RUSTC};
-use crate::build::{TestBinary, macros, mirror, private_step};
+use crate::build::{TestBinary, macros, mirror, private_step, saving};
 use crate::process::late_builds;
 use crate::process::notice::FileNotice;
 use crate::process::private_copy::{Places, PrivateCopies};
@@ -141,7 +141,9 @@ pub fn instrument_in(
     }
     // The mirror needs the files that the scripts write.
     let users_build = (!flags.is_copy)
-        .then(|| begin_users_build(&workspace, (&metadata, &ids), request, &tools, options));
+        .then(|| begin_users_build(&workspace, (&metadata, &ids), request, &tools, options))
+        .transpose()
+        .map_err(|error| OverlayError::Suite(cargo_metadata::Error::Io(error).into()))?;
     let mirrored = mirror_of(&workspace, &metadata, (&asked, &tests), |manifest| {
         let unlocked = BuildOptions {
             locked: false,
@@ -226,7 +228,7 @@ fn begin_users_build(
     request: &OverlayRequest,
     tools: &Instrumentation,
     options: BuildOptions,
-) -> UsersBuild {
+) -> io::Result<UsersBuild> {
     let target = TestTarget {
         features: request.features.clone(),
         no_default_features: tools.no_default_features,
@@ -243,8 +245,11 @@ fn begin_users_build(
     if workspace.flags.is_only_program {
         build.name_refused_program(&tools.wrapper);
     }
+    if workspace.flags.typed.is_none() && build.may_write_files() {
+        scheduler::install_for_host(workspace, tools, options)?;
+    }
     build.make_if_due();
-    build
+    Ok(build)
 }
 
 /// Returns the platform of a build. The warning about its runner must come before any test runs.
@@ -353,6 +358,12 @@ impl Instrumented {
         macros::start_server_of(&self.users_wrapper);
         let destination = scheduler::Destination::of(workspace);
         scheduler::install(&self.tools.scheduler, &self.platform, destination, options)?;
+        if workspace.flags.typed.is_none() && !workspace.flags.is_copy {
+            saving::save_replaced_files(&scheduler::library(
+                &workspace.target,
+                &self.platform.host,
+            ));
+        }
         self.wrap_compiler(cargo, &workspace.target);
 
         let runner = [

@@ -8,7 +8,7 @@ use std::process::Command;
 use cargo_metadata::semver::Version;
 
 use crate::build::files::{digest, lock, replace, shared_folder};
-use crate::build::{build_in, cargo, use_own_package};
+use crate::build::{build_in, cargo, saving, use_own_package};
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::Instrumentation;
@@ -69,7 +69,8 @@ pub(crate) fn install(
     )
 }
 
-/// Installs the library for a workspace's ordinary builds, and returns its path, unless it is unavailable.
+/// Installs the library for a workspace's ordinary builds, and returns its path, unless it is unavailable. Those builds
+/// then save the files that they replace.
 pub(crate) fn install_for_host(
     workspace: &ModelWorkspace,
     tools: &Instrumentation,
@@ -85,7 +86,11 @@ pub(crate) fn install_for_host(
         Destination::of(workspace),
         options,
     )?;
-    Ok(Some(library(&workspace.target, &platform.host)))
+    let library = library(&workspace.target, &platform.host);
+    if workspace.flags.typed.is_none() && !workspace.flags.is_copy {
+        saving::save_replaced_files(&library);
+    }
+    Ok(Some(library))
 }
 
 /// Returns the place of the library in a target directory.
