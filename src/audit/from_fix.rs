@@ -186,6 +186,7 @@ fn manifest(fix: &FixDraft, out: Option<&Path>) -> anyhow::Result<Loaded> {
         .context("failed to draft a manifest")?;
     if let (Some(parsed), Some(drafted)) = (&mut terms.fix, &fix.drafted.draft.fix) {
         parsed.new_warnings.clone_from(&drafted.new_warnings);
+        parsed.n_new_denials = drafted.n_new_denials;
         parsed
             .remaining_warnings
             .clone_from(&drafted.remaining_warnings);

@@ -102,3 +102,36 @@ fn two_sales() {{
     one_command(&scratch, "HEAD", &["--format=markdown"])
         .assert_exit(0, "not verified (1 test failed with the fix");
 }
+
+#[test]
+fn a_fix_that_only_leads_its_test_around_the_deadlock_is_incomplete() {
+    let source = |report: &str| {
+        format!(
+            "#[derive(Default)]
+pub struct Depot {{ shelf: std::sync::Mutex<Vec<u32>> }}
+impl Depot {{
+    pub fn count(&self) -> usize {{ self.shelf.lock().unwrap().len() }}
+    pub fn twice(&self) -> usize {{
+        let shelf = self.shelf.lock().unwrap();
+        shelf.len() + self.count()
+    }}
+    pub fn report(&self) -> usize {{ {report} }}
+}}
+#[test]
+fn reports() {{ std::thread::spawn(|| Depot::default().report()).join().unwrap(); }}"
+        )
+    };
+    let scratch = Scratch::with_warm_target("fix-bypass");
+    scratch.package(&source("self.twice()")).commit();
+    scratch.package(&source("2 * self.count()")).commit();
+    one_command(
+        &scratch,
+        "HEAD",
+        &["--test", "reports", "--format=markdown"],
+    )
+    .assert_exit(3, "incomplete")
+    .assert_exit(
+        3,
+        "the call in `Depot::report` by which the test `reports` ran into it",
+    );
+}

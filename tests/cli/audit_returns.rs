@@ -316,3 +316,55 @@ fn a_cycle_whose_outer_guard_is_dropped_too_late_is_not_fixed() {
         .commit();
     one_command(&scratch, "HEAD", &["--out", "out"]).assert_exit(3, "incomplete");
 }
+
+#[test]
+fn two_steps_that_a_fix_has_swapped_may_not_be_swapped_back() {
+    let source = |first: &str, second: &str, rest: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicBool, AtomicU8, Ordering::SeqCst}};
+            pub struct Slot {{ value: AtomicU8, is_ready: AtomicBool }}
+            impl Slot {{
+                pub fn publish(&self, value: u8) {{
+                    {rest}
+                    {first}
+                    {second}
+                }}
+            }}"
+        )
+    };
+    let (write, signal) = (
+        "self.value.store(value, SeqCst);",
+        "self.is_ready.store(true, SeqCst);",
+    );
+    let (before, after) = (source(signal, write, ""), source(write, signal, ""));
+    let scratch = audited("swapped", &before, &after);
+    let later = |first, second| {
+        let source = source(first, second, "assert!(value > 0);");
+        scratch.package(&source).run(&["audit", "out"])
+    };
+    later(write, signal).assert_exit(0, "has been edited");
+    later(signal, write).assert_exit(3, "from before the fix again");
+}
+
+#[test]
+fn a_fix_that_adds_a_denied_finding_is_not_verified() {
+    let source = |count: &str, rest: &str| {
+        format!(
+            "pub struct Depot {{ shelf: std::sync::Mutex<Vec<u32>>, cash: std::sync::Mutex<u32> }}
+            impl Depot {{
+                pub fn count(&self) -> usize {{ self.shelf.lock().unwrap().len() }}
+                pub fn twice(&self) -> usize {{
+                    let shelf = self.shelf.lock().unwrap();
+                    shelf.len() + {count}
+                }}
+                {rest}
+            }}"
+        )
+    };
+    let relock = "pub fn pay(&self) { let _a = self.cash.lock(); let _b = self.cash.lock(); }";
+    let scratch = Scratch::new("watches-new-denial");
+    scratch.package(&source("self.count()", "")).commit();
+    scratch.package(&source("shelf.len()", relock)).commit();
+    one_command(&scratch, "HEAD", &[])
+        .assert_exit(0, "not verified (the change adds 1 denied finding");
+}

@@ -9,6 +9,7 @@ mod hiding;
 pub(crate) mod new_names;
 mod plan;
 pub(crate) mod removed_lines;
+pub(crate) mod swapped_lines;
 pub(crate) mod undo;
 pub(crate) mod watch;
 pub(crate) mod watched_bugs;

@@ -243,7 +243,7 @@ impl FoundPath<'_> {
     }
 
     /// Returns the class of the lock that the path waits for, if it is a second acquisition or an edge.
-    fn wanted_lock(&self) -> Option<String> {
+    pub(super) fn wanted_lock(&self) -> Option<String> {
         match self.nesting {
             Some(nesting) => Some(nesting.acquired.acquisition.lock.class.to_string()),
             None if kind_of(self.finding) == REENTRIES[0] => self.finding.locks.first().cloned(),

@@ -13,6 +13,7 @@ use interlock_source::{Function, Name, Workspace, in_pool};
 
 use super::bug_list::{self, ListedBug};
 use super::bugs::Bug;
+use super::bypassed::KeptDeadlock;
 use super::fault_concern::concerns_faults;
 use super::history::{Blame, BlamedLines, History};
 use super::names::Names;
@@ -54,6 +55,8 @@ pub struct DraftedFix {
     pub(super) judged: BTreeSet<BugId>,
     /// The functions whose bugs are among the outline's unsettled ones, because of a new path.
     pub(super) renamed: Vec<RenamedFunction>,
+    /// The deadlocks that remain, and that no test has been stuck in so far.
+    pub(super) kept: Vec<KeptDeadlock>,
 }
 
 /// A function of the old code that has a finding, and another path after the change.
@@ -215,6 +218,7 @@ impl<'a, 'w> Change<'a, 'w> {
             remaining_warnings: self.remaining_warnings(),
             leads: leads::leads(self.after.workspace, &self.differences),
             new_warnings: self.new_warnings(),
+            n_new_denials: self.count_new_denials(),
             ..FixOutline::default()
         });
 
@@ -251,6 +255,7 @@ impl<'a, 'w> Change<'a, 'w> {
                 .map(|bug| bug.id.clone())
                 .collect(),
             renamed,
+            kept: self.kept_deadlocks(),
             whole: self.whole().cloned(),
         }
     }

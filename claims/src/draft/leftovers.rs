@@ -39,9 +39,19 @@ impl Change<'_, '_> {
     }
 
     fn incomplete_claim(&self, bug: &ListedBug<'_>) -> Option<DraftClaim> {
-        let Progress::Incomplete { gone, left } = &bug.progress else {
-            return None;
-        };
+        match &bug.progress {
+            Progress::Incomplete { gone, left } => self.claim_of_paths(bug, gone, left),
+            _ => None,
+        }
+    }
+
+    /// Returns the claim that the new paths at the indices `left` refute, after the old ones at `gone` were removed.
+    pub(super) fn claim_of_paths(
+        &self,
+        bug: &ListedBug<'_>,
+        gone: &[usize],
+        left: &[usize],
+    ) -> Option<DraftClaim> {
         let (before, after) = self.workspaces();
         let mut left = Vec::from_iter(left.iter().map(|idx| &bug.after[*idx]));
         // A cycle ends with any one of its edges.
@@ -186,6 +196,14 @@ impl Change<'_, '_> {
             old.map(|idx| of_lost_functions.remove(idx)).is_none()
         });
         added
+    }
+
+    /// Counts the denied findings among [`Change::new_warnings`].
+    pub(super) fn count_new_denials(&self) -> usize {
+        let added = self.added_paths().into_iter().map(|path| &path.record);
+        added
+            .filter(|it| it.level == Level::Deny && !it.is_accepted)
+            .count()
     }
 
     /// Returns the warnings that only the fixed code has, unless they are accepted.

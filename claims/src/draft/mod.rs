@@ -3,6 +3,7 @@
 mod added_tests;
 pub(crate) mod bug_list;
 mod bugs;
+mod bypassed;
 mod candidates;
 mod deciding_edit;
 mod effects;

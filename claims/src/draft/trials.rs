@@ -292,6 +292,14 @@ impl<'a> Session<'a> {
                 if !test.origin.is_older() && !test.is_incidental() && self.witnessed.is_empty() {
                     return Err(TrialError(reason(&at_fix)));
                 }
+                if !test.origin.is_older() && !test.is_incidental() {
+                    let remark = format!(
+                        "the test `{}` does not compile with the fix",
+                        test.check.name
+                    );
+                    self.in_vain.remove(&idx);
+                    self.failing.insert(idx, remark);
+                }
                 // Nobody has asked for the older tests, so the draft goes on without them.
                 self.has_unbuilt_test = true;
                 self.unusable
@@ -448,7 +456,9 @@ impl<'a> Session<'a> {
         if !is_concurrency_bug && by.undo().is_some_and(|undo| undo.id == OLD_BODIES) {
             return Err("it needs the new types, and with the old functions it neither hangs nor depends on the schedule".to_owned());
         }
-        let host = by.undo().and_then(|_| self.host_of(&method, failure));
+        let story = failure.execution.iter().flat_map(|run| &run.story).next();
+        let bypassed = story.and_then(|story| self.fix.note_bypass(&test.check.name, story));
+        let host = bypassed.or_else(|| by.undo().and_then(|_| self.host_of(&method, failure)));
         let is_relevant = is_concurrency_bug
             || test.is_concurrent
             || test.origin == Origin::Named

@@ -9,6 +9,7 @@ use crate::base::analysis::{Analysis, LintGroup};
 use crate::base::callee::bare_name;
 use crate::controls::new_names::{count_fields, old_shape};
 use crate::controls::removed_lines::removed_lines;
+use crate::controls::swapped_lines::swapped_lines;
 use crate::controls::watch::count_inserted_calls;
 use crate::controls::watched_bugs::{AcceptsNothing, Scope, Warnings, with_other_features};
 use crate::events::Trace;
@@ -238,10 +239,12 @@ fn of_function(
     }
     if !difference.changes.is_empty() {
         watch.objects = WatchedObject::changed(workspaces, (old, new));
-        for (mut line, span) in removed_lines(workspaces, (old, new), &difference.touched) {
-            line.is_claimed = checked.iter().any(|step| {
-                *step.item == *old.path && step.range.start.line == span.range.start.line
-            });
+        let removed = removed_lines(workspaces, (old, new), &difference.touched).into_iter();
+        let removed = removed.map(|(line, span)| (line, [span.range.start.line; 2]));
+        for (mut line, numbers) in removed.chain(swapped_lines(workspaces, (old, new))) {
+            line.is_claimed = checked
+                .iter()
+                .any(|step| *step.item == *old.path && numbers.contains(&step.range.start.line));
             if !watch.removed_lines.contains(&line) {
                 watch.removed_lines.push(line);
             }

@@ -253,6 +253,8 @@ pub struct FixOutline {
     pub unguarded: Vec<Unguarded>,
     /// The warnings that the fix brings. A manifest does not keep them, since later commits fix them.
     pub new_warnings: Vec<Evidence>,
+    /// The number of those that are denied.
+    pub n_new_denials: usize,
     /// The older warnings about the changed code that refute no claim. A manifest does not keep them.
     pub remaining_warnings: Vec<Evidence>,
     /// A second build, which reads the code that the checks would otherwise doubt. A manifest

@@ -75,11 +75,15 @@ pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
         ));
     }
     for fix in pages.iter().filter_map(|page| page.fix) {
-        for (warnings, noun) in [
-            (&fix.outline.new_warnings, "new warning"),
-            (&fix.outline.remaining_warnings, "remaining finding"),
+        let fix = &fix.outline;
+        for (n_warnings, noun) in [
+            (
+                fix.new_warnings.len().saturating_sub(fix.n_new_denials),
+                "new warning",
+            ),
+            (fix.remaining_warnings.len(), "remaining finding"),
         ] {
-            parts.extend((!warnings.is_empty()).then(|| counted(warnings.len(), noun)));
+            parts.extend((n_warnings > 0).then(|| counted(n_warnings, noun)));
         }
     }
     match parts.is_empty() {
@@ -147,6 +151,12 @@ fn unverified_parts(pages: &[AuditPage<'_>]) -> Vec<String> {
         .sum()
     {
         parts.push(format!("{} without a verdict", counted(n_bugs, "bug")));
+    }
+    if let n_bugs @ 1.. = fixes().map(|(_, fix)| fix.outline.n_new_denials).sum() {
+        parts.push(format!(
+            "the change adds {}",
+            counted(n_bugs, "denied finding")
+        ));
     }
     if let n_tests @ 1.. = fixes().map(|(_, fix)| fix.outline.n_skipped_tests).sum() {
         parts.push(format!(

@@ -29,8 +29,13 @@ pub(crate) fn story_of_fix(
     for row in taken {
         if let Some(site) = row.step.calls.iter().find(|site| is_old_code(site)) {
             let (number, function) = (&row.number, &site.function);
+            let innermost = row.step.calls.iter().find(|site| !site.dependency);
+            let verb = match innermost.is_some_and(|it| it.function == *function) {
+                true => "is in",
+                false => "is called from",
+            };
             rendered.sentences.push(format!(
-                "Step {number} is in `{function}`, which the fix changes."
+                "Step {number} {verb} `{function}`, which the fix changes."
             ));
             row.mark.get_or_insert("old code");
             break;
