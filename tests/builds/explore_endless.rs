@@ -169,7 +169,11 @@ fn a_stall_outlasts_a_loop_of_the_other_thread() {
             assert!(is_whole.load(SeqCst));
         });
     }";
-    explore("stall", tests, &[]).assert_exit(1, "test reads_in_a_gap ... FAILED");
+    // Without a clock, `--max-delay` is no limit.
+    for n_rounds in ["9_000", "60_000"] {
+        explore("stall", &tests.replace("9_000", n_rounds), &[])
+            .assert_exit(1, "test reads_in_a_gap ... FAILED");
+    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Tests that an ordinary build of the tool's choosing keeps a copy of each file that it replaces.
+//! Tests that builds and runs of the tool's choosing keep the user's files, and leave their servers alone.
 
 use super::harness::Scratch;
 use super::support::recipe::bash;
@@ -11,6 +11,8 @@ const SCRIPT: &str = r#"fn main() {
     }
     fs::rename("new", "renamed").unwrap();
     let _ = fs::remove_dir_all("removed");
+    let bin = std::env::var("OUT_DIR").unwrap() + "/bin";
+    let _ = fs::rename("moved", &bin).and_then(|()| fs::remove_dir_all(&bin));
 }"#;
 
 fn project(name: &str, check: &str) -> Scratch {
@@ -25,6 +27,7 @@ fn project(name: &str, check: &str) -> Scratch {
         .write("app/edited", "A")
         .write("app/renamed", "B")
         .write("app/removed/deep/file", "C")
+        .write("app/moved/deep/file", "G")
         .write("front/api", "D")
         .write("front/linked", "E");
     top
@@ -40,7 +43,7 @@ fn an_audit_keeps_the_files_that_its_ordinary_build_replaces() {
 
         assert_eq!(top.read("app/edited"), "generated");
         let kept = r#"find "${CARGO_TARGET_DIR:-app/target}/interlock/replaced" -type f -exec awk 1 {} + | sort | xargs echo kept:; echo end"#;
-        bash(&top, kept).assert_exit(0, "kept: A B C D E\nend");
+        bash(&top, kept).assert_exit(0, "kept: A B C D E G\nend");
         // The script is not due again.
         bash(&top, "cd app; echo F >edited; cargo test").assert_exit(0, "");
         assert_eq!(top.read("app/edited"), "F\n");
@@ -53,4 +56,74 @@ fn a_file_that_is_too_large_to_save_is_read_only() {
     bash(&top, r#"cd app; truncate -s 300M edited; "$TOOL" audit"#)
         .assert_exit(4, "your files were read-only, because it would change");
     bash(&top, "head -c 1 app/edited; stat -c %s app/edited").assert_exit(0, "A314572800");
+}
+
+#[test]
+fn a_script_that_only_an_audit_runs_reaches_no_server() {
+    let top = project("explore-saved-server", "{ kind = 'test', test = 'passes' }");
+    let tcp = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let unix = std::os::unix::net::UnixListener::bind(top.0.join("socket")).unwrap();
+    for call in [
+        format!(
+            "std::net::TcpStream::connect(\"{}\")",
+            tcp.local_addr().unwrap()
+        ),
+        "std::os::unix::net::UnixStream::connect(\"../socket\")".to_owned(),
+    ] {
+        top.write("app/build.rs", format!("fn main() {{ {call}.unwrap(); }}"));
+        bash(&top, r#"cd app; env -u CI "$TOOL" audit"#)
+            .assert_exit(4, "build its package with cargo first");
+    }
+    tcp.set_nonblocking(true)
+        .and(unix.set_nonblocking(true))
+        .unwrap();
+    assert!(tcp.accept().is_err() && unix.accept().is_err());
+}
+
+#[test]
+fn a_drafts_test_reaches_no_socket_outside_the_project() {
+    let top = Scratch::new("explore-outer-socket");
+    let server = std::os::unix::net::UnixListener::bind(top.0.join("socket")).unwrap();
+    let package = Scratch::new("explore-outer-socket-app");
+    let test = format!(
+        "#[test] fn connects() {{ std::os::unix::net::UnixStream::connect({:?}).unwrap(); one(); }}",
+        top.0.join("socket")
+    );
+    package.package("fn one() -> u8 { 0 }").commit();
+    package
+        .package(&format!("fn one() -> u8 {{ 1 }}\n{test}"))
+        .commit();
+    bash(
+        &package,
+        r#"env -u CI "$TOOL" audit --from-fix HEAD --test connects"#,
+    )
+    .assert_exit(4, "connects to the server at");
+    server.set_nonblocking(true).unwrap();
+    assert!(server.accept().is_err());
+}
+
+#[test]
+#[cfg(target_arch = "x86_64")]
+fn a_raw_call_on_a_thread_of_the_c_library_stays_private() {
+    let package = Scratch::with_warm_target("explore-foreign-thread");
+    package.write("data", "mine").package(
+        r#"unsafe extern "C" {
+            fn thrd_create(thread: *mut usize, function: extern "C" fn(usize) -> i32, argument: usize) -> i32;
+            fn thrd_join(thread: usize, result: usize) -> i32;
+        }
+        extern "C" fn unlink(_: usize) -> i32 {
+            unsafe { std::arch::asm!("syscall", inout("rax") 87 => _, in("rdi") c"data".as_ptr(), out("rcx") _, out("r11") _) };
+            0
+        }
+        #[test] fn removes() {
+            let mut thread = 0;
+            unsafe { thrd_create(&mut thread, unlink, 0); thrd_join(thread, 0) };
+            assert!(std::fs::read("data").is_err());
+            std::fs::write("data", "mine").unwrap();
+        }"#,
+    );
+    package
+        .run(&["test", "--explore"])
+        .assert_exit(0, "1 passed");
+    assert_eq!(package.read("data"), "mine");
 }

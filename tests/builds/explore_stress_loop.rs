@@ -83,13 +83,13 @@ fn a_panic_of_any_thread_fails_a_program() {
 fn a_real_timeout_fails_nothing_and_some_tests_get_no_loop() {
     let tests = r#"
     #[test] fn times_out() {
-        beside(|| if is_plain() { let (_sender, receiver) = mpsc::channel::<()>(); receiver.recv_timeout(Duration::ZERO).unwrap() })
+        beside(|| if is_plain() && !is_ordinary() { let (_sender, receiver) = mpsc::channel::<()>(); receiver.recv_timeout(Duration::ZERO).unwrap() })
     }
     #[test] fn is_late() {
         beside(|| {
             let start = std::time::Instant::now();
-            if is_plain() { thread::sleep(Duration::from_millis(200)) }
-            assert!(start.elapsed().as_millis() < 20, "slow");
+            if is_plain() && !is_ordinary() { thread::sleep(Duration::from_millis(800)) }
+            assert!(start.elapsed().as_millis() < 500, "slow");
         })
     }
     #[test] fn starts_a_program() {
@@ -103,9 +103,25 @@ fn a_real_timeout_fails_nothing_and_some_tests_get_no_loop() {
     explore(&package, &[])
         .assert_exit(0, "6 passed")
         .assert_exit(0, "without a stress loop)")
+        .assert_exit(0, "because it starts a program, or may reach a server")
         .assert_exit(0, "but the stress loop was cut short)")
         .assert_exit(0, "but a run on the real clock timed out)")
         .assert_exit(0, "which may only have been too slow");
+}
+
+#[test]
+fn a_timeout_that_comes_back_alone_is_not_green() {
+    let tests = r#"
+    #[test] fn times_out() {
+        beside(|| if is_plain() { let (_sender, receiver) = mpsc::channel::<()>(); receiver.recv_timeout(Duration::ZERO).unwrap() })
+    }
+    #[test] fn has_one_thread() { assert!(!is_plain(), "{:?}", std::time::Instant::now()); std::time::Instant::now().elapsed(); }"#;
+    explore(&package("late", tests), &[])
+        .assert_exit(
+            1,
+            "times_out ... not explored (it fails without the scheduler",
+        )
+        .assert_exit(1, "has_one_thread ... FAILED");
 }
 
 #[test]

@@ -99,9 +99,16 @@ fn traced<T>(
     let mut launcher = launched_by(Command::new(LAUNCHER), &launched_by(cleaner, &cargo));
     let copy = without_scheduler(&binary, launcher.envs(variables))?;
     let built = build(launcher);
+    let has_met_server = copy.has_met_server();
     let end = copy.finish(true);
     settle(&saved, Path::new("/"))?;
-    Ok(end.map(|()| built))
+    match end {
+        // Read-only files would not keep it from the server.
+        Err(reason) if has_met_server => Err(io::Error::other(format!(
+            "a build script was stopped, because {reason}; build its package with cargo first, or set {REAL_FILES_VARIABLE}=1"
+        ))),
+        end => Ok(end.map(|()| built)),
+    }
 }
 
 /// Removes the copies of the files that are as they were, and tells of the others. `copy` stands for `path`.

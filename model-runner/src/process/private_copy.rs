@@ -141,6 +141,7 @@ impl PrivateCopies {
     pub(crate) fn save_real_files(&mut self, builds: &[PathBuf]) -> PathBuf {
         let request = &mut self.request;
         request.keeping = Keeping::AtOnce;
+        request.servers = unless_allowed(ServerAccess::ClosedToScripts);
         let builds = builds.iter().filter_map(|it| it.real_path().ok());
         let is_apart = |folder: &PathBuf| !request.project.starts_with(folder);
         request.caches.extend(builds.filter(is_apart));

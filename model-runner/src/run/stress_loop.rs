@@ -28,6 +28,8 @@ const TIME_MIN: Duration = Duration::from_secs(2);
 /// The limits of the loop that confirms a failure. An optimised or uninstrumented test may fail less often.
 const N_CONFIRMING_RUNS: u64 = 1_000;
 const CONFIRMING_TIME: Duration = Duration::from_secs(20);
+/// The number of its runs if the failure may be a timeout, which any long loop would meet again by chance.
+const N_TIMED_RUNS: u64 = 5;
 /// The factor by which that time must exceed what a run should take to tell a hang, and the number of runs that look for one.
 const OVERDUE_FACTOR: u32 = 10;
 const N_OVERDUE_RUNS: u64 = 20;
@@ -180,28 +182,40 @@ pub(super) fn settle(
     result.cpu_ms += slowed.exploration.cpu_ms;
     let may_be_timeout = |failure: &Failure| may_be_timeout(failure, slowed.failure.as_ref());
     let noun = job.model.subject().noun();
-    if may_be_timeout(first) {
-        let text = format!(
-            "the {noun} failed in a run on the real clock, which may only have been too slow: {}",
-            first.message
-        );
-        return result.run.notes.push(Note::about("real-timeout", text));
-    }
-
+    let is_timed = may_be_timeout(first);
     let ordinary = plain_runs.in_ordinary_build(job.model);
     let test = ordinary.as_ref().unwrap_or(job.model);
     let longer = Loop {
-        n_runs: N_CONFIRMING_RUNS,
+        n_runs: if is_timed {
+            N_TIMED_RUNS
+        } else {
+            N_CONFIRMING_RUNS
+        },
         time: CONFIRMING_TIME,
         ..Loop::after(&result.run)
     };
     let again = repeat(test, longer, options, &mut result.cpu_ms);
+    let slow = "on the real clock, which may only have been too slow";
+    if is_timed && again.failure.is_none() {
+        let text = format!("the {noun} failed in a run {slow}: {}", first.message);
+        return result.run.notes.push(Note::about("real-timeout", text));
+    }
+
     let build = if ordinary.is_some() {
         " in the build of `cargo test`"
     } else {
         ""
     };
-    let text = match again.failure.filter(|failure| !may_be_timeout(failure)) {
+    let text = match again.failure {
+        // Too little time and a race in plain memory fail the same assertion.
+        Some(failure) if may_be_timeout(&failure) => {
+            let reason = "it fails without the scheduler, by a race or for lack of time";
+            result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason.to_owned()));
+            format!(
+                "the {noun} failed twice {slow}, once alone{build}: {}",
+                failure.message
+            )
+        }
         Some(failure) => {
             (result.outcome, result.run.verdict) = (TestOutcome::Failed, Verdict::Failed);
             result.run.failure = Some(*failure);

@@ -27,7 +27,7 @@ const SKEW_MAX_NS: u64 = 1_000_000;
 
 /// The time that a fast machine takes for a step of unoptimised code with the calls before it, to start
 /// a thread, to wake one, and for a call on a file or socket.
-pub(super) const REAL_STEP_NS: u64 = 200;
+pub(crate) const REAL_STEP_NS: u64 = 200;
 const THREAD_NS: u64 = 20_000;
 const WAKE_NS: u64 = 4_000;
 const IO_NS: u64 = 1_000;

@@ -44,7 +44,7 @@ use std::collections::BTreeMap;
 
 pub(crate) use cancel::wait_for_drain;
 use clock::Clock;
-pub(crate) use clock::Timer;
+pub(crate) use clock::{REAL_STEP_NS, Timer};
 pub(crate) use decisions::DEVIATIONS_MAX;
 pub(crate) use faults::reads_variable;
 pub(crate) use frames::{Access, Values, access, enter, leave};

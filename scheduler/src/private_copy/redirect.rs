@@ -33,7 +33,7 @@ impl PrivateCopy {
     ) -> Result<Vec<Option<PathBuf>>> {
         self.processes.insert(process);
         if self.request.keeping == Keeping::AtOnce {
-            let unchanged = |access: &Access<'_>| self.save_before(*access).map(|()| None);
+            let unchanged = |access: &Access<'_>| self.save_before(process, *access).map(|()| None);
             return accesses.iter().map(unchanged).collect();
         }
         if let [from, to] = accesses {

@@ -11,18 +11,36 @@ const SPECIAL_FOLDERS: [&str; 3] = ["/dev", "/proc", "/sys"];
 
 impl PrivateCopy {
     /// Copies a file below `CopyRequest::replaced`, before the first call that may destroy its content.
-    pub(super) fn save_before(&mut self, access: Access<'_>) -> Result<(), Refusal> {
-        use Intent::{Create, Move, Remove, Replace, Write, WriteOrCreate};
-        if !matches!(
-            access.intent,
-            Create | Move | Remove | Replace | Write | WriteOrCreate
-        ) {
+    /// Refuses a connection to a closed server.
+    pub(super) fn save_before(&mut self, process: i32, access: Access<'_>) -> Result<(), Refusal> {
+        use Intent::{Connect, Create, Move, Remove, Replace, Write, WriteOrCreate};
+        match access.intent {
+            Create | Move | Remove | Replace | Write | WriteOrCreate => {
+                resolve(access).map_or(Ok(()), |path| self.save(path, access.intent))
+            }
+            Connect => match self.closed_servers.as_ref().zip(resolve(access)) {
+                Some((servers, socket))
+                    if socket.exists() && servers.have_path(process, &socket) =>
+                {
+                    Err(Refusal::Stop(Stop::Server(socket.display().to_string())))
+                }
+                _ => Ok(()),
+            },
+            _ => Ok(()),
+        }
+    }
+
+    fn save(&mut self, path: PathBuf, intent: Intent) -> Result<(), Refusal> {
+        if self.is_disposable(&path) {
             return Ok(());
         }
+        // The new place of a folder may be one whose files are not saved.
+        if intent == Intent::Move && path.symlink_metadata().is_ok_and(|it| it.is_dir()) {
+            let entries =
+                fs::read_dir(&path).map_err(|error| Refusal::not_copied(&path, &error))?;
+            return (entries.flatten()).try_for_each(|entry| self.save(entry.path(), intent));
+        }
         // A file that was missing at its first call is the build's own.
-        let Some(path) = resolve(access).filter(|path| !self.is_disposable(path)) else {
-            return Ok(());
-        };
         if self.saved.contains_key(&path) {
             return Ok(());
         }
@@ -31,7 +49,7 @@ impl PrivateCopy {
             return Ok(());
         };
         // This call fails on a file that exists.
-        if access.intent == Create {
+        if intent == Intent::Create {
             return Ok(());
         }
 

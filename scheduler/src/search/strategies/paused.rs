@@ -109,6 +109,12 @@ impl Search<'_> {
             .run(&Schedule::of(plan))
             .ok_or(Halt::OutOfTime)?;
         self.oracle.runs.work = work;
+        // Each timer costs more steps with workers, so the pass on one thread is no measure for a livelock.
+        let n_steps = match run.ending {
+            Ending::OnlyTimers | Ending::Steps => self.work_max,
+            _ => run.outcome.n_steps,
+        };
+        self.longest = self.longest.max(Some(n_steps));
         Ok(run.ending == Ending::OnlyTimers || first.schedule.plan.is_patient)
     }
 

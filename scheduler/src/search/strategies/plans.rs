@@ -5,9 +5,9 @@
 //! the later ones draw a strategy, a granularity and a delay at random.
 
 use super::{Search, sweep};
-use crate::execution::{DEVIATIONS_MAX, LONG_CHOICES, SLICE_STEPS, slice_shift_for};
+use crate::execution::{DEVIATIONS_MAX, LONG_CHOICES, REAL_STEP_NS, SLICE_STEPS, slice_shift_for};
 use crate::search::executor::budget::N_COMPLETE_MIN;
-use crate::search::executor::run::Run;
+use crate::search::executor::run::{Ending, Run};
 use crate::shared::{Granularity, Plan, Policy, Seen, Sites, StallPlan, Strategy};
 
 /// The time for which threads are held back in the executions that probe beyond `--max-delay`.
@@ -260,9 +260,14 @@ impl Search<'_> {
             && plan.stalls.is_exclusive
             && plan.seed.is_multiple_of(LONG_STALL_PERIOD)
             && first.outcome.n_steps > SLICE_STEPS;
+        // A test without a clock cannot tell how long a stall is, so one may last to its end.
+        let whole_ns = match self.coverage.seen.has(Seen::TIME) || first.ending != Ending::Passed {
+            true => 0,
+            false => 2 * first.outcome.n_steps * REAL_STEP_NS,
+        };
         Plan {
             slice_shift: match has_long_stalls {
-                true => slice_shift_for(self.settings.max_delay_ns),
+                true => slice_shift_for(self.settings.max_delay_ns.max(whole_ns)),
                 false => 0,
             },
             // The samples that look inside the trusted libraries look at loggers too.

@@ -42,10 +42,11 @@ impl Search<'_> {
             / 1_000_000
     }
 
-    /// Returns `true` if the search is thin, and only the cost of a run leaves it without a loop.
+    /// Returns `true` if the search is thin, and no loop follows it although the user has not asked for that.
     pub(super) fn lacks_loop(&self) -> bool {
         self.is_thin()
-            && self.may_loop()
+            && self.budget.n_executions.is_none()
+            && !self.coverage.has_rested
             && self.coverage.plain_work.is_some()
             && self.n_plain_runs() == 0
     }
@@ -64,7 +65,7 @@ impl Search<'_> {
         }
     }
 
-    fn may_loop(&self) -> bool {
+    pub(super) fn may_loop(&self) -> bool {
         let coverage = &self.coverage;
         // Nothing undoes what a test tells another process, and a server never ends.
         let is_harmless = !coverage.seen.has(Seen::PROCESS)
@@ -81,6 +82,7 @@ impl Search<'_> {
             _ if self.is_thin() => u64::MAX,
             // No number of executions sees plain memory, or the real time that a computation takes.
             SearchEnd::Sampled | SearchEnd::Complete => 1,
+            SearchEnd::Sequential if self.coverage.seen.has(Seen::TIME) => 1,
             _ => return 0,
         };
         let Some(plain_work) = self.coverage.plain_work else {

@@ -265,7 +265,13 @@ impl Search<'_> {
             SearchEnd::Sampled
         };
         let mut notes = self.notes();
-        notes.extend(self.lacks_loop().then_some(Note::NoLoop));
+        notes.extend(self.lacks_loop().then(|| {
+            if self.may_loop() {
+                Note::NoLoop
+            } else {
+                Note::UnsafeLoop
+            }
+        }));
         notes.extend(
             (self.coverage.has_choice && !self.coverage.has_varied).then_some(Note::OneOrder),
         );

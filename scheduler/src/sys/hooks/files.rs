@@ -259,14 +259,14 @@ unsafe extern "C" fn dlopen(path: Name, flags: c_int) -> Pointer {
     #[repr(C)]
     struct Forward(Name, usize);
 
-    unsafe extern "C" fn prepare(path: Name) -> Forward {
+    unsafe extern "C" fn prepare(path: Name, flags: c_int) -> Forward {
         static ORIGINAL: Original = Original::new(c"dlopen");
         /// The last replacement. The loader copies it before it runs any of the library's code.
         static PATH: [AtomicU8; 4_096] = [const { AtomicU8::new(0) }; 4_096];
         // SAFETY: the caller passes a C string or null, and the original's address is not called here.
         unsafe {
             let name = (!path.is_null()).then(|| CStr::from_ptr(path).to_bytes());
-            name.inspect(|name| redirect::before_loading(name));
+            name.inspect(|name| redirect::before_loading(name, flags));
             let is_path = name.is_some_and(|name| name.contains(&b'/'));
             let replaced = is_path.then(|| {
                 redirect::with_path(here(path, Intent::Inspect), |replacement| {

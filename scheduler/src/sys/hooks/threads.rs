@@ -33,6 +33,18 @@ struct Start {
     argument: *mut c_void,
 }
 
+/// The argument of [`run_foreign_thread`].
+struct ForeignStart {
+    function: StartFunction,
+    argument: *mut c_void,
+}
+
+impl ForeignStart {
+    fn leaked(function: StartFunction, argument: *mut c_void) -> *mut c_void {
+        Box::into_raw(Box::new(ForeignStart { function, argument })).cast()
+    }
+}
+
 /// Registers the handlers for the end of a thread and for a fork.
 pub(super) fn install() {
     let mut key = 0;
@@ -76,6 +88,34 @@ unsafe extern "C" fn run_thread(start: *mut c_void) -> *mut c_void {
     result
 }
 
+/// Runs a thread that is not scheduled. Its raw system calls must not reach the user's files either.
+unsafe extern "C" fn run_foreign_thread(start: *mut c_void) -> *mut c_void {
+    traps::trap_system_calls();
+    // SAFETY: the start is leaked, and the creator of the thread guarantees its function and argument.
+    unsafe {
+        let start = &*start.cast::<ForeignStart>();
+        (start.function)(start.argument)
+    }
+}
+
+/// Starts a thread of C11, for which the C library does not call the hook below. Its function returns an `int`, in the
+/// register of a pointer.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn thrd_create(
+    handle: *mut pthread_t,
+    function: StartFunction,
+    argument: *mut c_void,
+) -> c_int {
+    static ORIGINAL: Original = Original::new(c"thrd_create");
+    running::use_kernel_threads();
+    // SAFETY: the original has this signature, and the caller guarantees the arguments.
+    unsafe {
+        let create = ORIGINAL.get::<unsafe extern "C" fn(_, StartFunction, _) -> c_int>();
+        let start = ForeignStart::leaked(function, argument);
+        create(handle, run_foreign_thread, start)
+    }
+}
+
 #[unsafe(no_mangle)]
 unsafe extern "C" fn pthread_create(
     handle: *mut pthread_t,
@@ -117,7 +157,8 @@ unsafe extern "C" fn pthread_create(
         let create = ORIGINAL.get::<Create>();
         let Some(thread) = thread.flatten() else {
             running::use_kernel_threads();
-            return create(handle, attributes, function, argument);
+            let start = ForeignStart::leaked(function, argument);
+            return create(handle, attributes, run_foreign_thread, start);
         };
         let start = Box::into_raw(Box::new(Start {
             thread,

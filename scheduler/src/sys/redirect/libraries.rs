@@ -20,6 +20,9 @@ const SYSTEM_NAMES: [&[u8]; 6] = [
     b"libinterlock_scheduler.",
 ];
 
+/// The flag of `dlopen` by which a library prefers its own dependencies to the program's symbols.
+const RTLD_DEEPBIND: c_int = 8;
+
 /// Has an execution traced, if it has loaded such a library, or an earlier one has.
 pub(in crate::sys) fn trace_for_libraries() {
     unsafe extern "C" fn visit(library: *mut c::dl_phdr_info, _: usize, _: *mut c_void) -> c_int {
@@ -37,9 +40,10 @@ pub(in crate::sys) fn trace_for_libraries() {
 }
 
 /// Ends an execution that is about to load such a library, unless it is traced or cannot be.
-pub(in crate::sys) fn before_loading(path: &[u8]) {
-    // A handle of the C library leads to its functions without their hooks.
-    let escapes_hooks = may_make_raw_calls(path) || path.ends_with(b"libc.so.6");
+pub(in crate::sys) fn before_loading(path: &[u8], flags: c_int) {
+    // A handle of the C library leads to its functions without their hooks, and so does a deep binding.
+    let escapes_hooks =
+        may_make_raw_calls(path) || path.ends_with(b"libc.so.6") || flags & RTLD_DEEPBIND != 0;
     if let Some(mailbox) = mailbox_for_hooks().filter(|_| escapes_hooks) {
         // The other answer is to go on.
         let _ = mailbox.take().ask(Question::LoadsLibrary);
