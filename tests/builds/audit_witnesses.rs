@@ -135,3 +135,39 @@ fn reports() {{ std::thread::spawn(|| Depot::default().report()).join().unwrap()
         "the call in `Depot::report` by which the test `reports` ran into it",
     );
 }
+
+#[test]
+fn a_test_that_still_hangs_on_a_fault_makes_a_fix_incomplete() {
+    let source = |on_error: &str| {
+        format!(
+            "use std::{{fs, io::{{self, Write}}, path::Path, thread::{{self, Thread}}}};
+fn save(path: &Path, waiter: &Thread) -> io::Result<()> {{
+    fs::write(path, b\"x\"){on_error}?;
+    Ok(waiter.unpark())
+}}
+fn export(path: &Path, waiter: &Thread) -> io::Result<()> {{
+    let mut file = fs::File::create(path){on_error}?;
+    file.write_all(b\"x\")?;
+    Ok(waiter.unpark())
+}}
+pub fn wait_for(is_export: bool) {{
+    let (waiter, path) = (thread::current(), std::env::temp_dir().join(\"file\"));
+    thread::spawn(move || _ = if is_export {{ export(&path, &waiter) }} else {{ save(&path, &waiter) }});
+    thread::park();
+}}
+#[test] fn saves() {{ wait_for(false) }}
+#[test] fn exports() {{ wait_for(true) }}"
+        )
+    };
+    let scratch = Scratch::with_warm_target("fix-half-fault");
+    scratch.package(&source("")).commit();
+    scratch
+        .package(&source(".inspect_err(|_| waiter.unpark())"))
+        .commit();
+    one_command(
+        &scratch,
+        "HEAD",
+        &["--faults", "--test", "saves", "--test", "exports"],
+    )
+    .assert_exit(3, "the fix is incomplete");
+}

@@ -368,3 +368,92 @@ fn a_fix_that_adds_a_denied_finding_is_not_verified() {
     one_command(&scratch, "HEAD", &[])
         .assert_exit(0, "not verified (the change adds 1 denied finding");
 }
+
+#[test]
+fn the_old_condition_of_a_signal_or_a_wait_may_not_return() {
+    let source = |(wake, wait): (&str, &str), rest: &str| {
+        format!(
+            "pub struct Queue {{ items: std::sync::Mutex<Vec<u8>>, filled: std::sync::Condvar }}
+            impl Queue {{
+                pub fn push(&self) {{
+                    let mut items = self.items.lock().unwrap();
+                    items.push(1);
+                    {rest}
+                    {wake} {{
+                        self.filled.notify_one();
+                        {rest}
+                    }}
+                }}
+                pub fn pop(&self) {{
+                    let mut items = self.items.lock().unwrap();
+                    {rest}
+                    {wait} items.is_empty() {{
+                        {rest}
+                        items = self.filled.wait(items).unwrap();
+                    }}
+                    items.pop();
+                }}
+            }}"
+        )
+    };
+    let (old, new) = (("if items.len() == 1", "if"), ("", "while"));
+    let scratch = audited("conditions", &source(old, ""), &source(new, ""));
+    let later = |lines| {
+        scratch
+            .package(&source(lines, "dbg!();"))
+            .run(&["audit", "out"])
+    };
+    later(new).assert_exit(0, "been edited");
+    later((old.0, new.1)).assert_exit(3, "`Queue::push` has a line");
+    later((new.0, old.1)).assert_exit(3, "`Queue::pop` has a line");
+}
+
+#[test]
+fn a_range_tells_of_a_lost_edit_beside_a_fixed_deadlock() {
+    let source = |count: &str, tick: &str| {
+        format!(
+            "use std::sync::{{Mutex, atomic::{{AtomicU8, Ordering::SeqCst}}}};
+            pub struct Depot {{ shelf: Mutex<Vec<u32>>, ticks: AtomicU8 }}
+            impl Depot {{
+                pub fn count(&self) -> usize {{ self.shelf.lock().unwrap().len() }}
+                pub fn twice(&self) -> usize {{
+                    let shelf = self.shelf.lock().unwrap();
+                    shelf.len() + {count}
+                }}
+                pub fn tick(&self) {{
+                    {tick}
+                }}
+            }}"
+        )
+    };
+    let racy = "self.ticks.store(self.ticks.load(SeqCst) + 1, SeqCst);";
+    let scratch = Scratch::new("watches-range");
+    scratch.package(&source("self.count()", racy)).commit();
+    let fixed = source("shelf.len()", "self.ticks.fetch_add(1, SeqCst);");
+    scratch.package(&fixed).commit();
+    one_command(&scratch, "HEAD", &[]).assert_exit(0, "ok (1 further change only watched)");
+    scratch.package(&source("shelf.len()", racy)).commit();
+    one_command(&scratch, "HEAD~2..HEAD", &[])
+        .assert_exit(0, "not verified (1 bug without a verdict");
+}
+
+#[test]
+fn a_condition_around_a_logged_call_of_a_callee_is_half_a_fix() {
+    let source = |log: &str| {
+        format!(
+            "pub struct Shop {{ stock: std::sync::Mutex<Vec<u32>>, is_verbose: bool }}
+            impl Shop {{
+                fn len(&self) -> usize {{ self.stock.lock().unwrap().len() }}
+                fn log(&self) {{ {log} }}
+                pub fn add(&self) {{ let _stock = self.stock.lock().unwrap(); self.log(); }}
+            }}"
+        )
+    };
+    let log = "println!(\"{}\", self.len());";
+    let scratch = Scratch::new("watches-logged");
+    scratch.package(&source(log)).commit();
+    scratch
+        .package(&source(&format!("if self.is_verbose {{ {log} }}")))
+        .commit();
+    one_command(&scratch, "HEAD", &[]).assert_exit(3, "the fix is incomplete");
+}

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-use interlock_source::{Function, Span, Workspace};
+use interlock_source::{Function, NodeKind, Span, Workspace};
 
 use super::new_names::{Tokens, is_field_of};
 use crate::base::callee::bare_name;
@@ -39,12 +39,21 @@ pub(crate) fn removed_lines(
     let called = callees(after, std::iter::once(new.path.as_str()));
     let trees = before.trees();
     let trace = Trace::of(&trees, old);
-    let own = trace
-        .events()
-        .filter(|event| event.depth() == 0 && touched.contains(&event.node().span()));
+    let own = || trace.events().filter(|event| event.depth() == 0);
+    let edited =
+        own().filter(|it| it.strength() >= Role::Release && touched.contains(&it.node().span()));
+    let edited = edited.map(|event| (event.node().span(), statement_of(event.node())));
+    // The condition of a wait or a signal decides as much as that does.
+    let around = own()
+        .filter(|it| it.strength() >= Role::Wait)
+        .flat_map(|it| it.node().enclosing());
+    let choices = around.filter(|it| matches!(it.kind(), NodeKind::If | NodeKind::While));
+    let conditions = choices
+        .filter_map(|it| it.child(0))
+        .map(|it| (it.span(), it));
+
     let mut removed = Vec::<(RemovedLine, Span)>::new();
-    for event in own.filter(|event| event.strength() >= Role::Release) {
-        let (span, statement) = (event.node().span(), statement_of(event.node()));
+    for (span, statement) in edited.chain(conditions) {
         let parts = || {
             statement
                 .descendants()

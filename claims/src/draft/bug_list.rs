@@ -262,7 +262,7 @@ impl FoundPath<'_> {
         (self.steps.iter().copied().chain(calls.map(|it| it.span))).any(is_wanted)
     }
 
-    /// Returns the scoping of the acquisition at which the path waits, if that is in `function`, and the number of times
+    /// Returns the scoping of the path's steps in the callee `function`, and the number of times
     /// that this function drops a guard of the path.
     fn guards_in(&self, workspace: &Workspace, function: &str) -> (Scoping, usize) {
         let last = match self.nesting {
@@ -270,9 +270,11 @@ impl FoundPath<'_> {
             None => self.steps.last().copied(),
         };
         let steps = Vec::from_iter(self.steps.iter().copied().chain(last));
-        let in_callee = last.filter(|_| function != self.record.function);
+        let calls = self.nesting.iter().flat_map(|it| &it.acquired.chain);
+        let mut in_callee = Vec::from_iter(steps.iter().copied().chain(calls.map(|it| it.span)));
+        in_callee.retain(|_| function != self.record.function);
         (
-            Scoping::of(workspace, function, in_callee.as_slice()),
+            Scoping::of(workspace, function, &in_callee),
             count_drops(workspace, function, &steps),
         )
     }

@@ -55,10 +55,7 @@ impl DraftedFix {
                     .filter(|bug| own.is_aimed_at(bug) && !self.judged.contains(&bug.id)),
             );
             if aims.is_empty() {
-                if own.bugs.iter().all(|bug| !own.is_aimed_at(bug)) {
-                    self.note_undone_edits(step, &edits);
-                }
-                return;
+                return self.note_undone_edits(step, &edits);
             }
 
             let mut change = Change::new(&to_end, &step.commit, &blame, accepts);
@@ -98,12 +95,15 @@ impl DraftedFix {
             self.judged.extend(drafted.judged);
             self.objects.extend(drafted.objects);
             self.unread.extend(drafted.unread);
+            self.note_undone_edits(step, &edits);
         });
     }
 
     /// Notes the functions whose new synchronisation the range takes back. Only a test may have shown their bugs.
     fn note_undone_edits(&mut self, step: CommitInRange<'_>, edits: &[FunctionChange<'_>]) {
-        let Some(outline) = &mut self.draft.fix else {
+        // A refuted claim already tells of the old code that is back.
+        let is_refuted = (self.draft.claims.iter()).any(|claim| claim.account.is_incomplete);
+        let Some(outline) = self.draft.fix.as_mut().filter(|_| !is_refuted) else {
             return;
         };
         for watch in watches((step.before, step.after), edits, &[]) {

@@ -74,6 +74,8 @@ pub(super) struct Session<'a> {
     in_vain: BTreeMap<usize, String>,
     /// The failure of each test that fails at the fix and has no claim, by its index.
     failing: BTreeMap<usize, String>,
+    /// The same for each test that only panics on an injected fault.
+    unready: BTreeMap<usize, String>,
     /// The explored tests that are not worth the build for a plain run.
     exhausted: BTreeSet<usize>,
     /// The tests that no later stage can use.
@@ -145,6 +147,7 @@ impl DraftedFix {
             in_vain: BTreeMap::new(),
             left: Vec::new(),
             failing: BTreeMap::new(),
+            unready: BTreeMap::new(),
             exhausted: BTreeSet::new(),
             unusable: BTreeSet::new(),
         };
@@ -158,7 +161,15 @@ impl DraftedFix {
             ));
         }
         session.tests = &with_older;
-        session.run_until_witness(&[Stage::Reaching, Stage::Faults, Stage::Recorded])?;
+        session.run_until_witness(&[Stage::Reaching, Stage::Faults])?;
+        if !session.witnessed.is_empty() {
+            // The fix is about faults, so its own tests must survive them.
+            let is_own = |idx: &usize, _: &mut String| !with_older.found[*idx].origin.is_older();
+            session
+                .failing
+                .extend(session.unready.extract_if(.., is_own));
+        }
+        session.run_until_witness(&[Stage::Recorded])?;
         session.finish();
         Ok(())
     }
@@ -331,8 +342,8 @@ impl<'a> Session<'a> {
             }
             Origin::Reaching => false,
         };
-        // Most tests are not written to survive faults.
-        run.status == Status::Fail && stage != Stage::Faults && is_own()
+        // Most tests are not written to survive faults, but they end.
+        run.status == Status::Fail && (stage != Stage::Faults || run.hangs()) && is_own()
     }
 
     /// Claims a test that fails with the fix as it does without.
@@ -365,10 +376,11 @@ impl<'a> Session<'a> {
         if run.status == Status::Fail {
             let name = &self.tests.found[idx].check.name;
             let remark = format!("the test `{name}` still failed after the fix, {manner}: {why}");
-            if stage == Stage::Faults {
-                self.fix.draft.remarks.push(remark);
-            } else {
+            if stage != Stage::Faults || run.hangs() {
+                self.in_vain.remove(&idx);
                 self.failing.insert(idx, remark);
+            } else {
+                self.unready.insert(idx, remark);
             }
         } else {
             let why = format!("it gives no result after the fix, {manner}: {why}");
@@ -534,6 +546,7 @@ impl<'a> Session<'a> {
                     .push(format!("{tests} shows no bug, because {why}"));
             }
         }
+        draft.remarks.extend(self.unready.into_values());
         draft.remarks.extend(self.failing.values().cloned());
         if let Some(outline) = &mut draft.fix {
             outline.failing_tests.extend(self.failing.into_values());

@@ -2,7 +2,7 @@
 
 use interlock_claims::internal::{
     Audit, ClaimResult, Evidence, FixCoverage, FixOutline, Piece, Unguarded, Verdict, VerdictKind,
-    WatchState, Watched,
+    Watch, WatchState, Watched,
 };
 use interlock_claims::{Method, Status};
 use serde_json::{Value, json};
@@ -75,6 +75,18 @@ pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
         ));
     }
     for fix in pages.iter().filter_map(|page| page.fix) {
+        let is_unclaimed = |watch: &&Watch| {
+            let mut own = fix.pieces.iter().filter(|it| it.function == watch.function);
+            watch.fails && own.all(|it| it.claims.is_empty())
+        };
+        if let n_edits @ 1.. = fix.outline.watches.iter().filter(is_unclaimed).count()
+            && word == "ok"
+        {
+            parts.push(format!(
+                "{} only watched",
+                counted(n_edits, "further change")
+            ));
+        }
         let fix = &fix.outline;
         for (n_warnings, noun) in [
             (
