@@ -61,9 +61,12 @@ pub(crate) struct Settings {
 impl Settings {
     /// Returns `true` if `lints-as-of` names a release before this one.
     pub(crate) fn is_before(&self, release: (u32, u32)) -> bool {
-        self.as_of
-            .as_ref()
-            .is_some_and(|(own, _)| release_numbers(own) < Some(release))
+        self.release().is_some_and(|own| own < release)
+    }
+
+    /// Returns the major and minor version that `lints-as-of` names.
+    pub(crate) fn release(&self) -> Option<(u32, u32)> {
+        release_numbers(&self.as_of.as_ref()?.0)
     }
 
     /// Returns the sources with the user's library models and declared orders.

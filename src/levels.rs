@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use interlock_lints::internal::{Finding, Joined, Report, run_joined};
+use interlock_lints::internal::{Finding, HelpKind, Joined, Report, run_joined};
 use interlock_lints::{Config, Level};
 use interlock_lockgraph::LockGraph;
 use interlock_source::{FileId, Membership, Sources, Workspace};
@@ -24,6 +24,8 @@ pub(crate) struct Levels {
     by_package: BTreeMap<String, Config>,
     /// The path dependencies outside the repository that are not reported.
     external: BTreeSet<String>,
+    /// The release that `lints-as-of` names.
+    as_of: Option<(u32, u32)>,
 }
 
 impl Levels {
@@ -53,6 +55,7 @@ impl Levels {
         Ok(Levels {
             common: with(BTreeMap::new()),
             by_package,
+            as_of: settings.release(),
             external: sources
                 .project
                 .packages
@@ -139,7 +142,10 @@ impl Levels {
             .map(|config| (&config.levels, config))
             .collect();
         for config in configs.into_values() {
-            let report = run_joined(workspace, graph, config, joined);
+            let mut report = run_joined(workspace, graph, config, joined);
+            for finding in &mut report.findings {
+                self.lower_if_newer(config, finding);
+            }
             let is_own = |finding: &Finding| {
                 self.by_package.is_empty() || self.config_of(workspace, finding) == config
             };
@@ -153,6 +159,19 @@ impl Levels {
             );
         }
         all
+    }
+
+    /// Makes a note of a finding whose form is newer than `lints-as-of`, unless its lint has an explicit level.
+    fn lower_if_newer(&self, config: &Config, finding: &mut Finding) {
+        let is_newer = self.as_of.is_some() && self.as_of < finding.since;
+        if is_newer && finding.level > Level::Note && !config.levels.contains_key(finding.lint.id) {
+            let lowered = format!(
+                "lowered from {} because `lints-as-of` names a release that did not report it",
+                finding.level
+            );
+            finding.help.push(HelpKind::Lowered, lowered);
+            finding.level = Level::Note;
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 // Library model of `tracing` 0.1.
-// An entered span is not a guard. The methods of `Instrument` are recognised by name, which keeps
+// An entered span locks nothing, and only `guard-across-await` looks for it.
+// The methods of `Instrument` are recognised by name, which keeps
 // the future that they wrap, so they must stay undeclared.
 
 pub struct Span;

@@ -109,6 +109,24 @@ fn init_pins_the_lints_of_this_release() {
 }
 
 #[test]
+fn an_older_release_makes_notes_of_new_defaults() {
+    let scratch = Scratch::new("settings-new-defaults");
+    scratch.package(
+        "pub struct Shop { stock: tokio::sync::Mutex<u32>, till: tokio::sync::Mutex<u32> }
+        impl Shop {
+            pub async fn sell(&self) { let _stock = self.stock.lock().await; *self.till.lock().await += 1; }
+            pub async fn count(&self) { let _both = tokio::join!(self.stock.lock(), self.till.lock()); }
+            pub async fn serve(&self, span: tracing::Span) { let _in = span.enter(); self.sell().await }
+        }",
+    );
+    let with = |settings: &str| scratch.write("interlock.toml", settings).run(&[]);
+    with("lints-as-of = '0.4'").assert_exit(1, "1 deny, 1 warn, 0 note");
+    with("lints-as-of = '0.3'").assert_exit(0, "0 deny, 0 warn, 2 note");
+    with("lints-as-of = '0.3'\nlints.guard-across-await = 'warn'")
+        .assert_exit(0, "0 deny, 1 warn, 1 note");
+}
+
+#[test]
 fn init_offers_the_rule_for_task_handles() {
     let scratch = Scratch::new("init-handles");
     scratch.package("pub fn f() { std::thread::spawn(|| ()); }");

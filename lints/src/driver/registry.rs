@@ -16,7 +16,7 @@ pub fn subject(id: &str) -> Subject {
 }
 
 /// The lints added by each release, keyed by major and minor version. A released row never changes.
-const RELEASES: [((u32, u32), &[&str]); 3] = [
+const RELEASES: [((u32, u32), &[&str]); 4] = [
     (
         (0, 1),
         &[
@@ -64,9 +64,11 @@ const RELEASES: [((u32, u32), &[&str]); 3] = [
         ],
     ),
     ((0, 3), &["unawaited-task-handle"]),
+    // This release only has new forms of older lints (`Finding::since`).
+    ((0, 4), &[]),
 ];
 
-/// Returns the last release that added lints, as `lints-as-of` names it.
+/// Returns the last release that added lints or turned some on, as `lints-as-of` names it.
 #[must_use]
 pub fn latest_release() -> String {
     let [.., ((major, minor), _)] = RELEASES;

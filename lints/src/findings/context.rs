@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::internal::{
-    Feasibility, Sameness, best_path, derivation, node_around, node_at, sameness,
+    Behaviour, Feasibility, LibraryCall, Sameness, best_path, derivation, node_around, node_at,
+    sameness,
 };
 use interlock_source::{
     Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, KeyComparisons,
@@ -59,6 +60,10 @@ pub(crate) struct Reentry<'a> {
     pub(crate) drops_guarded_data: bool,
     /// `true` if a nearby `Drop` locks a static.
     pub(crate) drops_static: bool,
+    /// `true` if the second acquisition is made for each element of a collection.
+    pub(crate) takes_each: bool,
+    /// `true` if an awaited function has stored the guard through a reference.
+    pub(crate) is_left_by_future: bool,
     /// `true` if a run has shown the two acquisitions.
     pub(crate) is_recorded: bool,
 }
@@ -275,6 +280,49 @@ fn has_rival(trees: &Trees<'_>, (body, point): (&Body, &Point), held: &Held) -> 
         || !point.in_loop && node.ancestors().any(is_raced)
 }
 
+/// Returns `true` for an acquisition that a loop or an iterator makes for all elements of a collection.
+fn takes_each(acquisition: Node<'_>) -> bool {
+    let Some(element) = acquisition.receiver() else {
+        return false;
+    };
+    let Some(repeat) = element.binding().and_then(Node::parent) else {
+        return false;
+    };
+    let chooses = |node: Node<'_>| match node.kind() {
+        NodeKind::If | NodeKind::Match => node.contains(acquisition),
+        kind => matches!(
+            kind,
+            NodeKind::Continue | NodeKind::Break | NodeKind::Return
+        ),
+    };
+    let visits_all = match repeat.kind() {
+        NodeKind::Closure => (repeat.parent())
+            .is_some_and(|call| call.does(Behaviour::MapsEach) || call.does(Behaviour::VisitsEach)),
+        kind => kind == NodeKind::For,
+    };
+    let mut way = derivation(element).take_while(|node| node.kind() != NodeKind::Field);
+    let is_list = derivation(element).any(|it| it.does(Behaviour::Iterates))
+        || repeat.kind() == NodeKind::For;
+    visits_all
+        && is_list
+        && way.all(|node| node.kind() == NodeKind::Variable || node.does(Behaviour::Iterates))
+        && !repeat.descendants().any(chooses)
+}
+
+fn is_left_by_future(trees: &Trees<'_>, held: &Held) -> bool {
+    let mut calls = (held.chain.iter()).filter_map(|step| node_at(trees, &step.item, step.span));
+    !held.must
+        && calls.any(|call| {
+            let is_awaited = call.parent().is_some_and(|it| it.kind() == NodeKind::Await);
+            let is_owner =
+                |it: Node<'_>| held.variable.is_some_and(|name| name.ends_with(it.name()));
+            is_awaited
+                && call
+                    .children()
+                    .any(|it| !it.name().is_empty() && is_owner(it))
+        })
+}
+
 /// Returns `true` if `held` guards an element of a collection, and the body makes both acquisitions
 /// itself.
 fn is_own_element(held: &Held, effect: &Effect) -> bool {
@@ -417,6 +465,8 @@ impl<'a> Reentry<'a> {
             },
             n_assumptions,
             reads_first: false,
+            takes_each: node_at(trees, &path.item, path.acquisition.span).is_some_and(takes_each),
+            is_left_by_future: is_left_by_future(trees, held),
             unbuilt,
             is_looked_up: matches!(last, Some(Projection::Call(name)) if !has_no_key(name)),
             drops_guarded_data: drops_guarded_data(held, &path),
@@ -435,21 +485,26 @@ impl<'a> Reentry<'a> {
         if self.is_recorded {
             return Level::Deny;
         }
-        let path = self.effect.acquisition.lock.path.as_ref();
-        let is_open = path.is_some_and(|path| !path.is_exact());
-        let are_calls = !self.held.chain.is_empty() && !self.effect.chain.is_empty();
         let is_far = self.effect.assumed.is_some() && self.effect.chain.len() > MAX_ASSUMED_CHAIN;
         let drops_static = self.drops_static;
         if (is_far || is_dropped_by_callee(&self.effect) && !drops_static)
             && !self.drops_guarded_data
             || self.n_assumptions > 1 + usize::from(drops_static)
             || self.is_looked_up
-            || (is_open && are_calls)
+            || (self.is_between_lookups() && !self.takes_each)
         {
             Level::Note
         } else {
             Level::Deny
         }
+    }
+
+    /// Returns `true` if two calls each lock an element of a collection, which they may choose.
+    pub(crate) fn is_between_lookups(&self) -> bool {
+        let path = self.effect.acquisition.lock.path.as_ref();
+        path.is_some_and(|path| !path.is_exact())
+            && !self.held.chain.is_empty()
+            && !self.effect.chain.is_empty()
     }
 
     /// Returns the message of the step that shows the first acquisition.

@@ -134,6 +134,8 @@ pub struct Finding {
     pub features: Vec<String>,
     /// The reason for a lint's cap on `level`, until the lint runner puts it into the help.
     pub cap_reason: Option<String>,
+    /// The release that began to report this form of an older lint by default, as `lints-as-of` names it.
+    pub since: Option<(u32, u32)>,
     /// A remark on a limit that the lint reached, until it moves to the report's coverage.
     pub coverage_note: Option<String>,
 }
@@ -162,8 +164,15 @@ impl Finding {
             subject: None,
             features: Vec::new(),
             cap_reason: None,
+            since: None,
             coverage_note: None,
         }
+    }
+
+    /// Marks a form that the lint did not report by default before the release 0.4.
+    pub(crate) fn new_in_0_4(mut self) -> Finding {
+        self.since = Some((0, 4));
+        self
     }
 
     /// Appends a step to the explanation.

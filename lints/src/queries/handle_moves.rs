@@ -97,6 +97,11 @@ pub(crate) fn has_handle(value: Node<'_>) -> bool {
     value.content() == Some(Primitive::Task) && !has_type(value, "AbortHandle")
 }
 
+/// Like [`has_handle`], but the handle may be in a field of the workspace's types.
+pub(crate) fn owns_handle(value: Node<'_>) -> bool {
+    has_handle(value) || value.ty().has_task_in_field()
+}
+
 /// Returns `true` if the primitive in a value is a library's type of this name.
 pub(crate) fn has_type(value: Node<'_>, name: &str) -> bool {
     let path = value.content_type().unwrap_or_default();

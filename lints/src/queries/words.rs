@@ -116,9 +116,16 @@ pub(crate) const ACK_VERBS: &[&str] = &["ack", "acknowledge"];
 /// Parts of the names of errors that ask for another attempt.
 pub(crate) const EXPIRIES: &[&str] = &["Elapsed", "TimedOut", "Timeout", "WouldBlock"];
 
-/// Parts of the names of errors that say nothing about a failed write.
-pub(crate) const UNRELATED_ERRORS: &[&str] =
-    &["Cancel", "NotFound", "TimedOut", "TimeOut", "Timeout"];
+/// Parts of the names of errors that report a lack of time.
+pub(crate) const EXPIRED_ERRORS: &[&str] = &[
+    "Deadline", "Elapsed", "Expired", "TimedOut", "TimeOut", "Timeout",
+];
+
+/// Parts of the names of other errors that say nothing about a failed write.
+pub(crate) const UNRELATED_ERRORS: &[&str] = &["Cancel", "NotFound"];
+
+/// The verbs of a function that makes data durable.
+pub(crate) const FLUSHING_VERBS: &[&str] = &["flush", "fsync", "persist", "sync"];
 
 /// The meanings that several rules give to [`Finding::by_name`].
 pub(crate) const SHUTS_DOWN: &str = "shuts something down";

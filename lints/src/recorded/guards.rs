@@ -63,6 +63,8 @@ fn reentry(joined: &Joined<'_>, opponents: &Opponents<'_>, edge: &Edge<'_>) -> O
         None => may_be_one_shard.then(|| Certainty::Assumed("both are the same map".to_owned()))?,
     };
     let reentry = Reentry {
+        is_left_by_future: false,
+        takes_each: false,
         body: joined.workspace.body(witness.body),
         held: &witness.held,
         around: &witness.gates,

@@ -1,5 +1,7 @@
 //! `guard-across-await`: a blocking guard is live at a suspension point.
 
+mod spans;
+
 use interlock_source::internal::{
     Behaviour, CallBudget, Feasibility, allows_lint, call_does, feasibility, runs_another_impl,
 };
@@ -17,7 +19,8 @@ use crate::{Certainty, Level, LintContext, Place, Subject, declare_lint};
 declare_lint! {
     /// ## What it finds
     /// A guard of a blocking lock, or a reference into a concurrent map, is held across an
-    /// `.await`, or across a call in async code that blocks on a future.
+    /// `.await`, or across a call in async code that blocks on a future. An entered span of `tracing` is
+    /// a warning there: it blocks nobody, but other tasks' events are logged in it.
     ///
     /// ## Why it matters
     /// The task may be suspended with the lock held. Another task that wants the lock then blocks
@@ -113,6 +116,9 @@ const STAYS_ON_THREAD: [&str; 2] = ["std::", "parking_lot::"];
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let opponents = Opponents::for_lint(context, &LINT);
     let trees = context.workspace.trees();
+    for (body, point) in context.production_points() {
+        findings.extend(spans::entered_span(&trees, body, point));
+    }
     for (body, point) in context.points() {
         for held in point
             .held

@@ -1,5 +1,7 @@
 //! `handler-after-shutdown`: a step runs after the object that it needs has been shut down.
 
+mod refusals;
+
 use std::collections::BTreeSet;
 
 use interlock_source::internal::{
@@ -9,10 +11,11 @@ use interlock_source::{
     Body, Node, NodeId, NodeKind, Operation, Point, PointKind, Primitive, Trees,
 };
 
+use self::refusals::{Flag, constant};
 use crate::findings::finding::{Finding, place_of};
 use crate::queries::waits::task_at;
 use crate::queries::words::{
-    OPENING_VERBS, SHUTS_DOWN, STOP_WORDS, has_verb, is_closing_name, mentions, users_name,
+    OPENING_VERBS, SHUTS_DOWN, STOP_WORDS, has_verb, has_word, is_closing_name, mentions, users_name,
 };
 use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
@@ -22,7 +25,7 @@ declare_lint! {
     ///
     /// - a write, send or acquisition on a closed stream, channel or semaphore;
     /// - a message to a task that was aborted, cancelled, joined or told to exit;
-    /// - a method that returns at once because of a flag or `Option` that the shutdown changed.
+    /// - a method that returns at once because of a flag, state or `Option` that the shutdown changed.
     ///
     /// ## Why it matters
     /// The final flush, farewell or step-down never happens, often without an error.
@@ -47,7 +50,7 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// The shutdown is recognised by a verb such as `close`, `stop` or `abort`. If that names a
+    /// The shutdown is recognised by a word such as `close`, `stop` or `abort`. If that names a
     /// function of the workspace, the finding is `assumed`.
     pub(crate) static LINT = {
         id: "handler-after-shutdown",
@@ -62,8 +65,7 @@ declare_lint! {
 enum State<'t> {
     /// A library object is closed.
     Closed(Object<'t>),
-    /// A flag has this value. An `Option` counts as `true` while it is `Some`.
-    Flag(Object<'t>, bool),
+    Flag(Flag<'t>),
     /// The task that this operation aborts, cancels or joins has been told to end.
     Ended(NodeId),
     /// The channel of this operation is read no further.
@@ -99,12 +101,14 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
     let mut seen = BTreeSet::new();
     for (body, point) in context.production_points() {
-        let is_candidate = is_closing(point) == Some(true) && has_later_step(body, point);
+        let is_candidate = may_close(point) && has_later_step(body, point);
         let Some(closer) = is_candidate.then(|| trees.at(body.id, point)).flatten() else {
             continue;
         };
 
-        let states = states_after(&trees, closer, &CallStack::at(&trees, closer));
+        let mut states = states_after(&trees, closer, &CallStack::at(&trees, closer));
+        // `wait_for_shutdown` ends nothing itself.
+        states.retain(|(state, _)| is_closing_name(closer.name()) || matches!(state, State::Flag(_)));
         let found = states.iter().find_map(|(state, cause)| {
             later_calls(closer).find_map(|later| {
                 let need = need_of(&trees, later, state, &CallStack::at(&trees, later))?;
@@ -123,6 +127,15 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
             findings.push(finding);
         }
     }
+}
+
+/// Returns `true` for a call such as `close`, `begin_shutdown` or `mark_closed`.
+fn may_close(point: &Point) -> bool {
+    let PointKind::Call(call) = &point.kind else {
+        return false;
+    };
+    let noun = call.name.rsplit('_').next().unwrap_or_default();
+    is_closing_name(&call.name) || !call.targets.is_empty() && has_word(noun, STOP_WORDS)
 }
 
 /// Returns `true` for a call with a closing verb, or `None` if the point is no call.
@@ -190,19 +203,21 @@ fn states_after<'t>(
     stack: &CallStack<'t>,
 ) -> Vec<(State<'t>, Node<'t>)> {
     if let Some((callee, inner)) = stack.enter(trees, node) {
-        let nodes = unconditional(callee);
-        let states = nodes.flat_map(|node| states_after(trees, node, &inner));
-        return states.collect();
+        let mut states: Vec<(State<'t>, Node<'t>)> = Vec::new();
+        for (new, cause) in unconditional(callee).flat_map(|node| states_after(trees, node, &inner)) {
+            states.retain(|(old, _)| {
+                !matches!((old, &new), (State::Flag(old), State::Flag(new)) if old.object == new.object)
+            });
+            states.push((new, cause));
+        }
+        return states;
     }
 
-    let flag = |target: Option<Node<'t>>, value: Option<Node<'_>>| {
-        let value = match value?.name() {
-            "true" => true,
-            "false" | "None" => false,
-            _ => return None,
-        };
-        Some(State::Flag(Object::of(target?, &stack.calls)?, value))
+    let known = |target: Option<Node<'t>>, value| {
+        let object = Object::of(target?, &stack.calls)?;
+        Some(State::Flag(Flag { object, value }))
     };
+    let flag = |target, value: Option<Node<'t>>| known(target, constant(value?, &stack.calls)?);
     let own = || Object::of(node.receiver()?, &stack.calls);
     let primitive = node.receiver().and_then(Node::primitive);
     let is_half = node.args().any(|arg| arg.name() == "Read");
@@ -210,16 +225,16 @@ fn states_after<'t>(
     let states = match node.kind() {
         NodeKind::Assign => vec![flag(node.child(1), node.child(0))],
         _ if node.does(Behaviour::Overwrites) => vec![flag(node.receiver(), node.child(1))],
-        _ if node.does(Behaviour::TakesContent) => {
-            vec![own().map(|object| State::Flag(object, false))]
-        }
+        _ if node.does(Behaviour::Exchanges) => vec![flag(node.receiver(), node.child(2))],
+        _ if node.does(Behaviour::TakesContent) => vec![known(node.receiver(), "None")],
         _ if node.does(Behaviour::Sends) && is_last_message(trees, node) => {
             vec![Some(State::Deaf(node.id()))]
         }
+        _ if sets_watch(trees, node) => vec![flag(node.receiver(), node.child(1))],
         kind if kind == NodeKind::Await || ends => vec![Some(State::Ended(node.id()))],
         _ if node.does(Behaviour::Cancels) => vec![
             Some(State::Ended(node.id())),
-            own().map(|object| State::Flag(object, true)),
+            known(node.receiver(), "true"),
         ],
         _ if node.does(Behaviour::Closes) && primitive == Some(Primitive::Receiver) => {
             vec![Some(State::Deaf(node.id()))]
@@ -231,6 +246,12 @@ fn states_after<'t>(
     states.map(|state| (state, node)).collect()
 }
 
+/// Returns `true` for a send to a channel that keeps its last value.
+fn sets_watch(trees: &Trees<'_>, node: Node<'_>) -> bool {
+    let mut operations = trees.operations_at(node).iter();
+    operations.any(|it| it.ty.ends_with("::watch::Sender") && matches!(it.name.as_str(), "send" | "send_replace"))
+}
+
 /// Returns the code in or below `call` that is useless in `state`.
 fn need_of<'t>(
     trees: &'t Trees<'_>,
@@ -239,12 +260,13 @@ fn need_of<'t>(
     stack: &CallStack<'t>,
 ) -> Option<Node<'t>> {
     if let Some((callee, inner)) = stack.enter(trees, call) {
-        let refusal = refusal(callee, &inner).filter(|(refused, _)| refused == state);
+        if let State::Flag(flag) = state
+            && let Some(test) = flag.refusal(trees, callee, &inner)
+        {
+            return Some(test);
+        }
         let mut calls = unconditional(callee).take_while(|node| !is_opener(*node));
-        return match (state, stack.budget.depth()) {
-            (State::Flag(..), 0) => refusal.map(|(_, test)| test),
-            _ => calls.find_map(|node| need_of(trees, node, state, &inner)),
-        };
+        return calls.find_map(|node| need_of(trees, node, state, &inner));
     }
 
     let operation = |id: NodeId| trees.operations_at(trees.node(id)).first();
@@ -259,61 +281,6 @@ fn need_of<'t>(
         State::Flag(..) => false,
     };
     (is_useless && !is_stop_signal(call)).then_some(call)
-}
-
-/// Returns the state in which the first test of a function makes it do nothing, and that test.
-fn refusal<'t>(function: Node<'t>, stack: &CallStack<'t>) -> Option<(State<'t>, Node<'t>)> {
-    let is_test = |node: &Node<'_>| match node.kind() {
-        NodeKind::Let => node.child(2).is_some(),
-        NodeKind::Match => node
-            .children()
-            .filter_map(|arm| arm.child(0))
-            .any(|pattern| pattern.name() == "None"),
-        kind => kind == NodeKind::If || node.does(Behaviour::RequiresValue),
-    };
-    let nodes = function.own_descendants();
-    let test = nodes.take_while(|node| !is_opener(*node)).find(is_test)?;
-    let (condition, branch) = (test.child(0)?, test.last_child()?);
-    let (flag, value) = tested_flag(condition)?;
-
-    let last = branch.last_child().into_iter().flat_map(Node::descendants);
-    let leaves = last.take(2).any(|node| node.kind() == NodeKind::Return);
-    let mut after = function
-        .own_descendants()
-        .filter(|node| test.precedes(*node));
-    let refused = match (test.kind(), leaves) {
-        (NodeKind::If, true) => value,
-        (NodeKind::If, false) => {
-            let is_all = test.child(2).is_none() && !after.any(|node| node.point().is_some());
-            is_all.then_some(!value)?
-        }
-        _ => false,
-    };
-    Some((
-        State::Flag(Object::of(flag, &stack.calls)?, refused),
-        condition,
-    ))
-}
-
-/// Returns the flag that a condition reads, and the value for which the condition holds.
-fn tested_flag(condition: Node<'_>) -> Option<(Node<'_>, bool)> {
-    match condition.kind() {
-        _ if condition.name() == "!" || condition.does(Behaviour::TestsNone) => {
-            tested_flag(condition.child(0)?).map(|(flag, on)| (flag, !on))
-        }
-        NodeKind::Matches => Some((condition.child(0)?, condition.child(1)?.name() == "Some")),
-        _ if condition.does(Behaviour::ReadsFlag) || condition.does(Behaviour::TestsSome) => {
-            tested_flag(condition.child(0)?)
-        }
-        NodeKind::Variable
-            if let Some(value) = condition
-                .definition()
-                .filter(|value| value.receiver().is_some()) =>
-        {
-            tested_flag(value)
-        }
-        _ => Some((condition, true)),
-    }
 }
 
 /// Returns `true` if `end` stops every receiver of the channel that `send` writes to.

@@ -6,7 +6,8 @@ mod key_order;
 use std::collections::BTreeSet;
 
 use interlock_lockgraph::Witness;
-use interlock_source::{LockClass, Name, Span};
+use interlock_source::internal::node_at;
+use interlock_source::{LockClass, Name, NodeKind, Span, Trees};
 
 use crate::findings::allow_comments::{holder_spans, is_allowed};
 use crate::findings::finding::{Finding, from_guard, keeper_clause, place};
@@ -230,6 +231,30 @@ fn needs_writer(cycle: &DeadlockCycle) -> bool {
 /// Builds the finding. It is `deny` only if one of its cycles needs few threads, and if those are
 /// seen to run at once or the user has set the level.
 pub(crate) fn with_level(context: &LintContext<'_>, cycles: Vec<DeadlockCycle>) -> Finding {
+    let trees = context.workspace.trees();
+    let needs_join = |link: &Link| {
+        let mut places = std::iter::once(&link.witness).chain(&link.others);
+        places.all(|witness| is_backwards_in_join(&trees, witness))
+    };
+    match cycles.iter().all(|cycle| cycle.links.iter().any(needs_join)) {
+        true => capped(context, cycles).new_in_0_4(),
+        false => capped(context, cycles),
+    }
+}
+
+/// Returns `true` if a later branch of a `join!` holds its lock while an earlier one waits.
+fn is_backwards_in_join(trees: &Trees<'_>, witness: &Witness) -> bool {
+    let held = &witness.held;
+    let first = held.chain.first().map_or(held.acquisition.span, |call| call.span);
+    let second = witness.acquired.begins_at();
+    let join = |span| {
+        let mut around = node_at(trees, &witness.item, span)?.enclosing();
+        around.find(|outer| outer.kind() == NodeKind::Macro)
+    };
+    second < first && join(first).is_some_and(|it| Some(it) == join(second))
+}
+
+fn capped(context: &LintContext<'_>, cycles: Vec<DeadlockCycle>) -> Finding {
     let small = || cycles.iter().filter(|cycle| cycle.n_parties <= MAX_PARTIES);
     let (is_small, is_seen) = (small().next().is_some(), small().any(|cycle| cycle.is_seen));
     let found = with_likeliest_party(context, cycles);

@@ -1,57 +1,74 @@
 //! `restart-before-join`: a task is replaced, or its data is reset, while it may still run.
 
+mod hand_off;
+
 use interlock_source::internal::{
     NodeFacts, Object, creations, derivation, inputs, is_store, original, stores,
 };
-use interlock_source::{Node, NodeKind, Operation, Primitive, Trees};
+use interlock_source::{BodyId, Node, NodeKind, Operation, PointKind, Primitive, Trees};
 
+use self::hand_off::hand_off;
 use crate::findings::finding::{Finding, place_of};
 use crate::queries::branches::{controls, neighbours};
-use crate::queries::calls::{call_chains, calls_of, gaps, owner_and_name};
+use crate::queries::calls::{call_chains, calls_of, gaps, operations_of, owner_and_name, run_by};
 use crate::queries::looping_tasks::{LoopingTask, looping_tasks};
 use crate::queries::polled::reach;
+use crate::queries::stop_signals::{is_read, is_request};
 use crate::queries::words::{REPEAT_WORDS, has_word, is_stop_name, users_name};
 use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
 declare_lint! {
     /// ## What it finds
-    /// A looping task is aborted or asked to stop, and is started again without a join. It holds a
-    /// port or file, cleans up after its loop, or has its data cleared. Also a stored handle or
+    /// A task is aborted or asked to stop, and is started again without a join. At its end, or in the
+    /// `Drop` of a value that it owns, it changes shared state that its successor uses at its start.
+    ///
+    /// If you set a level for the lint, it also reports a looping task that is replaced while it holds
+    /// a port or file, writes anything after its loop, or has its data cleared, and a stored handle or
     /// token that is overwritten.
     ///
     /// ## Why it matters
-    /// A stop only asks. The old task still writes, holds its port, or cleans up after its
-    /// successor has begun.
+    /// A stop only asks. The new task may find the old one's mark and quit, or have its own mark
+    /// removed by the old one's clean-up.
     ///
     /// ## Fires
     /// ```rust,fires
-    /// fn start() -> tokio::task::JoinHandle<()> {
+    /// use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+    /// use tokio::{sync::oneshot, task::JoinHandle};
+    /// static IS_WATCHED: AtomicBool = AtomicBool::new(false);
+    /// fn watch(quit: oneshot::Receiver<()>) -> JoinHandle<()> {
     ///     tokio::spawn(async {
     ///   //^^^ this task is started while its predecessor may still run
-    ///         let _port = std::net::TcpListener::bind("[::]:80");
-    ///         loop { tokio::task::yield_now().await }
+    ///         if IS_WATCHED.swap(true, SeqCst) { return; }
+    ///         let _ = quit.await;
+    ///         IS_WATCHED.store(false, SeqCst);
     ///     })
     /// }
-    /// async fn run() {
-    ///     let task = start();
-    ///     task.abort();
-    ///     start().abort();
+    /// pub async fn run(next: oneshot::Receiver<()>) {
+    ///     let (quit, told) = oneshot::channel();
+    ///     let old = watch(told);
+    ///     let _ = quit.send(());
+    ///     let _ = tokio::join!(watch(next), old);
     /// }
     /// ```
     ///
     /// ## Silent
     /// ```rust,silent
-    /// fn start() -> tokio::task::JoinHandle<()> {
+    /// use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+    /// use tokio::{sync::oneshot, task::JoinHandle};
+    /// static IS_WATCHED: AtomicBool = AtomicBool::new(false);
+    /// fn watch(quit: oneshot::Receiver<()>) -> JoinHandle<()> {
     ///     tokio::spawn(async {
-    ///         let _port = std::net::TcpListener::bind("[::]:80");
-    ///         loop { tokio::task::yield_now().await }
+    ///         if IS_WATCHED.swap(true, SeqCst) { return; }
+    ///         let _ = quit.await;
+    ///         IS_WATCHED.store(false, SeqCst);
     ///     })
     /// }
-    /// async fn run() {
-    ///     let task = start();
-    ///     task.abort();
-    ///     let _ = task.await;
-    ///     start().abort();
+    /// pub async fn run(next: oneshot::Receiver<()>) {
+    ///     let (quit, told) = oneshot::channel();
+    ///     let old = watch(told);
+    ///     let _ = quit.send(());
+    ///     let _ = old.await;
+    ///     let _ = watch(next).await;
     /// }
     /// ```
     ///
@@ -60,18 +77,80 @@ declare_lint! {
     /// workspace repeats it, or in a function named like `reload`.
     pub(crate) static LINT = {
         id: "restart-before-join",
-        level: Level::Allow,
+        level: Level::Warn,
         summary: "a task is replaced before it has ended",
         subject: Subject::Tasks,
     }
 }
 
+const EARLY: &str = "this task is started while its predecessor may still run";
+const NOT_JOINED: &str = "the task is told to stop here, and is not joined";
+const JOIN: &str = "await or join the task's handle after stopping it";
+
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
-    for task in looping_tasks(context, &trees) {
+    let mut reported = Vec::new();
+    for (body, point) in context.production_points() {
+        if let PointKind::Spawn(facts) = &point.kind
+            && let Some((spawn, work)) = trees.at(body.id, point).zip(facts.body)
+            && let Some(finding) = overtaken(&trees, spawn, work)
+        {
+            findings.push(finding.new_in_0_4());
+            reported.push(spawn);
+        }
+    }
+
+    if !context.config.levels.contains_key(LINT.id) {
+        return;
+    }
+    let tasks = looping_tasks(context, &trees).into_iter();
+    for task in tasks.filter(|task| !reported.contains(&task.spawn)) {
         let early = task.stops().find_map(|stop| unjoined(&trees, &task, stop));
         findings.extend(early.or_else(|| overwritten(&trees, &task)));
     }
+}
+
+/// Reports a restart without a join, if the old task's clean-up changes state that the new one needs.
+fn overtaken<'t>(trees: &'t Trees<'_>, spawn: Node<'t>, work: BodyId) -> Option<Finding> {
+    let bodies = run_by(trees.workspace(), work);
+    let reads = operations_of(trees, &bodies).into_iter().filter(|it| is_read(it));
+    let mut stops = Vec::from_iter(reads.flat_map(|read| trees.related(read)));
+    stops.sort_by_key(|stop| stop.node);
+    stops.dedup_by_key(|stop| stop.node);
+    stops.retain(|stop| !bodies.contains(&stop.body) && is_signal(trees, stop));
+    let on_handle = trees.operations_on(&trees.origins(spawn)).into_iter();
+    stops.extend(on_handle.filter(|it| it.name.starts_with("abort")));
+
+    let given = spawn.spawned().filter(|code| code.kind() != NodeKind::Path);
+    let code = given.or_else(|| trees.of(work))?;
+    stops.into_iter().find_map(|stop| {
+        let stopped = trees.node(stop.node);
+        let mut gaps = gaps(trees, stopped, spawn).into_iter();
+        let gap = gaps.find(|gap| !gap.has_wait(trees))?;
+        let found = hand_off(trees, (spawn, code), stop, &gap)?;
+        let finding = Finding::new(&LINT, Certainty::Derived, place_of(spawn), EARLY)
+            .because(place_of(stopped), NOT_JOINED)
+            .because(
+                place_of(found.clean_up),
+                "the predecessor may not have made this change yet",
+            )
+            .because(
+                place_of(found.start_up),
+                "the new task's start depends on the same state here",
+            );
+        Some(match found.is_stop_guessed {
+            true => finding.of_signal(trees, stop).with_help(JOIN),
+            false => finding.with_help(JOIN),
+        })
+    })
+}
+
+/// Returns `true` for a request to stop, and for any signal that carries no data.
+fn is_signal(trees: &Trees<'_>, operation: &Operation) -> bool {
+    let is_empty = |it: Node<'_>| it.kind() == NodeKind::Tuple && it.child(0).is_none();
+    is_request(trees, operation)
+        || matches!(operation.name.as_str(), "notify_one" | "notify_waiters")
+        || operation.primitive == Primitive::Sender && trees.node(operation.node).args().any(is_empty)
 }
 
 /// Reports a restart that follows `stop` without a join, if the old task can still do harm.
@@ -106,7 +185,6 @@ fn unjoined<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>, stop: &Operation) 
                 && !task.main_loop.contains(*node)
         });
 
-    let early = "this task is started while its predecessor may still run";
     let (at, message, other, harm) = match (reset, resource) {
         (Some((clear, write)), _) => (
             clear,
@@ -116,7 +194,7 @@ fn unjoined<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>, stop: &Operation) 
         ),
         (_, Some(resource)) => (
             task.spawn,
-            early,
+            EARLY,
             resource,
             "the predecessor keeps this open until it ends",
         ),
@@ -128,7 +206,7 @@ fn unjoined<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>, stop: &Operation) 
                 .find(|write| task.main_loop.precedes(write.outermost()))?;
             (
                 task.spawn,
-                early,
+                EARLY,
                 late.node,
                 "the predecessor may still write here",
             )
@@ -137,15 +215,14 @@ fn unjoined<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>, stop: &Operation) 
     let finding = Finding::new(&LINT, Certainty::Derived, place_of(at), message)
         .because(
             place_of(stopped),
-            "the task is told to stop here, and is not joined",
-        )
+NOT_JOINED,        )
         .because(place_of(other), harm)
         .by_name(
             resource.filter(|call| *call == other).and_then(users_name),
             "opens a port or file",
         )
         .of_signal(trees, stop);
-    Some(finding.with_help("await or join the task's handle after stopping it"))
+    Some(finding.with_help(JOIN))
 }
 
 fn is_shared_write(node: Node<'_>) -> bool {

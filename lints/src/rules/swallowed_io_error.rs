@@ -1,15 +1,19 @@
 //! `swallowed-io-error`: a write fails, and neither the caller nor a log hears of it.
 
+mod final_uses;
+mod flags;
+
 use std::collections::BTreeSet;
 
 use interlock_source::internal::{CallBudget, NodeFacts, Object};
-use interlock_source::{Body, Node, NodeId, NodeKind, Point, PointKind, Trees};
+use interlock_source::{Body, Call, Dispatch, Node, NodeId, NodeKind, Point, PointKind, Trees};
 
+use self::final_uses::{FinalUse, final_use, is_expiry, is_unrelated};
 use crate::findings::finding::{Finding, place_of};
 use crate::queries::calls::owner_and_name;
 use crate::queries::io_calls::{IoTarget, io_target};
 use crate::queries::words::{
-    ACK_VERBS, DIRTY_WORDS, SHUTS_DOWN, STORING_VERBS, UNRELATED_ERRORS, has_verb, has_word,
+    ACK_VERBS, DIRTY_WORDS, FLUSHING_VERBS, SHUTS_DOWN, STORING_VERBS, has_verb, has_word,
     is_closing_name, named, users_name,
 };
 use crate::{Certainty, Level, LintContext, Subject, declare_lint};
@@ -18,7 +22,8 @@ declare_lint! {
     /// ## What it finds
     /// - The error of a file's write, flush, sync or rename is dropped, directly or from a helper,
     ///   and success is reported, the data is forgotten, or a destructor or background loop hides it.
-    /// - Such an error is replaced by an unrelated one, such as a timeout.
+    /// - Such an error is replaced by an unrelated one, such as a timeout, also by way of a `bool` or an `Option`.
+    ///   This holds too for a function of the workspace that is named like `flush`, and returns a `Result`.
     ///
     /// ## Why it matters
     /// The caller believes that its data is stored, even on a full disk.
@@ -76,28 +81,35 @@ impl Loss {
     }
 }
 
-/// The end of an error.
-enum FinalUse<'t> {
-    /// The error is dropped by this code.
-    Dropped(Node<'t>),
-    /// The error is dropped, and only this test of the result remains.
-    Tested(Node<'t>),
-    /// The error is replaced by this outcome.
-    Replaced(Node<'t>),
-    /// The function returns the error.
-    Returned,
-    Handled,
-}
-
 pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let trees = context.workspace.trees();
     let mut seen = BTreeSet::new();
-    for (body, point) in context.production_points() {
-        if let Some(write) = file_write(&trees, body, point) {
-            let budget = CallBudget::new(context.workspace, "errors", write.span());
-            follow(&trees, (write, write), &budget, &mut seen, findings);
-        }
+    let points = || context.production_points();
+    let of_files = points().filter_map(|(body, point)| file_write(&trees, body, point));
+    for write in of_files.chain(points().filter_map(|(body, point)| own_flush(&trees, body, point))) {
+        let budget = CallBudget::new(context.workspace, "errors", write.span());
+        follow(&trees, (write, write), &budget, &mut seen, findings);
     }
+}
+
+/// Returns the call at a point if it is to a function that may fail to store data, judging by its name and type.
+fn own_flush<'t>(trees: &'t Trees<'_>, body: &Body, point: &Point) -> Option<Node<'t>> {
+    let PointKind::Call(call) = &point.kind else {
+        return None;
+    };
+    let flushes = has_verb(&call.name, FLUSHING_VERBS);
+    if !flushes && !has_verb(&call.name, STORING_VERBS) || !is_own(call) {
+        return None;
+    }
+    let call = trees.at(body.id, point)?;
+    let awaited = call.parent().filter(|it| it.kind() == NodeKind::Await);
+    let result = awaited.unwrap_or(call);
+    (result.is_io_result() || flushes && result.ty().name() == "Result").then_some(call)
+}
+
+/// Returns `true` for a call of the workspace's code, which may be a trait without an implementation.
+fn is_own(call: &Call) -> bool {
+    matches!(call.dispatch, Dispatch::Direct | Dispatch::Trait)
 }
 
 /// Returns the call at a point if it writes to a file.
@@ -168,7 +180,14 @@ fn follow<'t>(
     }
 
     let name = call.name();
-    let (message, end) = match final_use(call) {
+    let end = match final_use(call) {
+        FinalUse::Tested(flag) if let Some(outcome) = flag.outcome(trees, budget) => {
+            FinalUse::Replaced(outcome)
+        }
+        end => end,
+    };
+    let is_seen_write = write.point().is_some_and(|point| file_write(trees, write.body(), point).is_some());
+    let (message, end) = match end {
         FinalUse::Returned if let Some(budget) = budget.enter(call.body().id) => {
             let calls = trees.workspace().calls_of(call.body().id);
             let calls = calls.filter(|(body, _)| !trees.workspace().is_non_production(body));
@@ -178,6 +197,7 @@ fn follow<'t>(
             return;
         }
         FinalUse::Returned | FinalUse::Handled => return,
+        FinalUse::Dropped(_) | FinalUse::Tested(_) if !is_seen_write => return,
         FinalUse::Dropped(by) => match success_after(by) {
             Some(end) => (
                 format!("the error of `{name}` is dropped, and success is reported"),
@@ -188,9 +208,9 @@ fn follow<'t>(
                 silent_loss(trees, (write, call), by),
             ),
         },
-        FinalUse::Tested(test) => (
+        FinalUse::Tested(flag) => (
             format!("the error of `{name}` cannot be told from a timeout"),
-            timed_wait(test).map(|end| (end, Loss::Timeout)),
+            timed_wait(flag.value).map(|end| (end, Loss::Timeout)),
         ),
         FinalUse::Replaced(outcome) => (
             format!("the error of `{name}` is reported as `{}`", outcome.name()),
@@ -202,7 +222,7 @@ fn follow<'t>(
         && write.name() != "write"
         && io_target(trees.workspace(), write) == IoTarget::File;
     let is_storing = call == write || has_verb(name, STORING_VERBS) || writes_stream;
-    let end = end.filter(|_| is_storing);
+    let end = end.filter(|(end, _)| is_storing || is_expiry(*end));
     findings.extend(end.map(|(end, loss)| {
         Finding::new(&LINT, Certainty::Derived, place_of(call), message)
             .with_subject(name)
@@ -219,8 +239,7 @@ fn follow<'t>(
                 "marks unsaved data",
             )
             .by_name(
-                Some(end.name())
-                    .filter(|name| UNRELATED_ERRORS.iter().any(|word| name.contains(word))),
+                is_unrelated(end).then(|| end.name()),
                 "has another cause",
             )
             .acknowledged_by(end)
@@ -291,141 +310,10 @@ fn is_clean_up(call: Node<'_>) -> bool {
     })
 }
 
-/// Returns the end of the error in the `Result` that `value` yields.
-fn final_use(value: Node<'_>) -> FinalUse<'_> {
-    let Some(parent) = value.parent() else {
-        return FinalUse::Handled;
-    };
-    match (parent.kind(), parent.name()) {
-        (NodeKind::If | NodeKind::Match, _) if parent.child(0) != Some(value) => final_use(parent),
-        (NodeKind::Await | NodeKind::Block | NodeKind::Arm, _)
-        | (_, "map" | "and_then" | "context" | "with_context") => final_use(parent),
-        (
-            NodeKind::Try
-            | NodeKind::Return
-            | NodeKind::Function
-            | NodeKind::Closure
-            | NodeKind::Async,
-            _,
-        ) => FinalUse::Returned,
-        (NodeKind::Statement, _) | (_, "drop") => FinalUse::Dropped(parent),
-        (_, "ok" | "is_ok" | "is_err" | "unwrap_or" | "unwrap_or_default") => {
-            match final_use(parent) {
-                FinalUse::Returned => FinalUse::Tested(parent),
-                final_use => final_use,
-            }
-        }
-        (_, "map_err") => match parent.last_child().and_then(replacement) {
-            Some(outcome) => FinalUse::Replaced(outcome),
-            None if parent.last_child().is_some_and(has_macro) => FinalUse::Handled,
-            None => final_use(parent),
-        },
-        (NodeKind::Let, _) => match parent.child(1).map(|pattern| (pattern.kind(), pattern)) {
-            Some((NodeKind::Wildcard, _)) => FinalUse::Dropped(parent),
-            Some((NodeKind::Binding, variable)) if variable.uses().next().is_none() => {
-                FinalUse::Dropped(parent)
-            }
-            _ => FinalUse::Handled,
-        },
-        (NodeKind::Matches, _) => final_use_in_test(parent).unwrap_or(FinalUse::Handled),
-        (NodeKind::Match, _) => {
-            let is_error =
-                |arm: &Node<'_>| arm.child(0).is_some_and(|pattern| pattern.name() != "Ok");
-            let last = parent.children().skip(1).filter(is_error).last();
-            last.map_or(FinalUse::Handled, |arm| final_use_in_branch(arm, arm))
-        }
-        _ => FinalUse::Handled,
-    }
-}
-
-/// Returns the end of an error in an `if let`.
-fn final_use_in_test(test: Node<'_>) -> Option<FinalUse<'_>> {
-    let choice = test
-        .parent()
-        .filter(|parent| parent.kind() == NodeKind::If)?;
-    match (test.child(1)?.name(), choice.child(2)) {
-        ("Err", _) => Some(final_use_in_branch(test, choice.child(1)?)),
-        (_, Some(otherwise)) => Some(final_use_in_branch(otherwise, otherwise)),
-        // Code that binds the value is after that value, and does without it on an error.
-        (_, None) => (test.child(1)?.child(0)?.kind() != NodeKind::Binding)
-            .then_some(FinalUse::Dropped(choice)),
-    }
-}
-
-/// Returns the end of the error that a pattern in `head` binds, and that `branch` handles.
-fn final_use_in_branch<'t>(head: Node<'t>, branch: Node<'t>) -> FinalUse<'t> {
-    let mut uses = head
-        .descendants()
-        .filter(|node| node.kind() == NodeKind::Binding)
-        .flat_map(Node::uses);
-    if uses.any(|error| !is_ignored(error)) || has_macro(branch) {
-        return FinalUse::Handled;
-    }
-    if let Some(outcome) = unrelated_outcome(branch) {
-        return FinalUse::Replaced(outcome);
-    }
-
-    // A branch that does other work may retry, fall back or report the failure in its own way.
-    let is_inert = |node: Node<'_>| match node.kind() {
-        NodeKind::Call | NodeKind::MethodCall => matches!(node.name(), "Ok" | "kind" | "push"),
-        NodeKind::Assign | NodeKind::Update | NodeKind::Continue | NodeKind::Break => false,
-        _ => node.name() != "false",
-    };
-    let is_conditional = |node: Node<'_>| {
-        let mut around = node.enclosing().take_while(|outer| *outer != branch);
-        around.any(|outer| outer.kind() == NodeKind::If)
-    };
-    let mut always = branch
-        .descendants()
-        .skip(1)
-        .filter(|node| !is_conditional(*node));
-    if always.all(is_inert) {
-        FinalUse::Dropped(branch)
-    } else {
-        FinalUse::Handled
-    }
-}
-
-/// Returns `true` if a use of an error only asks for its kind, or adds it to a list that is only
-/// counted.
-fn is_ignored(error: Node<'_>) -> bool {
-    let is_counted = |list: Node<'_>| {
-        let mut calls = list.uses().filter_map(Node::parent);
-        calls.all(|call| matches!(call.name(), "push" | "len" | "is_empty"))
-    };
-    error.parent().is_some_and(|call| match call.name() {
-        "push" => call
-            .receiver()
-            .and_then(Node::binding)
-            .is_some_and(is_counted),
-        name => name == "kind",
-    })
-}
-
-/// Returns `true` if the code calls a macro, which may log an error that it names in a string.
-fn has_macro(code: Node<'_>) -> bool {
-    let mut nodes = code.descendants();
-    nodes.any(|node| matches!(node.kind(), NodeKind::Macro | NodeKind::Other))
-}
-
-/// Returns the unrelated outcome of a closure that ignores its argument.
-fn replacement(closure: Node<'_>) -> Option<Node<'_>> {
-    let ignores = closure.child(0)?.uses().next().is_none();
-    unrelated_outcome(closure).filter(|_| ignores && !has_macro(closure))
-}
-
-fn unrelated_outcome(code: Node<'_>) -> Option<Node<'_>> {
-    let mut nodes = code.last_child()?.descendants();
-    nodes.find(|node| {
-        UNRELATED_ERRORS
-            .iter()
-            .any(|word| node.name().contains(word))
-    })
-}
-
 /// Returns a wait with a timeout in the function that returns `test`.
 fn timed_wait(test: Node<'_>) -> Option<Node<'_>> {
-    let mut nodes = test.scope().own_descendants();
+    let is_returned = test.receiver().is_some() && matches!(final_use(test), FinalUse::Returned);
+    let mut nodes = test.scope().own_descendants().filter(|_| is_returned);
     nodes.find(|node| node.point().is_some() && node.name().contains("timeout"))
 }
 

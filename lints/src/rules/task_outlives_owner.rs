@@ -466,7 +466,9 @@ fn skipped(trees: &Trees<'_>, task: &LoopingTask<'_>) -> Option<Finding> {
     let aborts = task.aborts().filter(|abort| abort.body == spawner.id);
     let aborts: Vec<Node<'_>> = aborts.map(|abort| trees.node(abort.node)).collect();
     let last = *aborts.last()?;
-    if owner_and_name(spawner).1 == "main" || !task.fields(trees).is_empty() {
+    // A set aborts its tasks when it is dropped.
+    let is_in_set = task.aborts().any(|abort| abort.ty.ends_with("::JoinSet"));
+    if is_in_set || owner_and_name(spawner).1 == "main" || !task.fields(trees).is_empty() {
         return None;
     }
 

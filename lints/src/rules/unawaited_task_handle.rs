@@ -6,7 +6,6 @@ mod dispositions;
 mod fields;
 mod holders;
 mod implicit_waits;
-mod objects;
 mod outcomes;
 mod overwrites;
 mod ownership;
@@ -91,8 +90,10 @@ declare_lint! {
     /// An overwrite is accepted under a key that no caller chooses, in a method that consumes its
     /// object and alone assigns the field, and after a test that may prevent it: one of the field,
     /// of a method's result, or of another field that nearby code changes. So is an insertion
-    /// into a local map. A key that is a parameter is assumed to repeat. A struct that has a handle
-    /// is reported when a new one overwrites it, but not when it is only removed or dropped.
+    /// into a local map. A key that is a parameter is assumed to repeat.
+    ///
+    /// A struct is followed like its handle, unless it has a `Drop` or is put into an `Arc`. Once it is
+    /// stored, a join of one of its handles counts for all.
     ///
     /// Code that joins some handles of a collection counts as joining all if it does so in a
     /// closure, with several `pop`s, or in a field. A collection that a loop fills, or that goes to

@@ -162,3 +162,32 @@ async fn swap(pool: &Pool) {
 }",
     );
 }
+
+#[test]
+fn a_refusal_is_found_in_callees_and_getters() {
+    check(
+        r"
+#[derive(Clone, Copy, PartialEq)] enum Phase { Up, Paused, Down }
+struct Node { phase: std::sync::Mutex<Phase>, closed: AtomicBool, watched: tokio::sync::watch::Sender<Phase> }
+impl Node {
+    fn set(&self, phase: Phase) { *self.phase.lock().unwrap() = phase; }
+    fn stop(&self) { self.set(Phase::Down); }
+    fn mark_closed(&self) { self.closed.store(true, SeqCst); }
+    fn halt(&self) { self.watched.send_replace(Phase::Down); }
+    fn stop_briefly(&self) { self.set(Phase::Down); self.set(Phase::Up); }
+    fn is_closed(&self) -> bool { self.closed.load(SeqCst) }
+    fn alarm(&self, is_muted: bool) { if is_muted || self.is_closed() { return; } work() }
+    fn on_full(&self) { work(); self.alarm(false); }
+    fn resign(&self) { if *self.phase.lock().unwrap() != Phase::Up { return; } work() }
+    fn wake(&self) { if matches!(*self.phase.lock().unwrap(), Phase::Paused) { return; } work() }
+    fn page(&self) { if let Phase::Up = *self.watched.borrow() { work() } }
+    fn a(&self) { self.mark_closed(); self.on_full(); } //~ warn `on_full`
+    fn b(&self) { self.on_full(); self.mark_closed(); }
+    fn c(&self) { self.stop(); self.resign(); } //~ warn `resign`
+    fn d(&self) { self.stop(); self.wake(); }
+    fn e(&self) { self.stop_briefly(); self.resign(); }
+    fn f(&self) { self.halt(); self.page(); } //~ warn `page`
+}
+",
+    );
+}

@@ -34,6 +34,7 @@ mod handler_after_shutdown;
 mod harmful_handles;
 mod hidden_calls;
 mod holders;
+mod indirect_guards;
 mod levels;
 mod lock_arguments;
 mod lock_libraries;

@@ -305,3 +305,68 @@ impl Crew {
 fn run(crew: &Crew) { crew.start(); crew.start(); }",
     );
 }
+
+/// Checks at the default level a task that runs `task`, and that `restart` replaces.
+#[track_caller]
+fn check_hand_off(task: &str, restart: &str, mark: &str) {
+    let text = format!(
+        "use std::sync::{{Arc, Mutex, atomic::{{AtomicBool, AtomicU8, Ordering::SeqCst}}}};
+use tokio::{{sync::Notify, task::JoinHandle}};
+async fn step() {{}}
+struct State {{ owner: u8, n_rows: u8 }}
+struct Feed {{ is_busy: AtomicBool, n_tasks: AtomicU8, state: Mutex<State>, names: dashmap::DashSet<u8>, bell: Notify }}
+struct Busy(Arc<Feed>);
+impl Drop for Busy {{ fn drop(&mut self) {{ self.0.is_busy.store(false, SeqCst); }} }}
+async fn watch(feed: Arc<Feed>, id: u8) {{ {task} }}
+fn start(feed: &Arc<Feed>) -> JoinHandle<()> {{ tokio::spawn(watch(feed.clone(), 1)) }} {mark}
+pub async fn run(feed: Arc<Feed>) {{ let old = start(&feed); {restart} start(&feed); }}"
+    );
+    crate::marked::check_at("restart-before-join", None, &text);
+}
+
+const CLAIM: &str = "if feed.is_busy.swap(true, SeqCst) { return; }";
+const RELEASE: &str = "feed.is_busy.store(false, SeqCst);";
+const WAIT: &str = "feed.bell.notified().await;";
+const RING: &str = "feed.bell.notify_one();";
+
+#[test]
+fn a_successor_meets_its_predecessor_wherever_that_cleans_up() {
+    for task in [
+        format!("{CLAIM} {WAIT} {RELEASE}"),
+        format!(
+            "{CLAIM} loop {{ tokio::select! {{ _ = feed.bell.notified() => break, _ = step() => {{}} }} }} {RELEASE}"
+        ),
+        format!(
+            "{CLAIM} loop {{ tokio::select! {{ _ = feed.bell.notified() => {{ {RELEASE} return }} _ = step() => {{}} }} }}"
+        ),
+        format!("{CLAIM} let _busy = Busy(feed.clone()); {WAIT}"),
+        format!(
+            "feed.state.lock().unwrap().owner = id; {WAIT} feed.state.lock().unwrap().owner = 0;"
+        ),
+        format!("if !feed.names.insert(id) {{ return; }} {WAIT} feed.names.remove(&id);"),
+    ] {
+        for stop in [RING, "old.abort();"] {
+            check_hand_off(&task, stop, "//~ warn may not have made this change yet");
+            check_hand_off(&task, &format!("{stop} let _ = old.await;"), "");
+        }
+    }
+}
+
+#[test]
+fn a_clean_up_that_the_successor_does_not_need_is_no_bug() {
+    let state = "feed.state.lock().unwrap()";
+    for task in [
+        format!("{WAIT} {RELEASE}"),
+        format!("feed.n_tasks.fetch_add(1, SeqCst); {WAIT} feed.n_tasks.fetch_sub(1, SeqCst);"),
+        format!("{state}.owner = id; {WAIT} {state}.n_rows = 0;"),
+        format!(
+            "{state}.owner = id; {WAIT} let mut state = {state}; if state.owner == id {{ state.owner = 0; }}"
+        ),
+        // The signal is a call to work.
+        format!("{CLAIM} while more() {{ {WAIT} }} {RELEASE}"),
+    ] {
+        check_hand_off(&task, RING, "");
+    }
+    let task = format!("{CLAIM} {WAIT} {RELEASE}");
+    check_hand_off(&task, &format!("old.abort(); {RELEASE}"), "");
+}

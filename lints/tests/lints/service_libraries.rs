@@ -166,8 +166,12 @@ fn a_cache_holds_its_lock_for_a_predicate_but_not_for_an_initialiser() {
 
 #[test]
 fn spans_connections_and_pins_are_not_guards() {
+    check(
+        "tracing::Span",
+        "let a = x.enter(); let b = x.enter();",
+        &[],
+    );
     for (ty, call) in [
-        ("tracing::Span", "x.enter()"),
         ("r2d2::Pool<Manager>", "x.get().unwrap()"),
         ("sqlx::PgPool", "x.acquire().await.unwrap()"),
         ("papaya::HashMap<u8, u8>", "x.pin_owned()"),

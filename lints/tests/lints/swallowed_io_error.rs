@@ -198,3 +198,36 @@ fn markers_buffers_and_synced_files_lose_nothing() {
         }",
     );
 }
+
+#[test]
+fn an_error_becomes_a_flag_and_then_another_error() {
+    check(
+        r#"
+enum Error { Timeout, Disk }
+struct Log;
+impl Log { fn flush(&self) -> io::Result<()> { Err(ErrorKind::Other.into()) } }
+fn ready(f: &File, is_early: bool) -> bool { is_early && f.sync_all().is_ok() } //~ warn `Timeout`
+fn a(f: &File) -> Result<(), Error> { if !ready(f, true) { return Err(Error::Timeout); } Ok(()) }
+fn b(log: &Log) -> Result<(), Error> { if log.flush().is_err() { return Err(Error::Timeout); } Ok(()) } //~ warn
+fn c(log: &Log) -> Result<(), Error> { if log.flush().is_err() { return Err(Error::Disk); } Ok(()) }
+fn d(log: &Log) -> Result<(), Error> { if log.flush().is_ok() { return Err(Error::Timeout); } Ok(()) }
+fn e(log: &Log) -> Result<(), Error> { let done = log.flush().is_ok(); if done { return Ok(()); } Err(Error::Timeout) } //~ warn
+fn f(log: &Log) -> Result<(), Error> { log.flush().ok().ok_or(Error::Timeout) } //~ warn
+fn logged(log: &Log) -> bool { if let Err(e) = log.flush() { eprintln!("{e}"); return false; } true } //~ warn
+fn g(log: &Log) -> Result<(), Error> { match logged(log) { true => Ok(()), false => Err(Error::Timeout) } }
+"#,
+    );
+}
+
+#[test]
+fn an_error_shares_the_arm_of_a_timeout() {
+    check(
+        r"
+use tokio::{fs::File as Async, time::timeout};
+enum Error { Timeout, Disk }
+async fn a(f: &Async) -> Result<(), Error> { match timeout(limit(), f.sync_all()).await { Ok(Ok(())) => Ok(()), _ => Err(Error::Timeout) } } //~ warn
+async fn b(f: &Async) -> Result<(), Error> { match timeout(limit(), f.sync_all()).await { Ok(Ok(())) => Ok(()), Ok(_) => Err(Error::Disk), _ => Err(Error::Timeout) } }
+async fn c(f: &Async) -> Result<(), Error> { timeout(limit(), f.sync_all()).await.map_err(|_| Error::Timeout)?.map_err(|_| Error::Disk) }
+",
+    );
+}

@@ -593,3 +593,41 @@ pub async fn f() {
         ("work()));", "work())).await.unwrap();"),
     );
 }
+
+#[test]
+fn a_handle_is_followed_inside_its_owner() {
+    let text = |replace: &str, mark: &str| {
+        let text = format!(
+            "use tokio::{{sync::oneshot, task::JoinHandle}};
+struct Monitor {{ quit: oneshot::Sender<()>, task: JoinHandle<()> }}
+struct Entry {{ monitor: Monitor }}
+pub struct Stream {{ one: Option<Monitor>, all: std::collections::HashMap<u8, Entry> }}
+fn start() -> Monitor {{ Monitor {{ quit: oneshot::channel().0, task: tokio::spawn(async {{}}) }} }}
+impl Stream {{
+    pub fn new() -> Stream {{ Stream {{ one: Some(start()), all: [(0, Entry {{ monitor: start() }})].into() }} }}
+    pub async fn close(&mut self) {{
+        if let Some(old) = self.one.take() {{ let _ = old.task.await; }}
+        for (_, old) in self.all.drain() {{ let _ = old.monitor.task.await; }}
+    }}
+    pub async fn replace(&mut self) {{ {replace} }} {mark}
+}}"
+        );
+        crate::marked::check("unawaited-task-handle", &text);
+    };
+    for (taken, used, joined) in [
+        ("old) = self.one.take()", "old.quit", "old.task"),
+        ("Monitor { quit, task }) = self.one.take()", "quit", "task"),
+        (
+            "old) = self.all.remove(&0)",
+            "old.monitor.quit",
+            "old.monitor.task",
+        ),
+    ] {
+        let replace =
+            |rest: &str| format!("if let Some({taken} {{ let _ = {used}.send(()); {rest} }}");
+        text(&replace(""), "//~ warn");
+        text(&replace(&format!("let _ = {joined}.await;")), "");
+    }
+    text("self.one.take();", "//~ warn discarded");
+    text("drop(self.one.take());", "");
+}

@@ -110,6 +110,7 @@ fn reentrant() -> Finding {
         features: Vec::new(),
         implies_deadlock: true,
         cap_reason: None,
+        since: None,
         coverage_note: None,
     }
 }
@@ -130,6 +131,7 @@ fn held_over_io() -> Finding {
         features: Vec::new(),
         implies_deadlock: false,
         cap_reason: None,
+        since: None,
         coverage_note: None,
     }
 }

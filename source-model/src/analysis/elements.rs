@@ -2,11 +2,13 @@
 //! element.
 //!
 //! Two elements count as distinct if the function compares their keys with `==`, `!=` or `cmp`.
-//! Comparing the values from which the keys are built counts too.
+//! Comparing the values from which the keys are built counts too. `at` and `at + 1` are distinct without a check.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::analysis::typed::{Node, NodeKind};
+use crate::analysis::typed::facts::NodeFacts;
+use crate::analysis::typed::{Node, NodeKind, Trees};
+use crate::analysis::value_flow::parts::is_fixed;
 use crate::analysis::workspace::Workspace;
 use crate::base::locks::BodyId;
 use crate::base::span::Span;
@@ -19,18 +21,18 @@ pub struct KeyComparisons {
     pairs: BTreeSet<(Name, Name)>,
     /// The variables that each call's key is derived from.
     keys: BTreeMap<Span, BTreeSet<Name>>,
+    /// The calls whose key is a constant distance from a variable that never changes: its binding, and that distance.
+    offsets: BTreeMap<Span, (Span, i64)>,
 }
 
 impl Workspace {
     /// Reads the comparisons of `body` once, for repeated queries.
     #[must_use]
     pub fn key_comparisons(&self, body: BodyId) -> KeyComparisons {
-        let tree = self.tree(body);
-        let nodes = || {
-            tree.iter()
-                .filter_map(|tree| tree.code(body))
-                .flat_map(Node::descendants)
-        };
+        let trees = self.trees();
+        let nodes = || trees.of(body).into_iter().flat_map(Node::descendants);
+        let offsets = nodes()
+            .filter_map(|call| Some((call.span(), offset(&trees, key_of(call.receiver()?)?)?)));
         let pairs = BTreeSet::from_iter(nodes().filter_map(compared));
         let keys = nodes()
             .take_while(|_| !pairs.is_empty())
@@ -40,14 +42,21 @@ impl Workspace {
             });
         KeyComparisons {
             keys: keys.collect(),
+            offsets: offsets.collect(),
             pairs,
         }
     }
 }
 
 impl KeyComparisons {
-    /// Returns `true` if the body compares the keys of the receivers at `first` and `second`.
+    /// Returns `true` if the body compares the keys of the receivers at `first` and `second`, or if they always differ.
     pub fn compares(&mut self, first: Span, second: Span) -> bool {
+        if let Some((one, other)) = self.offsets.get(&first).zip(self.offsets.get(&second))
+            && one.0 == other.0
+            && one.1 != other.1
+        {
+            return true;
+        }
         let Some((one, other)) = self.keys.get(&first).zip(self.keys.get(&second)) else {
             return false;
         };
@@ -71,6 +80,28 @@ fn key_of(element: Node<'_>) -> Option<Node<'_>> {
             node.kind() == NodeKind::Index || node.is_method(&["get", "get_mut", "entry"])
         })?
         .child(1)
+}
+
+/// Returns the binding of `at` in `at`, `at + 1` or `at - 1`, and the number that is added.
+fn offset(trees: &Trees<'_>, key: Node<'_>) -> Option<(Span, i64)> {
+    if let Some(binding) = key.binding().filter(|binding| is_fixed(trees, *binding)) {
+        let is_copy = binding
+            .parent()
+            .is_some_and(|it| it.kind() == NodeKind::Let);
+        let defined = key
+            .definition()
+            .filter(|_| is_copy)
+            .and_then(|value| offset(trees, value));
+        return defined.or(Some((binding.span(), 0)));
+    }
+    let (left, right) = (key.child(0)?, key.child(1)?);
+    let (base, added) = match (key.operator()?, left.integer()) {
+        ("+", Some(added)) => (right, i64::from(added)),
+        ("+", None) => (left, i64::from(right.integer()?)),
+        ("-", None) => (left, -i64::from(right.integer()?)),
+        _ => return None,
+    };
+    offset(trees, base).map(|(binding, earlier)| (binding, earlier + added))
 }
 
 /// Returns the two different variables that a node tests for equality.

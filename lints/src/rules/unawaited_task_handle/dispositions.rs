@@ -66,6 +66,11 @@ impl Cause {
     pub(super) fn is_undecided(self) -> bool {
         self >= Cause::MaybeSkipped
     }
+
+    /// Returns `true` if the cause lies in the way of one value, and not in all the uses of a field.
+    pub(super) fn is_about_one_owner(self) -> bool {
+        (Cause::Aborted..=Cause::UnjoinedVariable).contains(&self) || self == Cause::Skipped
+    }
 }
 
 impl<'t> Disposition<'t> {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use interlock_source::internal::{
-    Behaviour, CallBudget, HandleEffect, LibraryCall, NodeFacts, may_go_on,
+    Behaviour, HandleEffect, LibraryCall, NodeFacts, may_go_on,
 };
 use interlock_source::{Node, NodeId, NodeKind, Trees};
 
@@ -19,13 +19,12 @@ use super::dispositions::{Cause, Disposition, Loss};
 use super::fields::{Field, FieldDisposition, FieldUses};
 use super::holders::{Holder, holder_of, place_behind};
 use super::implicit_waits::is_polled_to_the_end;
-use super::objects::is_shared;
 use super::paths::{Start, is_waited_for_again, lost_on_a_path, lost_with_the_rest};
 use super::patterns::{Position, receivers};
 use super::races::can_lose;
 use super::replacements::awaited_aborts;
 use crate::queries::calls::owner_and_name;
-use crate::queries::handle_moves::{Move, has_handle, has_type, move_of};
+use crate::queries::handle_moves::{Move, has_handle, has_type, move_of, owns_handle};
 
 /// The most moves in a row through which a handle is followed.
 const MAX_MOVES: usize = 128;
@@ -183,6 +182,9 @@ impl<'t> Ownership<'t> {
     fn step(&mut self, handle: &Handle<'t>) -> Disposition<'t> {
         let value = handle.value;
         match move_of(value) {
+            _ if handle.is_owned && !has_handle(value) && is_shared(value) => {
+                Disposition::lost(Cause::Unfollowed, value)
+            }
             Move::Discarded => Disposition::default(),
             Move::Yielded(next) => self.follow(&handle.moved_to(next)),
             Move::Grouped(tuple) => {
@@ -251,7 +253,7 @@ impl<'t> Ownership<'t> {
             HandleEffect::Applies => self.applied(handle, call),
             HandleEffect::Stores => self.stored(handle, call.child(0).unwrap_or(call), call),
             HandleEffect::Clears => overwritten_by(call),
-            HandleEffect::Replaces if !has_handle(call) => Disposition::default(),
+            HandleEffect::Replaces if !owns_handle(call) => Disposition::default(),
             HandleEffect::Replaces => match self.follow(&Handle::owned(call)) {
                 old if old.is_released || old.abort.is_some() => Disposition {
                     // Only the replaced handle was cared for, and the new one stays.
@@ -266,14 +268,21 @@ impl<'t> Ownership<'t> {
     /// Returns the disposition of a handle that becomes a field of the new struct `object`.
     fn built(&mut self, handle: &Handle<'t>, field: Field, object: Node<'t>) -> Disposition<'t> {
         let is_lost_with_object = !self.has_drop(&field)
-            && has_type(handle.value, "JoinHandle")
+            && (has_type(handle.value, "JoinHandle") || handle.value.content().is_none())
             && !is_shared(handle.value);
         let disposition = self.in_field(handle, field, handle.value);
         if !handle.is_owned || !is_lost_with_object || !disposition.losses.is_empty() {
             return disposition;
         }
-        let budget = CallBudget::new(self.trees.workspace(), "callers", object.span());
-        disposition.and(self.lost_with_object(object, &budget))
+        // Some code joins the field, but perhaps not that of this object. The field's own result has all doubts.
+        let mut inside = handle.moved_to(object);
+        inside.positions.push(Position::of(handle.value, object));
+        let mut losses = self.received(&inside).losses;
+        losses.retain(|loss| loss.cause.is_about_one_owner());
+        disposition.and(Disposition {
+            losses,
+            ..Disposition::default()
+        })
     }
 
     /// Returns the disposition of the handles that `retain` rejects, if its test aborts or ignores them.
@@ -323,10 +332,11 @@ impl<'t> Ownership<'t> {
     fn projected(&mut self, handle: &Handle<'t>, part: Node<'t>) -> Disposition<'t> {
         let mut positions = handle.positions.clone();
         let is_handle = match (positions.pop(), part.name().parse::<usize>()) {
+            (Some(Position { field: Some(name), .. }), _) if part.kind() == NodeKind::Field => name == part.name(),
             (Some(position), Ok(idx)) => position.idx == idx,
             _ => {
                 positions.clear();
-                has_handle(part) || part.ty().has_unknown()
+                owns_handle(part) || part.ty().has_unknown()
             }
         };
         match is_handle {
@@ -373,7 +383,7 @@ impl<'t> Ownership<'t> {
         // The closure of a future or stream gets the task's result instead.
         let gets_handle = |parameter: &Node<'t>| {
             matches!(handle.value.ty().name(), "Option" | "Result")
-                || parameter.descendants().flat_map(Node::uses).any(has_handle)
+                || parameter.descendants().flat_map(Node::uses).any(owns_handle)
         };
         match parameter.filter(gets_handle) {
             Some(parameter) => {
@@ -481,6 +491,11 @@ fn left_at<'t>(
         },
         _ => disposition,
     }
+}
+
+/// Returns `true` for a pointer whose clones can keep the handle.
+fn is_shared(value: Node<'_>) -> bool {
+    matches!(value.ty().name(), "Arc" | "Rc")
 }
 
 /// Returns `true` if a value is or refers to the handle of one task.

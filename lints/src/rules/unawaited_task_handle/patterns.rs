@@ -3,15 +3,17 @@
 use interlock_source::internal::NodeFacts;
 use interlock_source::{Node, NodeKind};
 
-use crate::queries::handle_moves::has_handle;
+use crate::queries::handle_moves::owns_handle;
 
-/// The position of an element in a tuple.
+/// The position of an element in a tuple or struct.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Position {
     pub(super) idx: usize,
     n_elements: usize,
     /// `false` in an array, whose positions are lost when it is iterated.
     pub(super) is_in_tuple: bool,
+    /// The name of the field, in a struct that has such.
+    pub(super) field: Option<&'static str>,
 }
 
 /// A binding, and the positions of the handle in its value.
@@ -22,6 +24,7 @@ impl Position {
         idx: 2,
         n_elements: 3,
         is_in_tuple: true,
+        field: None,
     };
 
     pub(super) fn of(element: Node<'_>, tuple: Node<'_>) -> Position {
@@ -32,6 +35,7 @@ impl Position {
                 .count(),
             n_elements: tuple.children().count(),
             is_in_tuple: tuple.ty().is_tuple(),
+            field: (element.parent().filter(|it| it.kind() == NodeKind::FieldValue)).map(Node::name),
         }
     }
 }
@@ -61,7 +65,7 @@ pub(super) fn receivers<'t>(
 
 fn by_type(pattern: Node<'_>) -> Option<Vec<Receiver<'_>>> {
     let holders = pattern.descendants();
-    let holders = holders.filter(|binding| binding.uses().any(has_handle));
+    let holders = holders.filter(|binding| binding.uses().any(owns_handle));
     let found = Vec::from_iter(holders.map(|binding| (binding, Vec::new())));
     let mut uses = pattern.descendants().flat_map(Node::uses);
     (!found.is_empty() || !uses.any(|used| used.ty().has_unknown())).then_some(found)

@@ -148,6 +148,30 @@ impl<'w> Type<'w> {
         matches!(self.ty, Ty::Dyn(_))
     }
 
+    /// Returns `true` if a field of the type, or of one inside it, has a task's handle.
+    #[must_use]
+    pub fn has_task_in_field(&self) -> bool {
+        let (index, mut open, mut seen) = (self.index, vec![self.clone()], Vec::new());
+        while let Some(outer) = open.pop() {
+            for part in outer.walk() {
+                if part.name() == "JoinHandle" && !seen.is_empty() {
+                    return true;
+                }
+                let Ty::Adt(id, args) = &part.ty else {
+                    continue;
+                };
+                if part.is_own() && !seen.contains(id) {
+                    seen.push(*id);
+                    let fields = index.type_data(*id).fields();
+                    let types =
+                        fields.filter_map(|it| index.declared_field(*id, args, &it.name, None));
+                    open.extend(types.map(|ty| Type { index, ty }));
+                }
+            }
+        }
+        false
+    }
+
     /// Returns the type and those written inside it, outermost first: `Vec<Arc<T>>`, `Arc<T>`, `T`.
     pub fn walk(self) -> impl Iterator<Item = Type<'w>> {
         let (index, mut open) = (self.index, vec![self.ty]);

@@ -116,6 +116,43 @@ impl Builder<'_> {
         }
     }
 
+    /// Emits a path on which joined futures get their guards from right to left, as they do if the first lock is busy.
+    /// The path then ends, since the code after the join has all guards in either order.
+    pub(super) fn acquire_backwards(&mut self, futures: &[Value], range: TextRange) {
+        let yields_guard = |future: &&Value| self.carries_guard(&self.index.awaited(&future.ty));
+        let pending = futures
+            .iter()
+            .filter(yields_guard)
+            .filter_map(|it| it.pending.as_deref());
+        let mut pending = Vec::from_iter(pending.cloned());
+        // One lock that is taken twice waits for itself in any order.
+        pending.dedup_by(|next, last| match (next, last) {
+            (
+                Pending::Acquire {
+                    acquisition: next, ..
+                },
+                Pending::Acquire {
+                    acquisition: last, ..
+                },
+            ) => next.lock.class == last.lock.class,
+            _ => false,
+        });
+        if pending.len() < 2 {
+            return;
+        }
+
+        let entry = self.state().current;
+        self.continue_in_new();
+        let polled = pending
+            .into_iter()
+            .rev()
+            .map(|it| (it, Some(self.new_temporary())));
+        let polled = Vec::from_iter(polled);
+        self.run_polled(&Value::unit(), polled, range, None);
+        self.switch_to(entry);
+        self.continue_in_new();
+    }
+
     /// Emits the calls and acquisitions of the future `value`, each with the owner of its result.
     pub(super) fn run_polled(
         &mut self,
@@ -135,10 +172,12 @@ impl Builder<'_> {
                         call.span = self.span(range);
                     }
                     call.branch = branch.or(call.branch);
+                    let stores = call.stores(&call.given.filled);
                     self.op(Op::Call {
                         call: Box::new(call),
                         result: owner,
                     });
+                    stores.into_iter().for_each(|store| self.op(store));
                 }
                 Pending::Acquire {
                     acquisition,

@@ -39,6 +39,18 @@ struct Borrowed<'a> {
     n_calls: u32,
 }
 
+impl RawCall {
+    /// Returns the operations that take over what the call stores through these arguments.
+    pub(super) fn stores(&self, filled: &[(u32, SlotId)]) -> Vec<Op> {
+        let store = |&(argument, slot): &(u32, SlotId)| Op::Stored {
+            call: Box::new(self.clone()),
+            argument,
+            slot,
+        };
+        filled.iter().map(store).collect()
+    }
+}
+
 impl Builder<'_> {
     /// Returns the slot for the guards that the function stores through its parameter `at`.
     pub(super) fn borrowed_param(
@@ -73,8 +85,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Returns the operations that take over what `call` stores through its arguments.
-    pub(super) fn stores_of(&self, data: &FnData, call: &RawCall, values: &[Value]) -> Vec<Op> {
+    /// Returns the arguments through which a function may store guards, each with the slot for those.
+    pub(super) fn filled_by(&self, data: &FnData, values: &[Value]) -> Vec<(u32, SlotId)> {
         let store = |(at, value): (usize, &Value)| {
             let mut fields = value.parts.iter().filter(|(name, _)| *name != "..");
             // The callee's fields are not told apart.
@@ -83,11 +95,8 @@ impl Builder<'_> {
                 (Some((_, only)), None) => only.borrowed?,
                 _ => return None,
             };
-            self.may_store(data, at, &value.ty).then(|| Op::Stored {
-                call: Box::new(call.clone()),
-                argument: position(at),
-                slot,
-            })
+            self.may_store(data, at, &value.ty)
+                .then(|| (position(at), slot))
         };
         values.iter().enumerate().filter_map(store).collect()
     }

@@ -242,7 +242,7 @@ impl Builder<'_> {
         let apart = self.split_guard_args(data, &mut values, &ty);
         moved.extend(self.move_guards_into_call(data, &mut values, &ty));
 
-        let stores = self.stores_of(data, &call, &values);
+        let stores = call.stores(&self.filled_by(data, &values));
         let owner = self.result_owner(site, values, &ty, span);
         let owner = owner.or_else(|| makers.is_some().then(|| self.new_temporary()));
 
@@ -308,6 +308,9 @@ impl Builder<'_> {
     ) -> Value {
         let data = self.index.fn_data(site.function);
         self.tally.n_calls_resolved += 1;
+        if site.awaiting {
+            call.given.filled = self.filled_by(data, values);
+        }
         if site.awaiting && !self.is_proving() && values.iter().any(Value::may_own) {
             call.given.guards = self.move_guards_into_call(data, values, &self.index.awaited(&ty));
         }

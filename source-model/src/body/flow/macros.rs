@@ -368,8 +368,9 @@ impl Builder<'_> {
     /// Lowers `join!(a, b)`, which polls all futures within the current task.
     fn join_macro(&mut self, range: TextRange, exprs: &[Expr], is_try: bool) -> Value {
         let futures = self.futures(exprs.iter().map(Some), false);
-        let branches = self.new_join();
-        let futures = futures.into_iter().flatten().zip(branches);
+        let futures = Vec::from_iter(futures.into_iter().flatten());
+        self.acquire_backwards(&futures, range);
+        let futures = futures.into_iter().zip(self.new_join());
         let outputs: Vec<Value> = futures
             .map(|(future, branch)| self.poll(future, range, range, Some(branch)))
             .collect();

@@ -480,6 +480,14 @@ impl Builder<'_> {
                 true
             }
             Ty::Adt(..) if !self.is_proving() && self.has_guards_only_in_messages(ty, 0) => true,
+            // A shared object is seldom made to carry a guard under a trait's name.
+            Ty::Adt(id, args)
+                if !self.is_proving()
+                    && self.index.well_known.shares(*id)
+                    && matches!(args[..], [Ty::Dyn(_), ..]) =>
+            {
+                true
+            }
             Ty::Adt(id, args) if self.index.is_model_type(*id) || !self.index.holds_guard(*id) => {
                 args.iter().all(|arg| self.guard_types(arg, into))
             }

@@ -1,0 +1,219 @@
+//! Finds the shared state that a stopped task changes at its end, and that its successor meets at its start.
+
+use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts, Type, derivation, inputs, path_conditions};
+use interlock_source::{
+    LockRef, Node, NodeKind, Operation, Origin, Primitive, Trees,
+};
+
+use crate::queries::branches::controls;
+use crate::queries::calls::Gap;
+use crate::queries::looping_tasks::is_main_loop;
+use crate::queries::polled::{Reached, branch_polling, leaves, reach};
+use crate::queries::stop_signals::{is_read, is_request};
+
+/// Two accesses to one piece of state, whose order a restart leaves open.
+pub(super) struct HandOff<'t> {
+    /// The old task's change, after it has been told to stop.
+    pub(super) clean_up: Node<'t>,
+    /// The access by the new task, or by a test that decides whether it starts.
+    pub(super) start_up: Node<'t>,
+    /// `true` if only its name shows that the signal ends the task.
+    pub(super) is_stop_guessed: bool,
+}
+
+/// An atomic, or data behind a lock.
+struct SharedState<'t> {
+    cell: Cell<'t>,
+    /// The fields from the accessed one up to the cell.
+    fields: Vec<&'static str>,
+}
+
+enum Cell<'t> {
+    Lock(&'t LockRef),
+    Atomic(Vec<Origin>),
+}
+
+/// The time at which a task runs some code, compared with its wait for the stop.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    StartUp,
+    Work,
+    CleanUp,
+}
+
+/// Returns the state that the task `code` hands to its successor, if `stop` and a restart enclose `gap`.
+pub(super) fn hand_off<'t>(
+    trees: &'t Trees<'_>,
+    (spawn, code): (Node<'t>, Node<'t>),
+    stop: &Operation,
+    gap: &Gap<'t>,
+) -> Option<HandOff<'t>> {
+    let wait = wait_for(trees, code, stop)?;
+    let is_stop_guessed = stop.primitive != Primitive::Task && !ends_loops(&wait);
+    if is_stop_guessed && !is_request(trees, stop) {
+        return None;
+    }
+    let accesses = reach(trees, code, is_access);
+    let in_phase = |wanted| {
+        let such = accesses.iter().filter(|it| phase(&wait, it) == wanted);
+        Vec::from_iter(such.map(|it| it.node))
+    };
+    let (mut early, mut late) = (in_phase(Phase::StartUp), in_phase(Phase::CleanUp));
+
+    let accesses_at = |node: &Node<'t>| match node.targets().is_empty() {
+        false => Vec::from_iter(reach(trees, *node, is_access).into_iter().map(|it| it.node)),
+        true => Vec::from_iter(Some(*node).filter(|node| is_access(*node))),
+    };
+    // An abort skips the task's own clean-up, which the starter may then do.
+    if stop.primitive == Primitive::Task {
+        let of_starter = Vec::from_iter(gap.code.iter().flat_map(accesses_at));
+        let is_reset = |write: &Node<'t>| {
+            let mut resets = of_starter.iter().filter(|it| it.is_same_expression(*write));
+            resets.any(|reset| is_one_state(trees, *reset, *write))
+        };
+        late.retain(|write| !is_reset(write));
+    }
+    late.extend(in_destructors(trees, code, &wait));
+    let prepares = |node: &&Node<'t>| {
+        let is_test = |start: Node<'t>| node.body().id == start.body().id && controls(**node, start);
+        is_test(spawn) || is_test(gap.end)
+    };
+    early.extend(gap.code.iter().filter(prepares).flat_map(accesses_at));
+
+    let mut writes = late.iter().copied().filter(|write| is_blind_write(trees, &late, *write));
+    writes.find_map(|clean_up| {
+        let mut same = early.iter().filter(|it| is_one_state(trees, **it, clean_up));
+        let start_up = *same.find(|it| !it.is_same_expression(clean_up))?;
+        Some(HandOff { clean_up, start_up, is_stop_guessed })
+    })
+}
+
+/// Returns the code at which the task is when `stop` reaches it.
+fn wait_for<'t>(trees: &'t Trees<'_>, code: Node<'t>, stop: &Operation) -> Option<Reached<'t>> {
+    let is_abort = stop.primitive == Primitive::Task;
+    let is_wait = |node: Node<'t>| {
+        let mut reads = trees.operations_at(node).iter().filter(|it| is_read(it));
+        is_abort && is_main_loop(&node) || reads.any(|it| is_abort || it.shares_object_with(stop))
+    };
+    reach(trees, code, is_wait).into_iter().next()
+}
+
+/// Returns `true` if the task goes on to its end once the wait is over, so that the signal is no call to work.
+fn ends_loops(wait: &Reached<'_>) -> bool {
+    wait.frames().all(|frame| {
+        let mut loops = frame.enclosing().filter(|outer| outer.is_loop());
+        loops.all(|repeat| {
+            // Such a loop goes on while its wait times out.
+            let test = repeat.child(0).filter(|it| it.contains(frame));
+            repeat.kind() == NodeKind::While && test.is_some_and(|it| it.does(Behaviour::TestsErr))
+                || branch_polling(frame).is_some_and(|arm| leaves(arm, repeat))
+        })
+    })
+}
+
+fn phase<'t>(wait: &Reached<'t>, other: &Reached<'t>) -> Phase {
+    let mut pairs = wait.frames().zip(other.frames());
+    let Some((wait, other)) = pairs.find(|(wait, other)| wait != other) else {
+        return Phase::Work;
+    };
+    let loops = [wait].into_iter().chain(wait.ancestors());
+    let repeat = loops.filter(|outer| outer.is_loop()).last();
+    match repeat.unwrap_or(wait) {
+        repeat if repeat.contains(other) => {
+            let mut around = other.ancestors().take_while(|outer| !outer.contains(wait));
+            match around.any(|outer| leaves(outer, repeat)) {
+                true => Phase::CleanUp,
+                false => Phase::Work,
+            }
+        }
+        wait if other.precedes(wait) => Phase::StartUp,
+        wait if wait.precedes(other) => Phase::CleanUp,
+        _ => Phase::Work,
+    }
+}
+
+/// Returns the accesses in the destructors of the values that the task `code` owns while it waits.
+fn in_destructors<'t>(trees: &'t Trees<'_>, code: Node<'t>, wait: &Reached<'t>) -> Vec<Node<'t>> {
+    let declared = wait.frames().flat_map(|frame| {
+        let blocks = frame.ancestors().take_while(move |outer| *outer != code);
+        let statements = blocks.filter(|it| it.kind() == NodeKind::Block).flat_map(Node::children);
+        let lets = statements.filter(move |it| it.kind() == NodeKind::Let && it.precedes(frame));
+        let is_bound = |it: &Node<'t>| it.child(1).is_some_and(|it| it.kind() != NodeKind::Wildcard);
+        lets.filter(is_bound).filter_map(|it| it.child(0))
+    });
+    let values = declared.chain(code.args().filter(|_| !code.targets().is_empty()));
+
+    let mut found = Vec::new();
+    for value in values.filter(|value| !value.is_borrowed()) {
+        // The clones of a pointer may outlive the task.
+        let parts = value.ty().walk().take_while(|ty| !matches!(ty.name(), "Arc" | "Rc"));
+        for path in parts.filter(Type::is_own).filter_map(|ty| ty.path()) {
+            let functions = trees.workspace().find_functions(&format!("{path}::drop"));
+            let destructors = functions.iter().filter_map(|it| trees.of(*it.bodies.first()?));
+            let accesses = destructors.flat_map(|code| reach(trees, code, is_access));
+            found.extend(accesses.map(|it| it.node));
+        }
+    }
+    found
+}
+
+fn is_access(node: Node<'_>) -> bool {
+    let is_candidate = matches!(
+        node.kind(),
+        NodeKind::Assign | NodeKind::MethodCall | NodeKind::Field
+    );
+    is_candidate && node.targets().is_empty() && derivation(place(node)).any(is_cell)
+}
+
+fn place(access: Node<'_>) -> Node<'_> {
+    let target = access.child(1).filter(|_| access.kind() == NodeKind::Assign);
+    target.unwrap_or(access)
+}
+
+fn is_cell(node: Node<'_>) -> bool {
+    node.acquisition().is_some()
+        || node.receiver().and_then(Node::primitive) == Some(Primitive::Atomic)
+}
+
+/// Returns `true` for a write that does not ask whether the state is still the task's own. Counting
+/// down is none, because its order does not matter.
+fn is_blind_write<'t>(trees: &'t Trees<'_>, clean_up: &[Node<'t>], access: Node<'t>) -> bool {
+    let is_removal = access.does(Behaviour::Empties) || access.does(Behaviour::Replaces);
+    let is_write =
+        access.kind() == NodeKind::Assign || access.does(Behaviour::Overwrites) || is_removal;
+    let conditions = path_conditions(access).into_iter();
+    let mut tested = conditions.flat_map(|condition| inputs(condition.value));
+    let is_compared = |node: Node<'t>| {
+        (node.ancestors()).any(|outer| matches!(outer.name(), "==" | "!=" | "ptr_eq"))
+    };
+    let asks = |node| clean_up.contains(&node) && (is_compared(node) || is_one_state(trees, node, access));
+    is_write && !tested.any(asks)
+}
+
+fn is_one_state<'t>(trees: &'t Trees<'_>, first: Node<'t>, second: Node<'t>) -> bool {
+    let Some((first, second)) = state_of(trees, first).zip(state_of(trees, second)) else {
+        return false;
+    };
+    first.fields == second.fields
+        && match (first.cell, second.cell) {
+            (Cell::Lock(one), Cell::Lock(other)) => {
+                one.class == other.class || trees.workspace().may_be_one_lock(one, other)
+            }
+            (Cell::Atomic(one), Cell::Atomic(other)) => one.iter().any(|it| other.contains(it)),
+            _ => false,
+        }
+}
+
+fn state_of<'t>(trees: &'t Trees<'_>, access: Node<'t>) -> Option<SharedState<'t>> {
+    let way = || derivation(place(access));
+    let cell = way().find(|node| is_cell(*node))?;
+    let fields = way().take_while(|node| *node != cell);
+    let fields = fields.filter(|node| node.kind() == NodeKind::Field);
+    Some(SharedState {
+        fields: fields.map(Node::name).collect(),
+        cell: match cell.acquisition() {
+            Some(acquisition) => Cell::Lock(&acquisition.lock),
+            None => Cell::Atomic(trees.origins(cell.receiver()?)),
+        },
+    })
+}
