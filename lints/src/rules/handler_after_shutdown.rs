@@ -15,7 +15,8 @@ use self::refusals::{Flag, constant};
 use crate::findings::finding::{Finding, place_of};
 use crate::queries::waits::task_at;
 use crate::queries::words::{
-    OPENING_VERBS, SHUTS_DOWN, STOP_WORDS, has_verb, has_word, is_closing_name, mentions, users_name,
+    OPENING_VERBS, SHUTS_DOWN, STOP_WORDS, has_verb, has_word, is_closing_name, mentions,
+    users_name,
 };
 use crate::{Certainty, Level, LintContext, Subject, declare_lint};
 
@@ -108,7 +109,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 
         let mut states = states_after(&trees, closer, &CallStack::at(&trees, closer));
         // `wait_for_shutdown` ends nothing itself.
-        states.retain(|(state, _)| is_closing_name(closer.name()) || matches!(state, State::Flag(_)));
+        states
+            .retain(|(state, _)| is_closing_name(closer.name()) || matches!(state, State::Flag(_)));
         let found = states.iter().find_map(|(state, cause)| {
             later_calls(closer).find_map(|later| {
                 let need = need_of(&trees, later, state, &CallStack::at(&trees, later))?;
@@ -204,7 +206,8 @@ fn states_after<'t>(
 ) -> Vec<(State<'t>, Node<'t>)> {
     if let Some((callee, inner)) = stack.enter(trees, node) {
         let mut states: Vec<(State<'t>, Node<'t>)> = Vec::new();
-        for (new, cause) in unconditional(callee).flat_map(|node| states_after(trees, node, &inner)) {
+        for (new, cause) in unconditional(callee).flat_map(|node| states_after(trees, node, &inner))
+        {
             states.retain(|(old, _)| {
                 !matches!((old, &new), (State::Flag(old), State::Flag(new)) if old.object == new.object)
             });
@@ -249,7 +252,9 @@ fn states_after<'t>(
 /// Returns `true` for a send to a channel that keeps its last value.
 fn sets_watch(trees: &Trees<'_>, node: Node<'_>) -> bool {
     let mut operations = trees.operations_at(node).iter();
-    operations.any(|it| it.ty.ends_with("::watch::Sender") && matches!(it.name.as_str(), "send" | "send_replace"))
+    operations.any(|it| {
+        it.ty.ends_with("::watch::Sender") && matches!(it.name.as_str(), "send" | "send_replace")
+    })
 }
 
 /// Returns the code in or below `call` that is useless in `state`.

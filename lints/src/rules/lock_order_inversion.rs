@@ -236,7 +236,10 @@ pub(crate) fn with_level(context: &LintContext<'_>, cycles: Vec<DeadlockCycle>) 
         let mut places = std::iter::once(&link.witness).chain(&link.others);
         places.all(|witness| is_backwards_in_join(&trees, witness))
     };
-    match cycles.iter().all(|cycle| cycle.links.iter().any(needs_join)) {
+    match cycles
+        .iter()
+        .all(|cycle| cycle.links.iter().any(needs_join))
+    {
         true => capped(context, cycles).new_in_0_4(),
         false => capped(context, cycles),
     }
@@ -245,7 +248,10 @@ pub(crate) fn with_level(context: &LintContext<'_>, cycles: Vec<DeadlockCycle>) 
 /// Returns `true` if a later branch of a `join!` holds its lock while an earlier one waits.
 fn is_backwards_in_join(trees: &Trees<'_>, witness: &Witness) -> bool {
     let held = &witness.held;
-    let first = held.chain.first().map_or(held.acquisition.span, |call| call.span);
+    let first = held
+        .chain
+        .first()
+        .map_or(held.acquisition.span, |call| call.span);
     let second = witness.acquired.begins_at();
     let join = |span| {
         let mut around = node_at(trees, &witness.item, span)?.enclosing();

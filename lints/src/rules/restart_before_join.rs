@@ -113,7 +113,9 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
 /// Reports a restart without a join, if the old task's clean-up changes state that the new one needs.
 fn overtaken<'t>(trees: &'t Trees<'_>, spawn: Node<'t>, work: BodyId) -> Option<Finding> {
     let bodies = run_by(trees.workspace(), work);
-    let reads = operations_of(trees, &bodies).into_iter().filter(|it| is_read(it));
+    let reads = operations_of(trees, &bodies)
+        .into_iter()
+        .filter(|it| is_read(it));
     let mut stops = Vec::from_iter(reads.flat_map(|read| trees.related(read)));
     stops.sort_by_key(|stop| stop.node);
     stops.dedup_by_key(|stop| stop.node);
@@ -150,7 +152,8 @@ fn is_signal(trees: &Trees<'_>, operation: &Operation) -> bool {
     let is_empty = |it: Node<'_>| it.kind() == NodeKind::Tuple && it.child(0).is_none();
     is_request(trees, operation)
         || matches!(operation.name.as_str(), "notify_one" | "notify_waiters")
-        || operation.primitive == Primitive::Sender && trees.node(operation.node).args().any(is_empty)
+        || operation.primitive == Primitive::Sender
+            && trees.node(operation.node).args().any(is_empty)
 }
 
 /// Reports a restart that follows `stop` without a join, if the old task can still do harm.
@@ -213,9 +216,7 @@ fn unjoined<'t>(trees: &'t Trees<'_>, task: &LoopingTask<'t>, stop: &Operation) 
         }
     };
     let finding = Finding::new(&LINT, Certainty::Derived, place_of(at), message)
-        .because(
-            place_of(stopped),
-NOT_JOINED,        )
+        .because(place_of(stopped), NOT_JOINED)
         .because(place_of(other), harm)
         .by_name(
             resource.filter(|call| *call == other).and_then(users_name),

@@ -86,7 +86,8 @@ pub(crate) fn check(context: &LintContext<'_>, findings: &mut Vec<Finding>) {
     let mut seen = BTreeSet::new();
     let points = || context.production_points();
     let of_files = points().filter_map(|(body, point)| file_write(&trees, body, point));
-    for write in of_files.chain(points().filter_map(|(body, point)| own_flush(&trees, body, point))) {
+    for write in of_files.chain(points().filter_map(|(body, point)| own_flush(&trees, body, point)))
+    {
         let budget = CallBudget::new(context.workspace, "errors", write.span());
         follow(&trees, (write, write), &budget, &mut seen, findings);
     }
@@ -186,7 +187,9 @@ fn follow<'t>(
         }
         end => end,
     };
-    let is_seen_write = write.point().is_some_and(|point| file_write(trees, write.body(), point).is_some());
+    let is_seen_write = write
+        .point()
+        .is_some_and(|point| file_write(trees, write.body(), point).is_some());
     let (message, end) = match end {
         FinalUse::Returned if let Some(budget) = budget.enter(call.body().id) => {
             let calls = trees.workspace().calls_of(call.body().id);
@@ -238,10 +241,7 @@ fn follow<'t>(
                 named(end, DIRTY_WORDS).filter(|_| forgets(end, call)),
                 "marks unsaved data",
             )
-            .by_name(
-                is_unrelated(end).then(|| end.name()),
-                "has another cause",
-            )
+            .by_name(is_unrelated(end).then(|| end.name()), "has another cause")
             .acknowledged_by(end)
             .with_help("return the error, or log it")
     }));

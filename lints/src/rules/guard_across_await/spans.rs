@@ -12,7 +12,10 @@ use crate::{Certainty, Level};
 /// Reports the first await within a span that `point` enters. If the user's model declares that call, it is an acquisition instead.
 pub(super) fn entered_span(trees: &Trees<'_>, body: &Body, point: &Point) -> Option<Finding> {
     let path = library_call(point).filter(|_| is_async(body))?.path?;
-    if !matches!(path.as_str(), "tracing::<Span>::enter" | "tracing::<Span>::entered") {
+    if !matches!(
+        path.as_str(),
+        "tracing::<Span>::enter" | "tracing::<Span>::entered"
+    ) {
         return None;
     }
     let entry = trees.at(body.id, point)?;
@@ -39,7 +42,14 @@ pub(super) fn entered_span(trees: &Trees<'_>, body: &Body, point: &Point) -> Opt
     let finding = Finding::new(&LINT, Certainty::Derived, at.clone(), message)
         .with_subject(name)
         .because(place_of(entry), "the span is entered here")
-        .because(at, "the events of other tasks on this thread are then logged in the span")
+        .because(
+            at,
+            "the events of other tasks on this thread are then logged in the span",
+        )
         .with_help("give the future its span with `instrument`, or use `in_scope`");
-    Some(finding.capped(Level::Warn, "a span blocks nobody").new_in_0_4())
+    Some(
+        finding
+            .capped(Level::Warn, "a span blocks nobody")
+            .new_in_0_4(),
+    )
 }

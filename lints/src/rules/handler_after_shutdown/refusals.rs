@@ -58,7 +58,12 @@ impl<'t> Flag<'t> {
     }
 
     /// Returns the value that the flag gives to an expression.
-    fn evaluate(&self, trees: &'t Trees<'_>, code: Node<'t>, stack: &CallStack<'t>) -> Option<Value> {
+    fn evaluate(
+        &self,
+        trees: &'t Trees<'_>,
+        code: Node<'t>,
+        stack: &CallStack<'t>,
+    ) -> Option<Value> {
         if Object::of(code, &stack.calls).is_some_and(|object| object == self.object) {
             return Some(self.value);
         }
@@ -88,7 +93,9 @@ impl<'t> Flag<'t> {
             }
             (NodeKind::Operator, name @ ("&&" | "||")) => {
                 let decisive = if name == "||" { "true" } else { "false" };
-                return [operand(0), operand(1)].contains(&Some(decisive)).then_some(decisive);
+                return [operand(0), operand(1)]
+                    .contains(&Some(decisive))
+                    .then_some(decisive);
             }
             _ => return None,
         };
@@ -103,7 +110,11 @@ fn gives_up<'t>(function: Node<'t>, test: Node<'t>, value: Value) -> bool {
         match branch {
             Some(branch) if leaves(branch, function) => !branch.descendants().any(is_work),
             _ if rest.any(|node| node.point().is_some()) => false,
-            _ => branch.is_none_or(|branch| !branch.descendants().any(|it| is_work(it) || !it.targets().is_empty())),
+            _ => branch.is_none_or(|branch| {
+                !branch
+                    .descendants()
+                    .any(|it| is_work(it) || !it.targets().is_empty())
+            }),
         }
     };
     match test.kind() {
@@ -120,8 +131,10 @@ fn gives_up<'t>(function: Node<'t>, test: Node<'t>, value: Value) -> bool {
 
 /// Returns `true` for code that does more than to report a refusal.
 fn is_work(node: Node<'_>) -> bool {
-    matches!(node.kind(), NodeKind::Assign | NodeKind::Update | NodeKind::Await)
-        || node.receiver().is_some() && !node.targets().is_empty()
+    matches!(
+        node.kind(),
+        NodeKind::Assign | NodeKind::Update | NodeKind::Await
+    ) || node.receiver().is_some() && !node.targets().is_empty()
         || node.does(Behaviour::Stores)
 }
 

@@ -1,9 +1,9 @@
 //! Finds the shared state that a stopped task changes at its end, and that its successor meets at its start.
 
-use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts, Type, derivation, inputs, path_conditions};
-use interlock_source::{
-    LockRef, Node, NodeKind, Operation, Origin, Primitive, Trees,
+use interlock_source::internal::{
+    Behaviour, LibraryCall, NodeFacts, Type, derivation, inputs, path_conditions,
 };
+use interlock_source::{LockRef, Node, NodeKind, Operation, Origin, Primitive, Trees};
 
 use crate::queries::branches::controls;
 use crate::queries::calls::Gap;
@@ -60,9 +60,9 @@ pub(super) fn hand_off<'t>(
     };
     let (mut early, mut late) = (in_phase(Phase::StartUp), in_phase(Phase::CleanUp));
 
-    let accesses_at = |node: &Node<'t>| match node.targets().is_empty() {
-        false => Vec::from_iter(reach(trees, *node, is_access).into_iter().map(|it| it.node)),
-        true => Vec::from_iter(Some(*node).filter(|node| is_access(*node))),
+    let accesses_at = |node: &Node<'t>| match node.call() {
+        Some(_) => Vec::from_iter(reach(trees, *node, is_access).into_iter().map(|it| it.node)),
+        None => Vec::from_iter(Some(*node).filter(|node| is_access(*node))),
     };
     // An abort skips the task's own clean-up, which the starter may then do.
     if stop.primitive == Primitive::Task {
@@ -75,16 +75,26 @@ pub(super) fn hand_off<'t>(
     }
     late.extend(in_destructors(trees, code, &wait));
     let prepares = |node: &&Node<'t>| {
-        let is_test = |start: Node<'t>| node.body().id == start.body().id && controls(**node, start);
+        let is_test =
+            |start: Node<'t>| node.body().id == start.body().id && controls(**node, start);
         is_test(spawn) || is_test(gap.end)
     };
     early.extend(gap.code.iter().filter(prepares).flat_map(accesses_at));
 
-    let mut writes = late.iter().copied().filter(|write| is_blind_write(trees, &late, *write));
+    let mut writes = late
+        .iter()
+        .copied()
+        .filter(|write| is_blind_write(trees, &late, *write));
     writes.find_map(|clean_up| {
-        let mut same = early.iter().filter(|it| is_one_state(trees, **it, clean_up));
+        let mut same = early
+            .iter()
+            .filter(|it| is_one_state(trees, **it, clean_up));
         let start_up = *same.find(|it| !it.is_same_expression(clean_up))?;
-        Some(HandOff { clean_up, start_up, is_stop_guessed })
+        Some(HandOff {
+            clean_up,
+            start_up,
+            is_stop_guessed,
+        })
     })
 }
 
@@ -136,9 +146,14 @@ fn phase<'t>(wait: &Reached<'t>, other: &Reached<'t>) -> Phase {
 fn in_destructors<'t>(trees: &'t Trees<'_>, code: Node<'t>, wait: &Reached<'t>) -> Vec<Node<'t>> {
     let declared = wait.frames().flat_map(|frame| {
         let blocks = frame.ancestors().take_while(move |outer| *outer != code);
-        let statements = blocks.filter(|it| it.kind() == NodeKind::Block).flat_map(Node::children);
+        let statements = blocks
+            .filter(|it| it.kind() == NodeKind::Block)
+            .flat_map(Node::children);
         let lets = statements.filter(move |it| it.kind() == NodeKind::Let && it.precedes(frame));
-        let is_bound = |it: &Node<'t>| it.child(1).is_some_and(|it| it.kind() != NodeKind::Wildcard);
+        let is_bound = |it: &Node<'t>| {
+            it.child(1)
+                .is_some_and(|it| it.kind() != NodeKind::Wildcard)
+        };
         lets.filter(is_bound).filter_map(|it| it.child(0))
     });
     let values = declared.chain(code.args().filter(|_| !code.targets().is_empty()));
@@ -146,10 +161,15 @@ fn in_destructors<'t>(trees: &'t Trees<'_>, code: Node<'t>, wait: &Reached<'t>) 
     let mut found = Vec::new();
     for value in values.filter(|value| !value.is_borrowed()) {
         // The clones of a pointer may outlive the task.
-        let parts = value.ty().walk().take_while(|ty| !matches!(ty.name(), "Arc" | "Rc"));
+        let parts = value
+            .ty()
+            .walk()
+            .take_while(|ty| !matches!(ty.name(), "Arc" | "Rc"));
         for path in parts.filter(Type::is_own).filter_map(|ty| ty.path()) {
             let functions = trees.workspace().find_functions(&format!("{path}::drop"));
-            let destructors = functions.iter().filter_map(|it| trees.of(*it.bodies.first()?));
+            let destructors = functions
+                .iter()
+                .filter_map(|it| trees.of(*it.bodies.first()?));
             let accesses = destructors.flat_map(|code| reach(trees, code, is_access));
             found.extend(accesses.map(|it| it.node));
         }
@@ -166,7 +186,9 @@ fn is_access(node: Node<'_>) -> bool {
 }
 
 fn place(access: Node<'_>) -> Node<'_> {
-    let target = access.child(1).filter(|_| access.kind() == NodeKind::Assign);
+    let target = access
+        .child(1)
+        .filter(|_| access.kind() == NodeKind::Assign);
     target.unwrap_or(access)
 }
 
@@ -186,7 +208,8 @@ fn is_blind_write<'t>(trees: &'t Trees<'_>, clean_up: &[Node<'t>], access: Node<
     let is_compared = |node: Node<'t>| {
         (node.ancestors()).any(|outer| matches!(outer.name(), "==" | "!=" | "ptr_eq"))
     };
-    let asks = |node| clean_up.contains(&node) && (is_compared(node) || is_one_state(trees, node, access));
+    let asks =
+        |node| clean_up.contains(&node) && (is_compared(node) || is_one_state(trees, node, access));
     is_write && !tested.any(asks)
 }
 

@@ -65,7 +65,9 @@ pub(super) fn final_use(value: Node<'_>) -> FinalUse<'_> {
             Some((NodeKind::Binding, variable)) => {
                 only_use(variable).map_or(FinalUse::Handled, final_use)
             }
-            Some(_) => (parent.child(2)).map_or(FinalUse::Handled, |it| final_use_in_branch(it, it)),
+            Some(_) => {
+                (parent.child(2)).map_or(FinalUse::Handled, |it| final_use_in_branch(it, it))
+            }
             None => FinalUse::Handled,
         },
         (NodeKind::Matches, _) if parent.parent().is_none_or(|it| it.kind() != NodeKind::If) => {
@@ -238,4 +240,3 @@ pub(super) fn is_unrelated(node: Node<'_>) -> bool {
 pub(super) fn is_expiry(node: Node<'_>) -> bool {
     (EXPIRED_ERRORS.iter()).any(|word| node.name().contains(word))
 }
-

@@ -91,7 +91,8 @@ impl<'t> Flag<'t> {
             }
             .outcome(trees, budget),
             NodeKind::MethodCall if user.targets().is_empty() => {
-                matches!(user.name(), "then" | "then_some" | "is_some" | "map").then(|| follow(user))?
+                matches!(user.name(), "then" | "then_some" | "is_some" | "map")
+                    .then(|| follow(user))?
             }
             _ => None,
         }
@@ -102,6 +103,11 @@ impl<'t> Flag<'t> {
 fn skipped_to(choice: Node<'_>) -> impl Iterator<Item = Node<'_>> {
     let is_exit = (choice.child(1)).is_some_and(|block| leaves(block, choice.scope()));
     let block = choice.enclosing().find(|it| it.kind() == NodeKind::Block);
-    let statements = block.filter(|_| is_exit).into_iter().flat_map(Node::children);
-    statements.skip_while(move |it| !it.contains(choice)).skip(1)
+    let statements = block
+        .filter(|_| is_exit)
+        .into_iter()
+        .flat_map(Node::children);
+    statements
+        .skip_while(move |it| !it.contains(choice))
+        .skip(1)
 }

@@ -5,9 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use interlock_source::internal::{
-    Behaviour, HandleEffect, LibraryCall, NodeFacts, may_go_on,
-};
+use interlock_source::internal::{Behaviour, HandleEffect, LibraryCall, NodeFacts, may_go_on};
 use interlock_source::{Node, NodeId, NodeKind, Trees};
 
 use super::calls::Entry;
@@ -332,7 +330,12 @@ impl<'t> Ownership<'t> {
     fn projected(&mut self, handle: &Handle<'t>, part: Node<'t>) -> Disposition<'t> {
         let mut positions = handle.positions.clone();
         let is_handle = match (positions.pop(), part.name().parse::<usize>()) {
-            (Some(Position { field: Some(name), .. }), _) if part.kind() == NodeKind::Field => name == part.name(),
+            (
+                Some(Position {
+                    field: Some(name), ..
+                }),
+                _,
+            ) if part.kind() == NodeKind::Field => name == part.name(),
             (Some(position), Ok(idx)) => position.idx == idx,
             _ => {
                 positions.clear();
@@ -383,7 +386,10 @@ impl<'t> Ownership<'t> {
         // The closure of a future or stream gets the task's result instead.
         let gets_handle = |parameter: &Node<'t>| {
             matches!(handle.value.ty().name(), "Option" | "Result")
-                || parameter.descendants().flat_map(Node::uses).any(owns_handle)
+                || parameter
+                    .descendants()
+                    .flat_map(Node::uses)
+                    .any(owns_handle)
         };
         match parameter.filter(gets_handle) {
             Some(parameter) => {

@@ -35,7 +35,10 @@ impl Position {
                 .count(),
             n_elements: tuple.children().count(),
             is_in_tuple: tuple.ty().is_tuple(),
-            field: (element.parent().filter(|it| it.kind() == NodeKind::FieldValue)).map(Node::name),
+            field: (element
+                .parent()
+                .filter(|it| it.kind() == NodeKind::FieldValue))
+            .map(Node::name),
         }
     }
 }
