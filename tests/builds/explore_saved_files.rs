@@ -38,16 +38,32 @@ fn an_audit_keeps_the_files_that_its_ordinary_build_replaces() {
     for (name, explores) in [("explore-saved-plain", false), ("explore-saved", true)] {
         let check = format!("{{ kind = 'test', test = 'passes', explore = {explores} }}");
         let top = project(name, &check);
+        bash(&top, "touch -d 2020-01-01 app/same").assert_exit(0, "");
         bash(&top, r#"cd app; ln -s ../front/linked link; "$TOOL" audit"#)
             .assert_exit(4, "front/api again; if you had edited it");
 
         assert_eq!(top.read("app/edited"), "generated");
         let kept = r#"find "${CARGO_TARGET_DIR:-app/target}/interlock/replaced" -type f -exec awk 1 {} + | sort | xargs echo kept:; echo end"#;
         bash(&top, kept).assert_exit(0, "kept: A B C D E G\nend");
+        bash(&top, "date -r app/same +%Y").assert_exit(0, "2020");
         // The script is not due again.
         bash(&top, "cd app; echo F >edited; cargo test").assert_exit(0, "");
         assert_eq!(top.read("app/edited"), "F\n");
     }
+}
+
+#[test]
+fn the_next_command_names_what_an_interrupted_build_has_replaced() {
+    let top = project("explore-saved-killed", "{ kind = 'test', test = 'passes' }");
+    let script = r#"fn main() {
+        std::fs::write("edited", "generated").unwrap();
+        while std::fs::exists("../waits").unwrap() { std::thread::sleep(std::time::Duration::from_millis(10)) }
+    }"#;
+    top.write("app/build.rs", script).write("waits", "");
+    let killed = r#"cd app; set -m; "$TOOL" audit >/dev/null 2>&1 &
+        until grep -q generated edited; do kill -0 $! || exit 9; sleep 0.1; done
+        kill -KILL -- -$!; rm ../waits; "$TOOL" audit"#;
+    bash(&top, killed).assert_exit(4, "edited again; if you had edited it");
 }
 
 #[test]

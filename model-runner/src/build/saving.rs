@@ -3,11 +3,9 @@
 //! These commands choose the members and features themselves, so a script may be due that the user's `cargo test` would not
 //! run. Such a build works on the real files, but is traced, and each file is copied before the build replaces it.
 
-use std::fs;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
-use std::sync::OnceLock;
 
 use super::TestBinary;
 use super::files::lock;
@@ -17,17 +15,10 @@ use crate::process::late_builds::{self, Access, Steps, unless_edited};
 use crate::process::private_copy::{Places, PrivateCopies};
 use crate::process::project::{REAL_FILES_VARIABLE, may_use_servers};
 use crate::process::read_only;
+use crate::process::saved_files::SavedFiles;
 
 /// The variable by which the launcher finds its folder (`private_folder`).
 const FOLDER_VARIABLE: &str = "INTERLOCK_OVERLAY_FILES";
-
-/// The scheduler's library, in a command that chooses its builds.
-static SCHEDULER: OnceLock<PathBuf> = OnceLock::new();
-
-/// Has all later ordinary builds of this command save the files that they replace.
-pub(super) fn save_replaced_files(scheduler: &Path) {
-    SCHEDULER.get_or_init(|| scheduler.to_owned());
-}
 
 /// Makes an ordinary build, like [`unless_edited`].
 ///
@@ -39,10 +30,10 @@ pub(crate) fn ordinary_build<T: Send>(
     mut build: impl FnMut(Command) -> io::Result<(bool, T)> + Send,
 ) -> io::Result<T> {
     unless_edited(cargo, steps, |command, access| {
-        let Some(scheduler) = SCHEDULER.get().filter(|_| access == Access::Guarded) else {
+        let Some(scheduler) = late_builds::saver().filter(|_| access == Access::Guarded) else {
             return build(command);
         };
-        let reason = match traced(scheduler, command, &mut build)? {
+        let reason = match traced(&scheduler, command, &mut build)? {
             Ok(built) => return built,
             Err(reason) => reason,
         };
@@ -77,7 +68,7 @@ fn traced<T>(
         tool: &tool,
         build: &folder,
     })?;
-    let saved = copies.save_real_files(&builds);
+    let saved = SavedFiles::begin(copies.save_real_files(&builds))?;
     let binary = TestBinary {
         scheduler: scheduler.into(),
         copies: Some(copies),
@@ -101,7 +92,7 @@ fn traced<T>(
     let built = build(launcher);
     let has_met_server = copy.has_met_server();
     let end = copy.finish(true);
-    settle(&saved, Path::new("/"))?;
+    saved.settle()?;
     match end {
         // Read-only files would not keep it from the server.
         Err(reason) if has_met_server => Err(io::Error::other(format!(
@@ -109,22 +100,4 @@ fn traced<T>(
         ))),
         end => Ok(end.map(|()| built)),
     }
-}
-
-/// Removes the copies of the files that are as they were, and tells of the others. `copy` stands for `path`.
-fn settle(copy: &Path, path: &Path) -> io::Result<()> {
-    if copy.is_file() {
-        // Cargo's own file holds no work of the user's.
-        return match path.ends_with("Cargo.lock") {
-            true => fs::remove_file(copy),
-            false => late_builds::settle_copy((path.to_owned(), copy.to_owned())),
-        };
-    }
-    for entry in fs::read_dir(copy).into_iter().flatten() {
-        let name = entry?.file_name();
-        settle(&copy.join(&name), &path.join(&name))?;
-    }
-    // Only an empty folder goes.
-    let _ = fs::remove_dir(copy);
-    Ok(())
 }

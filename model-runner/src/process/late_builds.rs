@@ -69,6 +69,8 @@ struct UsersFiles {
     start: Option<SystemTime>,
     /// That time, or the one at which the last build that could write has ended.
     since: Option<SystemTime>,
+    /// The scheduler's library, once the tool has chosen a build. All later ones then save the files that they replace.
+    saver: Option<PathBuf>,
     /// The file through which the commands of one job hand on these times, and their builds.
     shared: Option<PathBuf>,
 }
@@ -77,13 +79,14 @@ struct UsersFiles {
 /// that has last had the file `shared`.
 pub fn guard_late_builds(shared: Option<PathBuf>) {
     let saved = shared.as_ref().and_then(|file| fs::read(file).ok());
-    let (start, since, private_builds) =
+    let (start, since, private_builds, saver) =
         (saved.and_then(|json| serde_json::from_slice(&json).ok())).unwrap_or_default();
     // Elsewhere, the tests themselves change the real files.
     *command() = cfg!(target_os = "linux").then(|| UsersFiles {
         start,
         since,
         private_builds,
+        saver,
         shared,
         ..UsersFiles::default()
     });
@@ -138,6 +141,19 @@ pub(crate) fn note_private_build(folder: &Path) {
         files.private_builds.insert(folder.to_owned());
         files.hand_on();
     }
+}
+
+/// Has all later ordinary builds of this command or job save the files that they replace.
+pub(crate) fn save_replaced_files(scheduler: &Path) {
+    if let Some(files) = &mut *command() {
+        files.saver.get_or_insert_with(|| scheduler.to_owned());
+        files.hand_on();
+    }
+}
+
+/// Returns the scheduler's library, if ordinary builds save the files that they replace.
+pub(crate) fn saver() -> Option<PathBuf> {
+    command().as_ref()?.saver.clone()
 }
 
 /// Returns the root of the user's workspace, the tool's directory for it, and the target directories.
@@ -217,7 +233,7 @@ pub(crate) fn build_read_only<T: Send>(
 }
 
 /// Removes the copy of a file that is as it was, and else tells of it.
-pub(crate) fn settle_copy((path, copy): (PathBuf, PathBuf)) -> io::Result<()> {
+fn settle_copy((path, copy): (PathBuf, PathBuf)) -> io::Result<()> {
     if fs::read(&path).ok() == Some(fs::read(&copy)?) {
         return fs::remove_file(copy);
     }
@@ -233,7 +249,8 @@ impl UsersFiles {
     }
 
     fn hand_on(&self) {
-        let state = serde_json::to_vec(&(self.start, self.since, &self.private_builds));
+        let state =
+            serde_json::to_vec(&(self.start, self.since, &self.private_builds, &self.saver));
         if let Some((file, json)) = self.shared.as_ref().zip(state.ok()) {
             // Without the file, the next command guards its builds from its own start.
             let _ = fs::write(file, json);

@@ -14,6 +14,7 @@ pub(crate) mod private_copy;
 mod private_folder;
 pub(crate) mod project;
 pub(crate) mod read_only;
+pub(crate) mod saved_files;
 mod silence;
 mod standstill;
 pub(crate) mod temporary_copy;

@@ -57,6 +57,7 @@ pub(crate) struct PrivateCopy {
 fn tell_unfinished_updates(replaced: &Path) {
     for entry in fs::read_dir(replaced).into_iter().flatten().flatten() {
         let marker = entry.path();
+        super::saved_files::tell_if_interrupted(&marker);
         if marker.extension() == Some(UNFINISHED_EXTENSION.as_ref()) {
             FileNotice::HalfUpdated(marker.with_extension("")).tell();
             let _ = fs::remove_file(marker);

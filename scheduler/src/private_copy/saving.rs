@@ -60,6 +60,7 @@ impl PrivateCopy {
         let copy = self.request.replaced.join(relative);
         fs::create_dir_all(copy.parent().unwrap_or(&copy))
             .and_then(|()| fs::copy(&path, &copy))
+            .and_then(|_| fs::File::open(&copy)?.set_modified(file.modified()?))
             .map_err(|error| Refusal::not_copied(&path, &error))?;
         self.saved.insert(path, file.len());
         Ok(())

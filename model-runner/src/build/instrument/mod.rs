@@ -25,7 +25,7 @@ use crate::build::files::digest;
 use crate::build::patches::Profile;
 use crate::build::wrapper::computing::UNOPTIMISED_VARIABLE;
 use crate::build::wrapper::{self, RUSTC};
-use crate::build::{TestBinary, macros, mirror, private_step, saving};
+use crate::build::{TestBinary, macros, mirror, private_step};
 use crate::process::late_builds;
 use crate::process::notice::FileNotice;
 use crate::process::private_copy::{Places, PrivateCopies};
@@ -359,7 +359,7 @@ impl Instrumented {
         let destination = scheduler::Destination::of(workspace);
         scheduler::install(&self.tools.scheduler, &self.platform, destination, options)?;
         if workspace.flags.typed.is_none() && !workspace.flags.is_copy {
-            saving::save_replaced_files(&scheduler::library(
+            late_builds::save_replaced_files(&scheduler::library(
                 &workspace.target,
                 &self.platform.host,
             ));

@@ -8,7 +8,8 @@ use std::process::Command;
 use cargo_metadata::semver::Version;
 
 use crate::build::files::{digest, lock, replace, shared_folder};
-use crate::build::{build_in, cargo, saving, use_own_package};
+use crate::build::{build_in, cargo, use_own_package};
+use crate::process::late_builds;
 use crate::suite::ModelWorkspace;
 use crate::suite::cargo_flags::BuildOptions;
 use crate::suite::instrumented::Instrumentation;
@@ -88,7 +89,7 @@ pub(crate) fn install_for_host(
     )?;
     let library = library(&workspace.target, &platform.host);
     if workspace.flags.typed.is_none() && !workspace.flags.is_copy {
-        saving::save_replaced_files(&library);
+        late_builds::save_replaced_files(&library);
     }
     Ok(Some(library))
 }
