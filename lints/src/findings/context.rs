@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lockgraph::LockGraph;
 use interlock_source::internal::{
-    Behaviour, Feasibility, LibraryCall, Sameness, best_path, derivation, node_around, node_at,
-    sameness,
+    Feasibility, Sameness, best_path, derivation, node_around, node_at, sameness,
 };
 use interlock_source::{
     Acquisition, Aliasing, Assumption, Body, BodyId, ChainStep, Effect, Held, KeyComparisons,
@@ -14,6 +13,7 @@ use interlock_source::{
 };
 
 use crate::findings::finding::Finding;
+use crate::findings::shards::{is_shard_of, takes_each};
 use crate::{Certainty, Config, Level};
 
 /// The maximum length of a call chain that includes an assumed call target. A finding with a longer
@@ -88,11 +88,12 @@ impl LintContext<'_> {
 
     /// Returns the acquisitions of a lock that is already held, once per pair of locations in a
     /// body. `wanted` filters the pairs of first and second acquisition.
-    pub(crate) fn reentries(
-        &self,
+    pub(crate) fn reentries<'a>(
+        &'a self,
         wanted: impl Fn(&Acquisition, &Acquisition) -> bool,
-    ) -> Vec<Reentry<'_>> {
-        let mut found = Vec::new();
+    ) -> Vec<Reentry<'a>> {
+        // Two neighbours in a list deadlock only if other code locks them the other way round.
+        let (mut found, mut ascending) = (Vec::new(), BTreeSet::new());
         let mut seen = BTreeSet::new();
         let mut n_pairs: BTreeMap<(BodyId, Span, bool), usize> = BTreeMap::new();
         let mut n_own_pairs = BTreeMap::new();
@@ -101,7 +102,10 @@ impl LintContext<'_> {
         for (body, point) in self.points().filter(|(_, point)| !point.held.is_empty()) {
             let effects = self.workspace.effects_where(body, point, |again, _| {
                 let mut held = point.held.iter();
-                held.any(|held| held.acquisition.lock.class == again.lock.class)
+                held.any(|held| {
+                    held.acquisition.lock.class == again.lock.class
+                        || is_shard_of(again, &held.acquisition)
+                })
             });
             for effect in &effects {
                 for held in &point.held {
@@ -129,6 +133,16 @@ impl LintContext<'_> {
                         point.span,
                         effect.acquisition.span,
                     );
+                    let distance = is_own.then(|| {
+                        let keys = comparisons.entry(body.id);
+                        let keys = keys.or_insert_with(|| self.workspace.key_comparisons(body.id));
+                        keys.distance(held.acquisition.span, effect.acquisition.span)
+                    });
+                    let distance = distance.flatten().unwrap_or(0);
+                    if distance > 0 {
+                        ascending.insert(&lock.class);
+                        continue;
+                    }
                     let same = self
                         .same_lock(held, effect)
                         .filter(|_| !self.are_two_elements(&mut comparisons, body, held, effect));
@@ -138,18 +152,28 @@ impl LintContext<'_> {
                     *n_own += usize::from(is_own);
                     if let Some(mut reentry) =
                         Reentry::on_best_path(&trees, (body, point), held, effect, doubts)
+                        && (reentry.takes_each || !reentry.is_of_shard())
                     {
                         ends.iter()
                             .for_each(|end| *n_pairs.entry(*end).or_default() += 1);
                         reentry.reads_first = effects
                             .iter()
                             .any(|other| returns_after_read(&trees, other, effect));
-                        found.push(reentry);
+                        found.push((reentry, distance < 0));
                     }
                 }
             }
         }
-        found
+
+        let unless_harmless = |(mut reentry, descends): (Reentry<'a>, bool)| {
+            if descends {
+                ascending.get(&reentry.held.acquisition.lock.class)?;
+                let doubt = "another thread locks the same two elements in ascending order";
+                reentry.certainty = Certainty::Assumed(doubt.to_owned());
+            }
+            Some(reentry)
+        };
+        found.into_iter().filter_map(unless_harmless).collect()
     }
 
     /// Returns `true` if the function compares the keys of the two locked elements, which suggests
@@ -197,7 +221,13 @@ impl LintContext<'_> {
     fn same_lock(&self, held: &Held, effect: &Effect) -> Option<Vec<String>> {
         let (first, second) = (&held.acquisition.lock, &effect.acquisition.lock);
         if first.class != second.class {
-            return None;
+            let is_shard = is_shard_of(&effect.acquisition, &held.acquisition) && held.must;
+            return is_shard.then(|| {
+                vec![format!(
+                    "the guard of `{}` is that of one of these elements",
+                    first.class
+                )]
+            });
         }
 
         // The path from the dropped value to the lock is not tracked, so an equal lock class is
@@ -278,35 +308,6 @@ fn has_rival(trees: &Trees<'_>, (body, point): (&Body, &Point), held: &Held) -> 
     };
     is_joined && held.variable.is_none() && held.chain.is_empty() && held.kept_by.is_none()
         || !point.in_loop && node.ancestors().any(is_raced)
-}
-
-/// Returns `true` for an acquisition that a loop or an iterator makes for all elements of a collection.
-fn takes_each(acquisition: Node<'_>) -> bool {
-    let Some(element) = acquisition.receiver() else {
-        return false;
-    };
-    let Some(repeat) = element.binding().and_then(Node::parent) else {
-        return false;
-    };
-    let chooses = |node: Node<'_>| match node.kind() {
-        NodeKind::If | NodeKind::Match => node.contains(acquisition),
-        kind => matches!(
-            kind,
-            NodeKind::Continue | NodeKind::Break | NodeKind::Return
-        ),
-    };
-    let visits_all = match repeat.kind() {
-        NodeKind::Closure => (repeat.parent())
-            .is_some_and(|call| call.does(Behaviour::MapsEach) || call.does(Behaviour::VisitsEach)),
-        kind => kind == NodeKind::For,
-    };
-    let mut way = derivation(element).take_while(|node| node.kind() != NodeKind::Field);
-    let is_list = derivation(element).any(|it| it.does(Behaviour::Iterates))
-        || repeat.kind() == NodeKind::For;
-    visits_all
-        && is_list
-        && way.all(|node| node.kind() == NodeKind::Variable || node.does(Behaviour::Iterates))
-        && !repeat.descendants().any(chooses)
 }
 
 fn is_left_by_future(trees: &Trees<'_>, held: &Held) -> bool {
@@ -497,6 +498,11 @@ impl<'a> Reentry<'a> {
         } else {
             Level::Deny
         }
+    }
+
+    /// Returns `true` if the second acquisition locks an element inside the held lock.
+    pub(crate) fn is_of_shard(&self) -> bool {
+        is_shard_of(&self.effect.acquisition, &self.held.acquisition)
     }
 
     /// Returns `true` if two calls each lock an element of a collection, which they may choose.

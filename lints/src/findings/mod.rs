@@ -10,4 +10,5 @@ pub(crate) mod identity;
 pub(crate) mod levels;
 pub(crate) mod lint;
 pub(crate) mod report;
+mod shards;
 pub(crate) mod step;

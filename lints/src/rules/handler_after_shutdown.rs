@@ -11,7 +11,7 @@ use interlock_source::{
     Body, Node, NodeId, NodeKind, Operation, Point, PointKind, Primitive, Trees,
 };
 
-use self::refusals::{Flag, constant};
+use self::refusals::{Flag, constant, is_work};
 use crate::findings::finding::{Finding, place_of};
 use crate::queries::waits::task_at;
 use crate::queries::words::{
@@ -26,7 +26,8 @@ declare_lint! {
     ///
     /// - a write, send or acquisition on a closed stream, channel or semaphore;
     /// - a message to a task that was aborted, cancelled, joined or told to exit;
-    /// - a method that returns at once because of a flag, state or `Option` that the shutdown changed.
+    /// - a method that returns at once because of a flag, state or `Option` that the shutdown changed,
+    ///   or that only calls such methods.
     ///
     /// ## Why it matters
     /// The final flush, farewell or step-down never happens, often without an error.
@@ -265,10 +266,13 @@ fn need_of<'t>(
     stack: &CallStack<'t>,
 ) -> Option<Node<'t>> {
     if let Some((callee, inner)) = stack.enter(trees, call) {
-        if let State::Flag(flag) = state
-            && let Some(test) = flag.refusal(trees, callee, &inner)
-        {
-            return Some(test);
+        if let State::Flag(flag) = state {
+            // A function that has other work may well expect a part of it to be skipped.
+            return flag.refusal(trees, callee, &inner).or_else(|| {
+                let steps = callee.own_descendants().filter(|node| is_work(*node));
+                let tests = steps.map(|node| need_of(trees, node, state, &inner));
+                tests.collect::<Option<Vec<_>>>()?.first().copied()
+            });
         }
         let mut calls = unconditional(callee).take_while(|node| !is_opener(*node));
         return calls.find_map(|node| need_of(trees, node, state, &inner));

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use interlock_lockgraph::Witness;
 use interlock_source::internal::node_at;
-use interlock_source::{LockClass, Name, NodeKind, Span, Trees};
+use interlock_source::{LockClass, Name, Node, NodeKind, Span, Trees};
 
 use crate::findings::allow_comments::{holder_spans, is_allowed};
 use crate::findings::finding::{Finding, from_guard, keeper_clause, place};
@@ -252,12 +252,21 @@ fn is_backwards_in_join(trees: &Trees<'_>, witness: &Witness) -> bool {
         .chain
         .first()
         .map_or(held.acquisition.span, |call| call.span);
-    let second = witness.acquired.begins_at();
-    let join = |span| {
-        let mut around = node_at(trees, &witness.item, span)?.enclosing();
-        around.find(|outer| outer.kind() == NodeKind::Macro)
+    let nodes = [first, witness.acquired.begins_at()].map(|at| node_at(trees, &witness.item, at));
+    let Some(function) = nodes[0].and_then(|node| node.ancestors().last()) else {
+        return false;
     };
-    second < first && join(first).is_some_and(|it| Some(it) == join(second))
+    let is_join = |node: &Node<'_>| node.kind() == NodeKind::Macro && node.name().ends_with("join");
+    function.descendants().filter(is_join).any(|join| {
+        // A future that was made earlier has the place of the whole macro, unless it only locks.
+        let [first, second] = nodes.map(|node| {
+            let is_in = |future: Node<'_>| {
+                node.is_some_and(|it| future.definition().unwrap_or(future).contains(it))
+            };
+            join.args().position(is_in)
+        });
+        first > second && (second.is_some() || nodes[1] == Some(join))
+    })
 }
 
 fn capped(context: &LintContext<'_>, cycles: Vec<DeadlockCycle>) -> Finding {

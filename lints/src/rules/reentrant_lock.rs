@@ -151,7 +151,10 @@ pub(crate) fn finding(reentry: &Reentry<'_>) -> Finding {
     let (held_at, calls) = from_guard(reentry.held, &reentry.body.item, &reentry.effect.chain);
     let mut again = Finding::new(&LINT, reentry.certainty.clone(), primary.clone(), message);
     again.implies_deadlock = wanted.family != LockFamily::Cell;
-    if reentry.is_left_by_future || reentry.takes_each && reentry.is_between_lookups() {
+    if reentry.is_left_by_future
+        || reentry.is_of_shard()
+        || reentry.takes_each && reentry.is_between_lookups()
+    {
         again = again.new_in_0_4();
     }
     again

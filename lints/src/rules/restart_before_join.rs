@@ -73,7 +73,8 @@ declare_lint! {
     /// ```
     ///
     /// ## Limits
-    /// Any wait for a task or channel counts as the join. An overwrite is reported only if the
+    /// Any wait for a task or channel counts as the join. Dropping a sender is not seen as a signal.
+    /// An overwrite is reported only if the
     /// workspace repeats it, or in a function named like `reload`.
     pub(crate) static LINT = {
         id: "restart-before-join",
@@ -149,7 +150,9 @@ fn overtaken<'t>(trees: &'t Trees<'_>, spawn: Node<'t>, work: BodyId) -> Option<
 
 /// Returns `true` for a request to stop, and for any signal that carries no data.
 fn is_signal(trees: &Trees<'_>, operation: &Operation) -> bool {
-    let is_empty = |it: Node<'_>| it.kind() == NodeKind::Tuple && it.child(0).is_none();
+    let is_empty = |it: Node<'_>| {
+        it.kind() == NodeKind::Tuple && it.child(0).is_none() || it.boolean().is_some()
+    };
     is_request(trees, operation)
         || matches!(operation.name.as_str(), "notify_one" | "notify_waiters")
         || operation.primitive == Primitive::Sender

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use interlock_source::internal::{CallGraph, is_unwrap};
+use interlock_source::internal::{CallGraph, NodeFacts, is_unwrap};
 use interlock_source::{
     BodyId, Dispatch, LockClass, Node, NodeKind, Operation, Origin, PointKind, Primitive, Trees,
     Workspace,
@@ -12,6 +12,7 @@ use crate::findings::finding::{Finding, place_of};
 use crate::queries::calls::{
     calls_of, function_of, operations_of, owner_and_name, run_by, with_callees,
 };
+use crate::queries::handle_moves::has_type;
 use crate::queries::looping_tasks::{LoopingTask, exits, looping_tasks, wrapped_tasks};
 use crate::queries::stop_signals::is_request;
 use crate::queries::task_owners::{abandonment, closing_read, constructed, held_publisher};
@@ -466,8 +467,13 @@ fn skipped(trees: &Trees<'_>, task: &LoopingTask<'_>) -> Option<Finding> {
     let aborts = task.aborts().filter(|abort| abort.body == spawner.id);
     let aborts: Vec<Node<'_>> = aborts.map(|abort| trees.node(abort.node)).collect();
     let last = *aborts.last()?;
-    // A set aborts its tasks when it is dropped.
-    let is_in_set = task.aborts().any(|abort| abort.ty.ends_with("::JoinSet"));
+    // A set of the function aborts its tasks when it is dropped.
+    let set = task
+        .spawn
+        .receiver()
+        .filter(|set| has_type(*set, "JoinSet"));
+    let is_in_set = (set.and_then(Node::definition))
+        .is_some_and(|made| !made.is_borrowed() && made.kind() == NodeKind::Call);
     if is_in_set || owner_and_name(spawner).1 == "main" || !task.fields(trees).is_empty() {
         return None;
     }

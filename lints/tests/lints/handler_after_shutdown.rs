@@ -177,7 +177,13 @@ impl Node {
     fn stop_briefly(&self) { self.set(Phase::Down); self.set(Phase::Up); }
     fn is_closed(&self) -> bool { self.closed.load(SeqCst) }
     fn alarm(&self, is_muted: bool) { if is_muted || self.is_closed() { return; } work() }
-    fn on_full(&self) { work(); self.alarm(false); }
+    fn on_full(&self) { self.alarm(false); self.alarm(true); }
+    fn flush(&self) { work(); self.alarm(false); }
+    fn state(&self) -> u8 { if self.is_closed() { 0 } else { 1 } }
+    fn log(&self) { dbg!(self.state()); }
+    fn count(&self) { if self.is_closed() { self.set(Phase::Paused); return; } work() }
+    fn g(&self) { self.mark_closed(); self.flush(); self.log(); }
+    fn h(&self) { self.mark_closed(); self.count(); } //~ warn `count`
     fn resign(&self) { if *self.phase.lock().unwrap() != Phase::Up { return; } work() }
     fn wake(&self) { if matches!(*self.phase.lock().unwrap(), Phase::Paused) { return; } work() }
     fn page(&self) { if let Phase::Up = *self.watched.borrow() { work() } }

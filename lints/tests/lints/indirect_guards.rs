@@ -52,6 +52,12 @@ fn the_next_index_is_another_lock() {
     for other in ["at", "at - 1", "2 + at"] {
         check_with_twin("reentrant-lock", text, ("1 + at", other));
     }
+    let both_ways = "pub struct Row(Vec<std::sync::Mutex<u8>>);
+impl Row {
+    pub fn up(&self) { let mut at = 0; while at < 9 { let _both = (self.0[at].lock(), self.0[at + 1].lock()); at += 1; } }
+    pub fn down(&self, at: usize) { let _both = (self.0[at].lock(), self.0[at - 1].lock()); } //~ warn
+}";
+    check_with_twin("reentrant-lock", both_ways, ("at - 1", "at + 1"));
     let moving = text.replace("at: usize", "mut at: usize");
     let moving = moving.replace("let next = 1 + at;", "at += 1; let next = at;");
     crate::marked::check("reentrant-lock", &moving);

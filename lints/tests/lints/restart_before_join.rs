@@ -340,9 +340,6 @@ fn a_successor_meets_its_predecessor_wherever_that_cleans_up() {
             "{CLAIM} loop {{ tokio::select! {{ _ = feed.bell.notified() => {{ {RELEASE} return }} _ = step() => {{}} }} }}"
         ),
         format!("{CLAIM} let _busy = Busy(feed.clone()); {WAIT}"),
-        format!(
-            "feed.state.lock().unwrap().owner = id; {WAIT} feed.state.lock().unwrap().owner = 0;"
-        ),
         format!("if !feed.names.insert(id) {{ return; }} {WAIT} feed.names.remove(&id);"),
     ] {
         for stop in [RING, "old.abort();"] {
@@ -362,6 +359,8 @@ fn a_clean_up_that_the_successor_does_not_need_is_no_bug() {
         format!(
             "{state}.owner = id; {WAIT} let mut state = {state}; if state.owner == id {{ state.owner = 0; }}"
         ),
+        format!("feed.names.insert(id); {WAIT} feed.names.remove(&id);"),
+        format!("while feed.is_busy.swap(true, SeqCst) {{ step().await }} {WAIT} {RELEASE}"),
         // The signal is a call to work.
         format!("{CLAIM} while more() {{ {WAIT} }} {RELEASE}"),
     ] {
@@ -369,4 +368,28 @@ fn a_clean_up_that_the_successor_does_not_need_is_no_bug() {
     }
     let task = format!("{CLAIM} {WAIT} {RELEASE}");
     check_hand_off(&task, &format!("old.abort(); {RELEASE}"), "");
+    let in_turn = format!("let _turn = {state}; {task}");
+    check_hand_off(&in_turn, RING, "");
+
+    // A late write harms a successor that asks for nothing, but a skipped one does not.
+    let task = format!("{state}.owner = id; {WAIT} {state}.owner = 0;");
+    check_hand_off(&task, RING, "//~ warn");
+    check_hand_off(&task, "old.abort();", "");
+}
+
+#[test]
+fn a_flag_that_each_task_gets_anew_is_not_handed_off() {
+    let text = "use std::sync::{Arc, atomic::{AtomicBool, Ordering::SeqCst}};
+pub struct Feed { is_busy: Arc<AtomicBool>, quit: Option<tokio::sync::watch::Sender<bool>> }
+impl Feed {
+    pub fn restart(&mut self) {
+        if let Some(tx) = self.quit.take() { let _ = tx.send(true); }
+        let (tx, mut rx) = tokio::sync::watch::channel(false);
+        let is_busy = self.is_busy.clone();
+        tokio::spawn(async move { is_busy.store(true, SeqCst); let _ = rx.changed().await; is_busy.store(false, SeqCst); }); //~ warn
+        self.quit = Some(tx);
+    }
+}";
+    let fresh = "self.is_busy = Arc::new(AtomicBool::new(false)); let is_busy";
+    crate::marked::check_with_twin("restart-before-join", text, ("let is_busy", fresh));
 }

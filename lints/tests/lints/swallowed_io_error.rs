@@ -213,6 +213,9 @@ fn c(log: &Log) -> Result<(), Error> { if log.flush().is_err() { return Err(Erro
 fn d(log: &Log) -> Result<(), Error> { if log.flush().is_ok() { return Err(Error::Timeout); } Ok(()) }
 fn e(log: &Log) -> Result<(), Error> { let done = log.flush().is_ok(); if done { return Ok(()); } Err(Error::Timeout) } //~ warn
 fn f(log: &Log) -> Result<(), Error> { log.flush().ok().ok_or(Error::Timeout) } //~ warn
+fn i(log: &Log) -> Result<(), Error> { for _ in 0..3 { if log.flush().is_ok() { return Ok(()); } } Err(Error::Timeout) } //~ warn
+fn j(logs: &[Log]) -> Result<(), Error> { if !logs.iter().all(|it| it.flush().is_ok()) { return Err(Error::Timeout); } Ok(()) } //~ warn
+fn k(log: &Log) -> Result<(), Error> { let mut ok = true; if log.flush().is_err() { ok = false; } if ok { Ok(()) } else { Err(Error::Timeout) } } //~ warn
 fn logged(log: &Log) -> bool { if let Err(e) = log.flush() { eprintln!("{e}"); return false; } true } //~ warn
 fn g(log: &Log) -> Result<(), Error> { match logged(log) { true => Ok(()), false => Err(Error::Timeout) } }
 "#,

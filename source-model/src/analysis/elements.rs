@@ -21,8 +21,16 @@ pub struct KeyComparisons {
     pairs: BTreeSet<(Name, Name)>,
     /// The variables that each call's key is derived from.
     keys: BTreeMap<Span, BTreeSet<Name>>,
-    /// The calls whose key is a constant distance from a variable that never changes: its binding, and that distance.
-    offsets: BTreeMap<Span, (Span, i64)>,
+    offsets: BTreeMap<Span, Offset>,
+}
+
+/// A key that is a constant distance from a variable.
+#[derive(Clone, Copy, Debug)]
+struct Offset {
+    binding: Span,
+    /// The number of assignments to the variable that come before its use, if it has any.
+    version: Option<usize>,
+    added: i64,
 }
 
 impl Workspace {
@@ -49,14 +57,19 @@ impl Workspace {
 }
 
 impl KeyComparisons {
-    /// Returns `true` if the body compares the keys of the receivers at `first` and `second`, or if they always differ.
+    /// Returns the number by which the key of the receiver at `second` always exceeds that at `first`.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn distance(&self, first: Span, second: Span) -> Option<i64> {
+        let (one, other) = self.offsets.get(&first).zip(self.offsets.get(&second))?;
+        // A guard from an earlier round of a loop belongs to another value of a variable that changes.
+        let is_one_value =
+            one.version == other.version && (one.version.is_none() || first < second);
+        (one.binding == other.binding && is_one_value).then_some(other.added - one.added)
+    }
+
+    /// Returns `true` if the body compares the keys of the receivers at `first` and `second`.
     pub fn compares(&mut self, first: Span, second: Span) -> bool {
-        if let Some((one, other)) = self.offsets.get(&first).zip(self.offsets.get(&second))
-            && one.0 == other.0
-            && one.1 != other.1
-        {
-            return true;
-        }
         let Some((one, other)) = self.keys.get(&first).zip(self.keys.get(&second)) else {
             return false;
         };
@@ -82,17 +95,24 @@ fn key_of(element: Node<'_>) -> Option<Node<'_>> {
         .child(1)
 }
 
-/// Returns the binding of `at` in `at`, `at + 1` or `at - 1`, and the number that is added.
-fn offset(trees: &Trees<'_>, key: Node<'_>) -> Option<(Span, i64)> {
-    if let Some(binding) = key.binding().filter(|binding| is_fixed(trees, *binding)) {
-        let is_copy = binding
-            .parent()
-            .is_some_and(|it| it.kind() == NodeKind::Let);
-        let defined = key
-            .definition()
-            .filter(|_| is_copy)
-            .and_then(|value| offset(trees, value));
-        return defined.or(Some((binding.span(), 0)));
+/// Reads a key such as `at`, `at + 1` or `at - 1`.
+fn offset(trees: &Trees<'_>, key: Node<'_>) -> Option<Offset> {
+    if let Some(binding) = key.binding() {
+        let is_fixed = is_fixed(trees, binding);
+        let is_copy = is_fixed
+            && binding
+                .parent()
+                .is_some_and(|it| it.kind() == NodeKind::Let);
+        let defined = key.definition().filter(|_| is_copy);
+        let is_changed = |used: &Node<'_>| {
+            let is_target = |it: Node<'_>| matches!(it.kind(), NodeKind::Assign | NodeKind::Update);
+            used.id() < key.id() && (used.is_borrowed() || used.parent().is_some_and(is_target))
+        };
+        return (defined.and_then(|value| offset(trees, value))).or(Some(Offset {
+            binding: binding.span(),
+            version: (!is_fixed).then(|| binding.uses().filter(is_changed).count()),
+            added: 0,
+        }));
     }
     let (left, right) = (key.child(0)?, key.child(1)?);
     let (base, added) = match (key.operator()?, left.integer()) {
@@ -101,7 +121,10 @@ fn offset(trees: &Trees<'_>, key: Node<'_>) -> Option<(Span, i64)> {
         ("-", None) => (left, -i64::from(right.integer()?)),
         _ => return None,
     };
-    offset(trees, base).map(|(binding, earlier)| (binding, earlier + added))
+    offset(trees, base).map(|base| Offset {
+        added: base.added + added,
+        ..base
+    })
 }
 
 /// Returns the two different variables that a node tests for equality.

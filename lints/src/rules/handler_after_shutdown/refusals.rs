@@ -4,6 +4,7 @@ use interlock_source::internal::{Behaviour, LibraryCall, NodeFacts, Object, argu
 use interlock_source::{Node, NodeKind, Trees};
 
 use super::{CallStack, is_opener, unconditional};
+use crate::queries::branches::is_discarded;
 use crate::queries::polled::leaves;
 
 /// The value of a `bool`, or the name of a variant or constant. An `Option` is `Some` or `None`.
@@ -107,15 +108,11 @@ impl<'t> Flag<'t> {
 fn gives_up<'t>(function: Node<'t>, test: Node<'t>, value: Value) -> bool {
     let does_nothing = |branch: Option<Node<'t>>| {
         let mut rest = function.own_descendants().filter(|it| test.precedes(*it));
-        match branch {
-            Some(branch) if leaves(branch, function) => !branch.descendants().any(is_work),
-            _ if rest.any(|node| node.point().is_some()) => false,
-            _ => branch.is_none_or(|branch| {
-                !branch
-                    .descendants()
-                    .any(|it| is_work(it) || !it.targets().is_empty())
-            }),
-        }
+        let is_empty = |it: Node<'t>| {
+            matches!(it.kind(), NodeKind::Block | NodeKind::Tuple) && it.child(0).is_none()
+        };
+        branch.is_some_and(|branch| leaves(branch, function))
+            || branch.is_none_or(is_empty) && !rest.any(|node| node.point().is_some())
     };
     match test.kind() {
         NodeKind::If => does_nothing(test.child(if value == "true" { 1 } else { 2 })),
@@ -123,19 +120,37 @@ fn gives_up<'t>(function: Node<'t>, test: Node<'t>, value: Value) -> bool {
         NodeKind::Match => {
             let mut arms = test.children().skip(1);
             let arm = arms.find(|arm| arm.child(0).is_some_and(|pattern| fits(value, pattern)));
-            arm.is_some_and(|arm| arm.child(2).is_none() && does_nothing(arm.last_child()))
+            arm.is_some_and(|arm| {
+                arm.child(2).is_none() && (value == "None" || does_nothing(arm.last_child()))
+            })
         }
         _ => matches!(value, "None" | "false"),
     }
 }
 
-/// Returns `true` for code that does more than to report a refusal.
-fn is_work(node: Node<'_>) -> bool {
-    matches!(
-        node.kind(),
-        NodeKind::Assign | NodeKind::Update | NodeKind::Await
-    ) || node.receiver().is_some() && !node.targets().is_empty()
-        || node.does(Behaviour::Stores)
+/// Returns `true` for an assignment, and for a call that is made for its effect.
+pub(super) fn is_work(node: Node<'_>) -> bool {
+    use Behaviour::{Flushes, Sends, Shrinks, Stores, SyncsFile, Writes};
+    if !node.targets().is_empty() {
+        return is_made_for_effect(node);
+    }
+    let acts = |behaviour| node.receiver().is_some() && node.does(behaviour);
+    matches!(node.kind(), NodeKind::Assign | NodeKind::Update)
+        || [Flushes, Sends, Shrinks, Stores, SyncsFile, Writes]
+            .into_iter()
+            .any(acts)
+}
+
+/// Returns `true` if a call's result is dropped, or only passed on to the caller.
+fn is_made_for_effect(call: Node<'_>) -> bool {
+    is_discarded(call)
+        || call.parent().is_some_and(|user| match user.kind() {
+            NodeKind::Await | NodeKind::Try | NodeKind::Block => is_made_for_effect(user),
+            NodeKind::If | NodeKind::Match | NodeKind::Arm if user.child(0) != Some(call) => {
+                is_made_for_effect(user)
+            }
+            kind => matches!(kind, NodeKind::Function | NodeKind::Return),
+        })
 }
 
 fn fits(value: Value, pattern: Node<'_>) -> bool {

@@ -1,9 +1,11 @@
 //! Finds the shared state that a stopped task changes at its end, and that its successor meets at its start.
 
 use interlock_source::internal::{
-    Behaviour, LibraryCall, NodeFacts, Type, derivation, inputs, path_conditions,
+    Behaviour, LibraryCall, NodeFacts, Type, creations, derivation, inputs, path_conditions,
 };
-use interlock_source::{LockRef, Node, NodeKind, Operation, Origin, Primitive, Trees};
+use interlock_source::{
+    Held, LockClass, LockRef, Mode, Node, NodeKind, Operation, Origin, Primitive, Trees,
+};
 
 use crate::queries::branches::controls;
 use crate::queries::calls::Gap;
@@ -60,42 +62,116 @@ pub(super) fn hand_off<'t>(
     };
     let (mut early, mut late) = (in_phase(Phase::StartUp), in_phase(Phase::CleanUp));
 
+    if is_exclusive(&wait, &early) {
+        return None;
+    }
+
     let accesses_at = |node: &Node<'t>| match node.call() {
         Some(_) => Vec::from_iter(reach(trees, *node, is_access).into_iter().map(|it| it.node)),
         None => Vec::from_iter(Some(*node).filter(|node| is_access(*node))),
     };
-    // An abort skips the task's own clean-up, which the starter may then do.
-    if stop.primitive == Primitive::Task {
-        let of_starter = Vec::from_iter(gap.code.iter().flat_map(accesses_at));
-        let is_reset = |write: &Node<'t>| {
-            let mut resets = of_starter.iter().filter(|it| it.is_same_expression(*write));
-            resets.any(|reset| is_one_state(trees, *reset, *write))
-        };
-        late.retain(|write| !is_reset(write));
-    }
-    late.extend(in_destructors(trees, code, &wait));
     let prepares = |node: &&Node<'t>| {
         let is_test =
             |start: Node<'t>| node.body().id == start.body().id && controls(**node, start);
         is_test(spawn) || is_test(gap.end)
     };
-    early.extend(gap.code.iter().filter(prepares).flat_map(accesses_at));
+    let gates = Vec::from_iter(gap.code.iter().filter(prepares).flat_map(accesses_at));
+    let decides = |access: Node<'t>| gates.contains(&access) || is_tested(access);
+    early.extend(&gates);
 
-    let mut writes = late
-        .iter()
-        .copied()
-        .filter(|write| is_blind_write(trees, &late, *write));
+    // An abort skips the task's own clean-up. That only matters if the successor asks for it, and the starter does not make up for it.
+    let mut skipped = Vec::new();
+    if stop.primitive == Primitive::Task {
+        let mut resets = Vec::from_iter(gap.code.iter().flat_map(accesses_at));
+        resets.retain(|it| is_write(*it) && !gates.contains(it) && !is_claim(*it));
+        late.retain(|write| !resets.iter().any(|it| is_one_state(trees, *it, *write)));
+        skipped.clone_from(&late);
+    }
+    late.extend(in_destructors(trees, code, &wait));
+
+    let sees_stop = |node: Node<'t>| {
+        node != wait.node
+            && (trees.operations_at(node).iter()).any(|it| it.shares_object_with(stop))
+    };
+    let mut writes = late.iter().copied().filter(|write| {
+        is_write(*write)
+            && !is_checked(trees, &late, *write, sees_stop)
+            && !is_fresh(trees, gap, *write)
+    });
     writes.find_map(|clean_up| {
-        let mut same = early
-            .iter()
-            .filter(|it| is_one_state(trees, **it, clean_up));
-        let start_up = *same.find(|it| !it.is_same_expression(clean_up))?;
+        let same = Vec::from_iter(
+            early
+                .iter()
+                .copied()
+                .filter(|it| is_one_state(trees, *it, clean_up)),
+        );
+        // A successor that polls the state waits for its turn.
+        if same.iter().any(|it| it.enclosing().any(Node::is_loop)) {
+            return None;
+        }
+        // Each task may have a key of its own, which it then need not look for.
+        let is_keyed = clean_up.does(Behaviour::Empties) && clean_up.child(1).is_some();
+        let needs_test = is_keyed || skipped.contains(&clean_up);
+        let is_start_up =
+            |it: &Node<'t>| !it.is_same_expression(clean_up) && (!needs_test || decides(*it));
         Some(HandOff {
             clean_up,
-            start_up,
+            start_up: same.into_iter().find(is_start_up)?,
             is_stop_guessed,
         })
     })
+}
+
+/// Returns `true` if the task holds a lock from its start on, for which its successor waits.
+fn is_exclusive(wait: &Reached<'_>, early: &[Node<'_>]) -> bool {
+    let around = wait
+        .frames()
+        .flat_map(|frame| frame.descendants().chain(frame.parent()));
+    let is_early = |held: &Held| {
+        let mut acquisitions = early.iter().filter_map(|it| it.acquisition());
+        held.must
+            && held.acquisition.mode == Mode::Exclusive
+            && acquisitions.any(|it| it.span == held.acquisition.span)
+    };
+    around.flat_map(Node::held).any(is_early)
+}
+
+/// Returns `true` if the value of an access decides whether its function goes on, or is the function's answer.
+fn is_tested(access: Node<'_>) -> bool {
+    let is_exit = |node: &Node<'_>| node.kind() == NodeKind::Return || node.is_loop();
+    let mut exits = access.scope().own_descendants().filter(is_exit);
+    let is_answer = |outer: Node<'_>| !matches!(outer.kind(), NodeKind::Statement | NodeKind::Let);
+    exits.any(|exit| controls(access, exit))
+        || access.kind() != NodeKind::Assign && access.enclosing().all(is_answer)
+}
+
+/// Returns `true` for a write of `true`, with which the starter claims the state for the new task.
+fn is_claim(write: Node<'_>) -> bool {
+    write.children().any(|value| value.boolean() == Some(true))
+}
+
+/// Returns `true` if the starter makes the state anew for each task.
+fn is_fresh<'t>(trees: &'t Trees<'_>, gap: &Gap<'t>, access: Node<'t>) -> bool {
+    match state_of(trees, access).map(|state| state.cell) {
+        Some(Cell::Atomic(origins)) => creations(trees, &origins).any(|made| gap.runs(made)),
+        Some(Cell::Lock(lock)) => {
+            let made = gap
+                .code
+                .iter()
+                .filter(|it| matches!(it.kind(), NodeKind::Call | NodeKind::Struct));
+            let mut types = made
+                .filter(|it| !it.does(Behaviour::Copies))
+                .map(|it| it.ty().pointee());
+            match lock.class {
+                LockClass::Field { owner, .. } => types.any(|ty| ty.path() == Some(owner.as_str())),
+                LockClass::Local { function, .. } => {
+                    gap.code.iter().any(|it| it.body().item == function)
+                }
+                _ => false,
+            }
+        }
+        None => false,
+    }
 }
 
 /// Returns the code at which the task is when `stop` reaches it.
@@ -197,20 +273,32 @@ fn is_cell(node: Node<'_>) -> bool {
         || node.receiver().and_then(Node::primitive) == Some(Primitive::Atomic)
 }
 
-/// Returns `true` for a write that does not ask whether the state is still the task's own. Counting
-/// down is none, because its order does not matter.
-fn is_blind_write<'t>(trees: &'t Trees<'_>, clean_up: &[Node<'t>], access: Node<'t>) -> bool {
-    let is_removal = access.does(Behaviour::Empties) || access.does(Behaviour::Replaces);
-    let is_write =
-        access.kind() == NodeKind::Assign || access.does(Behaviour::Overwrites) || is_removal;
-    let conditions = path_conditions(access).into_iter();
+/// Returns `true` if an access sets or removes a value. Counting down is no such write, because its order does not matter.
+fn is_write(access: Node<'_>) -> bool {
+    let behaviours = [
+        Behaviour::Empties,
+        Behaviour::Overwrites,
+        Behaviour::Replaces,
+    ];
+    access.kind() == NodeKind::Assign || behaviours.into_iter().any(|it| access.does(it))
+}
+
+/// Returns `true` if the clean-up first asks whether the state is still the task's own, or whether it has been stopped.
+fn is_checked<'t>(
+    trees: &'t Trees<'_>,
+    clean_up: &[Node<'t>],
+    write: Node<'t>,
+    sees_stop: impl Fn(Node<'t>) -> bool,
+) -> bool {
+    let conditions = path_conditions(write).into_iter();
     let mut tested = conditions.flat_map(|condition| inputs(condition.value));
     let is_compared = |node: Node<'t>| {
         (node.ancestors()).any(|outer| matches!(outer.name(), "==" | "!=" | "ptr_eq"))
     };
-    let asks =
-        |node| clean_up.contains(&node) && (is_compared(node) || is_one_state(trees, node, access));
-    is_write && !tested.any(asks)
+    tested.any(|node| {
+        sees_stop(node)
+            || clean_up.contains(&node) && (is_compared(node) || is_one_state(trees, node, write))
+    })
 }
 
 fn is_one_state<'t>(trees: &'t Trees<'_>, first: Node<'t>, second: Node<'t>) -> bool {

@@ -16,12 +16,13 @@ pub(super) struct Flag<'t> {
 }
 
 impl<'t> Flag<'t> {
-    /// Returns the `bool` or `None` with which `branch` ends.
+    /// Returns the `bool` or `None` that `branch` yields or assigns at its end.
     pub(super) fn yielded_by(branch: Node<'t>) -> Option<Flag<'t>> {
         let on_failure = match branch.kind() {
             NodeKind::Block | NodeKind::Arm | NodeKind::Statement | NodeKind::Return => {
                 return Flag::yielded_by(branch.last_child()?);
             }
+            NodeKind::Assign => return Flag::yielded_by(branch.child(0)?),
             NodeKind::Path if branch.name() == "None" => false,
             _ => branch.boolean()?,
         };
@@ -51,6 +52,16 @@ impl<'t> Flag<'t> {
             }
             .outcome(trees, budget),
             NodeKind::Operator if matches!(user.name(), "&&" | "||") => follow(user),
+            NodeKind::Assign | NodeKind::Update if is_first => {
+                let uses = user.child(1)?.binding()?.uses();
+                uses.filter(|used| user.id() < used.id() && !user.contains(*used))
+                    .find_map(follow)
+            }
+            NodeKind::Closure => {
+                let tests =
+                    |it: &Node<'t>| it.does(Behaviour::TestsAll) || it.does(Behaviour::TestsAny);
+                follow(user.parent().filter(tests)?)
+            }
             NodeKind::If if is_first => match user.child(if self.on_failure { 1 } else { 2 }) {
                 Some(branch) => after(branch),
                 None => skipped_to(user).find_map(after),
@@ -99,15 +110,16 @@ impl<'t> Flag<'t> {
     }
 }
 
-/// Returns the statements that run only if the `if` before them is not entered.
+/// Returns the statements that run only if the `if` before them is not entered, also after a loop of attempts.
 fn skipped_to(choice: Node<'_>) -> impl Iterator<Item = Node<'_>> {
     let is_exit = (choice.child(1)).is_some_and(|block| leaves(block, choice.scope()));
-    let block = choice.enclosing().find(|it| it.kind() == NodeKind::Block);
-    let statements = block
-        .filter(|_| is_exit)
-        .into_iter()
-        .flat_map(Node::children);
-    statements
-        .skip_while(move |it| !it.contains(choice))
-        .skip(1)
+    let around = choice.enclosing().filter(move |_| is_exit);
+    let around = around.take_while(|it| !matches!(it.kind(), NodeKind::If | NodeKind::Arm));
+    let blocks = around.filter(|it| it.kind() == NodeKind::Block);
+    blocks.flat_map(move |block| {
+        block
+            .children()
+            .skip_while(move |it| !it.contains(choice))
+            .skip(1)
+    })
 }

@@ -119,12 +119,19 @@ impl Builder<'_> {
     /// Emits a path on which joined futures get their guards from right to left, as they do if the first lock is busy.
     /// The path then ends, since the code after the join has all guards in either order.
     pub(super) fn acquire_backwards(&mut self, futures: &[Value], range: TextRange) {
-        let yields_guard = |future: &&Value| self.carries_guard(&self.index.awaited(&future.ty));
-        let pending = futures
+        let yields_guard = |future: &Value| self.carries_guard(&self.index.awaited(&future.ty));
+        let n_futures = futures
             .iter()
-            .filter(yields_guard)
-            .filter_map(|it| it.pending.as_deref());
-        let mut pending = Vec::from_iter(pending.cloned());
+            .rposition(yields_guard)
+            .map_or(0, |last| last + 1);
+        let span = self.span(range);
+        let pending = |it: &Value| it.pending.clone().or_else(|| self.pending_of(&it.ty, span));
+        let mut pending = Vec::from_iter(
+            futures[..n_futures]
+                .iter()
+                .filter_map(pending)
+                .map(|it| *it),
+        );
         // One lock that is taken twice waits for itself in any order.
         pending.dedup_by(|next, last| match (next, last) {
             (

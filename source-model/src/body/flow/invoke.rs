@@ -309,7 +309,7 @@ impl Builder<'_> {
         let data = self.index.fn_data(site.function);
         self.tally.n_calls_resolved += 1;
         if site.awaiting {
-            call.given.filled = self.filled_by(data, values);
+            call.given.filled = self.filled_by(data, values).into();
         }
         if site.awaiting && !self.is_proving() && values.iter().any(Value::may_own) {
             call.given.guards = self.move_guards_into_call(data, values, &self.index.awaited(&ty));

@@ -86,7 +86,7 @@ pub(crate) struct Given {
     /// call).
     pub(crate) guards: Vec<(u32, SlotId)>,
     /// The arguments through which an awaited callee may store guards, each with the slot for those.
-    pub(crate) filled: Vec<(u32, SlotId)>,
+    pub(crate) filled: Box<[(u32, SlotId)]>,
     /// The closure arguments that return a guard which the callee then returns too.
     pub(crate) yielding: Vec<BodyId>,
     /// `true` if the call's result has exactly the return type of the `yielding` closures.

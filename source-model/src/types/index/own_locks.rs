@@ -13,7 +13,6 @@ use super::{ImplData, Index, position};
 use crate::base::ids::{FnId, TypeId};
 use crate::base::locks::{Extent, LockFamily, Mode};
 use crate::project::library_models::{AcquireModel, GuardModel};
-use crate::syntax::ir::Name;
 use crate::types::Ty;
 use crate::types::infer::TypeScope;
 
@@ -133,18 +132,6 @@ impl Index {
             })
             .collect();
         methods.sort_unstable_by_key(|(method, _)| *method);
-
-        // A list of a library's locks is many locks, which other methods may take one by one.
-        let is_list = |(_, ty): &(Name, Ty)| self.is_lock(self.iterated(ty).peeled());
-        let has_own_guard = |(method, _): &(FnId, AcquireModel)| {
-            (self.returned_guard(*method, guards)).is_some_and(|guard| guards.contains(&guard))
-        };
-        if !methods.is_empty()
-            && !methods.iter().any(has_own_guard)
-            && self.field_types(id).iter().any(is_list)
-        {
-            return None;
-        }
 
         // A type without an exclusive acquisition hands out snapshots and is not a lock.
         let is_lock = methods
