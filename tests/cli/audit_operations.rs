@@ -269,7 +269,7 @@ fn an_audit_is_not_ok_once_an_unclaimed_part_of_the_fix_has_changed() {
     let after = source("*open", "self.closed.notify_all();");
     let scratch = audited("unclaimed-part", &source("self.get()", ""), &after);
     let later = |source: &str| scratch.package(source).run(&["audit", "out"]);
-    later(&after).assert_exit(0, "audit result: ok\n");
+    later(&after).assert_exit(0, "audit result: ok (1 further change only watched)");
     later(&after.replace("notify_all", "notify_one"))
         .assert_exit(0, "not verified (1 watched function changed since the fix)");
 }

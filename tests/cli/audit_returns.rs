@@ -405,7 +405,7 @@ fn the_old_condition_of_a_signal_or_a_wait_may_not_return() {
     };
     later(new).assert_exit(0, "been edited");
     later((old.0, new.1)).assert_exit(3, "`Queue::push` has a line");
-    later((new.0, old.1)).assert_exit(3, "`Queue::pop` has a line");
+    later((new.0, old.1)).assert_exit(3, "a lost wake-up in `Queue::pop` is back");
 }
 
 #[test]

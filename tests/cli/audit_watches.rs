@@ -314,7 +314,7 @@ fn a_fix_that_brings_a_warning_says_so_in_its_summary() {
     let after = kiln(&[RAISE, WAKE]) + DEPOT.trim_start_matches("use std::sync::Mutex;");
     let run = one_command(&history("warning", &kiln(&[TWICE]), &after), "HEAD", &[]);
     run.assert_exit(0, "The change also brings [1 new warning]")
-        .assert_exit(0, "audit result: ok (1 new warning)");
+        .assert_exit(0, "not verified (the change adds 1 denied finding)");
 }
 
 #[test]

@@ -262,7 +262,7 @@ impl FoundPath<'_> {
         (self.steps.iter().copied().chain(calls.map(|it| it.span))).any(is_wanted)
     }
 
-    /// Returns the scoping of the path's steps in the callee `function`, and the number of times
+    /// Returns the scoping of the acquisition at which the path waits, if that is in `function`, and the number of times
     /// that this function drops a guard of the path.
     fn guards_in(&self, workspace: &Workspace, function: &str) -> (Scoping, usize) {
         let last = match self.nesting {
@@ -270,13 +270,19 @@ impl FoundPath<'_> {
             None => self.steps.last().copied(),
         };
         let steps = Vec::from_iter(self.steps.iter().copied().chain(last));
-        let calls = self.nesting.iter().flat_map(|it| &it.acquired.chain);
-        let mut in_callee = Vec::from_iter(steps.iter().copied().chain(calls.map(|it| it.span)));
-        in_callee.retain(|_| function != self.record.function);
+        let in_callee = last.filter(|_| function != self.record.function);
         (
-            Scoping::of(workspace, function, &in_callee),
+            Scoping::of(workspace, function, in_callee.as_slice()),
             count_drops(workspace, function, &steps),
         )
+    }
+
+    /// Counts the conditions around the path's calls in the callee `function`.
+    fn n_conditions_in(&self, workspace: &Workspace, function: &str) -> usize {
+        let calls = self.nesting.iter().flat_map(|it| &it.acquired.chain);
+        let mut steps = Vec::from_iter(self.steps.iter().copied().chain(calls.map(|it| it.span)));
+        steps.retain(|_| function != self.record.function);
+        Scoping::of(workspace, function, &steps).n_conditions()
     }
 
     /// Returns the first two steps: the acquisition, and the call or the wait under it.
@@ -298,8 +304,13 @@ impl FoundPath<'_> {
             .iter()
             .filter_map(|it| it.before.zip(it.after))
             .any(|(then, now)| {
+                let n_conditions = self.n_conditions_in(old, &then.path);
                 let then = self.guards_in(old, &then.path);
-                !alike.is_empty() && alike.iter().all(|it| it.guards_in(new, &now.path) != then)
+                let differs = |it: &FoundPath<'_>| {
+                    it.guards_in(new, &now.path) != then
+                        || it.n_conditions_in(new, &now.path) > n_conditions
+                };
+                !alike.is_empty() && alike.iter().all(|it| differs(it))
             });
         let function = &self.record.function;
         let is_changed = differences

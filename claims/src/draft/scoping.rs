@@ -21,6 +21,13 @@ pub(super) struct Scoping {
 }
 
 impl Scoping {
+    pub(super) fn n_conditions(&self) -> usize {
+        let around = self.around.iter();
+        around
+            .filter(|kind| matches!(kind, NodeKind::If | NodeKind::Match))
+            .count()
+    }
+
     /// Reads the `steps` that lie in the function at `path`.
     pub(super) fn of(workspace: &Workspace, path: &str, steps: &[Span]) -> Scoping {
         let holders = workspace.find_functions(path);

@@ -269,9 +269,13 @@ fn need_of<'t>(
         if let State::Flag(flag) = state {
             // A function that has other work may well expect a part of it to be skipped.
             return flag.refusal(trees, callee, &inner).or_else(|| {
-                let steps = callee.own_descendants().filter(|node| is_work(*node));
-                let tests = steps.map(|node| need_of(trees, node, state, &inner));
-                tests.collect::<Option<Vec<_>>>()?.first().copied()
+                let mut steps = callee.own_descendants().filter(|node| is_work(*node));
+                let first = steps.next()?;
+                let test = need_of(trees, first, state, &inner)?;
+                let mut users = first.ancestors().filter(|it| it.kind() != NodeKind::Await);
+                let is_passed_on = users.next().is_some_and(|it| it.kind() == NodeKind::Try);
+                (is_passed_on || steps.all(|it| need_of(trees, it, state, &inner).is_some()))
+                    .then_some(test)
             });
         }
         let mut calls = unconditional(callee).take_while(|node| !is_opener(*node));

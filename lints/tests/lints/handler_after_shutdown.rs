@@ -182,6 +182,9 @@ impl Node {
     fn state(&self) -> u8 { if self.is_closed() { 0 } else { 1 } }
     fn log(&self) { dbg!(self.state()); }
     fn count(&self) { if self.is_closed() { self.set(Phase::Paused); return; } work() }
+    fn check(&self) -> Result<(), ()> { if self.is_closed() { return Err(()); } Ok(()) }
+    fn put(&self) -> Result<(), ()> { self.check()?; work(); Ok(()) }
+    fn i(&self) { self.mark_closed(); self.put(); } //~ warn `put`
     fn g(&self) { self.mark_closed(); self.flush(); self.log(); }
     fn h(&self) { self.mark_closed(); self.count(); } //~ warn `count`
     fn resign(&self) { if *self.phase.lock().unwrap() != Phase::Up { return; } work() }

@@ -41,7 +41,7 @@ fn a_fix_that_brings_a_bug_is_headed_by_that_bug() {
     assert!(lines[0].contains(": FAILED in check"), "{summary}");
     assert!(lines[2].starts_with("- **FAILED**: deadlock"), "{summary}");
     assert!(
-        lines[3].starts_with("- **VERIFIED**: a deadlock in `sample::append` is fixed"),
+        lines[3].starts_with("- **not verified**: a deadlock in `sample::append` is fixed"),
         "{summary}"
     );
 

@@ -25,7 +25,8 @@ pub(super) fn entered_span(trees: &Trees<'_>, body: &Body, point: &Point) -> Opt
     // A field or method of the span only borrows the guard.
     let moves = |used: &Node<'_>| {
         let method = used.parent().filter(|call| call.receiver() == Some(*used));
-        !used.is_borrowed() && method.is_none_or(|call| call.name() == "exit")
+        !used.is_borrowed()
+            && method.is_none_or(|call| call.path().is_some_and(|path| path.ends_with("::exit")))
     };
     let ends = Vec::from_iter(guard.uses().filter(moves));
     let at = body.points.iter().find_map(|later| {

@@ -92,8 +92,7 @@ pub fn instrument_in(
         metadata(manifest, (request, flags), &tools, &platform, options)
     };
     let locked = options.locked || late_builds::is_lock_file_final(&workspace.root);
-    let metadata =
-        resolve(manifest, BuildOptions { locked, ..options }).map_err(OverlayError::from)?;
+    let metadata = resolve(manifest, options.with_locked(locked)).map_err(OverlayError::from)?;
     late_builds::note_workspace(&metadata);
     if let Some(target) = target {
         target.clone_into(&mut workspace.target);
@@ -145,11 +144,7 @@ pub fn instrument_in(
         .transpose()
         .map_err(|error| OverlayError::Suite(cargo_metadata::Error::Io(error).into()))?;
     let mirrored = mirror_of(&workspace, &metadata, (&asked, &tests), |manifest| {
-        let unlocked = BuildOptions {
-            locked: false,
-            ..options
-        };
-        resolve(Some(manifest), unlocked).is_ok()
+        resolve(Some(manifest), options.with_locked(false)).is_ok()
     })?;
     if let Some(manifest) = &mirrored {
         workspace.packages = ModelWorkspace::load(Some(manifest))
@@ -175,6 +170,12 @@ pub fn instrument_in(
         notes,
         lock,
     })
+}
+
+impl BuildOptions {
+    fn with_locked(self, locked: bool) -> BuildOptions {
+        BuildOptions { locked, ..self }
+    }
 }
 
 /// Gives a workspace the directory of its instrumented build, and returns the user's compiler wrapper, on which that depends.
