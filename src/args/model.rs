@@ -75,6 +75,9 @@ pub(crate) struct ModelBuildArgs {
     /// The options of the cargo command for which `--explore` stands, without those that select targets.
     #[arg(skip)]
     pub(crate) typed: Option<Vec<std::ffi::OsString>>,
+    /// `true` for `--no-run`.
+    #[arg(skip)]
+    pub(crate) only_builds: bool,
     /// The first filter before `--`, with which cargo leaves out the examples and doctests.
     #[arg(skip)]
     pub(crate) test_name: Option<String>,
@@ -188,6 +191,7 @@ impl ModelBuildArgs {
             targets: self.targets.clone(),
             passed_on: self.passed_on.clone(),
             typed: self.typed.clone(),
+            only_builds: self.only_builds,
             follows_working_folder: self.overlay || self.typed.is_some(),
             test_name: self.test_name.clone(),
             is_copy: self.copy.is_some(),

@@ -140,6 +140,7 @@ impl Request {
             return Err(unsupported_platform().into());
         }
         build.typed = Some(cargo_options(&build));
+        build.only_builds = cargo.no_run;
         let workspace = select_packages(&mut build)?;
 
         Ok(Request {

@@ -275,6 +275,8 @@ fn a_serial_test_meets_what_the_earlier_ones_have_left() {
         .assert_exit(4, "c_sleeps ... ok")
         .assert_exit(4, "`c_sleeps` fails or takes too long on the real clock");
 
+    // Its own plain run would show this failure first.
+    package.write("interlock.toml", "stress-loop = false");
     explore(
         "",
         "--test-threads=1 --include-ignored takes_no_time z_passes",

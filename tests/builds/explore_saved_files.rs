@@ -143,3 +143,40 @@ fn a_raw_call_on_a_thread_of_the_c_library_stays_private() {
         .assert_exit(0, "1 passed");
     assert_eq!(package.read("data"), "mine");
 }
+
+#[test]
+fn a_server_gets_only_the_real_date_and_nothing_without_a_run() {
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    server.set_nonblocking(true).unwrap();
+    let source = format!(
+        r#"#[cfg_attr(feature = "test", test)] fn main() {{
+            let date = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs().to_string();
+            std::io::Write::write_all(&mut std::net::TcpStream::connect("{}").unwrap(), date.as_bytes()).unwrap();
+        }}"#,
+        server.local_addr().unwrap()
+    );
+    let manifest = "package = { name = 'app', edition = '2021' }\nfeatures.test = []\n[workspace]\n[[test]]\nname = 'e2e'\n";
+    let package = Scratch::with_warm_target("explore-server-date");
+    package
+        .write("Cargo.toml", format!("{manifest}harness = false"))
+        .write("tests/e2e.rs", source);
+    package
+        .run(&["test", "--explore", "--no-run"])
+        .assert_exit(0, "");
+    assert!(server.accept().is_err());
+
+    package.write("Cargo.toml", manifest);
+    package
+        .run(&["test", "--explore", "--features=test", "--executions=2"])
+        .assert_exit(0, "1 passed");
+    let sent = server
+        .incoming()
+        .map_while(Result::ok)
+        .map(std::io::read_to_string);
+    let dates = Vec::from_iter(sent.filter_map(|text| text.ok()?.parse::<u64>().ok()));
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
+    assert!(
+        !dates.is_empty() && dates.iter().all(|date| *date <= now),
+        "{dates:?}"
+    );
+}

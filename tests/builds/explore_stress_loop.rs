@@ -103,7 +103,10 @@ fn a_real_timeout_fails_nothing_and_some_tests_get_no_loop() {
     explore(&package, &[])
         .assert_exit(0, "6 passed")
         .assert_exit(0, "without a stress loop)")
-        .assert_exit(0, "because it starts a program, or may reach a server")
+        .assert_exit(
+            0,
+            "starts_a_program ... ok (20 executions, without a stress loop)",
+        )
         .assert_exit(0, "but the stress loop was cut short)")
         .assert_exit(0, "but a run on the real clock timed out)")
         .assert_exit(0, "which may only have been too slow");

@@ -51,6 +51,9 @@ pub fn discover_tests(
             binaries = build_checked(workspace, suite, options)?;
         }
         for binary in binaries.iter().filter(|it| it.package == package.id.repr) {
+            if workspace.flags.only_builds && may_hide_tests(package, binary) {
+                continue;
+            }
             let mut listed = list_binary(package, suite, binary);
             if listed.tests.as_ref().is_ok_and(Vec::is_empty) && may_hide_tests(package, binary) {
                 listed.tests = Err("its test harness prints no tests for `--list`".to_owned());

@@ -72,6 +72,8 @@ pub struct CargoFlags {
     pub is_copy: bool,
     /// `true` if the tool has chosen the tests and their features, so that they may not use the user's servers unasked.
     pub closes_servers: bool,
+    /// `true` if no test may run, as one with its own harness would when it is asked for a list.
+    pub only_builds: bool,
     /// `true` if not even cargo's errors are shown.
     pub is_silent: bool,
     /// The file to which cargo's progress and errors are appended instead of being shown.

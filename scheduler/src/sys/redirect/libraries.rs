@@ -6,7 +6,7 @@ use std::ffi::{CStr, c_int, c_void};
 use std::sync::atomic::Ordering::Acquire;
 
 use super::mailbox::Question;
-use super::{mailbox_for_hooks, spawn};
+use super::{IS_TRACED, mailbox_for_hooks, spawn};
 use crate::sys::footprint::c;
 
 /// The starts of the paths and of the names of libraries that are not the user's.
@@ -36,10 +36,11 @@ pub(in crate::sys) fn trace_for_libraries() {
     // SAFETY: the function ignores its last argument.
     if is_wanted || unsafe { c::dl_iterate_phdr(Some(visit), std::ptr::null_mut()) } != 0 {
         spawn::trace_if_possible();
+        refuse_unless_traced();
     }
 }
 
-/// Ends an execution that is about to load such a library, unless it is traced or cannot be.
+/// Ends an execution that is about to load such a library, unless it is traced.
 pub(in crate::sys) fn before_loading(path: &[u8], flags: c_int) {
     // A handle of the C library leads to its functions without their hooks, and so does a deep binding.
     let escapes_hooks =
@@ -47,6 +48,18 @@ pub(in crate::sys) fn before_loading(path: &[u8], flags: c_int) {
     if let Some(mailbox) = mailbox_for_hooks().filter(|_| escapes_hooks) {
         // The other answer is to go on.
         let _ = mailbox.take().ask(Question::LoadsLibrary);
+        refuse_unless_traced();
+    }
+}
+
+/// Ends an execution whose library could reach the real files. On aarch64, an emulator cannot trace at all.
+fn refuse_unless_traced() {
+    if let Some(mailbox) = mailbox_for_hooks()
+        && cfg!(target_arch = "x86_64")
+        && !IS_TRACED.load(Acquire)
+        && mailbox.take().ask(Question::UntraceableLibrary).is_err()
+    {
+        crate::sys::exit(1);
     }
 }
 

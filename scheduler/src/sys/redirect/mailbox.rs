@@ -102,6 +102,8 @@ pub(super) enum Question {
     Untraceable(i32),
     /// Has this execution made again, and all be traced, because the test loads a library of its own.
     LoadsLibrary,
+    /// Ends the execution, because it has such a library and cannot be traced.
+    UntraceableLibrary,
     /// Asks whether this socket may be connected to the address.
     Peer(i32, std::net::SocketAddr),
     /// Ends the execution, because another test uses the port or address in the text.

@@ -293,6 +293,10 @@ impl Supervisor {
                 Err(Refusal::Stop(Stop::StartsAgain))
             }
             Question::LoadsLibrary => Ok(Vec::new()),
+            Question::UntraceableLibrary if std::env::var_os("INTERLOCK_REAL_FILES").is_some_and(|it| it == "1") => Ok(Vec::new()),
+            Question::UntraceableLibrary => Err(Refusal::Stop(Stop::Unsupported(
+                "uses a shared library of its own, which could change your files under a debugger or without ptrace; INTERLOCK_REAL_FILES=1 allows that".to_owned(),
+            ))),
             Question::Peer(socket, peer) => copy
                 .check_peer((message.process, socket), peer)
                 .map(|()| Vec::new()),
