@@ -457,3 +457,26 @@ fn a_condition_around_a_logged_call_of_a_callee_is_half_a_fix() {
         .commit();
     one_command(&scratch, "HEAD", &[]).assert_exit(3, "the fix is incomplete");
 }
+
+#[test]
+fn a_fix_that_leads_one_caller_around_a_deadlock_is_not_verified() {
+    let source = |count: &str, report: &str| {
+        format!(
+            "pub struct Depot {{ shelf: std::sync::Mutex<Vec<u32>>, cash: std::sync::Mutex<u32> }}
+            impl Depot {{
+                pub fn count(&self) -> usize {{ self.shelf.lock().unwrap().len() }}
+                pub fn twice(&self) -> usize {{ let shelf = self.shelf.lock().unwrap(); shelf.len() + {count} }}
+                pub fn pay(&self) {{ let _a = self.cash.lock(); let _b = self.cash.lock(); }}
+                pub fn report(&self) {{ {report} }}
+            }}"
+        )
+    };
+    let scratch = Scratch::new("watches-avoided");
+    scratch
+        .package(&source("self.count()", "self.pay()"))
+        .commit();
+    scratch
+        .package(&source("shelf.len()", "drop(self.cash.lock())"))
+        .commit();
+    one_command(&scratch, "HEAD", &[]).assert_exit(0, "not verified (1 bug without a verdict");
+}

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_lints::Level;
 use interlock_model_runner::internal::story::{Action, Awaited, Story};
+use interlock_source::Name;
 
 use super::DraftClaim;
 use super::bug_list::{FoundPath, ListedBug};
@@ -44,6 +45,29 @@ impl Change<'_, '_> {
         remaining
             .filter_map(|bug| self.kept_deadlock(bug, &reached))
             .collect()
+    }
+
+    /// Describes the denied deadlocks that remain, but into which the changed functions no longer run.
+    pub(super) fn avoided_deadlocks(&self) -> Vec<String> {
+        let old = self.differences.iter().filter_map(|it| it.before);
+        let new = self.differences.iter().filter_map(|it| it.after);
+        let then = callees(self.before.workspace, old.map(|it| it.path.as_str()));
+        let now = callees(self.after.workspace, new.map(|it| it.path.as_str()));
+        let is_avoided = |path: &&FoundPath<'_>| {
+            let is_holder = |function: &Name| **function == *path.record.function;
+            let is_denied = path.record.level == Level::Deny && !path.record.is_accepted;
+            is_denied && then.iter().any(is_holder) && !now.iter().any(is_holder)
+        };
+
+        let remaining = (self.bugs.iter()).filter(|bug| bug.progress == Progress::Remains);
+        let paths = remaining.filter_map(|bug| bug.after.iter().find(is_avoided));
+        let describe = |path: &FoundPath<'_>| {
+            let place = path.summary(self.after.workspace).located();
+            format!(
+                "the change only leads some code around a deadlock that is still found: {place}"
+            )
+        };
+        paths.map(describe).collect()
     }
 
     fn kept_deadlock(&self, bug: &ListedBug<'_>, reached: &BTreeSet<&str>) -> Option<KeptDeadlock> {

@@ -214,7 +214,10 @@ impl<'a, 'w> Change<'a, 'w> {
             parent: Some(fix.parent.to_owned()),
             message: prose::symptom(fix.subject),
             watches,
-            unsettled_bugs: std::mem::take(&mut found.unsettled).into_values().collect(),
+            unsettled_bugs: std::mem::take(&mut found.unsettled)
+                .into_values()
+                .chain(self.avoided_deadlocks())
+                .collect(),
             remaining_warnings: self.remaining_warnings(),
             leads: leads::leads(self.after.workspace, &self.differences),
             new_warnings: self.new_warnings(),
