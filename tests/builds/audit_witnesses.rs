@@ -171,3 +171,59 @@ pub fn wait_for(is_export: bool) {{
     )
     .assert_exit(3, "the fix is incomplete");
 }
+
+#[test]
+fn an_older_test_shows_the_race_that_a_verified_fix_leaves() {
+    let source = |sell: &str, pay: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicU8, Ordering::SeqCst}};
+#[derive(Default)]
+pub struct Shop {{ pub sold: AtomicU8, pub cash: AtomicU8 }}
+impl Shop {{
+    pub fn sell(&self) {{
+        {sell}
+    }}
+    pub fn pay(&self) {{
+        {pay}
+    }}
+}}"
+        )
+    };
+    let test = |call: &str, field: &str| {
+        format!(
+            "#[test] fn {call}s() {{
+                let shop = sample::Shop::default();
+                std::thread::scope(|scope| {{ scope.spawn(|| shop.{call}()); shop.{call}() }});
+                assert_eq!(shop.{field}.into_inner(), 2);
+            }}"
+        )
+    };
+    let slow = "let cash = self.cash.load(SeqCst);\nprintln!(\"paid\");\nself.cash.store(cash + 1, SeqCst);";
+    for (pay, code, result) in [
+        (
+            "self.cash.store(self.cash.load(SeqCst) + 1, SeqCst);",
+            3,
+            "REFUTED",
+        ),
+        (
+            &slow.replace("paid", "pays"),
+            0,
+            "not verified (1 test failed with the fix",
+        ),
+        ("self.cash.fetch_add(1, SeqCst);", 0, "audit result: ok"),
+    ] {
+        let scratch = Scratch::with_warm_target("fix-older-race");
+        scratch
+            .package(&source(
+                "self.sold.store(self.sold.load(SeqCst) + 1, SeqCst);",
+                slow,
+            ))
+            .write("tests/pays.rs", test("pay", "cash"))
+            .commit();
+        scratch
+            .package(&source("self.sold.fetch_add(1, SeqCst);", pay))
+            .write("tests/sells.rs", test("sell", "sold"))
+            .commit();
+        one_command(&scratch, "HEAD", &[]).assert_exit(code, result);
+    }
+}

@@ -202,6 +202,12 @@ impl Watch {
         self.file == site.file && !self.is_addition() && is_site_of(&self.function, site)
     }
 
+    /// Returns `true` if a call of a run is on a line that the fix has written.
+    pub(crate) fn has_written(&self, site: &Site) -> bool {
+        let mut code = self.diff.iter().zip(&site.code);
+        self.has_site(site) && code.any(|(diff, code)| diff.removes(code))
+    }
+
     /// Returns the functions that the watch may mean.
     pub(crate) fn functions<'w>(&self, workspace: &'w Workspace) -> Vec<&'w Function> {
         let mut functions = meant_functions(workspace, &self.function, &[&self.as_edit()]);

@@ -1,7 +1,7 @@
 //! Tries the tests of a fix with and without it, until a run is the witness of each bug.
 //!
 //! A search comes first, because its failure has a story. Each later stage costs further builds, and
-//! runs only while no run is a witness.
+//! runs only while no run is a witness. The older tests run in any case: they may show a race that is left.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -152,7 +152,7 @@ impl DraftedFix {
             unusable: BTreeSet::new(),
         };
         session.run_until_witness(&[Stage::Explored, Stage::Plain])?;
-        if session.witnessed.is_empty() && !session.has_unbuilt_test {
+        if !session.has_unbuilt_test {
             let (_, after) = session.means.workspaces;
             with_older.found.extend(session.tests.reaching(
                 session.means.runner,
@@ -161,7 +161,8 @@ impl DraftedFix {
             ));
         }
         session.tests = &with_older;
-        session.run_until_witness(&[Stage::Reaching, Stage::Faults])?;
+        session.run(Stage::Reaching)?;
+        session.run_until_witness(&[Stage::Faults])?;
         if !session.witnessed.is_empty() {
             // The fix is about faults, so its own tests must survive them.
             let is_own = |idx: &usize, _: &mut String| !with_older.found[*idx].origin.is_older();
@@ -221,8 +222,11 @@ impl<'a> Session<'a> {
                 session.judge(stage, candidate, by, run)
             });
             open.retain(|idx| !self.unusable.contains(idx));
-            // The fix's own tests must all pass with it, even if none is needed as a witness.
-            open.retain(|idx| !tests[*idx].origin.is_older() || self.is_worth_trying(&tests[*idx]));
+            // A test must pass with the fix even if it is not needed as a witness, but an older one need not bear faults.
+            open.retain(|idx| {
+                let test = &tests[*idx];
+                stage != Stage::Faults || !test.origin.is_older() || self.is_worth_trying(test)
+            });
         }
         Ok(())
     }
@@ -325,6 +329,9 @@ impl<'a> Session<'a> {
         let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
         let is_own = || match test.origin {
             Origin::Named => true,
+            _ if racing_sites(run).any(|site| watches().any(|watch| watch.has_written(site))) => {
+                true
+            }
             Origin::Added => run.depends_on_concurrency() || self.unrelated(&[test]).is_empty(),
             // A change that has a bug of its own is not aimed at every older failure that passes through its code.
             Origin::Saved
@@ -607,10 +614,17 @@ pub(super) fn raced_object(run: &Observed) -> Option<String> {
 }
 
 fn racers(run: &Observed) -> Option<Racers> {
-    let story = run.execution.as_ref()?.story.as_ref()?;
-    let steps = story.race.map(|race| [race.early, race.late])?;
-    let sites = steps.iter().filter_map(|at| story.steps[*at].calls.first());
-    Some(sites.map(|site| (site.file.clone(), site.line)).collect())
+    let racers = Racers::from_iter(racing_sites(run).map(|site| (site.file.clone(), site.line)));
+    (!racers.is_empty()).then_some(racers)
+}
+
+/// Returns the innermost calls of the two steps of a run's race.
+fn racing_sites(run: &Observed) -> impl Iterator<Item = &Site> {
+    let story = run.execution.iter().flat_map(|run| &run.story);
+    story.flat_map(|story| {
+        let steps = story.race.iter().flat_map(|race| [race.early, race.late]);
+        steps.filter_map(|at| story.steps[at].calls.first())
+    })
 }
 
 /// Returns the first line of the reason why a run did not pass.

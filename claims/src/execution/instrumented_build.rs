@@ -30,7 +30,7 @@ pub(super) fn build(site: &Site, target: &TestTarget) -> Result<(Overlay, Vec<Fo
     let mut flags = site.workspace.flags_for(target);
     let target = site.workspace.with_test_features(target);
     flags.is_copy = site.shared.is_for_copy();
-    flags.closes_servers = site.is_drafting;
+    flags.checks_servers = site.is_drafting;
     flags.passed_on.extend_from_slice(&site.shared.arguments);
     let request = OverlayRequest {
         packages: flags.packages.clone(),

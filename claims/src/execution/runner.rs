@@ -435,7 +435,7 @@ impl Site {
         let mut private = PrivateRuns::prepare(&self.workspace, tools, self.options.build)?;
         if let Some(private) = &mut private {
             private.has_bug = self.has_bug;
-            private.closes_servers = self.is_drafting;
+            private.checks_servers = self.is_drafting;
         }
         Ok(private)
     }

@@ -141,6 +141,12 @@ impl Diff {
         self.0.is_empty()
     }
 
+    /// Returns `true` if some code is on one of the removed lines.
+    pub(crate) fn removes(&self, code: &str) -> bool {
+        let mut lines = self.0.iter().flatten();
+        lines.any(|(sign, line)| *sign == Sign::Removed && key(line).contains(&key(code)))
+    }
+
     pub(crate) fn n_lines(&self) -> usize {
         self.0.iter().map(Vec::len).sum()
     }
