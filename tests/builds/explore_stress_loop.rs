@@ -71,6 +71,12 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
 }
 
 #[test]
+fn a_short_test_that_reads_the_date_gets_several_runs() {
+    let tests = "#[test] fn stamps() { std::time::SystemTime::now(); }";
+    explore(&package("date", tests), &["--format=json"]).assert_exit(0, r#""plain_runs":10"#);
+}
+
+#[test]
 fn a_panic_of_any_thread_fails_a_program() {
     let package = package("program", "");
     let main =

@@ -161,9 +161,9 @@ fn a_race_between_tasks_is_found_and_named() {
 #[test]
 fn a_test_that_may_rely_on_one_thread_passes_and_says_what_was_not_varied() {
     for (name, not_varied) in [
-        ("in_the_products_runtime", json!([])),
+        ("in_the_products_runtime", json!(["local-tasks"])),
         ("yields_in_a_helpers_runtime", json!([])),
-        ("on_a_further_thread", json!(["workers-in-part"])),
+        ("on_a_further_thread", json!(["local-tasks"])),
         ("counts_the_queue_first", json!(["head-start"])),
         (
             "waits_for_a_blocking_task",

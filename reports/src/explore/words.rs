@@ -18,9 +18,10 @@ use crate::text::visible::{visible, visible_line};
 const WARNINGS: [NoteKind; 2] = [NoteKind::LateFailure, NoteKind::LeftCycle];
 
 /// The topics of the notes that a passing test's own line mentions, and their words there.
-const LIMITS_OF_A_PASS: [(&str, &str); 11] = [
+const LIMITS_OF_A_PASS: [(&str, &str); 12] = [
     ("one-thread", " on one thread, which the test needs"),
     ("workers-in-part", ", partly on one thread"),
+    ("local-tasks", ", with tasks on one thread"),
     ("head-start", ", in which no task interrupted the test"),
     ("kept-order", ", in tokio's own order of tasks"),
     ("few-set-ups", ", with few set-ups"),

@@ -113,7 +113,6 @@ impl Execution {
             }
             // Each thread of a test may have its own runtime, and they are parallel already.
             if !self.is_test_thread(me) || self.top(me).task > 0 {
-                self.shared.outcome.has_further_runtime = true;
                 return 0;
             }
         }

@@ -109,8 +109,10 @@ impl Search<'_> {
         let coverage = &mut self.coverage;
         coverage.seen.add(run.outcome.seen);
         coverage.starts_paused |= run.outcome.starts_paused;
-        coverage.has_further_runtime |=
-            run.outcome.has_further_runtime && run.outcome.seen.has(Seen::LOCAL_TASKS);
+        let plan = &run.schedule.plan;
+        let offers_workers =
+            plan.is_parallel && (plan.may_pause_clock || !run.outcome.starts_paused);
+        coverage.has_local_tasks |= offers_workers && run.outcome.seen.has(Seen::LOCAL_TASKS);
         coverage.has_panicked |= run.outcome.n_panics > 0 || run.outcome.has_refused_ring;
         coverage.has_datagram_socket |= run.outcome.has_datagram_socket;
         coverage.has_refused_ring |= run.outcome.has_refused_ring;

@@ -338,6 +338,7 @@ impl Search<'_> {
                 self.run_and_check(&Schedule::of(Plan {
                     max_delay_ns,
                     is_parallel: self.is_parallel,
+                    keeps_workers: true,
                     ..first.schedule.plan
                 }))?;
             }

@@ -22,6 +22,8 @@ const ONE_RUN_WORK: u64 = 4_000_000;
 const CHEAP_RUN_WORK: u64 = 100_000;
 /// The number of runs of a test that no schedule has passed, before the scheduler gets the blame.
 const N_RUNS_AFTER_FAILURE: u64 = 50;
+/// The number of runs of a cheap test that reads the date.
+const N_DATE_RUNS: u64 = 10;
 /// The possible numbers of runs. Work varies a little with dates and ports, which should not change the result.
 const N_RUNS: [u64; 9] = [500, 200, 100, 50, 20, 10, 5, 2, 1];
 
@@ -65,6 +67,12 @@ impl Search<'_> {
         }
     }
 
+    /// Returns `true` for a cheap test that reads the date. Two real readings may be equal, and no simulated ones are.
+    fn reads_date(&self) -> bool {
+        let is_cheap = |work: u64| work <= 2 * START_WORK;
+        self.coverage.seen.has(Seen::CLOCK_SEED) && self.coverage.plain_work.is_some_and(is_cheap)
+    }
+
     pub(super) fn may_loop(&self) -> bool {
         let coverage = &self.coverage;
         // Nothing undoes what a test tells another process, and a server never ends.
@@ -80,6 +88,11 @@ impl Search<'_> {
             _ if !self.may_loop() => return 0,
             _ if self.is_thin() && self.coverage.has_failed => return N_RUNS_AFTER_FAILURE,
             _ if self.is_thin() => u64::MAX,
+            SearchEnd::Sampled | SearchEnd::Complete | SearchEnd::Sequential
+                if self.reads_date() =>
+            {
+                return N_DATE_RUNS;
+            }
             // No number of executions sees plain memory, or the real time that a computation takes.
             SearchEnd::Sampled | SearchEnd::Complete => 1,
             SearchEnd::Sequential if self.coverage.seen.has(Seen::TIME) => 1,

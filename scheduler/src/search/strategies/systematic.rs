@@ -110,6 +110,7 @@ impl Search<'_> {
             strategy: Strategy::Systematic,
             granularity,
             is_parallel: self.is_parallel,
+            keeps_workers: true,
             ..first.schedule.plan
         };
         let mut frontier = Frontier::new(bound, n);

@@ -47,8 +47,8 @@ pub(super) struct Coverage {
     pub(super) has_had_workers: bool,
     /// `true` if a paused test fails whenever tasks overtake its own calls.
     pub(super) needs_head_start: bool,
-    /// `true` if tasks have run on a current-thread runtime that test code has built on a further thread.
-    pub(super) has_further_runtime: bool,
+    /// `true` if tasks have stayed on one thread in an execution that offers workers.
+    pub(super) has_local_tasks: bool,
     /// `true` if an execution has passed although another process had one of its ports.
     pub(super) copes_with_taken_port: bool,
     pub(super) has_datagram_socket: bool,
@@ -397,7 +397,13 @@ impl Search<'_> {
                 self.coverage.needs_head_start && !self.coverage.needs_one_thread,
                 Note::HeadStart,
             ),
-            (self.coverage.has_further_runtime, Note::FurtherRuntime),
+            (
+                // The calls of a scenario list have a thread each.
+                self.coverage.has_local_tasks
+                    && !(self.coverage.needs_one_thread || self.coverage.needs_own_clock)
+                    && !(self.oracle.runs.keeps_order() || seen.has(Seen::SCENARIOS)),
+                Note::LocalTasks,
+            ),
             (
                 self.coverage.lacks_set_ups,
                 Note::FewSetUps(1 + self.coverage.n_further_set_ups),
