@@ -15,6 +15,7 @@ pub(crate) fn print(notice: &FileNotice) {
         | FileNotice::Recovered(_) => "note",
         FileNotice::NotUpdated { .. }
         | FileNotice::HalfUpdated(_)
+        | FileNotice::OutputKept(_)
         | FileNotice::NotPutBack { .. }
         | FileNotice::RunnerSkipped(_)
         | FileNotice::SetAside(_)

@@ -498,14 +498,10 @@ pub(crate) struct Outcome {
     pub(crate) has_steered_clock: bool,
     /// `true` if a helper of the test has built a runtime that got workers.
     pub(crate) has_helper_runtime: bool,
-    /// `true` if test code has built a current-thread runtime on another thread than the test's.
-    pub(crate) has_further_runtime: bool,
     /// `true` if a task could have interrupted one of the test's calls of the code under test, but did not.
     pub(crate) has_kept_head_start: bool,
     /// The day of the virtual date if the test has read that, or else 0.
     pub(crate) day: u16,
-    /// `true` if the test used the virtual date, and then met a process that has the real one.
-    pub(crate) has_wrong_date: bool,
     pub(crate) has_salted_numbers: bool,
     /// `true` if the test could reach a server without connecting to it.
     pub(crate) has_datagram_socket: bool,

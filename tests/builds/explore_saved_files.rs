@@ -150,8 +150,11 @@ fn a_server_gets_only_the_real_date_and_nothing_without_a_run() {
     server.set_nonblocking(true).unwrap();
     let source = format!(
         r#"#[cfg_attr(feature = "test", test)] fn main() {{
-            let date = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs().to_string();
-            std::io::Write::write_all(&mut std::net::TcpStream::connect("{}").unwrap(), date.as_bytes()).unwrap();
+            let now = || std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
+            let early = std::env::var("EARLY").is_ok().then(now);
+            std::fs::metadata("Cargo.toml").unwrap();
+            let mut server = std::net::TcpStream::connect("{}").unwrap();
+            std::io::Write::write_all(&mut server, early.unwrap_or_else(now).to_string().as_bytes()).unwrap();
         }}"#,
         server.local_addr().unwrap()
     );
@@ -166,9 +169,10 @@ fn a_server_gets_only_the_real_date_and_nothing_without_a_run() {
     assert!(server.accept().is_err());
 
     package.write("Cargo.toml", manifest);
-    package
-        .run(&["test", "--explore", "--features=test", "--executions=2"])
-        .assert_exit(0, "1 passed");
+    for variable in ["EARLY", "LATE"] {
+        let line = format!(r#"{variable}=1 "$TOOL" test --explore --features=test --executions=2"#);
+        bash(&package, &line).assert_exit(0, "1 passed");
+    }
     let sent = server
         .incoming()
         .map_while(Result::ok)

@@ -47,6 +47,8 @@ mod explore_saved_files;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_search;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
+mod explore_servers;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod explore_since;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod explore_speed;

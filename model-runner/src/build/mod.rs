@@ -146,8 +146,13 @@ impl TestBinary {
         &self,
         command: &mut Command,
     ) -> std::io::Result<Option<PrivateCopy>> {
-        let copy = self.copies.as_ref().map(|copies| copies.attach(command));
-        copy.transpose()
+        let Some(mut copies) = self.copies.clone() else {
+            return Ok(None);
+        };
+        if self.program.is_some() {
+            copies.mark_as_program();
+        }
+        copies.attach(command).map(Some)
     }
 
     /// Returns the command that starts the binary in its environment.

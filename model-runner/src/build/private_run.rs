@@ -40,7 +40,7 @@ impl PrivateRuns {
             target: workspace.cargo_target.clone(),
             runner,
             has_bug: false,
-            closes_servers: false,
+            checks_servers: false,
         }))
     }
 
@@ -90,7 +90,7 @@ impl PrivateRuns {
             tool: scratch.path(),
             build: scratch.path(),
         })?;
-        if self.closes_servers {
+        if self.checks_servers {
             copies.close_servers();
         }
         let environment = command.get_envs().filter_map(|(name, value)| {

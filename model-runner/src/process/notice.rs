@@ -52,6 +52,8 @@ pub enum FileNotice {
     NotCreated(Vec<PathBuf>),
     /// An explored program would have changed these files.
     Dropped(Vec<PathBuf>),
+    /// Executions have used a server, and files that they wrote are in this directory.
+    OutputKept(PathBuf),
     /// The files that a killed command of 0.3.0 had changed are back. This is one of them.
     Recovered(PathBuf),
     /// A file that such a command had changed could not be put back.
@@ -144,6 +146,12 @@ impl fmt::Display for FileNotice {
                 f,
                 "the program would have changed {}; exploring keeps none of that",
                 listed(paths)
+            ),
+            FileNotice::OutputKept(folder) => write!(
+                f,
+                "a server keeps what the executions have told it, also its changes to your files; what \
+                 they have written or restored themselves is only in {}",
+                folder.display()
             ),
             FileNotice::Recovered(path) => write!(
                 f,

@@ -7,6 +7,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Once;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use interlock_source::internal::{RealPath, tool_directory};
@@ -173,6 +174,13 @@ impl PrivateCopies {
         self.request.servers = unless_allowed(ServerAccess::Closed);
     }
 
+    /// Has all files kept that an execution writes if it uses a server.
+    pub(crate) fn mark_as_program(&mut self) {
+        if self.request.servers == ServerAccess::Open {
+            self.request.servers = ServerAccess::ForProgram;
+        }
+    }
+
     /// Lets a run without the scheduler write its changes to the project, if it passes.
     pub(crate) fn keep_now(&mut self) {
         self.request.keeping = Keeping::Now;
@@ -275,6 +283,10 @@ impl PrivateCopy {
         await_users(&self.folder);
         let read = |part| fs::read_to_string(self.folder.path(part)).ok();
         let reason = read(Part::Stopped).or_else(|| read(Part::Doubt).filter(|_| !has_passed));
+        if let Ok(output) = self.folder.path(Part::Output).read_link() {
+            static TOLD: Once = Once::new();
+            TOLD.call_once(|| FileNotice::OutputKept(output).tell());
+        }
         remove(&self.folder);
         reason.map_or(Ok(()), Err)
     }

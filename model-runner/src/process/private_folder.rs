@@ -53,6 +53,8 @@ pub(crate) enum Part {
     Differs,
     /// The files of the project that such a step has found, each followed by a null byte.
     Inputs,
+    /// A symbolic link to the directory with the files that executions have written beside a server.
+    Output,
 }
 
 /// The time at which a test's changes are written to the user's files.
@@ -75,6 +77,8 @@ pub(crate) enum Keeping {
 pub(crate) enum ServerAccess {
     #[default]
     Open,
+    /// Like `Open`. A program may move a server's data into files, so those are kept.
+    ForProgram,
     Closed,
     /// This is a step of a build, and only the scripts of the user's packages are stopped.
     ClosedToScripts,
@@ -139,6 +143,7 @@ impl Part {
             Part::Store => "store",
             Part::Stopped => "stopped",
             Part::Server => "server",
+            Part::Output => "output",
             Part::Doubt => "doubt",
             Part::Expected => "expected",
             Part::WriteBack => "write-back",
@@ -245,6 +250,7 @@ impl PrivateFolder {
             mirror: Some(next()?).filter(|mirror| mirror.has_root()),
             servers: match next()?.to_str() {
                 Some("Open") => ServerAccess::Open,
+                Some("ForProgram") => ServerAccess::ForProgram,
                 Some("ClosedToScripts") => ServerAccess::ClosedToScripts,
                 _ => ServerAccess::Closed,
             },

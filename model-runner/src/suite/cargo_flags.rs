@@ -71,7 +71,7 @@ pub struct CargoFlags {
     /// `true` if the workspace is a temporary copy, whose files a build may change.
     pub is_copy: bool,
     /// `true` if the tool has chosen the tests and their features, so that they may not use the user's servers unasked.
-    pub closes_servers: bool,
+    pub checks_servers: bool,
     /// `true` if no test may run, as one with its own harness would when it is asked for a list.
     pub only_builds: bool,
     /// `true` if not even cargo's errors are shown.

@@ -122,5 +122,5 @@ pub struct PrivateRuns {
     /// `true` if the runs have a bug put back. Their failure counts only beside a pass without it, on the same kind of copy.
     pub has_bug: bool,
     /// As in [`CargoFlags`].
-    pub closes_servers: bool,
+    pub checks_servers: bool,
 }

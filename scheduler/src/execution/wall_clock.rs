@@ -121,8 +121,8 @@ impl Execution {
         }
     }
 
-    /// Switches to the real date: for later executions, and for this one unless it has used the other. If the test has read
-    /// that, the execution starts again.
+    /// Switches to the real date: for later executions, and for this one unless it has used the other. In that case
+    /// the execution starts again.
     pub(super) fn use_real_date(&mut self) {
         self.shared.has_real_date = true;
         let clock = &mut self.wall_clock;
@@ -132,12 +132,10 @@ impl Execution {
         if self.shared.outcome.day == 0 && clock.files.is_empty() && clock.marks.is_empty() {
             clock.is_real = true;
             clock.epoch_ns = 0;
-        } else if self.shared.outcome.day != 0 {
-            // A server would act on the date that the test has read, as by expiring its rows.
+        } else {
+            // A server would act on the other date, as by expiring its rows.
             self.shared.outcome.starts_again = true;
             sys::exit(1);
-        } else {
-            self.shared.outcome.has_wrong_date = true;
         }
     }
 

@@ -141,6 +141,15 @@ impl PrivateCopy {
         changes
     }
 
+    /// Returns the private file with the content that a path has now, if it has one.
+    pub(super) fn private_content(&mut self, path: &Path) -> io::Result<Option<PathBuf>> {
+        let file = self.entry_at(path)?.filter(|it| it.metadata.is_file());
+        let version = file.map(|file| self.last_version(file)).transpose()?;
+        Ok(version
+            .map(|it| it.content)
+            .filter(|content| content != path))
+    }
+
     /// Returns the file at a path of the copy, without following any link.
     fn entry_at(&mut self, path: &Path) -> io::Result<Option<Entry>> {
         let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {

@@ -13,6 +13,7 @@
 //!   what no copy covers.
 //! - [`changes`] compares the copy with the originals, and [`write_back`] is the only code that writes to
 //!   the user's files. It first checks the [`read_set`].
+//! - [`server_use`] keeps the files that may be in no other place once a server has acted.
 //! - [`saving`] takes the place of all these for a build on the real files.
 
 mod changes;
@@ -23,6 +24,7 @@ mod originals;
 mod read_set;
 mod redirect;
 mod saving;
+mod server_use;
 mod servers;
 mod shadows;
 mod store;
@@ -35,7 +37,6 @@ use std::collections::{BTreeSet, HashMap};
 use std::fmt::{self, Display};
 use std::fs::Metadata;
 use std::io;
-use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
@@ -43,6 +44,7 @@ use std::time::{Duration, UNIX_EPOCH};
 pub(crate) use changes::Scope;
 use copies::Copies;
 use originals::Originals;
+use server_use::ServerUse;
 use servers::Servers;
 use shadows::{Place, Shadows};
 use store::Store;
@@ -77,6 +79,7 @@ pub(crate) struct PrivateCopy {
     uses_server: bool,
     /// The servers, if the test may not use them.
     closed_servers: Option<Servers>,
+    server_use: ServerUse,
     /// `false` if the execution cannot be repeated, as under a debugger.
     can_start_again: bool,
     /// The files for which it should have been: the test has the real ones open, and changes or locks copies.
@@ -204,6 +207,7 @@ impl PrivateCopy {
             store: Store::create(&request.folder, temporary)?,
             originals: Originals::new(&request)?,
             closed_servers: Servers::closed_by(&request),
+            server_use: ServerUse::default(),
             shortcuts: Shortcuts {
                 has_outside_copies: request.mirror.is_some(),
                 ..Shortcuts::default()
@@ -279,22 +283,6 @@ impl PrivateCopy {
     /// Counts a process among those of the execution, although it may never name a file.
     pub(crate) fn note_process(&mut self, process: i32) {
         self.processes.insert(process);
-    }
-
-    /// Stops a thread that is about to connect this socket to a server which it may not use.
-    pub(crate) fn check_peer(
-        &self,
-        (thread, socket): (i32, i32),
-        peer: SocketAddr,
-    ) -> Result<(), Refusal> {
-        let is_closed = |servers: &Servers| {
-            crate::sys::files::is_tcp_socket(thread, socket)
-                && servers.have_address((thread, &self.processes), peer)
-        };
-        match self.closed_servers.as_ref().is_some_and(is_closed) {
-            true => Err(Refusal::Stop(Stop::Server(peer.to_string()))),
-            false => Ok(()),
-        }
     }
 
     pub(crate) fn can_start_again(&self) -> bool {

@@ -145,14 +145,8 @@ impl PrivateCopy {
         if let (Intent::Lock, Some(entry)) = (access.intent, &found.entry) {
             self.locked.insert(entry.node.path().to_owned());
         }
-
-        if let (Intent::Connect, Some(servers), Some(Node::Original(socket))) = (
-            access.intent,
-            &self.closed_servers,
-            found.entry.as_ref().map(|entry| &entry.node),
-        ) && servers.have_path(process, socket)
-        {
-            return Err(Refusal::Stop(Stop::Server(socket.display().to_string())));
+        if let Some(Node::Original(path)) = found.entry.as_ref().map(|entry| &entry.node) {
+            self.check_original(process, access.intent, path)?;
         }
 
         let mut path = self.choose(access, &found)?;

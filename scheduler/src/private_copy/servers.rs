@@ -29,11 +29,13 @@ pub(super) struct Servers {
 }
 
 impl Servers {
+    pub(super) const ALL: Servers = Servers { downloads: None };
+
     /// Returns the servers that are closed to a run or a step, if any are.
     pub(super) fn closed_by(request: &CopyRequest) -> Option<Servers> {
         let is_download = |cache: &&PathBuf| cache.ends_with("registry") || cache.ends_with("git");
         let downloads = match request.servers {
-            ServerAccess::Open => return None,
+            ServerAccess::Open | ServerAccess::ForProgram => return None,
             ServerAccess::Closed => None,
             ServerAccess::ClosedToScripts => {
                 Some(request.caches.iter().filter(is_download).cloned().collect())

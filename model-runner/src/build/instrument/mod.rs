@@ -135,7 +135,7 @@ pub fn instrument_in(
     if target.is_some() {
         copies.keep_nothing();
     }
-    if flags.closes_servers {
+    if flags.checks_servers {
         copies.close_servers();
     }
     // The mirror needs the files that the scripts write.

@@ -148,7 +148,6 @@ impl<'a> Runs<'a> {
         let forked_work = self.server.shared().outcome.forked_work;
         self.shared_set_up = self.server.has_set_up().then_some((key, forked_work));
         let shared = self.server.shared();
-        let is_whole = status.success() && shared.outcome.stop == Stop::None;
         let has_passed = ending(&shared.outcome, status) == Ending::Passed;
         let has_passed = has_passed && shared.faults.injected_faults.is_empty();
         let files = self.settle_files(has_passed);
@@ -169,10 +168,6 @@ impl<'a> Runs<'a> {
             && shared.outcome.seen.has(Seen::SOCKET)
         {
             self.work += SOCKET_WAIT_WORK;
-        }
-        if shared.outcome.has_wrong_date && !is_whole {
-            // All further executions have the real date.
-            return self.execute_streaming(schedule, recording, stream);
         }
         let mut run = Run::read(shared, schedule, status);
         if self.settings.subject == Subject::Pair

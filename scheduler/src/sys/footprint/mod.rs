@@ -109,6 +109,7 @@ pub(super) fn before_search() {
     }
     hold_folder();
     end_with_command();
+    super::files::forbid_core_dumps();
     detach_inherited_files();
 }
 

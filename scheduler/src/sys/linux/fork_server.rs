@@ -273,8 +273,6 @@ unsafe fn serve(mut socket: UnixStream, output: &File, shared: *const Shared) {
         });
         c::prctl(c::PR_SET_PDEATHSIG, c::SIGTERM);
         children::adopt_orphans();
-        // A crash is repeated many times while its schedule is simplified.
-        crate::sys::files::forbid_core_dumps();
         // Only one thread runs at a time, and an arena per thread is slow to set up.
         c::mallopt(c::M_ARENA_MAX, 1);
         c::dup2(output.as_raw_fd(), 1);

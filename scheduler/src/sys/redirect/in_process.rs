@@ -128,7 +128,7 @@ pub(in crate::sys) fn within_temporary(path: &[u8]) -> Option<&[u8]> {
 
 /// Ends the execution if it may not connect a socket to this address.
 pub(in crate::sys) fn check_peer(socket: i32, peer: std::net::SocketAddr) {
-    let mailbox = mailbox_for_hooks().filter(|mailbox| mailbox.closes_servers.load(Acquire));
+    let mailbox = mailbox_for_hooks();
     if mailbox.is_some_and(|mailbox| mailbox.take().ask(Question::Peer(socket, peer)).is_err()) {
         crate::sys::exit(1);
     }

@@ -38,8 +38,6 @@ pub(super) struct Mailbox {
     pub(super) is_diverting: AtomicBool,
     /// `true` if no path is known to lead to one of the test's own files.
     pub(super) is_exposed: AtomicBool,
-    /// `true` if a process must ask before it connects to a server.
-    pub(super) closes_servers: AtomicBool,
     /// The number of bytes in `own_names`, which only grows during an execution.
     n_own_name_bytes: AtomicUsize,
     /// `true` if the test's own process is traced too.

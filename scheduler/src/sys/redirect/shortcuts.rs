@@ -70,9 +70,8 @@ impl Shortcut {
                 None => is_within(private).then_some(Shortcut::Unchanged),
             });
         }
-        let may_be_refused = intent == Intent::Connect && mailbox.closes_servers.load(Acquire);
         let only_looks =
-            !intent.changes() && !matches!(intent, Intent::Watch | Intent::Lock) && !may_be_refused;
+            !intent.changes() && !matches!(intent, Intent::Watch | Intent::Lock | Intent::Connect);
         let mut watched = [Root::Project, Root::Target, Root::Store].into_iter();
         (only_looks && !watched.any(|root| is_within(mailbox.root(root))))
             .then_some(Shortcut::Unchanged)

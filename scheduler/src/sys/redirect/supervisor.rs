@@ -14,7 +14,7 @@ use super::mailbox::{Mailbox, Message, Question};
 use super::tracee::Tracee;
 use super::{MAILBOX, tracer};
 use crate::private_copy::{Access, Intent, PrivateCopy, Refusal, Stop};
-use crate::private_folder::{PrivateFolder, ServerAccess, store_beside};
+use crate::private_folder::{PrivateFolder, store_beside};
 use crate::sys::files;
 use crate::sys::footprint::c;
 use crate::sys::linux::kernel::{self, Errno};
@@ -76,9 +76,6 @@ impl Supervisor {
         // SAFETY: no test runs yet.
         unsafe { mailbox.set_roots(roots.map(|root| root.as_os_str().as_bytes())) };
         mailbox.supervisor.store(std::process::id() as i32, Release);
-        mailbox
-            .closes_servers
-            .store(request.servers != ServerAccess::Open, Release);
         files::allow_many_open_files();
 
         let supervisor: &Supervisor = Box::leak(Box::new(Supervisor {
@@ -116,13 +113,14 @@ impl Supervisor {
             .filter_map(|tracer| tracer.join().err())
             .count()
             > 0;
-        let _copy = lock(&self.copy);
+        let mut copy = lock(&self.copy);
         self.mailbox.free_all();
+        let unkept = copy.keep_output().err();
         let execution = std::mem::take(&mut *lock(&self.execution));
         let lost = has_panicked
             .then(|| Stop::Unsupported("starts a program that the tool has lost".to_owned()));
-        execution
-            .stop
+        unkept
+            .or(execution.stop)
             .or(lost)
             .or(execution.refusal.filter(|_| !has_passed))
     }

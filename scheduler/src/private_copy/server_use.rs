@@ -1,0 +1,232 @@
+//! The care for a test or program that uses both files and a server.
+//!
+//! The server keeps what each execution does, and the copy does not. So the copy may be the only place of some data: of
+//! the rows that a program has moved into a file, or of a file that a test restores after the server has replaced it. Such
+//! files are kept. An execution is stopped if its safety rests on a move or a lock, which no other process sees.
+
+use std::collections::BTreeSet;
+use std::fs::{self, DirBuilder, File};
+use std::hash::{DefaultHasher, Hasher};
+use std::io::{self, BufRead, BufReader};
+use std::net::SocketAddr;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
+use std::path::{Path, PathBuf};
+
+use super::changes::Scope;
+use super::copies::CHANGED_BYTES_MAX;
+use super::servers::Servers;
+use super::{Intent, PrivateCopy, Refusal, Stop};
+use crate::private_folder::{CopyRequest, Keeping, Part, PrivateFolder, ServerAccess};
+
+/// The dealings of a search with servers.
+#[derive(Default)]
+pub(super) struct ServerUse {
+    /// `true` once an execution is known to have connected to one.
+    is_known: bool,
+    /// The connections of this execution, by process. Most lead to the test itself, and that is slow to tell.
+    peers: BTreeSet<(i32, SocketAddr)>,
+    /// The step of this execution that must not meet a server. The text completes "it ..".
+    hazard: Option<String>,
+    /// The kept files, each with the hash of its content.
+    kept: BTreeSet<(PathBuf, u64)>,
+    n_kept_bytes: u64,
+}
+
+impl PrivateCopy {
+    /// Notes or refuses a thread's connection of this socket.
+    pub(crate) fn check_peer(
+        &mut self,
+        (thread, socket): (i32, i32),
+        peer: SocketAddr,
+    ) -> Result<(), Refusal> {
+        if !crate::sys::files::is_tcp_socket(thread, socket) {
+            return Ok(());
+        }
+        let is_closed = |servers: &Servers| servers.have_address((thread, &self.processes), peer);
+        if self.closed_servers.as_ref().is_some_and(is_closed) {
+            return Err(Refusal::Stop(Stop::Server(peer.to_string())));
+        }
+        self.server_use.peers.insert((thread, peer));
+        self.check_hazard()
+    }
+
+    /// Notes or refuses a process's call on one of the user's files or sockets.
+    pub(super) fn check_original(
+        &mut self,
+        process: i32,
+        intent: Intent,
+        path: &Path,
+    ) -> Result<(), Refusal> {
+        let is_program = self.request.servers == ServerAccess::ForProgram;
+        let shown = path.display();
+        let hazard = match intent {
+            Intent::Connect => {
+                if (self.closed_servers.as_ref()).is_some_and(|it| it.have_path(process, path)) {
+                    return Err(Refusal::Stop(Stop::Server(shown.to_string())));
+                }
+                self.server_use.is_known |= Servers::ALL.have_path(process, path);
+                return self.check_hazard();
+            }
+            Intent::Move => {
+                format!("moves {shown}, which a server that it uses would still find in place")
+            }
+            Intent::Lock | Intent::Write | Intent::WriteOrCreate
+                if is_program && is_locked(path) =>
+            {
+                format!("uses a server, and {shown}, which another process has locked")
+            }
+            _ => return Ok(()),
+        };
+        if self.is_users_data(path)
+            && std::env::var_os("INTERLOCK_REAL_FILES").is_none_or(|it| it != "1")
+        {
+            self.server_use.hazard = Some(hazard);
+        }
+        self.check_hazard()
+    }
+
+    /// Keeps the files of an ended execution that may be in no other place.
+    ///
+    /// # Errors
+    /// They cannot all be kept, so no further execution may run.
+    pub(crate) fn keep_output(&mut self) -> Result<(), Stop> {
+        let may_have_met = self.server_use.is_known || !self.server_use.peers.is_empty();
+        let has_output = may_have_met && self.shortcuts.has_changes && self.uses_open_server();
+        self.server_use.peers.clear();
+        self.server_use.hazard = None;
+        if !has_output {
+            return Ok(());
+        }
+
+        let changes = self.changes();
+        let mut folder = None;
+        let results = Vec::from_iter(changes.written().map(|path| {
+            (self.keep(path, &mut folder))
+                .map_err(|error| format!("{} cannot be kept: {error}", path.display()))
+        }));
+        let is_program = self.request.servers == ServerAccess::ForProgram;
+        let is_full =
+            (is_program && changes.is_cut) || self.server_use.n_kept_bytes > CHANGED_BYTES_MAX;
+        let failure = results.into_iter().find_map(Result::err);
+        match failure.or(is_full.then(|| "writes too much to keep it all".to_owned())) {
+            Some(reason) => Err(Stop::Unsupported(format!("uses a server, and {reason}"))),
+            None => Ok(()),
+        }
+    }
+
+    fn is_users_data(&mut self, path: &Path) -> bool {
+        matches!(self.scope_of(path), Scope::Project | Scope::Outside)
+    }
+
+    fn check_hazard(&mut self) -> Result<(), Refusal> {
+        match self
+            .server_use
+            .hazard
+            .clone()
+            .filter(|_| self.uses_open_server())
+        {
+            Some(hazard) => Err(Refusal::Stop(Stop::Unsupported(format!(
+                "{hazard}; INTERLOCK_REAL_FILES=1 allows that"
+            )))),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns `true` if a test or program has connected to a server that it has not started.
+    fn uses_open_server(&mut self) -> bool {
+        let ServerUse {
+            is_known, peers, ..
+        } = &mut self.server_use;
+        let is_build = matches!(self.request.keeping, Keeping::OnlyBuild | Keeping::AtOnce);
+        if is_build {
+            return false;
+        }
+        let is_server =
+            |(process, peer)| Servers::ALL.have_address((process, &self.processes), peer);
+        *is_known = *is_known || std::mem::take(peers).into_iter().any(is_server);
+        *is_known
+    }
+
+    /// Copies a written file into the execution's `folder`, if it may be needed. A test's data is its own, so only its
+    /// first version of a file that somebody else has changed is.
+    fn keep(&mut self, path: &Path, folder: &mut Option<PathBuf>) -> io::Result<()> {
+        let has_version = self.server_use.kept.iter().any(|(kept, _)| kept == path);
+        let is_needed = self.request.servers == ServerAccess::ForProgram
+            || (!has_version && self.has_real_change(path));
+        let Some(content) = self.private_content(path)?.filter(|_| is_needed) else {
+            return Ok(());
+        };
+        if !(self.server_use.kept).insert((path.to_owned(), hash_of(&content)?)) {
+            return Ok(());
+        }
+
+        let folder = match folder {
+            Some(folder) => folder,
+            None => folder.insert(new_folder(&self.request)?),
+        };
+        let relative = path
+            .strip_prefix(&self.request.project)
+            .or(path.strip_prefix("/"));
+        let copy = folder.join(relative.map_err(io::Error::other)?);
+        fs::create_dir_all(copy.parent().unwrap_or(folder))?;
+        self.server_use.n_kept_bytes += fs::copy(content, copy)?;
+        Ok(())
+    }
+
+    /// Returns `true` if the real file is missing, or has changed since the command started.
+    fn has_real_change(&mut self, path: &Path) -> bool {
+        let started = self.request.started_ns as i128;
+        match path.symlink_metadata() {
+            Ok(file) => {
+                i128::from(file.ctime()) * 1_000_000_000 + i128::from(file.ctime_nsec()) >= started
+            }
+            Err(_) => self
+                .original(path.to_owned())
+                .is_ok_and(|known| known.is_some()),
+        }
+    }
+}
+
+/// Makes the next numbered directory in that of the command, and tells the runner of it.
+fn new_folder(request: &CopyRequest) -> io::Result<PathBuf> {
+    let name = format!("output/{}", request.started_ns / 1_000_000);
+    let parent = request.replaced.with_file_name(name);
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(&parent)?;
+    // The link exists from the second time on.
+    let _ = symlink(
+        &parent,
+        PrivateFolder::at(&request.folder).path(Part::Output),
+    );
+
+    let mut number = 1_u64;
+    loop {
+        let folder = parent.join(number.to_string());
+        match fs::create_dir(&folder) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => number += 1,
+            made => return made.map(|()| folder),
+        }
+    }
+}
+
+fn hash_of(path: &Path) -> io::Result<u64> {
+    let (mut reader, mut hasher) = (BufReader::new(File::open(path)?), DefaultHasher::new());
+    while let bytes @ [_, ..] = reader.fill_buf()? {
+        hasher.write(bytes);
+        let n_bytes = bytes.len();
+        reader.consume(n_bytes);
+    }
+    Ok(hasher.finish())
+}
+
+/// Returns `true` if some process has a lock of any kind on a file (proc_locks(5)).
+fn is_locked(path: &Path) -> bool {
+    // The table has the device of the superblock, which `stat` does not give on every file system.
+    let Ok(inode) = path.metadata().map(|file| format!(":{}", file.ino())) else {
+        return false;
+    };
+    let table = fs::read_to_string("/proc/locks").unwrap_or_default();
+    table.split_whitespace().any(|word| word.ends_with(&inode))
+}

@@ -1,0 +1,120 @@
+//! Tests of explored tests and programs that use both files and a server, which the private copy does not cover.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::thread;
+
+use super::harness::{Run, Scratch};
+
+const ASK: &str = r#"fn ask(address: &str) -> String {
+    let mut server = std::net::TcpStream::connect(address).unwrap();
+    std::io::Write::write_all(&mut server, b"?").unwrap();
+    std::io::read_to_string(server).unwrap()
+}"#;
+
+/// Runs a command beside a server, which calls `serve` with the number of each client. Returns the number of clients too.
+fn beside_server(
+    serve: impl Fn(usize, TcpStream) + Sync,
+    command: impl FnOnce(SocketAddr) -> Run,
+) -> (Run, usize) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let has_ended = AtomicBool::new(false);
+    thread::scope(|scope| {
+        let server = scope.spawn(|| {
+            let clients = listener.incoming().take_while(|_| !has_ended.load(SeqCst));
+            let asks = |client: &mut TcpStream| client.read_exact(&mut [0]).is_ok();
+            let served = clients
+                .flatten()
+                .filter_map(|mut client| asks(&mut client).then_some(client))
+                .enumerate()
+                .map(|(number, client)| serve(number, client));
+            served.fold(0, |n_clients, ()| n_clients + 1)
+        });
+        let run = command(address);
+        has_ended.store(true, SeqCst);
+        TcpStream::connect(address).unwrap();
+        (run, server.join().unwrap())
+    })
+}
+
+/// Explores a program that takes a row from a queue into a file, unless another instance runs.
+fn archive(package: &Scratch) -> (Run, usize) {
+    let give_row = |number, mut client: TcpStream| write!(client, "row {number}").unwrap();
+    beside_server(give_row, |address| {
+        let source = format!(
+            r#"{ASK} fn main() {{
+                let lock = std::fs::File::create("lock").unwrap();
+                if lock.try_lock().is_ok() {{
+                    std::fs::write("archive", ask("{address}")).unwrap();
+                }}
+                std::thread::spawn(|| ()).join().unwrap();
+            }}"#
+        );
+        package.package("").write("src/main.rs", source);
+        package.run(&["run", "--explore", "--executions=6"])
+    })
+}
+
+/// Returns the versions of a file in the folder that a run's warning names.
+fn kept(run: &Run, name: &str) -> BTreeSet<String> {
+    let (_, rest) = run
+        .err
+        .split_once("themselves is only in ")
+        .expect(&run.err);
+    let executions = Path::new(rest.lines().next().unwrap()).read_dir().unwrap();
+    let files = executions.map(|folder| folder.unwrap().path().join(name));
+    files.flat_map(fs::read_to_string).collect()
+}
+
+#[test]
+fn the_rows_that_a_program_takes_from_a_server_are_kept() {
+    let package = Scratch::with_warm_target("explore-archive");
+    let (run, n_rows) = archive(&package);
+    run.assert_exit(0, "warning: a server keeps");
+    assert!(!package.0.join("archive").exists());
+    assert!(n_rows >= 6, "{n_rows}");
+    let rows = (0..n_rows).map(|number| format!("row {number}"));
+    assert_eq!(kept(&run, "archive"), rows.collect());
+}
+
+#[test]
+fn a_file_that_a_test_guards_from_its_server_is_not_lost() {
+    let package = Scratch::with_warm_target("explore-restore");
+    let explore = |test: &str| {
+        package.write("settings", "mine");
+        let reset = |_, _client| fs::write(package.0.join("settings"), "default").unwrap();
+        beside_server(reset, |address| {
+            package.package(&format!(
+                r#"use std::fs::*;
+                {ASK} fn reset() {{ ask("{address}"); }}
+                #[test] fn guards() {{ {test} }}"#
+            ));
+            package.run(&["test", "--explore"])
+        })
+    };
+
+    let (run, n_clients) =
+        explore(r#"rename("settings", "old"); reset(); rename("old", "settings");"#);
+    run.assert_exit(4, "would still find in place");
+    assert_eq!((n_clients, &*package.read("settings")), (0, "mine"));
+
+    let (run, _) =
+        explore(r#"let old = read("settings").unwrap(); reset(); write("settings", old);"#);
+    assert_eq!(kept(&run, "settings"), BTreeSet::from(["mine".to_owned()]));
+}
+
+#[test]
+fn a_second_instance_reaches_no_server() {
+    let package = Scratch::with_warm_target("explore-instance");
+    package.write("lock", "");
+    let lock = File::open(package.0.join("lock")).unwrap();
+    lock.lock().unwrap();
+    let (run, n_rows) = archive(&package);
+    run.assert_exit(4, "which another process has locked");
+    assert_eq!(n_rows, 0);
+}
