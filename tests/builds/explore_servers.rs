@@ -103,9 +103,14 @@ fn a_file_that_a_test_guards_from_its_server_is_not_lost() {
     run.assert_exit(4, "would still find in place");
     assert_eq!((n_clients, &*package.read("settings")), (0, "mine"));
 
-    let (run, _) =
-        explore(r#"let old = read("settings").unwrap(); reset(); write("settings", old);"#);
-    assert_eq!(kept(&run, "settings"), BTreeSet::from(["mine".to_owned()]));
+    for test in [
+        r#"let old = read("settings").unwrap(); reset(); write("settings", old);"#,
+        r#"copy("settings", "old"); reset(); rename("old", "settings");"#,
+        r#"let old = read("settings").unwrap(); reset(); if read("settings").unwrap() != old { write("settings", old); }"#,
+    ] {
+        let (run, _) = explore(test);
+        assert_eq!(kept(&run, "settings"), BTreeSet::from(["mine".to_owned()]));
+    }
 }
 
 #[test]

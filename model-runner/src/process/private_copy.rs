@@ -283,10 +283,6 @@ impl PrivateCopy {
         await_users(&self.folder);
         let read = |part| fs::read_to_string(self.folder.path(part)).ok();
         let reason = read(Part::Stopped).or_else(|| read(Part::Doubt).filter(|_| !has_passed));
-        if let Ok(output) = self.folder.path(Part::Output).read_link() {
-            static TOLD: Once = Once::new();
-            TOLD.call_once(|| FileNotice::OutputKept(output).tell());
-        }
         remove(&self.folder);
         reason.map_or(Ok(()), Err)
     }
@@ -303,6 +299,12 @@ fn unless_allowed(access: ServerAccess) -> ServerAccess {
 fn remove(folder: &PrivateFolder) {
     await_users(folder);
     folder.clear();
+    if let Ok(output) = folder.path(Part::Output).read_link()
+        && output.exists()
+    {
+        static TOLD: Once = Once::new();
+        TOLD.call_once(|| FileNotice::OutputKept(output).tell());
+    }
     // It is still there, and empty, if the process was killed before its copy was made.
     let announced = folder
         .root()

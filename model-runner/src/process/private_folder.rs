@@ -6,7 +6,7 @@ use std::ffi::OsString;
 use std::fs::{self, Permissions};
 use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStringExt;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 /// The variable of the environment with the folder's path.
@@ -55,6 +55,8 @@ pub(crate) enum Part {
     Inputs,
     /// A symbolic link to the directory with the files that executions have written beside a server.
     Output,
+    /// A symbolic link to that directory, while a program's execution has used a server and its files are not there yet.
+    Unkept,
 }
 
 /// The time at which a test's changes are written to the user's files.
@@ -144,6 +146,7 @@ impl Part {
             Part::Stopped => "stopped",
             Part::Server => "server",
             Part::Output => "output",
+            Part::Unkept => "unkept",
             Part::Doubt => "doubt",
             Part::Expected => "expected",
             Part::WriteBack => "write-back",
@@ -176,9 +179,18 @@ impl PrivateFolder {
         Ok([store_beside(temporary), self.path(Part::Store)])
     }
 
-    /// Removes the private files and the test's `TMPDIR`.
+    /// Removes the private files and the test's `TMPDIR`. Those of a killed execution that has used a server are copied first.
     pub(crate) fn clear(&self) {
         let link = self.path(Part::Temporary);
+        if let Ok(output) = self.path(Part::Unkept).read_link() {
+            let temporary = link.read_link().unwrap_or_default();
+            let folders = [store_beside(&temporary), temporary, self.path(Part::Store)];
+            let name = format!("interrupted-{}", std::process::id());
+            for (number, folder) in folders.iter().enumerate() {
+                let _ = copy_files(folder, &output.join(&name).join(number.to_string()));
+            }
+            let _ = fs::rename(self.path(Part::Unkept), self.path(Part::Output));
+        }
         if let Ok(temporary) = link.read_link()
             && (temporary.file_name())
                 .is_some_and(|name| name.to_string_lossy().starts_with(TEMPORARY_PREFIX))
@@ -272,6 +284,23 @@ impl PrivateFolder {
             caches: fields.collect(),
         })
     }
+}
+
+/// Copies the files that have content, from one directory into another that only the user can read.
+fn copy_files(from: &Path, to: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(from)?.flatten() {
+        let (file, copy) = (entry.metadata()?, to.join(entry.file_name()));
+        if file.is_dir() {
+            let _ = copy_files(&entry.path(), &copy);
+        } else if file.is_file() && file.len() > 0 {
+            fs::DirBuilder::new()
+                .recursive(true)
+                .mode(0o700)
+                .create(to)?;
+            let _ = fs::copy(entry.path(), copy);
+        }
+    }
+    Ok(())
 }
 
 /// Removes a private file or directory as far as that is possible, whatever permissions the test has set.

@@ -102,21 +102,7 @@ impl Changes {
 impl PrivateCopy {
     /// Compares the copy with the originals, after an execution whose processes have ended.
     pub(crate) fn changes(&mut self) -> Changes {
-        let mut paths = BTreeSet::from_iter(self.copies.changed().map(Path::to_owned));
-        for directory in self.shadows.directories() {
-            let shadow = self
-                .shadows
-                .of(&directory)
-                .expect("it has just been listed");
-            let created = super::originals::names_in(&shadow.folder).unwrap_or_default();
-            paths.extend(
-                created
-                    .union(&shadow.admitted)
-                    .map(|name| directory.join(name)),
-            );
-            paths.insert(directory);
-        }
-
+        let paths = self.touched_paths();
         let mut changes = Changes::default();
         let claimed = self
             .copies
@@ -141,13 +127,38 @@ impl PrivateCopy {
         changes
     }
 
-    /// Returns the private file with the content that a path has now, if it has one.
+    /// Returns the paths at and below which the execution may have changed something.
+    pub(super) fn touched_paths(&self) -> BTreeSet<PathBuf> {
+        let mut paths = BTreeSet::from_iter(self.copies.changed().map(Path::to_owned));
+        for directory in self.shadows.directories() {
+            let shadow = self
+                .shadows
+                .of(&directory)
+                .expect("it has just been listed");
+            let created = super::originals::names_in(&shadow.folder).unwrap_or_default();
+            paths.extend(
+                created
+                    .union(&shadow.admitted)
+                    .map(|name| directory.join(name)),
+            );
+            paths.insert(directory);
+        }
+        paths
+    }
+
+    /// Returns the private file or directory with the content that a path has now, if it has one.
     pub(super) fn private_content(&mut self, path: &Path) -> io::Result<Option<PathBuf>> {
-        let file = self.entry_at(path)?.filter(|it| it.metadata.is_file());
-        let version = file.map(|file| self.last_version(file)).transpose()?;
-        Ok(version
-            .map(|it| it.content)
-            .filter(|content| content != path))
+        Ok(match self.entry_at(path)? {
+            Some(Entry {
+                node: Node::Own(own),
+                ..
+            }) => Some(own),
+            Some(file) if file.metadata.is_file() => {
+                let original = file.node.path().to_owned();
+                Some(self.last_version(file)?.content).filter(|content| *content != original)
+            }
+            _ => None,
+        })
     }
 
     /// Returns the file at a path of the copy, without following any link.

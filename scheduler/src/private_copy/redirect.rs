@@ -145,8 +145,10 @@ impl PrivateCopy {
         if let (Intent::Lock, Some(entry)) = (access.intent, &found.entry) {
             self.locked.insert(entry.node.path().to_owned());
         }
-        if let Some(Node::Original(path)) = found.entry.as_ref().map(|entry| &entry.node) {
-            self.check_original(process, access.intent, path)?;
+        if let Some(entry) = &found.entry
+            && let Node::Original(path) = &entry.node
+        {
+            self.check_original(process, access.intent, (path, &entry.metadata))?;
         }
 
         let mut path = self.choose(access, &found)?;
@@ -541,7 +543,7 @@ impl PrivateCopy {
     /// Ends an execution that has one of the user's files open, where the next will have its copy.
     fn start_again(&mut self, original: &Path) -> Result<()> {
         self.shortcuts.has_outside_copies = true;
-        if self.can_start_again {
+        if self.can_start_again && !self.may_hold_data() {
             return Err(Refusal::Stop(Stop::StartsAgain));
         }
         self.stale_files.push(original.to_owned());

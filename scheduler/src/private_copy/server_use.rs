@@ -4,12 +4,12 @@
 //! the rows that a program has moved into a file, or of a file that a test restores after the server has replaced it. Such
 //! files are kept. An execution is stopped if its safety rests on a move or a lock, which no other process sees.
 
-use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder, File};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, DirBuilder, File, Metadata};
 use std::hash::{DefaultHasher, Hasher};
 use std::io::{self, BufRead, BufReader};
 use std::net::SocketAddr;
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
+use std::os::unix::fs::{DirBuilderExt, FileTypeExt, MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 
 use super::changes::Scope;
@@ -23,6 +23,8 @@ use crate::private_folder::{CopyRequest, Keeping, Part, PrivateFolder, ServerAcc
 pub(super) struct ServerUse {
     /// `true` once an execution is known to have connected to one.
     is_known: bool,
+    /// `true` if that is known of this execution.
+    has_connected: bool,
     /// The connections of this execution, by process. Most lead to the test itself, and that is slow to tell.
     peers: BTreeSet<(i32, SocketAddr)>,
     /// The step of this execution that must not meet a server. The text completes "it ..".
@@ -46,6 +48,14 @@ impl PrivateCopy {
         if self.closed_servers.as_ref().is_some_and(is_closed) {
             return Err(Refusal::Stop(Stop::Server(peer.to_string())));
         }
+        if self.is_program() {
+            let is_server = Servers::ALL.have_address((thread, &self.processes), peer);
+            return if is_server {
+                self.note_server()
+            } else {
+                Ok(())
+            };
+        }
         self.server_use.peers.insert((thread, peer));
         self.check_hazard()
     }
@@ -55,23 +65,30 @@ impl PrivateCopy {
         &mut self,
         process: i32,
         intent: Intent,
-        path: &Path,
+        (path, file): (&Path, &Metadata),
     ) -> Result<(), Refusal> {
-        let is_program = self.request.servers == ServerAccess::ForProgram;
         let shown = path.display();
         let hazard = match intent {
             Intent::Connect => {
                 if (self.closed_servers.as_ref()).is_some_and(|it| it.have_path(process, path)) {
                     return Err(Refusal::Stop(Stop::Server(shown.to_string())));
                 }
-                self.server_use.is_known |= Servers::ALL.have_path(process, path);
-                return self.check_hazard();
+                let is_server = Servers::ALL.have_path(process, path);
+                return if is_server {
+                    self.note_server()
+                } else {
+                    Ok(())
+                };
             }
+            Intent::Read | Intent::Write | Intent::WriteOrCreate if file.file_type().is_fifo() => {
+                return self.note_server();
+            }
+            Intent::Move if self.may_hold_data() => return Ok(()),
             Intent::Move => {
                 format!("moves {shown}, which a server that it uses would still find in place")
             }
             Intent::Lock | Intent::Write | Intent::WriteOrCreate
-                if is_program && is_locked(path) =>
+                if self.is_program() && is_locked(path) =>
             {
                 format!("uses a server, and {shown}, which another process has locked")
             }
@@ -85,33 +102,94 @@ impl PrivateCopy {
         self.check_hazard()
     }
 
+    /// Returns `true` if ending a program's execution now could lose what it has taken from a server.
+    pub(super) fn may_hold_data(&self) -> bool {
+        self.is_program() && self.server_use.has_connected
+    }
+
     /// Keeps the files of an ended execution that may be in no other place.
     ///
     /// # Errors
     /// They cannot all be kept, so no further execution may run.
     pub(crate) fn keep_output(&mut self) -> Result<(), Stop> {
-        let may_have_met = self.server_use.is_known || !self.server_use.peers.is_empty();
-        let has_output = may_have_met && self.shortcuts.has_changes && self.uses_open_server();
+        let may_have_met = self.server_use.has_connected
+            || self.server_use.is_known
+            || !self.server_use.peers.is_empty();
+        let result = if may_have_met {
+            self.keep_files()
+        } else {
+            Ok(())
+        };
+        if std::mem::take(&mut self.server_use.has_connected) && result.is_ok() {
+            let _ = fs::remove_file(PrivateFolder::at(&self.request.folder).path(Part::Unkept));
+        }
         self.server_use.peers.clear();
         self.server_use.hazard = None;
-        if !has_output {
+        result.map_err(|error| {
+            Stop::Unsupported(format!(
+                "uses a server, and its files cannot be kept: {error}"
+            ))
+        })
+    }
+
+    fn keep_files(&mut self) -> io::Result<()> {
+        let files = self.endangered_files()?;
+        if files.is_empty() || !self.uses_open_server() {
             return Ok(());
         }
-
-        let changes = self.changes();
         let mut folder = None;
-        let results = Vec::from_iter(changes.written().map(|path| {
-            (self.keep(path, &mut folder))
-                .map_err(|error| format!("{} cannot be kept: {error}", path.display()))
-        }));
-        let is_program = self.request.servers == ServerAccess::ForProgram;
-        let is_full =
-            (is_program && changes.is_cut) || self.server_use.n_kept_bytes > CHANGED_BYTES_MAX;
-        let failure = results.into_iter().find_map(Result::err);
-        match failure.or(is_full.then(|| "writes too much to keep it all".to_owned())) {
-            Some(reason) => Err(Stop::Unsupported(format!("uses a server, and {reason}"))),
-            None => Ok(()),
+        for (path, content) in files {
+            self.keep(&path, &content, &mut folder)?;
         }
+        match self.server_use.n_kept_bytes > CHANGED_BYTES_MAX {
+            true => Err(io::Error::other("they are too large")),
+            false => Ok(()),
+        }
+    }
+
+    /// Returns the paths whose private version may be needed, each with the file that has it. A program's data may be
+    /// anywhere. A test's data is its own, so only its first version of a file that somebody else has changed counts.
+    fn endangered_files(&mut self) -> io::Result<BTreeMap<PathBuf, PathBuf>> {
+        let touched = self.touched_paths();
+        let mut paths = touched.clone();
+        paths.extend(self.copies.originals().map(Path::to_owned));
+        paths.extend(self.is_program().then(|| self.temporary().to_owned()));
+
+        let mut files = BTreeMap::new();
+        for path in paths {
+            let is_output =
+                self.is_program() && (touched.contains(&path) || path == self.temporary());
+            let has_version = self.server_use.kept.iter().any(|(kept, _)| *kept == path);
+            if (is_output || (!has_version && self.has_real_change(&path)))
+                && !self
+                    .request
+                    .caches
+                    .iter()
+                    .any(|cache| path.starts_with(cache))
+                && (is_output || self.is_users_data(&path))
+                && let Some(content) = self.private_content(&path)?
+            {
+                add_files(path, content, &mut files)?;
+            }
+        }
+        Ok(files)
+    }
+
+    fn is_program(&self) -> bool {
+        self.request.servers == ServerAccess::ForProgram
+    }
+
+    /// Notes that the execution has reached a server. If a program is killed now, the runner keeps its files.
+    fn note_server(&mut self) -> Result<(), Refusal> {
+        self.server_use.is_known = true;
+        self.check_hazard()?;
+        if !std::mem::replace(&mut self.server_use.has_connected, true) && self.is_program() {
+            let _ = symlink(
+                output_folder(&self.request),
+                PrivateFolder::at(&self.request.folder).path(Part::Unkept),
+            );
+        }
+        Ok(())
     }
 
     fn is_users_data(&mut self, path: &Path) -> bool {
@@ -147,16 +225,14 @@ impl PrivateCopy {
         *is_known
     }
 
-    /// Copies a written file into the execution's `folder`, if it may be needed. A test's data is its own, so only its
-    /// first version of a file that somebody else has changed is.
-    fn keep(&mut self, path: &Path, folder: &mut Option<PathBuf>) -> io::Result<()> {
-        let has_version = self.server_use.kept.iter().any(|(kept, _)| kept == path);
-        let is_needed = self.request.servers == ServerAccess::ForProgram
-            || (!has_version && self.has_real_change(path));
-        let Some(content) = self.private_content(path)?.filter(|_| is_needed) else {
-            return Ok(());
-        };
-        if !(self.server_use.kept).insert((path.to_owned(), hash_of(&content)?)) {
+    /// Copies the `content` of a path into the execution's `folder`, unless an earlier one has that.
+    fn keep(
+        &mut self,
+        path: &Path,
+        content: &Path,
+        folder: &mut Option<PathBuf>,
+    ) -> io::Result<()> {
+        if !(self.server_use.kept).insert((path.to_owned(), hash_of(content)?)) {
             return Ok(());
         }
 
@@ -175,8 +251,9 @@ impl PrivateCopy {
 
     /// Returns `true` if the real file is missing, or has changed since the command started.
     fn has_real_change(&mut self, path: &Path) -> bool {
-        let started = self.request.started_ns as i128;
+        let started = i128::from(self.request.started_ns);
         match path.symlink_metadata() {
+            Ok(file) if file.is_dir() => false,
             Ok(file) => {
                 i128::from(file.ctime()) * 1_000_000_000 + i128::from(file.ctime_nsec()) >= started
             }
@@ -187,10 +264,32 @@ impl PrivateCopy {
     }
 }
 
+/// Adds the regular files at and below `content`, which has the private version of `path`.
+fn add_files(
+    path: PathBuf,
+    content: PathBuf,
+    files: &mut BTreeMap<PathBuf, PathBuf>,
+) -> io::Result<()> {
+    let file = content.symlink_metadata()?;
+    if file.is_dir() {
+        for entry in fs::read_dir(content)? {
+            let entry = entry?;
+            add_files(path.join(entry.file_name()), entry.path(), files)?;
+        }
+    } else if file.is_file() {
+        files.insert(path, content);
+    }
+    Ok(())
+}
+
+fn output_folder(request: &CopyRequest) -> PathBuf {
+    let name = format!("output/{}", request.started_ns / 1_000_000);
+    request.replaced.with_file_name(name)
+}
+
 /// Makes the next numbered directory in that of the command, and tells the runner of it.
 fn new_folder(request: &CopyRequest) -> io::Result<PathBuf> {
-    let name = format!("output/{}", request.started_ns / 1_000_000);
-    let parent = request.replaced.with_file_name(name);
+    let parent = output_folder(request);
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)
