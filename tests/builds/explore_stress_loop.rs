@@ -72,8 +72,17 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
 
 #[test]
 fn a_short_test_that_reads_the_date_gets_several_runs() {
-    let tests = "#[test] fn stamps() { std::time::SystemTime::now(); }";
-    explore(&package("date", tests), &["--format=json"]).assert_exit(0, r#""plain_runs":10"#);
+    let tests = "#[test] fn stamps() { std::time::SystemTime::now(); }
+    #[test] fn naps() { thread::sleep(Duration::from_millis(600)); stamps() }
+    #[test] fn sleeps() { thread::sleep(Duration::from_secs(60)); std::time::Instant::now(); }";
+    let package = package("date", tests);
+    for (name, result) in [
+        ("stamps", r#""plain_runs":10"#),
+        ("naps", r#""plain_runs":2"#),
+        ("sleeps", "ok (not concurrent, without a stress loop)"),
+    ] {
+        explore(&package, &[name, "--format=json"]).assert_exit(0, result);
+    }
 }
 
 #[test]

@@ -14,6 +14,7 @@ use crate::build::launcher::{LAUNCHER, launcher_variables, without_scheduler};
 use crate::discover::{FoundModel, LIST_LIMITS};
 use crate::process::child::{self, Ended, Limits, Stop, Termination};
 use crate::process::interrupt::is_interrupted;
+use crate::protocol::failure::FailureKind;
 use crate::protocol::note::{Note, NoteKind};
 use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
@@ -34,6 +35,8 @@ pub(super) struct PlainRuns<'a> {
     ordinary: BTreeMap<PathBuf, Option<PathBuf>>,
     /// The reason why the last run has no result, if that is its private copy.
     doubt: RefCell<Option<String>>,
+    /// The time without a sign of life after which a run hangs.
+    silence: Duration,
 }
 
 /// The end of a plain run.
@@ -67,12 +70,20 @@ impl<'a> PlainRuns<'a> {
             outputs: BTreeMap::new(),
             ordinary: BTreeMap::new(),
             doubt: RefCell::new(None),
+            silence: options.silence,
         }
     }
 
     /// Corrects the result of a test that passed under none of `n_tried` schedules.
     pub(super) fn judge(&mut self, job: &Job<'_>, result: &mut TestResult, n_tried: u64) {
         let (test, noun) = (job.model, job.model.subject().noun());
+        // The scheduler has seen such a test run on for far longer than any real run could.
+        let is_endless =
+            (result.run.failure.as_ref()).is_some_and(|it| it.kind == FailureKind::Livelock);
+        self.silence = match is_endless {
+            true => self.options.silence.min(stress_loop::SPINNING_TIME),
+            false => self.options.silence,
+        };
         let plain = match self.run_alone(test, &mut result.cpu_ms) {
             Plain::Passes if job.loops && stress_loop::fails_too(test, result, self.options) => {
                 Plain::Fails
@@ -157,7 +168,7 @@ impl<'a> PlainRuns<'a> {
             (_, Plain::Fails) => format!("the {noun} fails without the scheduler too"),
             _ => format!(
                 "none of {n_tried} schedules passed, and without the scheduler the {noun} got stuck too, or ran for over {:?}",
-                self.options.silence
+                self.silence
             ),
         };
         (None, text)
@@ -266,7 +277,7 @@ impl<'a> PlainRuns<'a> {
     ) -> io::Result<Ended> {
         let limits = Limits {
             time: time_limit,
-            silence: self.options.silence,
+            silence: self.silence,
             memory_bytes: self.options.memory_bytes,
             ..LIST_LIMITS
         };

@@ -43,7 +43,7 @@ const PANIC_START: &str = " panicked at ";
 /// The ends of the message of a panic that unwraps a timeout of tokio or of a channel.
 const TIMEOUT_ERRORS: [&str; 2] = [": Elapsed(())", ": Timeout"];
 /// The time for which a test that seems to spin for ever is run without the scheduler.
-const SPINNING_TIME: Duration = Duration::from_secs(5);
+pub(super) const SPINNING_TIME: Duration = Duration::from_secs(5);
 
 /// The extent of a loop, and what fails it.
 #[derive(Clone, Copy)]
@@ -130,7 +130,7 @@ pub(super) fn is_overdue(result: &TestResult) -> bool {
     let exploration = &result.run.exploration;
     let search = exploration.result.unwrap_or_default();
     let expected_ms = search.plain_ms + exploration.cpu_ms / search.n_complete.max(1);
-    result.outcome == TestOutcome::Passed
+    result.has_passed()
         && exploration.stress_loop.is_unfinished()
         && Duration::from_millis(expected_ms) * OVERDUE_FACTOR < CONFIRMING_TIME
 }

@@ -134,7 +134,7 @@ pub(super) fn qualifier(test: &ExploredTest) -> String {
 
 /// Returns the things that the search of a passing test has not varied, each with its topic and its words.
 pub(super) fn limits_of_a_pass(test: &ExploredTest) -> Vec<(&'static str, String)> {
-    if test.result.outcome != TestOutcome::Passed {
+    if !test.result.has_passed() {
         return Vec::new();
     }
     let noted = LIMITS_OF_A_PASS

@@ -1,10 +1,11 @@
 //! The length of the stress loop, with which the runner follows a thin search (`model-runner/src/run/stress_loop.rs`).
 //!
 //! The loop may cost a fifth of the search. A test with 6 executions of a second each so gets about ten plain runs,
-//! and one that sleeps for a minute gets none. A thorough search is followed by a single run.
+//! and one that sleeps for a minute gets none. A thorough search is followed by a single run, or ten if the test reads the date.
 
 use super::Search;
 use crate::explore_result::SearchEnd;
+use crate::search::base::notes::Note;
 use crate::search::executor::run::Run;
 use crate::shared::Seen;
 
@@ -18,11 +19,11 @@ const SPEED_UP: u64 = 10;
 const NS_PER_WORK: u64 = 1_000;
 /// The work of a search from which the test gets a run in any case, which the runner may cut short.
 const ONE_RUN_WORK: u64 = 4_000_000;
-/// The cost of a run that even the smallest search can afford.
-const CHEAP_RUN_WORK: u64 = 100_000;
+/// The cost of the runs that even the smallest search can afford. Most of that is sleep.
+const CHEAP_RUNS_WORK: u64 = 1_500_000;
 /// The number of runs of a test that no schedule has passed, before the scheduler gets the blame.
 const N_RUNS_AFTER_FAILURE: u64 = 50;
-/// The number of runs of a cheap test that reads the date.
+/// The number of runs of a test that reads the date. Two real readings may be equal, and no simulated ones are.
 const N_DATE_RUNS: u64 = 10;
 /// The possible numbers of runs. Work varies a little with dates and ports, which should not change the result.
 const N_RUNS: [u64; 9] = [500, 200, 100, 50, 20, 10, 5, 2, 1];
@@ -44,13 +45,20 @@ impl Search<'_> {
             / 1_000_000
     }
 
-    /// Returns `true` if the search is thin, and no loop follows it although the user has not asked for that.
-    pub(super) fn lacks_loop(&self) -> bool {
-        self.is_thin()
+    /// Returns the reason why no plain run follows a search that needs one, unless the user has asked for that.
+    pub(super) fn lack_of_loop(&self) -> Option<Note> {
+        let is_lacking = self.n_needed_runs() > 0
             && self.budget.n_executions.is_none()
             && !self.coverage.has_rested
             && self.coverage.plain_work.is_some()
-            && self.n_plain_runs() == 0
+            && self.n_plain_runs() == 0;
+        is_lacking.then(|| {
+            if self.may_loop() {
+                Note::NoLoop
+            } else {
+                Note::UnsafeLoop
+            }
+        })
     }
 
     fn is_thin(&self) -> bool {
@@ -67,13 +75,19 @@ impl Search<'_> {
         }
     }
 
-    /// Returns `true` for a cheap test that reads the date. Two real readings may be equal, and no simulated ones are.
-    fn reads_date(&self) -> bool {
-        let is_cheap = |work: u64| work <= 2 * START_WORK;
-        self.coverage.seen.has(Seen::CLOCK_SEED) && self.coverage.plain_work.is_some_and(is_cheap)
+    /// Returns the number of plain runs that a search gets even if it is thorough.
+    fn n_needed_runs(&self) -> u64 {
+        let seen = self.coverage.seen;
+        match self.totals.end {
+            SearchEnd::Executions => 0,
+            _ if seen.has(Seen::CLOCK_SEED) => N_DATE_RUNS,
+            SearchEnd::Sequential => u64::from(seen.has(Seen::TIME)),
+            // No number of executions sees plain memory, or the real time that a computation takes.
+            _ => 1,
+        }
     }
 
-    pub(super) fn may_loop(&self) -> bool {
+    fn may_loop(&self) -> bool {
         let coverage = &self.coverage;
         // Nothing undoes what a test tells another process, and a server never ends.
         let is_harmless = !coverage.seen.has(Seen::PROCESS)
@@ -84,29 +98,21 @@ impl Search<'_> {
 
     /// Returns the number of plain runs that should follow the search.
     pub(super) fn n_plain_runs(&self) -> u64 {
-        let n_max = match self.totals.end {
-            _ if !self.may_loop() => return 0,
-            _ if self.is_thin() && self.coverage.has_failed => return N_RUNS_AFTER_FAILURE,
-            _ if self.is_thin() => u64::MAX,
-            SearchEnd::Sampled | SearchEnd::Complete | SearchEnd::Sequential
-                if self.reads_date() =>
-            {
-                return N_DATE_RUNS;
-            }
-            // No number of executions sees plain memory, or the real time that a computation takes.
-            SearchEnd::Sampled | SearchEnd::Complete => 1,
-            SearchEnd::Sequential if self.coverage.seen.has(Seen::TIME) => 1,
-            _ => return 0,
-        };
-        let Some(plain_work) = self.coverage.plain_work else {
+        if self.may_loop() && self.is_thin() && self.coverage.has_failed {
+            return N_RUNS_AFTER_FAILURE;
+        }
+        let Some(plain_work) = self.coverage.plain_work.filter(|_| self.may_loop()) else {
             return 0;
         };
 
         let runs = &self.oracle.runs;
         let work = runs.work + runs.set_up_work + self.budget.beginnings.work;
-        let n_affordable = n_max.min(work / LOOP_DIVISOR / plain_work);
-        (N_RUNS.into_iter().find(|n| *n <= n_affordable)).unwrap_or(u64::from(
-            work >= ONE_RUN_WORK || plain_work <= CHEAP_RUN_WORK,
-        ))
+        let n_cheap = (CHEAP_RUNS_WORK / plain_work).max(u64::from(work >= ONE_RUN_WORK));
+        let n_least = n_cheap.min(self.n_needed_runs());
+        let n_runs = match self.is_thin() {
+            true => n_least.max(work / LOOP_DIVISOR / plain_work),
+            false => n_least,
+        };
+        N_RUNS.into_iter().find(|n| *n <= n_runs).unwrap_or(0)
     }
 }

@@ -265,13 +265,7 @@ impl Search<'_> {
             SearchEnd::Sampled
         };
         let mut notes = self.notes();
-        notes.extend(self.lacks_loop().then(|| {
-            if self.may_loop() {
-                Note::NoLoop
-            } else {
-                Note::UnsafeLoop
-            }
-        }));
+        notes.extend(self.lack_of_loop());
         notes.extend(
             (self.coverage.has_choice && !self.coverage.has_varied).then_some(Note::OneOrder),
         );
@@ -301,6 +295,7 @@ impl Search<'_> {
         notes.extend(lock_notes(&mut self.oracle.runs));
         notes.extend(self.coverage.late_failure.clone().map(Note::LateFailure));
         self.totals.end = end;
+        notes.extend(self.lack_of_loop());
         protocol::describe(self.settings, 1);
         Conclusion::new(
             json!({"kind": "sampled", "schedules": self.totals.n_complete}),
