@@ -186,6 +186,7 @@ impl Shop {{
     pub fn pay(&self) {{
         {pay}
     }}
+    pub fn tip(&self) {{ self.cash.store(self.cash.load(SeqCst) + 1, SeqCst) }}
 }}"
         )
     };
@@ -210,7 +211,11 @@ impl Shop {{
             0,
             "not verified (1 test failed with the fix",
         ),
-        ("self.cash.fetch_add(1, SeqCst);", 0, "audit result: ok"),
+        (
+            "self.cash.fetch_add(1, SeqCst);",
+            0,
+            "only watched; 1 older test failing as before",
+        ),
     ] {
         let scratch = Scratch::with_warm_target("fix-older-race");
         scratch
@@ -219,6 +224,10 @@ impl Shop {{
                 slow,
             ))
             .write("tests/pays.rs", test("pay", "cash"))
+            .write(
+                "tests/tips.rs",
+                test("tip", "cash").replace("std::thread", "shop.sell(); std::thread"),
+            )
             .commit();
         scratch
             .package(&source("self.sold.fetch_add(1, SeqCst);", pay))
@@ -226,4 +235,72 @@ impl Shop {{
             .commit();
         one_command(&scratch, "HEAD", &[]).assert_exit(code, result);
     }
+}
+
+#[test]
+fn an_older_test_is_tried_if_only_contention_leads_it_to_the_fix() {
+    let source = |reload: &str| {
+        format!(
+            "use std::sync::atomic::{{AtomicU8, Ordering::SeqCst}};
+pub fn pay(cash: &AtomicU8) {{
+    let seen = cash.load(SeqCst);
+    if cash.compare_exchange(seen, seen + 1, SeqCst, SeqCst).is_err() {{ pay_late(cash, seen) }}
+}}
+fn pay_late(cash: &AtomicU8, seen: u8) {{
+    {reload}
+    cash.store(seen + 1, SeqCst);
+}}"
+        )
+    };
+    let test = |n_threads: u8| {
+        format!(
+            "#[test] fn by_{n_threads}() {{
+                let cash = 0.into();
+                std::thread::scope(|scope| for _ in 0..{n_threads} {{ scope.spawn(|| sample::pay(&cash)); }});
+                assert_eq!(cash.into_inner(), {n_threads});
+            }}"
+        )
+    };
+    let scratch = Scratch::with_warm_target("fix-contended");
+    scratch
+        .package(&source(""))
+        .write("tests/old.rs", test(3))
+        .commit();
+    let fix = source("let seen = seen.max(cash.load(SeqCst));");
+    scratch
+        .package(&fix)
+        .write("tests/new.rs", test(2))
+        .commit();
+    one_command(&scratch, "HEAD", &[]).assert_exit(3, "the fix is incomplete");
+}
+
+#[test]
+fn the_last_line_names_the_older_tests_that_fail_on_one_thread_or_are_not_tried() {
+    let source = |count: &str| {
+        format!(
+            "pub fn count(shelf: &std::sync::Mutex<Vec<u8>>, is_exact: bool) -> usize {{
+    let items = shelf.lock().unwrap();
+    if is_exact {{ {count} }} else {{ items.capacity() }}
+}}"
+        )
+    };
+    let call = "sample::count(&vec![1].into(), false)";
+    let smoke = |number| {
+        format!(
+            "#[test] fn smoke_{number}() {{ std::thread::spawn(|| {call}).join().unwrap(); }}\n"
+        )
+    };
+    let tests = String::from_iter((0..6).map(smoke))
+        + &format!("#[test] fn counts() {{ assert_eq!({call}, 1) }}");
+    let scratch = Scratch::with_warm_target("fix-many-older");
+    scratch
+        .package(&source("shelf.lock().unwrap().len()"))
+        .write("tests/old.rs", tests)
+        .commit();
+    scratch
+        .package(&source("items.len()").replace("capacity()", "capacity() + 1"))
+        .commit();
+    one_command(&scratch, "HEAD", &[])
+        .assert_exit(0, "not verified (1 test failed with the fix")
+        .assert_exit(0, "2 older tests not tried");
 }

@@ -58,6 +58,26 @@ fn public_callers<'w>(
     starts: Vec<&'w Function>,
     is_cut: &mut bool,
 ) -> Vec<PublicFunction> {
+    let mut functions = with_callers(workspace, starts);
+    let found = functions
+        .by_ref()
+        .take(N_FUNCTIONS_MAX)
+        .filter_map(|function| {
+            Some(PublicFunction {
+                path: function.path.to_string(),
+                signature: public.signature(function)?,
+            })
+        });
+    let found = found.collect();
+    *is_cut |= functions.next().is_some();
+    found
+}
+
+/// Returns `starts` and their callers, the nearest first. Tests are left out.
+pub(super) fn with_callers<'w>(
+    workspace: &'w Workspace,
+    starts: Vec<&'w Function>,
+) -> impl Iterator<Item = &'w Function> {
     let id_of = |function: &Function| Some(function.bodies.first()?.function);
     let shipped = workspace
         .functions()
@@ -71,20 +91,10 @@ fn public_callers<'w>(
             .filter_map(|it| unseen.remove_entry(&id_of(it)?)),
     );
 
-    let mut found = Vec::new();
-    for _ in 0..N_FUNCTIONS_MAX {
-        let Some((id, function)) = open.pop_front() else {
-            break;
-        };
-        if let Some(signature) = public.signature(function) {
-            found.push(PublicFunction {
-                path: function.path.to_string(),
-                signature,
-            });
-        }
+    std::iter::from_fn(move || {
+        let (id, function) = open.pop_front()?;
         let sites = CallGraph::of(workspace).sites_of_function(id, Follow::Possible);
         open.extend(sites.filter_map(|site| unseen.remove_entry(&site.caller.id.function)));
-    }
-    *is_cut |= !open.is_empty();
-    found
+        Some(function)
+    })
 }

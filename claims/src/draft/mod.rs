@@ -7,6 +7,7 @@ mod bypassed;
 mod candidates;
 mod deciding_edit;
 mod effects;
+mod failures;
 mod fault_concern;
 mod findings;
 pub(crate) mod fix;

@@ -3,9 +3,11 @@
 use std::cmp::Reverse;
 
 use interlock_lints::internal::SourceLines;
-use interlock_source::Workspace;
+use interlock_model_runner::internal::ReachingTest;
+use interlock_source::{Function, Workspace};
 
 use super::fix::DraftedFix;
+use super::leads::with_callers;
 use super::test_choice::{FixTests, FoundTest, Origin};
 use super::trials::Session;
 use crate::Runner;
@@ -16,10 +18,12 @@ use crate::execution::NoRun;
 pub(super) const N_REACHING_MAX: usize = 5;
 /// The number of test binaries that are built in search of them.
 const N_TARGETS_MAX: usize = 8;
+/// The number of the changed functions' nearest callers whose tests are tried too.
+const N_CALLERS_MAX: usize = 20;
 
 impl FixTests {
-    /// Returns those of the older tests that execute a changed function: first the concurrent ones, then
-    /// those that execute the most, and then the shortest.
+    /// Returns those of the older tests that may execute a changed function: first those that have failed, then the
+    /// concurrent ones, those that execute the most, and the shortest.
     pub(super) fn reaching(
         &self,
         runner: &Runner,
@@ -32,8 +36,15 @@ impl FixTests {
                 .iter()
                 .filter(|test| runner.is_built_from(&test.check.target, &changed)),
         );
+        // One execution may miss the code that runs only under contention.
+        let nearby = [changed.clone(), caller_lines(after, fix)].concat();
+        let n_executed = |reach: &ReachingTest| reach.functions.range(..changed.len()).count();
+        let is_wanted = |reach: &ReachingTest| {
+            reach.is_concurrent
+                || (n_executed(reach) > 0 && (reach.has_failed || self.tries_faults))
+        };
         let mut found = Vec::new();
-        let mut n_unknown = 0;
+        let (mut n_unknown, mut n_lost) = (0, 0);
         for _ in 0..N_TARGETS_MAX {
             let Some(first) = open.first().copied() else {
                 break;
@@ -44,15 +55,15 @@ impl FixTests {
             let target = &first.check.target;
             let batch = Vec::from_iter(open.extract_if(.., |test| test.check.target == *target));
             let names = Vec::from_iter(batch.iter().map(|test| test.check.name.as_str()));
-            match runner.reaching_tests(target, &names, &changed) {
+            match runner.reaching_tests(target, &names, &nearby) {
                 Ok(reaching) => found.extend(batch.into_iter().filter_map(|test| {
                     let reach = reaching.get(&test.check.name)?;
                     n_unknown += usize::from(reach.has_not_run);
-                    (!reach.has_not_run && (reach.is_concurrent || self.tries_faults))
-                        .then(|| (reach.clone(), test))
+                    (!reach.has_not_run && is_wanted(reach)).then(|| (reach.clone(), test))
                 })),
                 // Nobody has asked for the older tests, so the draft goes on without them.
                 Err(why) => {
+                    n_lost += batch.len();
                     fix.draft
                         .remarks
                         .push(format!("skipped older tests: {why}"));
@@ -75,13 +86,29 @@ impl FixTests {
 
         found.sort_by_key(|(reach, _)| {
             (
+                !reach.has_failed,
                 !reach.is_concurrent,
-                Reverse(reach.functions.len()),
+                Reverse(n_executed(reach)),
                 reach.work.checked_ilog2(),
             )
         });
+        let n_concurrent = |tests: &[(ReachingTest, &FoundTest)]| {
+            tests
+                .iter()
+                .filter(|(it, _)| it.is_concurrent || it.has_failed)
+                .count()
+        };
+        let n_over = n_concurrent(
+            found
+                .get(N_REACHING_MAX.min(self.request.limit)..)
+                .unwrap_or_default(),
+        );
+        if let Some(outline) = &mut fix.draft.fix {
+            outline.n_untried_older_tests = n_unknown + n_lost + open.len() + n_over;
+        }
         let tests = found.into_iter().map(|(reach, test)| FoundTest {
             is_concurrent: reach.is_concurrent,
+            has_failed: reach.has_failed,
             ..test.clone()
         });
         tests.take(self.request.limit).collect()
@@ -129,6 +156,16 @@ fn changed_lines(after: &Workspace, fix: &DraftedFix) -> Vec<SourceLines> {
         .iter()
         .filter(|it| fix.functions.contains(&it.path));
     functions
+        .map(|function| function_lines(after, function))
+        .collect()
+}
+
+fn caller_lines(after: &Workspace, fix: &DraftedFix) -> Vec<SourceLines> {
+    let is_changed = |function: &&Function| fix.functions.contains(&function.path);
+    let changed = after.functions().iter().filter(is_changed).collect();
+    let callers = with_callers(after, changed).filter(|function| !is_changed(function));
+    callers
+        .take(N_CALLERS_MAX)
         .map(|function| function_lines(after, function))
         .collect()
 }

@@ -102,6 +102,8 @@ pub struct FoundTest {
     pub(super) check: TestCheck,
     /// `true` if it seems to run several threads or tasks.
     pub(super) is_concurrent: bool,
+    /// `true` for an older test that has failed in the run which showed what it executes.
+    pub(super) has_failed: bool,
     pub(super) origin: Origin,
 }
 
@@ -354,6 +356,7 @@ fn located(
                 check,
                 is_concurrent: origin != Origin::Reaching
                     && runs_concurrently(after, items, test.line),
+                has_failed: false,
                 origin,
             }),
             (Err(why), "") => {

@@ -6,10 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use interlock_model_runner::internal::FaultKinds;
-use interlock_model_runner::internal::story::{Action, Site};
+use interlock_model_runner::internal::story::Site;
 use interlock_source::{PointKind, Workspace};
 
 use super::added_tests::make_ids_unique;
+use super::failures::{
+    Racers, decisive_steps, raced_object, racers, racing_sites, reason, sites, symptom,
+};
 use super::fix::DraftedFix;
 use super::history::Commit;
 use super::progress::{Progress, Side, Symptom, progress};
@@ -27,9 +30,6 @@ use crate::{ControlMode, Copies, Method, Restoration, Runner, Status};
 
 /// The number of different races up to which a further test joins a claim unasked.
 const N_RACES_MAX: usize = 3;
-
-/// The files and lines of the two steps of a race.
-type Racers = BTreeSet<(String, u32)>;
 
 /// The means for trying the tests of a fix.
 pub struct Trials<'a> {
@@ -76,6 +76,8 @@ pub(super) struct Session<'a> {
     failing: BTreeMap<usize, String>,
     /// The same for each test that only panics on an injected fault.
     unready: BTreeMap<usize, String>,
+    /// The older ones among those that fail without the fix too, by a bug in code that it leaves alone.
+    unrelated: BTreeSet<usize>,
     /// The explored tests that are not worth the build for a plain run.
     exhausted: BTreeSet<usize>,
     /// The tests that no later stage can use.
@@ -148,6 +150,7 @@ impl DraftedFix {
             left: Vec::new(),
             failing: BTreeMap::new(),
             unready: BTreeMap::new(),
+            unrelated: BTreeSet::new(),
             exhausted: BTreeSet::new(),
             unusable: BTreeSet::new(),
         };
@@ -237,7 +240,9 @@ impl<'a> Session<'a> {
             && match stage {
                 Stage::Explored => explores && test.origin != Origin::Reaching,
                 Stage::Plain => !test.origin.is_older() && !self.exhausted.contains(&idx),
-                Stage::Reaching => test.origin == Origin::Reaching && test.is_concurrent,
+                Stage::Reaching => {
+                    test.origin == Origin::Reaching && (test.is_concurrent || test.has_failed)
+                }
                 Stage::Recorded => !test.origin.is_older() && self.fix.changes_locks,
                 Stage::Faults => explores && self.tests.wants_faults(test),
             }
@@ -293,7 +298,10 @@ impl<'a> Session<'a> {
             if at_fix.status != Status::Pass {
                 self.note_failure_at_fix(stage, idx, &at_fix);
             }
-            if at_fix.status == Status::Pass || self.may_refute(stage, test, &at_fix) {
+            if at_fix.status == Status::Pass
+                || self.may_refute(stage, test, &at_fix)
+                || self.fails_elsewhere(test, &at_fix)
+            {
                 candidates.push(Candidate {
                     idx,
                     test,
@@ -327,11 +335,15 @@ impl<'a> Session<'a> {
     /// Returns `true` if a run at the fix has failed, and the test is about that fix.
     fn may_refute(&self, stage: Stage, test: &FoundTest, run: &Observed) -> bool {
         let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
+        let is_known_race =
+            raced_object(run).is_some_and(|it| self.raced.values().any(|known| *known == it));
+        let is_aimed_at = |site: &Site| {
+            watches()
+                .any(|watch| watch.has_written(site) || (is_known_race && watch.has_site(site)))
+        };
         let is_own = || match test.origin {
             Origin::Named => true,
-            _ if racing_sites(run).any(|site| watches().any(|watch| watch.has_written(site))) => {
-                true
-            }
+            _ if racing_sites(run).any(is_aimed_at) => true,
             Origin::Added => run.depends_on_concurrency() || self.unrelated(&[test]).is_empty(),
             // A change that has a bug of its own is not aimed at every older failure that passes through its code.
             Origin::Saved
@@ -351,6 +363,16 @@ impl<'a> Session<'a> {
         };
         // Most tests are not written to survive faults, but they end.
         run.status == Status::Fail && (stage != Stage::Faults || run.hangs()) && is_own()
+    }
+
+    /// Returns `true` if an older test has failed by a race or wait that is in no changed function, nor in a call from one.
+    fn fails_elsewhere(&self, test: &FoundTest, run: &Observed) -> bool {
+        let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
+        let steps = decisive_steps(run);
+        let mut calls = steps.iter().flat_map(|step| &step.calls);
+        test.origin.is_older()
+            && !steps.is_empty()
+            && !calls.any(|site| watches().any(|watch| watch.has_site(site)))
     }
 
     /// Claims a test that fails with the fix as it does without.
@@ -398,7 +420,14 @@ impl<'a> Session<'a> {
     /// Claims a test if its `run` with the old code is a witness, and otherwise notes why not.
     fn judge(&mut self, stage: Stage, candidate: &Candidate<'_>, by: &Restoration, run: &Observed) {
         if candidate.at_fix.status == Status::Fail {
-            return self.refute(candidate, by, [run, &candidate.at_fix]);
+            if self.may_refute(stage, candidate.test, &candidate.at_fix) {
+                self.refute(candidate, by, [run, &candidate.at_fix]);
+            } else if run.status == Status::Fail
+                && self.fails_elsewhere(candidate.test, &candidate.at_fix)
+            {
+                self.unrelated.insert(candidate.idx);
+            }
+            return;
         }
         let idx = candidate.idx;
         // An earlier form of the old code may not have compiled.
@@ -471,13 +500,16 @@ impl<'a> Session<'a> {
         }
 
         let is_concurrency_bug = failure.depends_on_concurrency() || stage == Stage::Recorded;
-        // This mixture never existed, and a test of any new feature fails in it.
-        if !is_concurrency_bug && by.undo().is_some_and(|undo| undo.id == OLD_BODIES) {
-            return Err("it needs the new types, and with the old functions it neither hangs nor depends on the schedule".to_owned());
-        }
         let story = failure.execution.iter().flat_map(|run| &run.story).next();
         let bypassed = story.and_then(|story| self.fix.note_bypass(&test.check.name, story));
         let host = bypassed.or_else(|| by.undo().and_then(|_| self.host_of(&method, failure)));
+        // This mixture never existed, and a test of any new feature fails in it.
+        if host.is_none()
+            && !is_concurrency_bug
+            && by.undo().is_some_and(|undo| undo.id == OLD_BODIES)
+        {
+            return Err("it needs the new types, and with the old functions it neither hangs nor depends on the schedule".to_owned());
+        }
         let is_relevant = is_concurrency_bug
             || test.is_concurrent
             || test.origin == Origin::Named
@@ -521,7 +553,7 @@ impl<'a> Session<'a> {
     }
 
     /// Says why tests are no witnesses.
-    fn finish(self) {
+    fn finish(mut self) {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for (idx, why) in &self.in_vain {
             let test = &self.tests.found[*idx];
@@ -556,6 +588,10 @@ impl<'a> Session<'a> {
         draft.remarks.extend(self.unready.into_values());
         draft.remarks.extend(self.failing.values().cloned());
         if let Some(outline) = &mut draft.fix {
+            // Without a witness, any of them may show the bug that the change is meant to fix.
+            let is_unrelated =
+                |idx: &usize, _: &mut String| has_witness && self.unrelated.contains(idx);
+            outline.n_unrelated_failures = self.failing.extract_if(.., is_unrelated).count();
             outline.failing_tests.extend(self.failing.into_values());
         }
         make_ids_unique(draft);
@@ -580,59 +616,4 @@ pub(super) fn changes_locks(after: &Workspace, change: &FunctionChange<'_>) -> b
     let mut points = bodies.flat_map(|body| &after.body(*body).points);
     points.any(|point| matches!(point.kind, PointKind::Acquire(_)))
         || change.changes.iter().any(|edit| edit.role == Role::Acquire)
-}
-
-fn symptom(run: &Observed) -> Option<Symptom> {
-    let story = run.execution.iter().flat_map(|run| &run.story);
-    let panics = story
-        .flat_map(|story| &story.steps)
-        .filter(|step| step.action == Action::Panic);
-    let site = panics
-        .take(1)
-        .flat_map(|step| &step.calls)
-        .find(|site| !site.dependency);
-    (run.status == Status::Fail).then(|| match run.hangs() {
-        true => Symptom::Hang,
-        false => Symptom::of_panic(&reason(run), site.and_then(|it| it.code.as_deref())),
-    })
-}
-
-/// Returns the calls in the story of a failed run.
-fn sites(run: &Observed) -> impl Iterator<Item = &Site> {
-    let story = run.execution.iter().flat_map(|run| &run.story);
-    story
-        .flat_map(|story| &story.steps)
-        .flat_map(|step| &step.calls)
-}
-
-/// Returns the name of the object that the two steps of a run's race are about.
-pub(super) fn raced_object(run: &Observed) -> Option<String> {
-    let story = run.execution.as_ref()?.story.as_ref()?;
-    story.objects[story.steps[story.race?.early].object?]
-        .name
-        .clone()
-}
-
-fn racers(run: &Observed) -> Option<Racers> {
-    let racers = Racers::from_iter(racing_sites(run).map(|site| (site.file.clone(), site.line)));
-    (!racers.is_empty()).then_some(racers)
-}
-
-/// Returns the innermost calls of the two steps of a run's race.
-fn racing_sites(run: &Observed) -> impl Iterator<Item = &Site> {
-    let story = run.execution.iter().flat_map(|run| &run.story);
-    story.flat_map(|story| {
-        let steps = story.race.iter().flat_map(|race| [race.early, race.late]);
-        steps.filter_map(|at| story.steps[at].calls.first())
-    })
-}
-
-/// Returns the first line of the reason why a run did not pass.
-fn reason(run: &Observed) -> String {
-    let failure = run
-        .execution
-        .as_ref()
-        .and_then(|run| run.failure.as_deref());
-    let text = run.status.reason().or(failure).unwrap_or_default();
-    text.lines().next().unwrap_or_default().to_owned()
 }

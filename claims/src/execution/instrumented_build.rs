@@ -21,7 +21,8 @@ pub(super) fn build(site: &Site, target: &TestTarget) -> Result<(Overlay, Vec<Fo
     }
     let arguments = site.workspace.test_arguments(target).join(" ");
     site.say(&format!(
-        "building the tests ({arguments}) to run them under many schedules"
+        "building {} ({arguments}) to run them under many schedules",
+        site.tests_name()
     ));
     let failed = |why: String| {
         format!("failed to build the tests ({arguments}) to run them under many schedules: {why}")

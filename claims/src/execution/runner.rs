@@ -488,6 +488,15 @@ impl Site {
         })
     }
 
+    /// Returns the name of the tests that this site builds.
+    pub(super) fn tests_name(&self) -> &'static str {
+        if self.has_bug {
+            "the tests with the old code"
+        } else {
+            "the tests"
+        }
+    }
+
     pub(super) fn say(&self, text: &str) {
         if !self.options.build.quiet {
             (self.options.say)(text);

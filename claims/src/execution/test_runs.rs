@@ -317,7 +317,7 @@ fn run_one(site: &Site, built: &Built, request: &Request) -> (TestVerdict, Durat
 
 fn build(site: &Site, target: &TestTarget, kind: BuildKind) -> Result<Built, String> {
     let arguments = site.workspace.test_arguments(target).join(" ");
-    site.say(&format!("building the tests ({arguments})"));
+    site.say(&format!("building {} ({arguments})", site.tests_name()));
     let recording = match kind {
         BuildKind::Plain => None,
         BuildKind::Recorded => {

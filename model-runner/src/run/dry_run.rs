@@ -34,6 +34,8 @@ pub struct ReachingTest {
     pub is_concurrent: bool,
     /// `true` if its execution has given no result.
     pub has_not_run: bool,
+    /// `true` if it has given one, and has not passed.
+    pub has_failed: bool,
     /// The cost of one execution.
     pub work: u64,
 }
@@ -87,6 +89,7 @@ impl Reach {
                     functions,
                     is_concurrent: dry_run.concurrent,
                     has_not_run: !reach.dry_runs.contains_key(&test.id),
+                    has_failed: reach.dry_runs.contains_key(&test.id) && !dry_run.passed,
                     work: dry_run.work,
                 };
                 reach.tests.insert(test.id.clone(), reaching);
