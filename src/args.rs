@@ -345,7 +345,11 @@ pub(crate) struct CheckArgs {
     pub(crate) also_check: bool,
     /// human, full, short, steps, json, rustc-json, sarif, github, gitlab, junit, markdown, html,
     /// review or review-verdict (of a change); `FORMAT=PATH` writes to a file; may be repeated
-    #[arg(long, visible_alias = "format", value_name = "FORMAT[=PATH]")]
+    #[arg(
+        long = "format",
+        visible_alias = "message-format",
+        value_name = "FORMAT[=PATH]"
+    )]
     pub(crate) message_format: Vec<String>,
     /// The lowest level that makes the command fail: note, warn or deny (the default)
     #[arg(long, value_name = "LEVEL")]

@@ -14,7 +14,7 @@ use std::time::Instant;
 
 use interlock_lints::Level;
 use interlock_lints::internal::{Report, is_recorded, join_callers, run_witnesses};
-use interlock_reports::internal::worth_of_silence;
+use interlock_reports::internal::{counted, worth_of_silence};
 use interlock_reports::stats;
 
 use crate::args::CheckArgs;
@@ -23,7 +23,7 @@ use crate::documents::Target;
 use crate::each_feature::Builds;
 use crate::exit_code::Outcome;
 use crate::levels::Levels;
-use crate::output::print_stderr;
+use crate::output::{print_stderr, progress};
 use crate::prove::command::ProveOptions;
 use crate::prove::records::Records;
 use crate::second_pass::{self, add_findings, join_places};
@@ -161,6 +161,19 @@ fn write(
     let mut printed = targets.iter().filter(|target| target.path.is_none());
     if printed.any(|target| matches!(target.format, Format::Human | Format::Full)) {
         advice::print_ending(checked, args);
+    }
+    if targets.iter().all(|target| target.path.is_some()) {
+        let paths = Vec::from_iter(
+            targets
+                .iter()
+                .flat_map(|it| &it.path)
+                .map(|path| path.display().to_string()),
+        );
+        let findings = counted(checked.report.findings.len(), "finding");
+        progress(
+            args.workspace.quiet,
+            &format!("wrote {} with {findings}", paths.join(" and ")),
+        );
     }
     Ok(())
 }

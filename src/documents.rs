@@ -1,4 +1,4 @@
-//! The output documents and their destinations: `--message-format FORMAT[=PATH]`.
+//! The output documents and their destinations: `--format FORMAT[=PATH]`.
 
 use std::path::PathBuf;
 
@@ -46,9 +46,7 @@ pub(crate) fn targets<F: Copy>(
 fn target<F: Copy>(text: &str, known: &[(&str, F)]) -> Result<Target<F>, UsageError> {
     let (name, path) = match text.split_once('=') {
         Some((_, "")) => {
-            return Err(UsageError(format!(
-                "`--message-format {text}` names no file"
-            )));
+            return Err(UsageError(format!("`--format {text}` names no file")));
         }
         Some((name, path)) => (name, Some(PathBuf::from(path))),
         None => (text, None),

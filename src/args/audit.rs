@@ -51,7 +51,11 @@ pub(crate) struct AuditArgs {
     pub(crate) out: Option<PathBuf>,
     /// markdown, html, json, sarif, junit, github-summary or in-toto; `FORMAT=PATH` writes to a
     /// file; may be repeated
-    #[arg(long, visible_alias = "format", value_name = "FORMAT[=PATH]")]
+    #[arg(
+        long = "format",
+        visible_alias = "message-format",
+        value_name = "FORMAT[=PATH]"
+    )]
     pub(crate) message_format: Vec<String>,
     /// Save the verdicts in verdicts.json next to the manifest
     #[arg(long, conflicts_with_all = ["recorded", "claims", "no_controls", "no_run"])]
@@ -125,7 +129,11 @@ pub(crate) struct AuditDiffArgs {
     #[command(flatten)]
     pub(crate) decide: DecideArgs,
     /// markdown or json; `FORMAT=PATH` writes to a file; may be repeated
-    #[arg(long, visible_alias = "format", value_name = "FORMAT[=PATH]")]
+    #[arg(
+        long = "format",
+        visible_alias = "message-format",
+        value_name = "FORMAT[=PATH]"
+    )]
     pub(crate) message_format: Vec<String>,
 }
 

@@ -15,6 +15,10 @@ pub(crate) struct HangArgs {
     #[command(flatten)]
     pub(crate) workspace: WorkspaceArgs,
     /// The output: human or json; `FORMAT=PATH` writes a file; may be repeated
-    #[arg(long, visible_alias = "format", value_name = "FORMAT[=PATH]")]
+    #[arg(
+        long = "format",
+        visible_alias = "message-format",
+        value_name = "FORMAT[=PATH]"
+    )]
     pub(crate) message_format: Vec<String>,
 }

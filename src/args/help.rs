@@ -14,7 +14,12 @@ const COMMANDS: [(&str, &str); 5] = [
 
 /// The groups of flags. Any other flag is its command's own, and is listed first.
 const FLAGS: [(&str, &str); 9] = [
-    ("Output", "message-format format out color quiet verbose"),
+    (
+        "Under many schedules",
+        "explore seed executions steps overlay add-test also schedules preemptions max-delay keep-runtime \
+         stand-ins keep-std",
+    ),
+    ("Output", "format out color quiet verbose"),
     ("Lint levels", "allow warn deny fail-on fail-on-unread"),
     (
         "Changes and baselines",
@@ -30,11 +35,6 @@ const FLAGS: [(&str, &str); 9] = [
         "Features and cfgs",
         "features all-features no-default-features each-feature no-second-pass cfg target release \
          profile",
-    ),
-    (
-        "Ordinary tests under many schedules",
-        "explore seed executions steps overlay add-test also schedules preemptions max-delay keep-runtime \
-         stand-ins keep-std",
     ),
     ("Limits", "budget hang-after memory jobs"),
     (

@@ -269,7 +269,11 @@ fn quoted(word: &str) -> String {
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct ModelOutputArgs {
     /// human, github, html, json, junit or markdown; `FORMAT=PATH` writes to a file; may be repeated
-    #[arg(long, visible_alias = "format", value_name = "FORMAT[=PATH]")]
+    #[arg(
+        long = "format",
+        visible_alias = "message-format",
+        value_name = "FORMAT[=PATH]"
+    )]
     pub(crate) message_format: Vec<String>,
     /// Colour in human output
     #[arg(long, value_enum, default_value_t)]

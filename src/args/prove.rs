@@ -55,8 +55,8 @@ pub(crate) struct ProveArgs {
     pub(crate) levels: LevelArgs,
     /// The output: human, markdown, html or json; `FORMAT=PATH` writes a file; may be repeated
     #[arg(
-        long,
-        visible_alias = "format",
+        long = "format",
+        visible_alias = "message-format",
         value_name = "FORMAT[=PATH]",
         requires = "fingerprint"
     )]

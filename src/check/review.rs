@@ -1,4 +1,4 @@
-//! Gathers both versions of a workspace for `--message-format review`.
+//! Gathers both versions of a workspace for `--format review`.
 
 use std::collections::BTreeSet;
 
