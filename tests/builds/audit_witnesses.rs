@@ -224,15 +224,17 @@ impl Shop {{
                 slow,
             ))
             .write("tests/pays.rs", test("pay", "cash"))
-            .write(
-                "tests/tips.rs",
-                test("tip", "cash").replace("std::thread", "shop.sell(); std::thread"),
-            )
+            .write("tests/tips.rs", test("tip", "cash"))
             .commit();
         scratch
             .package(&source("self.sold.fetch_add(1, SeqCst);", pay))
-            .write("tests/sells.rs", test("sell", "sold"))
-            .commit();
+            .write("tests/sells.rs", test("sell", "sold"));
+        std::fs::rename(
+            scratch.0.join("tests/pays.rs"),
+            scratch.0.join("tests/moved.rs"),
+        )
+        .unwrap();
+        scratch.commit();
         one_command(&scratch, "HEAD", &[]).assert_exit(code, result);
     }
 }
@@ -264,7 +266,13 @@ fn pay_late(cash: &AtomicU8, seen: u8) {{
     let scratch = Scratch::with_warm_target("fix-contended");
     scratch
         .package(&source(""))
-        .write("tests/old.rs", test(3))
+        .write(
+            "tests/old.rs",
+            format!(
+                "macro_rules! declare {{ () => {{ {} }} }} declare!();",
+                test(3)
+            ),
+        )
         .commit();
     let fix = source("let seen = seen.max(cash.load(SeqCst));");
     scratch

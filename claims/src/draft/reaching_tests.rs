@@ -1,6 +1,7 @@
 //! Finds the older tests that execute the code of a fix, by running each once.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use interlock_lints::internal::SourceLines;
 use interlock_model_runner::internal::ReachingTest;
@@ -18,7 +19,7 @@ use crate::execution::NoRun;
 pub(super) const N_REACHING_MAX: usize = 5;
 /// The number of test binaries that are built in search of them.
 const N_TARGETS_MAX: usize = 8;
-/// The number of the changed functions' nearest callers whose tests are tried too.
+/// The number of the changed functions' nearest callers whose tests are tried too, and of the other users of their objects.
 const N_CALLERS_MAX: usize = 20;
 
 impl FixTests {
@@ -26,7 +27,7 @@ impl FixTests {
     /// concurrent ones, those that execute the most, and the shortest.
     pub(super) fn reaching(
         &self,
-        runner: &Runner,
+        runner: &mut Runner,
         after: &Workspace,
         fix: &mut DraftedFix,
     ) -> Vec<FoundTest> {
@@ -37,7 +38,7 @@ impl FixTests {
                 .filter(|test| runner.is_built_from(&test.check.target, &changed)),
         );
         // One execution may miss the code that runs only under contention.
-        let nearby = [changed.clone(), caller_lines(after, fix)].concat();
+        let nearby = [changed.clone(), nearby_lines(after, fix)].concat();
         let n_executed = |reach: &ReachingTest| reach.functions.range(..changed.len()).count();
         let is_wanted = |reach: &ReachingTest| {
             reach.is_concurrent
@@ -54,12 +55,13 @@ impl FixTests {
             }
             let target = &first.check.target;
             let batch = Vec::from_iter(open.extract_if(.., |test| test.check.target == *target));
+            let batch = self.with_generated(runner, &batch);
             let names = Vec::from_iter(batch.iter().map(|test| test.check.name.as_str()));
             match runner.reaching_tests(target, &names, &nearby) {
-                Ok(reaching) => found.extend(batch.into_iter().filter_map(|test| {
+                Ok(reaching) => found.extend(batch.iter().filter_map(|test| {
                     let reach = reaching.get(&test.check.name)?;
                     n_unknown += usize::from(reach.has_not_run);
-                    (!reach.has_not_run && is_wanted(reach)).then(|| (reach.clone(), test))
+                    (!reach.has_not_run && is_wanted(reach)).then(|| (reach.clone(), test.clone()))
                 })),
                 // Nobody has asked for the older tests, so the draft goes on without them.
                 Err(why) => {
@@ -92,7 +94,7 @@ impl FixTests {
                 reach.work.checked_ilog2(),
             )
         });
-        let n_concurrent = |tests: &[(ReachingTest, &FoundTest)]| {
+        let n_concurrent = |tests: &[(ReachingTest, FoundTest)]| {
             tests
                 .iter()
                 .filter(|(it, _)| it.is_concurrent || it.has_failed)
@@ -109,9 +111,39 @@ impl FixTests {
         let tests = found.into_iter().map(|(reach, test)| FoundTest {
             is_concurrent: reach.is_concurrent,
             has_failed: reach.has_failed,
-            ..test.clone()
+            ..test
         });
         tests.take(self.request.limit).collect()
+    }
+
+    /// Replaces the nameless ones among the older tests of a binary by those that only the binary knows.
+    fn with_generated(&self, runner: &mut Runner, batch: &[&FoundTest]) -> Vec<FoundTest> {
+        let (macros, mut tests): (Vec<_>, Vec<_>) = batch
+            .iter()
+            .copied()
+            .cloned()
+            .partition(FoundTest::is_nameless);
+        let listed = macros
+            .first()
+            .map(|first| runner.listed_tests(&first.check.target));
+        // The next step reports a binary that does not build.
+        for name in listed.into_iter().flatten().flatten() {
+            let usages = macros
+                .iter()
+                .filter(|usage| name.starts_with(&usage.check.name));
+            let Some(mut test) = usages.max_by_key(|usage| usage.check.name.len()).cloned() else {
+                continue;
+            };
+            test.check.name = name;
+            if tests
+                .iter()
+                .chain(&self.found)
+                .all(|known| known.check != test.check)
+            {
+                tests.push(test);
+            }
+        }
+        tests
     }
 }
 
@@ -160,12 +192,24 @@ fn changed_lines(after: &Workspace, fix: &DraftedFix) -> Vec<SourceLines> {
         .collect()
 }
 
-fn caller_lines(after: &Workspace, fix: &DraftedFix) -> Vec<SourceLines> {
+/// Returns the nearest callers of the changed functions, and the public functions that share their objects.
+fn nearby_lines(after: &Workspace, fix: &DraftedFix) -> Vec<SourceLines> {
     let is_changed = |function: &&Function| fix.functions.contains(&function.path);
     let changed = after.functions().iter().filter(is_changed).collect();
     let callers = with_callers(after, changed).filter(|function| !is_changed(function));
+    let sharing = fix
+        .draft
+        .fix
+        .iter()
+        .flat_map(|outline| &outline.leads.sharing);
+    let sharing = BTreeSet::from_iter(sharing.take(N_CALLERS_MAX).map(|it| it.path.as_str()));
+    let sharing = after
+        .functions()
+        .iter()
+        .filter(|it| sharing.contains(&*it.path));
     callers
         .take(N_CALLERS_MAX)
+        .chain(sharing)
         .map(|function| function_lines(after, function))
         .collect()
 }

@@ -85,7 +85,7 @@ pub struct FixTests {
     /// The changed uses of macros that may declare tests. Each has the start of their names in place
     /// of a name, because only a built binary knows the rest.
     pub(super) generating: Vec<FoundTest>,
-    /// The unchanged tests, those of the changed packages first. Only a run shows which execute the fix.
+    /// The other tests, those of the changed packages first. Only a run shows which execute the fix.
     pub(super) older: Vec<FoundTest>,
     /// `true` if every test is worth a search with faults.
     pub(super) tries_faults: bool,
@@ -120,6 +120,11 @@ pub(super) enum Origin {
 }
 
 impl FoundTest {
+    /// Returns `true` if this stands for the tests that a macro declares.
+    pub(super) fn is_nameless(&self) -> bool {
+        self.check.name.is_empty() || self.check.name.ends_with("::")
+    }
+
     /// Returns `true` for a test with one thread that the fix only edits, as it must when an API changes.
     pub(super) fn is_incidental(&self) -> bool {
         self.origin == Origin::Changed && !self.is_concurrent
@@ -153,7 +158,7 @@ impl FixTests {
         let macros = Vec::from_iter(
             changed_files
                 .iter()
-                .flat_map(|file| test_macros(after, file)),
+                .flat_map(|file| test_macros(after, file, &file.old_text)),
         );
         let mut found = located((after, tree), &added, Origin::Added, remarks);
         found.extend(located((after, tree), &changed, Origin::Changed, remarks));
@@ -194,7 +199,8 @@ impl FixTests {
                     .filter(|test| request.schedules_of(test).next().is_some()),
             );
             if wants_reaching {
-                let mut tests = Vec::from_iter(files.iter().flat_map(unchanged_tests));
+                let mut tests =
+                    Vec::from_iter(files.iter().flat_map(|file| usual_tests(after, file)));
                 tests.sort_by_key(|(file, _)| {
                     changed_files
                         .iter()
@@ -389,16 +395,14 @@ fn named_tests(
     Ok(found)
 }
 
-fn unchanged_tests(file: &TestFile) -> Vec<(&TestFile, TestFunction)> {
-    let (old_items, items) = (written_items(&file.old_text), written_items(&file.text));
-    let is_unchanged = |test: &TestFunction| {
-        let item = items.iter().find(|item| *item.lines.end() == test.line);
-        item.is_some_and(|item| old_items.iter().any(|old| old.tokens == item.tokens))
-    };
-    let tests = test_functions(&file.text)
+/// Returns the tests of a file that `cargo test` runs, and a nameless one for each macro that may declare more.
+fn usual_tests<'f>(after: &Workspace, file: &'f TestFile) -> Vec<(&'f TestFile, TestFunction)> {
+    let written = test_functions(&file.text)
         .into_iter()
-        .filter(|test| !test.is_ignored && is_unchanged(test));
-    tests.map(|test| (file, test)).collect()
+        .filter(|test| !test.is_ignored);
+    let mut tests = Vec::from_iter(written.map(|test| (file, test)));
+    tests.extend(test_macros(after, file, ""));
+    tests
 }
 
 fn tests_called<'f>(files: &'f [TestFile], names: &[&str]) -> Vec<(&'f TestFile, TestFunction)> {
@@ -457,9 +461,13 @@ fn edited_tests(files: &[TestFile]) -> [Vec<(&TestFile, TestFunction)>; 2] {
     [added, changed]
 }
 
-/// Returns a test without a name for each new or changed use of a macro that may declare tests.
-fn test_macros<'f>(after: &Workspace, file: &'f TestFile) -> Vec<(&'f TestFile, TestFunction)> {
-    let (old_items, items) = (written_items(&file.old_text), written_items(&file.text));
+/// Returns a test without a name for each use of a macro that may declare tests, unless `old_text` has it.
+fn test_macros<'f>(
+    after: &Workspace,
+    file: &'f TestFile,
+    old_text: &str,
+) -> Vec<(&'f TestFile, TestFunction)> {
+    let (old_items, items) = (written_items(old_text), written_items(&file.text));
     let is_test_file = after.files().iter().all(|own| own.absolute != file.path);
     let says_test = |item: &WrittenItem<'_>| item.tokens.contains(&"test");
     let generates = |item: &&WrittenItem<'_>| match head(item) {

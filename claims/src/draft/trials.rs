@@ -335,8 +335,7 @@ impl<'a> Session<'a> {
     /// Returns `true` if a run at the fix has failed, and the test is about that fix.
     fn may_refute(&self, stage: Stage, test: &FoundTest, run: &Observed) -> bool {
         let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
-        let is_known_race =
-            raced_object(run).is_some_and(|it| self.raced.values().any(|known| *known == it));
+        let is_known_race = self.is_known_race(run);
         let is_aimed_at = |site: &Site| {
             watches()
                 .any(|watch| watch.has_written(site) || (is_known_race && watch.has_site(site)))
@@ -365,13 +364,19 @@ impl<'a> Session<'a> {
         run.status == Status::Fail && (stage != Stage::Faults || run.hangs()) && is_own()
     }
 
-    /// Returns `true` if an older test has failed by a race or wait that is in no changed function, nor in a call from one.
+    /// Returns `true` if a run's race is on the object of a witness's.
+    fn is_known_race(&self, run: &Observed) -> bool {
+        raced_object(run).is_some_and(|object| self.raced.values().any(|known| *known == object))
+    }
+
+    /// Returns `true` if an older test has failed by a race or wait that is in no changed function, nor in a call from one, nor on the fixed object.
     fn fails_elsewhere(&self, test: &FoundTest, run: &Observed) -> bool {
         let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
         let steps = decisive_steps(run);
         let mut calls = steps.iter().flat_map(|step| &step.calls);
         test.origin.is_older()
             && !steps.is_empty()
+            && !self.is_known_race(run)
             && !calls.any(|site| watches().any(|watch| watch.has_site(site)))
     }
 

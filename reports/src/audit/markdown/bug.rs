@@ -19,6 +19,9 @@ use crate::story::sentences::{bug_of, capitalised};
 use crate::text::markdown::code;
 use crate::text::plural::counted;
 
+/// The kind of a failure that is no race or hang. The test of a new feature fails without it too, so it need not be a bug.
+const FAILING_TEST: &str = "failing test";
+
 /// The numbers of steps and of open points that are not folded away.
 const N_STEPS_MAX: usize = 8;
 const N_POINTS_MAX: usize = 2;
@@ -106,7 +109,7 @@ impl<'a> Section<'a> {
     pub(super) fn name(self) -> String {
         let of_run = self.bug_of_run().map(|(_, bug)| bug);
         match (self.kind(), self.result.account.bug.clone().or(of_run)) {
-            (None | Some("bug"), Some(bug)) => capitalised(&with_short_paths(&bug)),
+            (None | Some("bug" | FAILING_TEST), Some(bug)) => capitalised(&with_short_paths(&bug)),
             (Some(kind), Some(bug)) => format!("{}: {}", capitalised(kind), with_short_paths(&bug)),
             (_, None) => self.result.claim.title.clone(),
         }
@@ -155,8 +158,11 @@ impl<'a> Section<'a> {
         let test = &run.name;
         let plain = match run.result {
             ExecutionResult::Hung => ("hang", format!("`{test}` does not end")),
-            _ if run.control.is_none() => ("bug", format!("the test `{test}` fails")),
-            _ => ("bug", format!("the test `{test}` fails without the fix")),
+            _ if run.control.is_none() => (FAILING_TEST, format!("the test `{test}` fails")),
+            _ => (
+                FAILING_TEST,
+                format!("the test `{test}` fails without the fix"),
+            ),
         };
         Some(run.story.as_ref().and_then(bug_of).unwrap_or(plain))
     }
