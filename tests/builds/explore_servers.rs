@@ -50,12 +50,16 @@ fn archive(package: &Scratch) -> (Run, usize) {
             r#"{ASK} fn main() {{
                 let lock = std::fs::File::create("lock").unwrap();
                 if lock.try_lock().is_ok() {{
-                    std::fs::write("archive", ask("{address}")).unwrap();
+                    std::fs::write("current/archive", ask("{address}")).unwrap();
+                    std::fs::rename("current", "done").unwrap();
                 }}
                 std::thread::spawn(|| ()).join().unwrap();
             }}"#
         );
-        package.package("").write("src/main.rs", source);
+        package
+            .package("")
+            .write("src/main.rs", source)
+            .write("current/archive", "");
         package.run(&["run", "--explore", "--executions=6"])
     })
 }
@@ -76,16 +80,17 @@ fn the_rows_that_a_program_takes_from_a_server_are_kept() {
     let package = Scratch::with_warm_target("explore-archive");
     let (run, n_rows) = archive(&package);
     run.assert_exit(0, "warning: a server keeps");
-    assert!(!package.0.join("archive").exists());
+    assert_eq!(package.read("current/archive"), "");
     assert!(n_rows >= 6, "{n_rows}");
     let rows = (0..n_rows).map(|number| format!("row {number}"));
-    assert_eq!(kept(&run, "archive"), rows.collect());
+    assert_eq!(kept(&run, "done/archive"), rows.collect());
 }
 
 #[test]
 fn a_file_that_a_test_guards_from_its_server_is_not_lost() {
     let package = Scratch::with_warm_target("explore-restore");
-    let explore = |test: &str| {
+    package.write("audit.toml", "target.path = '.'\n[[claim]]\nid = 'a'\ntitle = 'A'\ncheck = [{ kind = 'test', test = 'guards' }]");
+    let run = |command: &[&str], test: &str| {
         package.write("settings", "mine");
         let reset = |_, _client| fs::write(package.0.join("settings"), "default").unwrap();
         beside_server(reset, |address| {
@@ -94,13 +99,14 @@ fn a_file_that_a_test_guards_from_its_server_is_not_lost() {
                 {ASK} fn reset() {{ ask("{address}"); }}
                 #[test] fn guards() {{ {test} }}"#
             ));
-            package.run(&["test", "--explore"])
+            package.run(command)
         })
     };
+    let explore = |test| run(&["test", "--explore"], test);
 
-    let (run, n_clients) =
+    let (moved, n_clients) =
         explore(r#"rename("settings", "old"); reset(); rename("old", "settings");"#);
-    run.assert_exit(4, "would still find in place");
+    moved.assert_exit(4, "would still find in place");
     assert_eq!((n_clients, &*package.read("settings")), (0, "mine"));
 
     for test in [
@@ -108,8 +114,9 @@ fn a_file_that_a_test_guards_from_its_server_is_not_lost() {
         r#"copy("settings", "old"); reset(); rename("old", "settings");"#,
         r#"let old = read("settings").unwrap(); reset(); if read("settings").unwrap() != old { write("settings", old); }"#,
     ] {
-        let (run, _) = explore(test);
-        assert_eq!(kept(&run, "settings"), BTreeSet::from(["mine".to_owned()]));
+        for (run, _) in [explore(test), run(&["audit"], test)] {
+            assert_eq!(kept(&run, "settings"), BTreeSet::from(["mine".to_owned()]));
+        }
     }
 }
 

@@ -38,6 +38,7 @@ impl PrivateRuns {
         Ok(scheduler.map(|scheduler| PrivateRuns {
             scheduler,
             target: workspace.cargo_target.clone(),
+            tool: workspace.target.clone(),
             runner,
             has_bug: false,
             checks_servers: false,
@@ -93,13 +94,15 @@ impl PrivateRuns {
         if self.checks_servers {
             copies.close_servers();
         }
+        let mut copies = copies.keep_changes_in(kept)?;
+        copies.keep_output_in(&self.tool);
         let environment = command.get_envs().filter_map(|(name, value)| {
             Some((name.to_str()?.to_owned(), value?.to_str()?.to_owned()))
         });
         let binary = TestBinary {
             scheduler: self.scheduler.clone(),
             environment: environment.collect(),
-            copies: Some(copies.keep_changes_in(kept)?),
+            copies: Some(copies),
             ..TestBinary::default()
         };
 

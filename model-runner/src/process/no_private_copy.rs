@@ -49,6 +49,8 @@ impl PrivateCopies {
 
     pub(crate) fn close_servers(&mut self) {}
 
+    pub(crate) fn keep_output_in(&mut self, _: &Path) {}
+
     pub(crate) fn mark_as_program(&mut self) {}
 
     pub(crate) fn attach(&self, _: &mut Command) -> io::Result<PrivateCopy> {

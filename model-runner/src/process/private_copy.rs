@@ -112,7 +112,9 @@ impl PrivateCopies {
             ..CopyRequest::default()
         };
         PrivateFolder::at(&request.build).write_request(&request)?;
-        Ok(PrivateCopies { folders, request })
+        let mut copies = PrivateCopies { folders, request };
+        copies.keep_output_in(&tool);
+        Ok(copies)
     }
 
     /// Returns the copies for the steps of the build in this directory, which the command has prepared.
@@ -132,6 +134,7 @@ impl PrivateCopies {
     /// Leaves the build's directory and a further `folder` real, also in the copies for that build's steps.
     pub(crate) fn keep_changes_in(mut self, folder: Option<&Path>) -> io::Result<PrivateCopies> {
         self.request.keeping = Keeping::OnlyBuild;
+        self.request.output = None;
         self.request
             .caches
             .extend(folder.and_then(|folder| folder.real_path().ok()));
@@ -143,6 +146,7 @@ impl PrivateCopies {
     pub(crate) fn save_real_files(&mut self, builds: &[PathBuf]) -> PathBuf {
         let request = &mut self.request;
         request.keeping = Keeping::AtOnce;
+        request.output = None;
         request.servers = unless_allowed(ServerAccess::ClosedToScripts);
         let builds = builds.iter().filter_map(|it| it.real_path().ok());
         let is_apart = |folder: &PathBuf| !request.project.starts_with(folder);
@@ -172,6 +176,12 @@ impl PrivateCopies {
     /// Keeps the tests from the user's servers, as those of a temporary copy are.
     pub(crate) fn close_servers(&mut self) {
         self.request.servers = unless_allowed(ServerAccess::Closed);
+    }
+
+    /// Names the tool's directory that gets the files which tests write beside a server.
+    pub(crate) fn keep_output_in(&mut self, tool: &Path) {
+        let name = (self.request.started_ns / 1_000_000).to_string();
+        self.request.output = Some(tool.join("output").join(name));
     }
 
     /// Has all files kept that an execution writes if it uses a server.

@@ -108,6 +108,8 @@ pub(crate) struct CopyRequest {
     pub(crate) keeping: Keeping,
     /// The directory for the old versions of updated files.
     pub(crate) replaced: PathBuf,
+    /// The directory for the files that may be in no other place once a server has acted. A build has none.
+    pub(crate) output: Option<PathBuf>,
     /// The date at which the command started.
     pub(crate) started_ns: u64,
 }
@@ -206,6 +208,7 @@ impl PrivateFolder {
         let keeping = PathBuf::from(format!("{:?}", request.keeping));
         let started = PathBuf::from(request.started_ns.to_string());
         let mirror = request.mirror.clone().unwrap_or_default();
+        let output = request.output.clone().unwrap_or_default();
         let servers = PathBuf::from(format!("{:?}", request.servers));
         let fixed = [
             &request.project,
@@ -216,6 +219,7 @@ impl PrivateFolder {
             &request.build,
             &keeping,
             &request.replaced,
+            &output,
             &started,
         ];
         let fields = fixed.into_iter().chain(&request.caches);
@@ -277,6 +281,7 @@ impl PrivateFolder {
                 _ => Keeping::Never,
             },
             replaced: next()?,
+            output: Some(next()?).filter(|output| output.has_root()),
             started_ns: next()?
                 .to_string_lossy()
                 .parse()

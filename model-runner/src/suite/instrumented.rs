@@ -117,6 +117,8 @@ pub struct PrivateRuns {
     pub(crate) scheduler: PathBuf,
     /// Cargo's target directory.
     pub(crate) target: PathBuf,
+    /// The tool's directory in that.
+    pub(crate) tool: PathBuf,
     /// The user's runner, whose variables may choose the tests' database.
     pub(crate) runner: Vec<String>,
     /// `true` if the runs have a bug put back. Their failure counts only beside a pass without it, on the same kind of copy.

@@ -146,6 +146,24 @@ impl PrivateCopy {
         paths
     }
 
+    /// Adds the paths below those at which one of the user's directories has arrived.
+    pub(super) fn add_moved_paths(&mut self, paths: &mut BTreeSet<PathBuf>) -> io::Result<()> {
+        let mut open = Vec::from_iter(paths.iter().cloned());
+        while let Some(path) = open.pop() {
+            if let Some(Entry { node, metadata, .. }) = self.entry_at(&path)?
+                && metadata.is_dir()
+                && matches!(&node, Node::Original(original) if *original != path)
+            {
+                let below = self.names(&node)?.into_iter().map(|name| path.join(name));
+                open.extend(below.filter(|path| paths.insert(path.clone())));
+            }
+            if paths.len() > N_PATHS_MAX {
+                return Err(io::Error::other("there are too many"));
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the private file or directory with the content that a path has now, if it has one.
     pub(super) fn private_content(&mut self, path: &Path) -> io::Result<Option<PathBuf>> {
         Ok(match self.entry_at(path)? {

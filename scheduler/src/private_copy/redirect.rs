@@ -18,7 +18,7 @@ const SOCKET_PATH_BYTES_MAX: usize = 107;
 /// The number of files in a watched directory that are copied at once.
 const N_WATCHED_MAX: usize = 256;
 const SET_USER_ID: u32 = 0o4_000;
-const STICKY: u32 = 0o1_000;
+pub(super) const STICKY: u32 = 0o1_000;
 const EXECUTABLE: u32 = 0o111;
 
 type Result<T = PathBuf> = std::result::Result<T, Refusal>;

@@ -14,9 +14,10 @@ use std::path::{Path, PathBuf};
 
 use super::changes::Scope;
 use super::copies::CHANGED_BYTES_MAX;
+use super::redirect::STICKY;
 use super::servers::Servers;
 use super::{Intent, PrivateCopy, Refusal, Stop};
-use crate::private_folder::{CopyRequest, Keeping, Part, PrivateFolder, ServerAccess};
+use crate::private_folder::{CopyRequest, Part, PrivateFolder, ServerAccess};
 
 /// The dealings of a search with servers.
 #[derive(Default)]
@@ -83,7 +84,7 @@ impl PrivateCopy {
             Intent::Read | Intent::Write | Intent::WriteOrCreate if file.file_type().is_fifo() => {
                 return self.note_server();
             }
-            Intent::Move if self.may_hold_data() => return Ok(()),
+            Intent::Move if self.is_program() && self.server_use.has_connected => return Ok(()),
             Intent::Move => {
                 format!("moves {shown}, which a server that it uses would still find in place")
             }
@@ -102,9 +103,10 @@ impl PrivateCopy {
         self.check_hazard()
     }
 
-    /// Returns `true` if ending a program's execution now could lose what it has taken from a server.
-    pub(super) fn may_hold_data(&self) -> bool {
-        self.is_program() && self.server_use.has_connected
+    /// Returns `true` if ending the execution now could lose what it has taken from a server, or would restore after it.
+    pub(super) fn may_hold_data(&mut self) -> bool {
+        self.server_use.has_connected
+            || (!self.server_use.peers.is_empty() && self.uses_open_server())
     }
 
     /// Keeps the files of an ended execution that may be in no other place.
@@ -150,7 +152,10 @@ impl PrivateCopy {
     /// Returns the paths whose private version may be needed, each with the file that has it. A program's data may be
     /// anywhere. A test's data is its own, so only its first version of a file that somebody else has changed counts.
     fn endangered_files(&mut self) -> io::Result<BTreeMap<PathBuf, PathBuf>> {
-        let touched = self.touched_paths();
+        let mut touched = self.touched_paths();
+        if self.is_program() {
+            self.add_moved_paths(&mut touched)?;
+        }
         let mut paths = touched.clone();
         paths.extend(self.copies.originals().map(Path::to_owned));
         paths.extend(self.is_program().then(|| self.temporary().to_owned()));
@@ -183,9 +188,12 @@ impl PrivateCopy {
     fn note_server(&mut self) -> Result<(), Refusal> {
         self.server_use.is_known = true;
         self.check_hazard()?;
-        if !std::mem::replace(&mut self.server_use.has_connected, true) && self.is_program() {
+        if !std::mem::replace(&mut self.server_use.has_connected, true)
+            && self.is_program()
+            && let Some(output) = &self.request.output
+        {
             let _ = symlink(
-                output_folder(&self.request),
+                output,
                 PrivateFolder::at(&self.request.folder).path(Part::Unkept),
             );
         }
@@ -215,8 +223,7 @@ impl PrivateCopy {
         let ServerUse {
             is_known, peers, ..
         } = &mut self.server_use;
-        let is_build = matches!(self.request.keeping, Keeping::OnlyBuild | Keeping::AtOnce);
-        if is_build {
+        if self.request.output.is_none() {
             return false;
         }
         let is_server =
@@ -249,17 +256,20 @@ impl PrivateCopy {
         Ok(())
     }
 
-    /// Returns `true` if the real file is missing, or has changed since the command started.
+    /// Returns `true` if the real file may have been changed or removed since the command started.
     fn has_real_change(&mut self, path: &Path) -> bool {
-        let started = i128::from(self.request.started_ns);
+        let started_ns = i128::from(self.request.started_ns);
+        let is_new = |file: &Metadata| {
+            i128::from(file.ctime()) * 1_000_000_000 + i128::from(file.ctime_nsec()) >= started_ns
+        };
         match path.symlink_metadata() {
-            Ok(file) if file.is_dir() => false,
-            Ok(file) => {
-                i128::from(file.ctime()) * 1_000_000_000 + i128::from(file.ctime_nsec()) >= started
-            }
-            Err(_) => self
+            Ok(file) => !file.is_dir() && is_new(&file),
+            Err(_) if self.scope_of(path) == Scope::Project => self
                 .original(path.to_owned())
                 .is_ok_and(|known| known.is_some()),
+            // Nothing is remembered here, but a removal dates the directory. Shared ones such as /tmp always change.
+            Err(_) => (path.parent().and_then(|parent| parent.metadata().ok()))
+                .is_some_and(|parent| is_new(&parent) && parent.mode() & STICKY == 0),
         }
     }
 }
@@ -282,21 +292,16 @@ fn add_files(
     Ok(())
 }
 
-fn output_folder(request: &CopyRequest) -> PathBuf {
-    let name = format!("output/{}", request.started_ns / 1_000_000);
-    request.replaced.with_file_name(name)
-}
-
 /// Makes the next numbered directory in that of the command, and tells the runner of it.
 fn new_folder(request: &CopyRequest) -> io::Result<PathBuf> {
-    let parent = output_folder(request);
+    let parent = request.output.as_ref().ok_or(io::ErrorKind::NotFound)?;
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)
-        .create(&parent)?;
+        .create(parent)?;
     // The link exists from the second time on.
     let _ = symlink(
-        &parent,
+        parent,
         PrivateFolder::at(&request.folder).path(Part::Output),
     );
 
