@@ -318,7 +318,7 @@ impl FixDraft {
             fix.find_tests(&tree, request, &later)?;
         }
         if let Some(outline) = fix.drafted.draft.fix.as_mut().filter(|_| !request.runs) {
-            outline.n_skipped_tests = 0;
+            (outline.n_skipped_tests, outline.n_untried_older_tests) = (0, 0);
         }
         fix.snapshot = tree.snapshot;
         Ok(fix)

@@ -312,3 +312,31 @@ fn the_last_line_names_the_older_tests_that_fail_on_one_thread_or_are_not_tried(
         .assert_exit(0, "not verified (1 test failed with the fix")
         .assert_exit(0, "2 older tests not tried");
 }
+
+#[test]
+fn an_older_test_shows_that_a_larger_constant_is_no_fix() {
+    let source = |capacity: u8| {
+        format!(
+            "const CAPACITY: usize = {capacity};
+pub fn fill(n_items: u8) {{
+    let (sender, _receiver) = std::sync::mpsc::sync_channel(CAPACITY);
+    (0..n_items).for_each(|item| sender.send(item).unwrap());
+}}"
+        )
+    };
+    let test = |n_items: u8| {
+        format!(
+            "#[test] fn by_{n_items}() {{ std::thread::spawn(|| sample::fill({n_items})).join().unwrap() }}"
+        )
+    };
+    let scratch = Scratch::with_warm_target("fix-constant");
+    scratch
+        .package(&source(1))
+        .write("tests/old.rs", test(3))
+        .commit();
+    scratch
+        .package(&source(2))
+        .write("tests/new.rs", test(2))
+        .commit();
+    one_command(&scratch, "HEAD", &[]).assert_exit(0, "not verified (1 test failed with the fix");
+}

@@ -60,6 +60,16 @@ pub(super) fn decisive_steps(run: &Observed) -> Vec<&Step> {
     racing.chain(stuck).map(|at| &story.steps[at]).collect()
 }
 
+/// Returns the innermost call in the code under test of each of those steps.
+pub(super) fn symptom_sites(run: &Observed) -> impl Iterator<Item = &Site> {
+    let steps = decisive_steps(run).into_iter();
+    steps.filter_map(|step| {
+        step.calls
+            .iter()
+            .find(|site| !site.test && !site.dependency)
+    })
+}
+
 /// Returns the innermost calls of the two steps of a run's race.
 pub(super) fn racing_sites(run: &Observed) -> impl Iterator<Item = &Site> {
     let story = run.execution.iter().flat_map(|run| &run.story);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use interlock_lints::internal::SourceLines;
 use interlock_model_runner::internal::ReachingTest;
+use interlock_model_runner::internal::story::Site;
 use interlock_source::{Function, Workspace};
 
 use super::fix::DraftedFix;
@@ -12,6 +13,7 @@ use super::leads::with_callers;
 use super::test_choice::{FixTests, FoundTest, Origin};
 use super::trials::Session;
 use crate::Runner;
+use crate::controls::watch::is_site_of;
 use crate::events::changed_code::function_lines;
 use crate::execution::NoRun;
 
@@ -28,17 +30,17 @@ impl FixTests {
     pub(super) fn reaching(
         &self,
         runner: &mut Runner,
-        after: &Workspace,
+        (after, symptoms): (&Workspace, &[Site]),
         fix: &mut DraftedFix,
     ) -> Vec<FoundTest> {
         let changed = changed_lines(after, fix);
+        // One execution may miss the code that runs only under contention, and no test executes a constant.
+        let nearby = [changed.clone(), nearby_lines(after, fix, symptoms)].concat();
         let mut open = Vec::from_iter(
             self.older
                 .iter()
-                .filter(|test| runner.is_built_from(&test.check.target, &changed)),
+                .filter(|test| runner.is_built_from(&test.check.target, &nearby)),
         );
-        // One execution may miss the code that runs only under contention.
-        let nearby = [changed.clone(), nearby_lines(after, fix)].concat();
         let n_executed = |reach: &ReachingTest| reach.functions.range(..changed.len()).count();
         let is_wanted = |reach: &ReachingTest| {
             reach.is_concurrent
@@ -106,7 +108,7 @@ impl FixTests {
                 .unwrap_or_default(),
         );
         if let Some(outline) = &mut fix.draft.fix {
-            outline.n_untried_older_tests = n_unknown + n_lost + open.len() + n_over;
+            outline.n_untried_older_tests += n_unknown + n_lost + open.len() + n_over;
         }
         let tests = found.into_iter().map(|(reach, test)| FoundTest {
             is_concurrent: reach.is_concurrent,
@@ -192,8 +194,9 @@ fn changed_lines(after: &Workspace, fix: &DraftedFix) -> Vec<SourceLines> {
         .collect()
 }
 
-/// Returns the nearest callers of the changed functions, and the public functions that share their objects.
-fn nearby_lines(after: &Workspace, fix: &DraftedFix) -> Vec<SourceLines> {
+/// Returns the nearest callers of the changed functions, the public functions that share their objects, and the functions
+/// with the `symptoms` of the witnesses.
+fn nearby_lines(after: &Workspace, fix: &DraftedFix, symptoms: &[Site]) -> Vec<SourceLines> {
     let is_changed = |function: &&Function| fix.functions.contains(&function.path);
     let changed = after.functions().iter().filter(is_changed).collect();
     let callers = with_callers(after, changed).filter(|function| !is_changed(function));
@@ -203,10 +206,9 @@ fn nearby_lines(after: &Workspace, fix: &DraftedFix) -> Vec<SourceLines> {
         .iter()
         .flat_map(|outline| &outline.leads.sharing);
     let sharing = BTreeSet::from_iter(sharing.take(N_CALLERS_MAX).map(|it| it.path.as_str()));
-    let sharing = after
-        .functions()
-        .iter()
-        .filter(|it| sharing.contains(&*it.path));
+    let sharing = after.functions().iter().filter(|it| {
+        sharing.contains(&*it.path) || symptoms.iter().any(|site| is_site_of(&it.path, site))
+    });
     callers
         .take(N_CALLERS_MAX)
         .chain(sharing)

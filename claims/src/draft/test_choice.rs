@@ -180,7 +180,12 @@ impl FixTests {
         }
 
         let mut older = Vec::new();
-        let wants_reaching = tries_faults || is_concurrent;
+        let wants_reaching = tries_faults
+            || is_concurrent
+            || found
+                .iter()
+                .chain(&generating)
+                .any(|test| test.is_concurrent);
         if request.explores
             && !changed_files.is_empty()
             && (wants_reaching || !request.saved.is_empty())
@@ -256,13 +261,10 @@ impl FixTests {
                 kept.push(test);
             } else {
                 n_over += 1;
-                if let Some(outline) = fix
-                    .draft
-                    .fix
-                    .as_mut()
-                    .filter(|_| test.origin <= Origin::Added)
-                {
-                    outline.n_skipped_tests += 1;
+                match &mut fix.draft.fix {
+                    Some(outline) if test.origin <= Origin::Added => outline.n_skipped_tests += 1,
+                    Some(outline) => outline.n_untried_older_tests += 1,
+                    None => {}
                 }
             }
         }

@@ -12,6 +12,7 @@ use interlock_source::{PointKind, Workspace};
 use super::added_tests::make_ids_unique;
 use super::failures::{
     Racers, decisive_steps, raced_object, racers, racing_sites, reason, sites, symptom,
+    symptom_sites,
 };
 use super::fix::DraftedFix;
 use super::history::Commit;
@@ -63,6 +64,8 @@ pub(super) struct Session<'a> {
     pub(super) witnessed: BTreeMap<String, usize>,
     /// The races of the witnesses.
     races: BTreeSet<Racers>,
+    /// The calls in which the witnesses have raced or waited.
+    symptom_sites: Vec<Site>,
     /// The object of the first race of each claim, by the claim's index.
     pub(super) raced: BTreeMap<usize, String>,
     /// The numbers of builds of old code that failed, and of those that looked for a test's claim.
@@ -76,8 +79,8 @@ pub(super) struct Session<'a> {
     failing: BTreeMap<usize, String>,
     /// The same for each test that only panics on an injected fault.
     unready: BTreeMap<usize, String>,
-    /// The older ones among those that fail without the fix too, by a bug in code that it leaves alone.
-    unrelated: BTreeSet<usize>,
+    /// The runs at the fix of those that fail without it too, and refute nothing.
+    failing_before: BTreeMap<usize, Observed>,
     /// The explored tests that are not worth the build for a plain run.
     exhausted: BTreeSet<usize>,
     /// The tests that no later stage can use.
@@ -143,6 +146,7 @@ impl DraftedFix {
             tests,
             witnessed: BTreeMap::new(),
             races: BTreeSet::new(),
+            symptom_sites: Vec::new(),
             raced: BTreeMap::new(),
             n_failed_builds: 0,
             n_host_builds: 0,
@@ -150,7 +154,7 @@ impl DraftedFix {
             left: Vec::new(),
             failing: BTreeMap::new(),
             unready: BTreeMap::new(),
-            unrelated: BTreeSet::new(),
+            failing_before: BTreeMap::new(),
             exhausted: BTreeSet::new(),
             unusable: BTreeSet::new(),
         };
@@ -159,7 +163,7 @@ impl DraftedFix {
             let (_, after) = session.means.workspaces;
             with_older.found.extend(session.tests.reaching(
                 session.means.runner,
-                after,
+                (after, &session.symptom_sites),
                 session.fix,
             ));
         }
@@ -369,14 +373,20 @@ impl<'a> Session<'a> {
         raced_object(run).is_some_and(|object| self.raced.values().any(|known| *known == object))
     }
 
-    /// Returns `true` if an older test has failed by a race or wait that is in no changed function, nor in a call from one, nor on the fixed object.
+    /// Returns `true` if an older test has failed by a race or wait that no changed function has led to, and that is unlike
+    /// those of the witnesses.
     fn fails_elsewhere(&self, test: &FoundTest, run: &Observed) -> bool {
         let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
         let steps = decisive_steps(run);
         let mut calls = steps.iter().flat_map(|step| &step.calls);
+        let is_known = |site: &Site| {
+            (self.symptom_sites.iter())
+                .any(|known| (&known.file, &known.function) == (&site.file, &site.function))
+        };
         test.origin.is_older()
             && !steps.is_empty()
             && !self.is_known_race(run)
+            && !symptom_sites(run).any(is_known)
             && !calls.any(|site| watches().any(|watch| watch.has_site(site)))
     }
 
@@ -427,10 +437,9 @@ impl<'a> Session<'a> {
         if candidate.at_fix.status == Status::Fail {
             if self.may_refute(stage, candidate.test, &candidate.at_fix) {
                 self.refute(candidate, by, [run, &candidate.at_fix]);
-            } else if run.status == Status::Fail
-                && self.fails_elsewhere(candidate.test, &candidate.at_fix)
-            {
-                self.unrelated.insert(candidate.idx);
+            } else if run.status == Status::Fail {
+                self.failing_before
+                    .insert(candidate.idx, candidate.at_fix.clone());
             }
             return;
         }
@@ -542,6 +551,7 @@ impl<'a> Session<'a> {
             claim.parting = parting;
         }
         self.races.extend(new_race);
+        self.symptom_sites.extend(symptom_sites(failure).cloned());
         self.fix.settle(|function| {
             failure.hangs()
                 && function.bugs.len() <= 1
@@ -559,6 +569,12 @@ impl<'a> Session<'a> {
 
     /// Says why tests are no witnesses.
     fn finish(mut self) {
+        // Only now are all witnesses known. Without one, any failure may be the bug that the change is meant to fix.
+        let mut unrelated = std::mem::take(&mut self.failing_before);
+        unrelated.retain(|idx, run| {
+            !self.witnessed.is_empty() && self.fails_elsewhere(&self.tests.found[*idx], run)
+        });
+
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for (idx, why) in &self.in_vain {
             let test = &self.tests.found[*idx];
@@ -593,9 +609,7 @@ impl<'a> Session<'a> {
         draft.remarks.extend(self.unready.into_values());
         draft.remarks.extend(self.failing.values().cloned());
         if let Some(outline) = &mut draft.fix {
-            // Without a witness, any of them may show the bug that the change is meant to fix.
-            let is_unrelated =
-                |idx: &usize, _: &mut String| has_witness && self.unrelated.contains(idx);
+            let is_unrelated = |idx: &usize, _: &mut String| unrelated.contains_key(idx);
             outline.n_unrelated_failures = self.failing.extract_if(.., is_unrelated).count();
             outline.failing_tests.extend(self.failing.into_values());
         }
