@@ -112,10 +112,11 @@ fn a_file_that_a_test_guards_from_its_server_is_not_lost() {
     for test in [
         r#"let old = read("settings").unwrap(); reset(); write("settings", old);"#,
         r#"copy("settings", "old"); reset(); rename("old", "settings");"#,
+        r#"read("settings"); write("settings", "fixture"); reset(); panic!();"#,
         r#"let old = read("settings").unwrap(); reset(); if read("settings").unwrap() != old { write("settings", old); }"#,
     ] {
         for (run, _) in [explore(test), run(&["audit"], test)] {
-            assert_eq!(kept(&run, "settings"), BTreeSet::from(["mine".to_owned()]));
+            assert!(kept(&run, "settings.before").contains("mine"), "{test}");
         }
     }
 }

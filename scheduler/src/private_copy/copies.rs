@@ -67,6 +67,11 @@ impl Copies {
         Some(&self.all[*self.by_path.get(working)?])
     }
 
+    /// Returns the file that has an original's content as it was copied.
+    pub(super) fn first_content_of(&self, original: &Path) -> Option<&Path> {
+        Some(self.all[*self.by_path.get(original)?].first_content())
+    }
+
     pub(super) fn get(&mut self, copy_idx: usize) -> &mut FileCopy {
         &mut self.all[copy_idx]
     }

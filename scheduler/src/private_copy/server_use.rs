@@ -19,6 +19,9 @@ use super::servers::Servers;
 use super::{Intent, PrivateCopy, Refusal, Stop};
 use crate::private_folder::{CopyRequest, Part, PrivateFolder, ServerAccess};
 
+/// The end of the name of a file's content as the search first saw it.
+const FIRST_VERSION_SUFFIX: &str = ".before";
+
 /// The dealings of a search with servers.
 #[derive(Default)]
 pub(super) struct ServerUse {
@@ -30,6 +33,8 @@ pub(super) struct ServerUse {
     peers: BTreeSet<(i32, SocketAddr)>,
     /// The step of this execution that must not meet a server. The text completes "it ..".
     hazard: Option<String>,
+    /// The files that somebody else has changed, and whose versions have been considered.
+    disturbed: BTreeSet<PathBuf>,
     /// The kept files, each with the hash of its content.
     kept: BTreeSet<(PathBuf, u64)>,
     n_kept_bytes: u64,
@@ -135,8 +140,11 @@ impl PrivateCopy {
     }
 
     fn keep_files(&mut self) -> io::Result<()> {
+        let considered = self.server_use.disturbed.clone();
         let files = self.endangered_files()?;
         if files.is_empty() || !self.uses_open_server() {
+            // A later execution may be the first to use a server.
+            self.server_use.disturbed = considered;
             return Ok(());
         }
         let mut folder = None;
@@ -149,34 +157,39 @@ impl PrivateCopy {
         }
     }
 
-    /// Returns the paths whose private version may be needed, each with the file that has it. A program's data may be
-    /// anywhere. A test's data is its own, so only its first version of a file that somebody else has changed counts.
+    /// Returns the private files that may be needed, each by the name under which it is kept. A program's data may be
+    /// anywhere. A test's is its own, until somebody else has changed one of the files that it uses.
     fn endangered_files(&mut self) -> io::Result<BTreeMap<PathBuf, PathBuf>> {
         let mut touched = self.touched_paths();
-        if self.is_program() {
-            self.add_moved_paths(&mut touched)?;
-        }
-        let mut paths = touched.clone();
-        paths.extend(self.copies.originals().map(Path::to_owned));
-        paths.extend(self.is_program().then(|| self.temporary().to_owned()));
+        let mut disturbed = touched.clone();
+        disturbed.extend(self.copies.originals().map(Path::to_owned));
+        disturbed.retain(|path| {
+            !self.server_use.disturbed.contains(path)
+                && self.has_real_change(path)
+                && self.is_users_data(path)
+        });
 
         let mut files = BTreeMap::new();
-        for path in paths {
-            let is_output =
-                self.is_program() && (touched.contains(&path) || path == self.temporary());
-            let has_version = self.server_use.kept.iter().any(|(kept, _)| *kept == path);
-            if (is_output || (!has_version && self.has_real_change(&path)))
-                && !self
-                    .request
-                    .caches
-                    .iter()
-                    .any(|cache| path.starts_with(cache))
-                && (is_output || self.is_users_data(&path))
+        if disturbed.is_empty() && !self.is_program() {
+            return Ok(files);
+        }
+        self.add_moved_paths(&mut touched)?;
+        touched.insert(self.temporary().to_owned());
+        for path in touched {
+            if !(self.request.caches.iter()).any(|cache| path.starts_with(cache))
                 && let Some(content) = self.private_content(&path)?
             {
                 add_files(path, content, &mut files)?;
             }
         }
+        for path in &disturbed {
+            if let Some(first) = self.copies.first_content_of(path) {
+                let mut name = path.clone().into_os_string();
+                name.push(FIRST_VERSION_SUFFIX);
+                files.insert(name.into(), first.to_owned());
+            }
+        }
+        self.server_use.disturbed.extend(disturbed);
         Ok(files)
     }
 
