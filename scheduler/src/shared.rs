@@ -457,6 +457,8 @@ pub(crate) struct Outcome {
     pub(crate) longest_wait_ns: u64,
     /// `true` if the test has slept while it had a child process.
     pub(crate) sleeps_beside_child: bool,
+    /// `true` if it has started one before it had waited for another.
+    pub(crate) has_parallel_children: bool,
     /// The thread that runs the test's function.
     pub(crate) test_thread: usize,
     /// The threads of a pair's tests, in the order of their names, or zeros.

@@ -167,3 +167,16 @@ fn a_crash_that_the_profile_optimises_away_is_named_so() {
     package.write("Cargo.toml", manifest + "\n[profile.test]\nopt-level = 1");
     explore(&package, &[]).assert_exit(4, "it passes only with its profile's optimisation");
 }
+
+#[test]
+fn a_test_whose_children_overlap_is_repeated() {
+    let tests = r#"fn child() -> std::process::Child { std::process::Command::new("true").spawn().unwrap() }
+    #[test] fn overlap() { for mut child in [child(), child()] { child.wait().unwrap(); } }
+    #[test] fn take_turns() { for _ in 0..2 { child().wait().unwrap(); } }"#;
+    explore(&package("children", tests), &[])
+        .assert_exit(
+            0,
+            "overlap ... ok (6 executions, with child processes in the kernel's order",
+        )
+        .assert_exit(0, "take_turns ... ok (not concurrent)");
+}

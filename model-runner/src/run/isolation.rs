@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use super::confirm::{Recurrence, check_control, recurrence};
 use super::{Job, RunEvent, RunOptions, in_parallel, run_confirmed, scratch_file, start};
 use crate::process::interrupt::is_interrupted;
-use crate::protocol::note::Note;
+use crate::protocol::note::{Note, NoteKind};
 use crate::protocol::verdict::{CutReason, Verdict};
 use crate::results::model_run::ModelRun;
 use crate::suite::ModelKind;
@@ -153,10 +153,19 @@ fn settle(at: usize, job: &Job<'_>, run: &mut ModelRun, options: &RunOptions) ->
 /// Marks a run that has replaced a provisional one.
 fn note_turn(run: &mut ModelRun, provisional: &ModelRun) {
     run.exploration.cpu_ms += provisional.exploration.cpu_ms;
+    let racing_children = NoteKind::Topic("parallel-children".to_owned());
+    let has_racing_children = run.notes.iter().any(|note| note.kind == racing_children);
     let text = match &provisional.exploration.collision {
         Some(resource) => format!("it ran alone, because another test uses {resource} too"),
         None if is_provisional(run) => return,
+        None if has_racing_children => {
+            let reason = "it failed once and then passed, and its child processes run side by side";
+            run.verdict = Verdict::NotDeterministic(reason.to_owned());
+            return;
+        }
         None => {
+            let causes = "the cause may be something that the tests share, such as a server";
+            run.notes.push(Note::about("failed-in-parallel", causes));
             "it ran alone, because it had failed only while other tests were running".to_owned()
         }
     };

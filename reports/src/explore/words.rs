@@ -18,7 +18,7 @@ use crate::text::visible::{visible, visible_line};
 const WARNINGS: [NoteKind; 2] = [NoteKind::LateFailure, NoteKind::LeftCycle];
 
 /// The topics of the notes that a passing test's own line mentions, and their words there.
-const LIMITS_OF_A_PASS: [(&str, &str); 12] = [
+const LIMITS_OF_A_PASS: [(&str, &str); 14] = [
     ("one-thread", " on one thread, which the test needs"),
     ("workers-in-part", ", partly on one thread"),
     ("local-tasks", ", with tasks on one thread"),
@@ -27,9 +27,17 @@ const LIMITS_OF_A_PASS: [(&str, &str); 12] = [
     ("few-set-ups", ", with few set-ups"),
     ("one-order", ", in which nothing could vary"),
     ("timed-loop", ", with few rounds of a timed loop"),
+    (
+        "parallel-children",
+        ", with child processes in the kernel's order",
+    ),
     ("no-io-uring", ", without io_uring"),
     ("no-loop", ", without a stress loop"),
     ("real-timeout", ", but a run on the real clock timed out"),
+    (
+        "failed-in-parallel",
+        ", but it failed while other tests ran",
+    ),
     ("cut-loop", ", but the stress loop was cut short"),
 ];
 

@@ -145,6 +145,9 @@ impl Execution {
 
     pub(crate) fn start_child(&mut self, me: usize) {
         self.detail(me, Detail::StartChild);
+        if self.outside.may_have_children && !self.shared.outcome.has_parallel_children {
+            self.shared.outcome.has_parallel_children = sys::descendants().exist;
+        }
         self.outside.may_have_children = true;
         self.meet_other_process();
     }

@@ -113,6 +113,7 @@ impl Search<'_> {
         let offers_workers =
             plan.is_parallel && (plan.may_pause_clock || !run.outcome.starts_paused);
         coverage.has_local_tasks |= offers_workers && run.outcome.seen.has(Seen::LOCAL_TASKS);
+        coverage.has_parallel_children |= run.outcome.has_parallel_children;
         coverage.has_panicked |= run.outcome.n_panics > 0 || run.outcome.has_refused_ring;
         coverage.has_datagram_socket |= run.outcome.has_datagram_socket;
         coverage.has_refused_ring |= run.outcome.has_refused_ring;

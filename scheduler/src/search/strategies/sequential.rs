@@ -37,9 +37,16 @@ impl Search<'_> {
             None if seen.has_any(&[Seen::RANDOM, Seen::HASHER]) => self.try_seeds(first)?,
             None => {}
         }
+        // The kernel orders the children anew each time, so these executions are their stress loop.
+        let has_parallel_children = first.outcome.has_parallel_children;
+        while has_parallel_children
+            && self.oracle.runs.n_executions < request.executions.unwrap_or(N_COMPLETE_MIN)
+        {
+            self.run_with_new_seed(first)?;
+        }
         self.probe_slow_children(first)?;
         self.inject_faults(first)?;
-        if first.outcome.sleeps_beside_child {
+        if first.outcome.sleeps_beside_child || has_parallel_children {
             return Err(Halt::OnlyChildrenRace);
         }
         if self.coverage.has_choice

@@ -25,6 +25,8 @@ const CHEAP_RUNS_WORK: u64 = 1_500_000;
 const N_RUNS_AFTER_FAILURE: u64 = 50;
 /// The number of runs of a test that reads the date. Two real readings may be equal, and no simulated ones are.
 const N_DATE_RUNS: u64 = 10;
+/// The least number after a thin search.
+const N_THIN_RUNS: u64 = 5;
 /// The possible numbers of runs. Work varies a little with dates and ports, which should not change the result.
 const N_RUNS: [u64; 9] = [500, 200, 100, 50, 20, 10, 5, 2, 1];
 
@@ -75,12 +77,13 @@ impl Search<'_> {
         }
     }
 
-    /// Returns the number of plain runs that a search gets even if it is thorough.
+    /// Returns the number of plain runs that a search gets if they are cheap, however little it has cost.
     fn n_needed_runs(&self) -> u64 {
         let seen = self.coverage.seen;
         match self.totals.end {
             SearchEnd::Executions => 0,
             _ if seen.has(Seen::CLOCK_SEED) => N_DATE_RUNS,
+            _ if self.is_thin() => N_THIN_RUNS,
             SearchEnd::Sequential => u64::from(seen.has(Seen::TIME)),
             // No number of executions sees plain memory, or the real time that a computation takes.
             _ => 1,

@@ -49,6 +49,7 @@ pub(super) struct Coverage {
     pub(super) needs_head_start: bool,
     /// `true` if tasks have stayed on one thread in an execution that offers workers.
     pub(super) has_local_tasks: bool,
+    pub(super) has_parallel_children: bool,
     /// `true` if an execution has passed although another process had one of its ports.
     pub(super) copes_with_taken_port: bool,
     pub(super) has_datagram_socket: bool,
@@ -291,6 +292,11 @@ impl Search<'_> {
     /// Returns the verdict of a search that the test does not need, for a reason.
     pub(super) fn passed_once(&mut self, reason: Note, end: SearchEnd) -> Conclusion {
         let mut notes = vec![reason];
+        notes.extend(
+            self.coverage
+                .has_parallel_children
+                .then_some(Note::ParallelChildren),
+        );
         notes.extend(self.coverage.has_refused_ring.then_some(Note::RefusedRing));
         notes.extend(lock_notes(&mut self.oracle.runs));
         notes.extend(self.coverage.late_failure.clone().map(Note::LateFailure));
@@ -367,6 +373,7 @@ impl Search<'_> {
             (self.coverage.is_pruned && is_bounded, Note::Pruned),
             (seen.has(Seen::SOCKET), Note::RealSockets),
             (seen.has(Seen::PROCESS), Note::OtherProcesses),
+            (self.coverage.has_parallel_children, Note::ParallelChildren),
             (self.coverage.is_nondeterministic, Note::Nondeterministic),
             (self.oracle.runs.places.hints.are_lost, Note::LostHints),
             (self.has_missed_aims, Note::MissedAims),
