@@ -165,10 +165,7 @@ fn a_test_that_may_rely_on_one_thread_passes_and_says_what_was_not_varied() {
         ("yields_in_a_helpers_runtime", json!([])),
         ("on_a_further_thread", json!(["local-tasks"])),
         ("counts_the_queue_first", json!(["head-start"])),
-        (
-            "waits_for_a_blocking_task",
-            json!(["workers-in-part", "no-loop"]),
-        ),
+        ("waits_for_a_blocking_task", json!(["workers-in-part"])),
     ] {
         let test = result(name);
         assert_eq!(
