@@ -193,7 +193,6 @@ fn manifest(fix: &FixDraft, out: Option<&Path>) -> anyhow::Result<Loaded> {
         parsed.leads.clone_from(&drafted.leads);
         parsed.vain_tests.clone_from(&drafted.vain_tests);
         parsed.n_skipped_tests = drafted.n_skipped_tests;
-        parsed.n_unrelated_failures = drafted.n_unrelated_failures;
         parsed.n_untried_older_tests = drafted.n_untried_older_tests;
         parsed.n_unread_commits = drafted.n_unread_commits;
     }

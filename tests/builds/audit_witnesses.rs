@@ -186,7 +186,6 @@ impl Shop {{
     pub fn pay(&self) {{
         {pay}
     }}
-    pub fn tip(&self) {{ self.cash.store(self.cash.load(SeqCst) + 1, SeqCst) }}
 }}"
         )
     };
@@ -211,11 +210,7 @@ impl Shop {{
             0,
             "not verified (1 test failed with the fix",
         ),
-        (
-            "self.cash.fetch_add(1, SeqCst);",
-            0,
-            "only watched; 1 older test failing as before",
-        ),
+        ("self.cash.fetch_add(1, SeqCst);", 0, "audit result: ok"),
     ] {
         let scratch = Scratch::with_warm_target("fix-older-race");
         scratch
@@ -224,7 +219,6 @@ impl Shop {{
                 slow,
             ))
             .write("tests/pays.rs", test("pay", "cash"))
-            .write("tests/tips.rs", test("tip", "cash"))
             .commit();
         scratch
             .package(&source("self.sold.fetch_add(1, SeqCst);", pay))

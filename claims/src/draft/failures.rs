@@ -48,7 +48,7 @@ pub(super) fn racers(run: &Observed) -> Option<Racers> {
 }
 
 /// Returns the two steps of a run's race, its waits that never end, and the steps that are in their way.
-pub(super) fn decisive_steps(run: &Observed) -> Vec<&Step> {
+fn decisive_steps(run: &Observed) -> Vec<&Step> {
     let Some(story) = run.execution.as_ref().and_then(|run| run.story.as_ref()) else {
         return Vec::new();
     };

@@ -11,8 +11,7 @@ use interlock_source::{PointKind, Workspace};
 
 use super::added_tests::make_ids_unique;
 use super::failures::{
-    Racers, decisive_steps, raced_object, racers, racing_sites, reason, sites, symptom,
-    symptom_sites,
+    Racers, raced_object, racers, racing_sites, reason, sites, symptom, symptom_sites,
 };
 use super::fix::DraftedFix;
 use super::history::Commit;
@@ -79,8 +78,6 @@ pub(super) struct Session<'a> {
     failing: BTreeMap<usize, String>,
     /// The same for each test that only panics on an injected fault.
     unready: BTreeMap<usize, String>,
-    /// The runs at the fix of those that fail without it too, and refute nothing.
-    failing_before: BTreeMap<usize, Observed>,
     /// The explored tests that are not worth the build for a plain run.
     exhausted: BTreeSet<usize>,
     /// The tests that no later stage can use.
@@ -154,7 +151,6 @@ impl DraftedFix {
             left: Vec::new(),
             failing: BTreeMap::new(),
             unready: BTreeMap::new(),
-            failing_before: BTreeMap::new(),
             exhausted: BTreeSet::new(),
             unusable: BTreeSet::new(),
         };
@@ -302,10 +298,7 @@ impl<'a> Session<'a> {
             if at_fix.status != Status::Pass {
                 self.note_failure_at_fix(stage, idx, &at_fix);
             }
-            if at_fix.status == Status::Pass
-                || self.may_refute(stage, test, &at_fix)
-                || self.fails_elsewhere(test, &at_fix)
-            {
+            if at_fix.status == Status::Pass || self.may_refute(stage, test, &at_fix) {
                 candidates.push(Candidate {
                     idx,
                     test,
@@ -339,7 +332,8 @@ impl<'a> Session<'a> {
     /// Returns `true` if a run at the fix has failed, and the test is about that fix.
     fn may_refute(&self, stage: Stage, test: &FoundTest, run: &Observed) -> bool {
         let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
-        let is_known_race = self.is_known_race(run);
+        let is_known_race =
+            raced_object(run).is_some_and(|it| self.raced.values().any(|known| *known == it));
         let is_aimed_at = |site: &Site| {
             watches()
                 .any(|watch| watch.has_written(site) || (is_known_race && watch.has_site(site)))
@@ -366,28 +360,6 @@ impl<'a> Session<'a> {
         };
         // Most tests are not written to survive faults, but they end.
         run.status == Status::Fail && (stage != Stage::Faults || run.hangs()) && is_own()
-    }
-
-    /// Returns `true` if a run's race is on the object of a witness's.
-    fn is_known_race(&self, run: &Observed) -> bool {
-        raced_object(run).is_some_and(|object| self.raced.values().any(|known| *known == object))
-    }
-
-    /// Returns `true` if an older test has failed by a race or wait that no changed function has led to, and that is unlike
-    /// those of the witnesses.
-    fn fails_elsewhere(&self, test: &FoundTest, run: &Observed) -> bool {
-        let watches = || self.fix.draft.fix.iter().flat_map(|fix| &fix.watches);
-        let steps = decisive_steps(run);
-        let mut calls = steps.iter().flat_map(|step| &step.calls);
-        let is_known = |site: &Site| {
-            (self.symptom_sites.iter())
-                .any(|known| (&known.file, &known.function) == (&site.file, &site.function))
-        };
-        test.origin.is_older()
-            && !steps.is_empty()
-            && !self.is_known_race(run)
-            && !symptom_sites(run).any(is_known)
-            && !calls.any(|site| watches().any(|watch| watch.has_site(site)))
     }
 
     /// Claims a test that fails with the fix as it does without.
@@ -435,13 +407,7 @@ impl<'a> Session<'a> {
     /// Claims a test if its `run` with the old code is a witness, and otherwise notes why not.
     fn judge(&mut self, stage: Stage, candidate: &Candidate<'_>, by: &Restoration, run: &Observed) {
         if candidate.at_fix.status == Status::Fail {
-            if self.may_refute(stage, candidate.test, &candidate.at_fix) {
-                self.refute(candidate, by, [run, &candidate.at_fix]);
-            } else if run.status == Status::Fail {
-                self.failing_before
-                    .insert(candidate.idx, candidate.at_fix.clone());
-            }
-            return;
+            return self.refute(candidate, by, [run, &candidate.at_fix]);
         }
         let idx = candidate.idx;
         // An earlier form of the old code may not have compiled.
@@ -568,13 +534,7 @@ impl<'a> Session<'a> {
     }
 
     /// Says why tests are no witnesses.
-    fn finish(mut self) {
-        // Only now are all witnesses known. Without one, any failure may be the bug that the change is meant to fix.
-        let mut unrelated = std::mem::take(&mut self.failing_before);
-        unrelated.retain(|idx, run| {
-            !self.witnessed.is_empty() && self.fails_elsewhere(&self.tests.found[*idx], run)
-        });
-
+    fn finish(self) {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for (idx, why) in &self.in_vain {
             let test = &self.tests.found[*idx];
@@ -609,8 +569,6 @@ impl<'a> Session<'a> {
         draft.remarks.extend(self.unready.into_values());
         draft.remarks.extend(self.failing.values().cloned());
         if let Some(outline) = &mut draft.fix {
-            let is_unrelated = |idx: &usize, _: &mut String| unrelated.contains_key(idx);
-            outline.n_unrelated_failures = self.failing.extract_if(.., is_unrelated).count();
             outline.failing_tests.extend(self.failing.into_values());
         }
         make_ids_unique(draft);

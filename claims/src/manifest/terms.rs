@@ -264,9 +264,7 @@ pub struct FixOutline {
     pub leads: Leads,
     /// The tests that fail although the fix is in place, one fragment each.
     pub failing_tests: Vec<String>,
-    /// The number of older tests that fail with and without the fix, in other code. A manifest does not keep it.
-    pub n_unrelated_failures: usize,
-    /// The number of older tests that may reach the fix, and were not tried. A manifest does not keep it either.
+    /// The number of older tests that may reach the fix, and were not tried. A manifest does not keep it.
     pub n_untried_older_tests: usize,
     /// The bugs of the old code that are out of sight but have no claim, one fragment each.
     pub unsettled_bugs: Vec<String>,

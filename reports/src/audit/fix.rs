@@ -100,12 +100,6 @@ pub fn audit_result(pages: &[AuditPage<'_>]) -> String {
         if let n_tests @ 1.. = fix.n_untried_older_tests {
             parts.push(format!("{} not tried", counted(n_tests, "older test")));
         }
-        if let n_tests @ 1.. = fix.n_unrelated_failures {
-            parts.push(format!(
-                "{} failing as before, in other code",
-                counted(n_tests, "older test")
-            ));
-        }
     }
     match parts.is_empty() {
         true => word.to_owned(),
