@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::thread;
@@ -130,4 +132,22 @@ fn a_second_instance_reaches_no_server() {
     let (run, n_rows) = archive(&package);
     run.assert_exit(4, "which another process has locked");
     assert_eq!(n_rows, 0);
+}
+
+#[test]
+fn a_server_on_an_abstract_socket_counts_too() {
+    let name = format!("interlock-test-{}", std::process::id());
+    let address = std::os::unix::net::SocketAddr::from_abstract_name(&name).unwrap();
+    let _server = UnixListener::bind_addr(&address).unwrap();
+    let package = Scratch::with_warm_target("explore-abstract");
+    let source = format!(
+        r#"use std::os::{{linux::net::SocketAddrExt, unix::net::*}};
+        fn main() {{
+            UnixStream::connect_addr(&SocketAddr::from_abstract_name("{name}").unwrap()).unwrap();
+            std::fs::write("archive", "row").unwrap();
+        }}"#
+    );
+    package.package("").write("src/main.rs", source);
+    let run = package.run(&["run", "--explore"]);
+    assert_eq!(kept(&run, "archive"), BTreeSet::from(["row".to_owned()]));
 }

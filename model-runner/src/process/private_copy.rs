@@ -309,6 +309,9 @@ fn unless_allowed(access: ServerAccess) -> ServerAccess {
 fn remove(folder: &PrivateFolder) {
     await_users(folder);
     folder.clear();
+    if folder.path(Part::Unkept).is_symlink() {
+        return FileNotice::OutputKept(folder.root().to_owned()).tell();
+    }
     if let Ok(output) = folder.path(Part::Output).read_link()
         && output.exists()
     {
@@ -335,4 +338,32 @@ fn open_lock(folder: &PrivateFolder, part: Part) -> io::Result<File> {
         .append(true)
         .create(true)
         .open(folder.path(part))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_files_of_a_killed_execution_stay_until_they_are_copied() {
+        let top = tempfile::tempdir().unwrap();
+        let (folder, output) = (
+            PrivateFolder::at(&top.path().join("copy")),
+            top.path().join("output"),
+        );
+        let rows = folder.path(Part::Store).join("rows");
+        fs::create_dir_all(folder.path(Part::Store)).unwrap();
+        fs::write(&rows, "taken").unwrap();
+        std::os::unix::fs::symlink(&output, folder.path(Part::Unkept)).unwrap();
+
+        fs::write(&output, "in the way").unwrap();
+        remove(&folder);
+        assert!(rows.exists());
+
+        fs::remove_file(&output).unwrap();
+        remove(&folder);
+        let copy = output.join(format!("interrupted-{}/1/rows", std::process::id()));
+        assert_eq!(fs::read_to_string(copy).unwrap(), "taken");
+        assert!(!folder.root().exists());
+    }
 }

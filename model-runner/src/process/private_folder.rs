@@ -181,15 +181,23 @@ impl PrivateFolder {
         Ok([store_beside(temporary), self.path(Part::Store)])
     }
 
-    /// Removes the private files and the test's `TMPDIR`. Those of a killed execution that has used a server are copied first.
+    /// Removes the private files and the test's `TMPDIR`. Those of a killed execution that has used a server are copied first,
+    /// and stay if that fails.
     pub(crate) fn clear(&self) {
         let link = self.path(Part::Temporary);
         if let Ok(output) = self.path(Part::Unkept).read_link() {
             let temporary = link.read_link().unwrap_or_default();
             let folders = [store_beside(&temporary), temporary, self.path(Part::Store)];
             let name = format!("interrupted-{}", std::process::id());
-            for (number, folder) in folders.iter().enumerate() {
-                let _ = copy_files(folder, &output.join(&name).join(number.to_string()));
+            let mut folders = folders
+                .iter()
+                .filter(|folder| folder.is_absolute() && folder.exists())
+                .zip(1..);
+            let copied = folders.try_for_each(|(folder, number)| {
+                copy_files(folder, &output.join(format!("{name}/{number}")))
+            });
+            if copied.is_err() {
+                return;
             }
             let _ = fs::rename(self.path(Part::Unkept), self.path(Part::Output));
         }
@@ -293,16 +301,17 @@ impl PrivateFolder {
 
 /// Copies the files that have content, from one directory into another that only the user can read.
 fn copy_files(from: &Path, to: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(from)?.flatten() {
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
         let (file, copy) = (entry.metadata()?, to.join(entry.file_name()));
         if file.is_dir() {
-            let _ = copy_files(&entry.path(), &copy);
+            copy_files(&entry.path(), &copy)?;
         } else if file.is_file() && file.len() > 0 {
             fs::DirBuilder::new()
                 .recursive(true)
                 .mode(0o700)
                 .create(to)?;
-            let _ = fs::copy(entry.path(), copy);
+            fs::copy(entry.path(), copy)?;
         }
     }
     Ok(())

@@ -198,17 +198,15 @@ impl PrivateCopy {
     }
 
     /// Notes that the execution has reached a server. If a program is killed now, the runner keeps its files.
-    fn note_server(&mut self) -> Result<(), Refusal> {
+    pub(crate) fn note_server(&mut self) -> Result<(), Refusal> {
         self.server_use.is_known = true;
         self.check_hazard()?;
         if !std::mem::replace(&mut self.server_use.has_connected, true)
             && self.is_program()
             && let Some(output) = &self.request.output
         {
-            let _ = symlink(
-                output,
-                PrivateFolder::at(&self.request.folder).path(Part::Unkept),
-            );
+            let link = PrivateFolder::at(&self.request.folder).path(Part::Unkept);
+            symlink(output, &link).map_err(|error| Refusal::not_copied(&link, &error))?;
         }
         Ok(())
     }

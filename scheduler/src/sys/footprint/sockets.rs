@@ -11,6 +11,13 @@ use super::{c, claims};
 use crate::sys::linux::kernel::Arguments;
 use crate::sys::linux::network::{Address, allow_reuse};
 
+impl Address {
+    /// Returns `true` for the name of a Unix socket that starts with a null byte, and has no file (unix(7)).
+    pub(in crate::sys) fn is_abstract(&self) -> bool {
+        self.family() == c::AF_UNIX && self.bytes[2] == 0
+    }
+}
+
 /// # Safety
 /// The call must be sound.
 pub(super) unsafe fn before_bind(arguments: Arguments) {
@@ -23,8 +30,7 @@ pub(super) unsafe fn before_bind(arguments: Arguments) {
             claim_port(port, claims::take);
             allow_reuse(arguments[0] as c_int);
         }
-        // An abstract name starts with a null byte, and has no file (unix(7)).
-        None if address.family() == c::AF_UNIX && address.bytes[2] == 0 => {
+        None if address.is_abstract() => {
             let name = address
                 .bytes
                 .map(|byte| if byte == 0 { b'@' } else { byte });
@@ -38,8 +44,13 @@ pub(super) unsafe fn before_bind(arguments: Arguments) {
 /// The call must be sound.
 pub(super) unsafe fn before_connect(arguments: Arguments) {
     // SAFETY: the caller guarantees the address.
-    if let Some(peer) = unsafe { Address::of_call(arguments) }.and_then(|peer| peer.parse()) {
-        crate::sys::redirect::check_peer(arguments[0] as c_int, peer);
+    let Some(address) = (unsafe { Address::of_call(arguments) }) else {
+        return;
+    };
+    if address.is_abstract() {
+        crate::sys::redirect::check_peer(arguments[0] as c_int, None);
+    } else if let Some(peer) = address.parse() {
+        crate::sys::redirect::check_peer(arguments[0] as c_int, Some(peer));
         claim_port(peer.port(), claims::share);
         // The port that this socket is given may be the fixed port of a later test.
         allow_reuse(arguments[0] as c_int);

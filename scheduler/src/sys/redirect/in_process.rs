@@ -126,10 +126,11 @@ pub(in crate::sys) fn within_temporary(path: &[u8]) -> Option<&[u8]> {
     below(path, active_mailbox()?.root(Root::CanonicalTemporary))
 }
 
-/// Ends the execution if it may not connect a socket to this address.
-pub(in crate::sys) fn check_peer(socket: i32, peer: std::net::SocketAddr) {
+/// Ends the execution if it may not connect a socket to this address. `None` stands for an abstract Unix socket.
+pub(in crate::sys) fn check_peer(socket: i32, peer: Option<std::net::SocketAddr>) {
+    let question = peer.map_or(Question::AbstractPeer, |peer| Question::Peer(socket, peer));
     let mailbox = mailbox_for_hooks();
-    if mailbox.is_some_and(|mailbox| mailbox.take().ask(Question::Peer(socket, peer)).is_err()) {
+    if mailbox.is_some_and(|mailbox| mailbox.take().ask(question).is_err()) {
         crate::sys::exit(1);
     }
 }

@@ -100,6 +100,8 @@ pub(super) enum Question {
     Untraceable(i32),
     /// Has this execution made again, and all be traced, because the test loads a library of its own.
     LoadsLibrary,
+    /// Tells of a connection to an abstract Unix socket. Its owner is not looked up, so it counts as a server.
+    AbstractPeer,
     /// Ends the execution, because it has such a library and cannot be traced.
     UntraceableLibrary,
     /// Asks whether this socket may be connected to the address.

@@ -295,6 +295,7 @@ impl Supervisor {
             Question::UntraceableLibrary => Err(Refusal::Stop(Stop::Unsupported(
                 "uses a shared library of its own, which could change your files under a debugger or without ptrace; INTERLOCK_REAL_FILES=1 allows that".to_owned(),
             ))),
+            Question::AbstractPeer => copy.note_server().map(|()| Vec::new()),
             Question::Peer(socket, peer) => copy
                 .check_peer((message.process, socket), peer)
                 .map(|()| Vec::new()),

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, c_int, c_long};
-use std::net::SocketAddr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::{AcqRel, Acquire};
@@ -235,8 +234,18 @@ impl Tracer {
     ) -> Result<Verdict> {
         let mut texts = Vec::new();
         for operand in call.operands.iter().flatten() {
-            if let Text::Address(start, length) = operand.text
-                && let Some(address) = address_at(tracee, start, length)
+            let address = match operand.text {
+                Text::Address(start, length) => address_at(tracee, start, length),
+                _ => None,
+            };
+            if operand.intent == Intent::Connect
+                && address.as_ref().is_some_and(Address::is_abstract)
+            {
+                self.supervisor.with_copy(|copy| copy.note_server())?;
+            }
+            if let Some(address) = address
+                .and_then(|it| it.parse())
+                .filter(|it| it.port() != 0)
             {
                 if operand.intent == Intent::Bind {
                     return Ok(Verdict::Made(
@@ -429,9 +438,10 @@ impl Tracer {
                     [0, 1].map(|offset| registers.arguments()[address_idx + offset]);
                 // This is how a process learns which port the kernel has chosen.
                 if registers.number() == c::SYS_getsockname
-                    && let Some(own) = address_at(tracee, address, room)
+                    && let Some(port @ 1..) =
+                        address_at(tracee, address, room).and_then(|own| own.port())
                 {
-                    self.supervisor.note_own_port(own.port());
+                    self.supervisor.note_own_port(port);
                 }
                 let mut bytes = vec![0; room.min(ADDRESS_BYTES)];
                 tracee.read(address, &mut bytes)?;
@@ -486,14 +496,14 @@ fn read_operand(tracee: Tracee, operand: &Operand) -> Result<Option<(PathBuf, Pa
         .then(|| (base, OsStr::from_bytes(&path).into())))
 }
 
-/// Reads the address of a socket, if that is one of the internet and has a port.
-fn address_at(tracee: Tracee, start: usize, length: usize) -> Option<SocketAddr> {
+/// Reads the address of a socket.
+fn address_at(tracee: Tracee, start: usize, length: usize) -> Option<Address> {
     let mut address = Address::EMPTY;
     address.length = (length as u32 as usize).min(ADDRESS_BYTES);
     tracee
         .read(start, &mut address.bytes[..address.length])
         .ok()?;
-    address.parse().filter(|address| address.port() != 0)
+    Some(address)
 }
 
 /// Converts an error from a thread's memory or from its directory in /proc.
