@@ -88,6 +88,8 @@ pub(crate) enum Purpose {
     TemporaryName,
     /// The wait of a server for a client.
     Accept,
+    /// The making of a `LocalSet`.
+    LocalSet,
     /// `catch_unwind`.
     Catch,
     /// A call that fails if its cell has been initialised.
@@ -374,6 +376,7 @@ impl Name {
                 ("UdpSocket" | "UnixDatagram", "recv_from" | "poll_recv_from" | "readable") => {
                     Purpose::Accept
                 }
+                ("LocalSet", "new" | "default") if name == "tokio" => Purpose::LocalSet,
                 ("panic" | "panicking", "catch_unwind") if name == "std" => Purpose::Catch,
                 _ => Purpose::Other,
             }

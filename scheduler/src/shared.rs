@@ -498,6 +498,8 @@ pub(crate) struct Outcome {
     pub(crate) is_clock_paused: bool,
     /// `true` if the execution has ended where the test's own thread pauses or advances tokio's clock.
     pub(crate) has_steered_clock: bool,
+    /// `true` if it has ended because that thread has both workers and a `LocalSet`.
+    pub(crate) has_met_local_set: bool,
     /// `true` if a helper of the test has built a runtime that got workers.
     pub(crate) has_helper_runtime: bool,
     /// `true` if a task could have interrupted one of the test's calls of the code under test, but did not.
@@ -566,7 +568,7 @@ pub(crate) enum Stop {
     WaitsOutside,
     Steps,
     Threads,
-    /// The test pauses tokio's clock, which needs a current-thread runtime.
+    /// The test pauses tokio's clock or makes a `LocalSet`, and so needs its current-thread runtime.
     NeedsCurrentThread,
     /// The test made a call that the scheduler cannot emulate.
     Unsupported,

@@ -28,6 +28,7 @@ impl Queue {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tokio::task::LocalSet;
     use tokio::time::{self, Duration};
 
     const SECOND: Duration = Duration::from_secs(1);
@@ -87,6 +88,17 @@ mod tests {
 
     #[test]
     fn in_the_products_runtime() { own_runtime().block_on(two_tasks_add()) }
+    #[tokio::test]
+    async fn beside_a_local_set() { LocalSet::new().run_until(two_tasks_add()).await }
+    #[tokio::test(start_paused = true)]
+    async fn paused_beside_a_local_set() { LocalSet::new().run_until(two_tasks_add()).await }
+    #[test]
+    fn in_a_helpers_local_set() { LocalSet::default().block_on(&runtime(), two_tasks_add()) }
+    #[tokio::test]
+    async fn racy_beside_another_threads_local_set() {
+        std::thread::spawn(|| drop(LocalSet::new())).join().unwrap();
+        two_tasks_add().await
+    }
     #[test]
     fn on_a_further_thread() { std::thread::spawn(|| run(two_tasks_add())).join().unwrap() }
     #[test]
@@ -152,6 +164,7 @@ fn a_race_between_tasks_is_found_and_named() {
         "and_expensive",
         "after_a_long_sleep",
         "in_a_helpers_runtime",
+        "beside_another_threads_local_set",
     ] {
         let test = result(&format!("racy_{name}"));
         assert!(test["failure"]["story"]["race"].is_object(), "{test}");
@@ -164,6 +177,9 @@ fn a_test_that_may_rely_on_one_thread_passes_and_says_what_was_not_varied() {
         ("in_the_products_runtime", json!(["local-tasks"])),
         ("yields_in_a_helpers_runtime", json!([])),
         ("on_a_further_thread", json!(["local-tasks"])),
+        ("beside_a_local_set", json!(["local-tasks"])),
+        ("paused_beside_a_local_set", json!(["local-tasks"])),
+        ("in_a_helpers_local_set", json!(["local-tasks"])),
         ("counts_the_queue_first", json!(["head-start"])),
         ("waits_for_a_blocking_task", json!(["workers-in-part"])),
     ] {

@@ -319,8 +319,10 @@ impl Execution {
         if is_called_by_user && trace == TraceRole::Uses(Use::Transfer(End::Sender)) {
             self.note_send(me);
         }
-        if class.purpose == Purpose::Accept {
-            self.saw(Seen::ACCEPT);
+        match class.purpose {
+            Purpose::Accept => self.saw(Seen::ACCEPT),
+            Purpose::LocalSet => self.note_local_set(me),
+            _ => {}
         }
         if role == Role::CreatesTask {
             self.note_spawn(me);

@@ -92,6 +92,8 @@ pub(crate) struct Execution {
     n_polls: usize,
     /// `true` once a thread has entered the test function.
     has_test_begun: bool,
+    /// `true` once the test's thread has made a `LocalSet`.
+    has_local_set: bool,
     /// `true` in the replay that writes a trace.
     is_traced: bool,
     graph: WaitGraph<Actor, usize, Site>,
@@ -183,6 +185,7 @@ impl Execution {
             tasks: BTreeMap::new(),
             n_polls: 0,
             has_test_begun: false,
+            has_local_set: false,
             is_traced,
             graph: WaitGraph::default(),
             permits: WaitGraph::default(),

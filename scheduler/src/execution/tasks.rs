@@ -4,7 +4,7 @@ use super::cancel::Await;
 use super::{Execution, N_PROCESSORS};
 use crate::class::Role;
 use crate::faults::FaultKind;
-use crate::shared::{Choice, Seen};
+use crate::shared::{Choice, Seen, Stop};
 use crate::trace::Detail;
 
 /// The positions in a run queue from which the next task can be taken.
@@ -123,7 +123,24 @@ impl Execution {
         self.shared.outcome.has_helper_runtime |= is_of_helper;
         self.shared.outcome.is_clock_paused = starts_paused;
         self.saw(Seen::MADE_PARALLEL);
+        self.forgo_workers_beside_local_set();
         N_PROCESSORS
+    }
+
+    pub(super) fn note_local_set(&mut self, me: usize) {
+        self.has_local_set |= self.is_test_thread(me);
+        self.forgo_workers_beside_local_set();
+    }
+
+    /// Ends an execution whose test has both workers and a `LocalSet`, which says that it is written for one thread.
+    fn forgo_workers_beside_local_set(&mut self) {
+        if self.has_local_set
+            && self.has_seen(Seen::MADE_PARALLEL)
+            && self.shared.plan.keeps_workers
+        {
+            self.shared.outcome.has_met_local_set = true;
+            self.stop(Stop::NeedsCurrentThread);
+        }
     }
 
     /// Returns `true` if the test's function goes on, although workers could run. A test pauses the clock

@@ -164,7 +164,7 @@ impl Note {
             Note::PausedClock => ("one-thread", "the tasks stayed on one thread, because the test steers tokio's paused clock, or uses real time beside it; their order was still varied".into()),
             Note::WorkersInPart => ("workers-in-part", "the tasks had workers only until the test steered tokio's paused clock, used real time or a blocking task beside it, or had run very long on it; after that only their order was varied".into()),
             Note::HeadStart => ("head-start", "no task interrupted the calls that the test makes itself, because it fails whenever one overtakes them; spawn both sides of a race".into()),
-            Note::LocalTasks => ("local-tasks", "tasks got no workers in a `LocalSet`, or in a current-thread runtime of the code under test or of a further thread; their order was still varied".into()),
+            Note::LocalTasks => ("local-tasks", "tasks got no workers in a test with a `LocalSet`, or in a current-thread runtime of the code under test or of a further thread; their order was still varied".into()),
             Note::CutExecutions { n_truncated, n_executions } => ("cut-executions", format!("executions that reached the limit on steps before the {noun} ended, and so do not count: {n_truncated} of {n_executions}")),
             Note::NoClients => ("no-clients", "to explore requests too, send some from a thread of an example or a test that starts the server".into()),
             Note::OneOrder => ("one-order", "no two threads, tasks or joined futures could ever go on at the same time, so every execution had the same order".into()),

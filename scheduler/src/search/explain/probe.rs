@@ -173,8 +173,10 @@ impl<'p, 'a> Probes<'p, 'a> {
             ending => ending == Ending::Threads,
         };
         let n_panics_max = self.failed.outcome.n_panics.saturating_sub(1);
-        // A failure with workers comes before the test steers the clock.
-        let is_past = (self.is_endless && has_run_on) || outcome.has_steered_clock;
+        // A failure with workers comes before the test steers the clock or makes a `LocalSet`.
+        let is_past = (self.is_endless && has_run_on)
+            || outcome.has_steered_clock
+            || outcome.has_met_local_set;
         let is_well_past = is_past && outcome.n_panics <= n_panics_max;
         run.ending == Ending::Passed || is_well_past
     }

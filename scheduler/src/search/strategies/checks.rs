@@ -155,6 +155,10 @@ impl Search<'_> {
                 self.coverage.late_failure = Some(simplify::late(&mut self.oracle, &run));
             }
             Judgement::Void => {}
+            Judgement::NeedsCurrentThread if run.outcome.has_met_local_set => {
+                self.is_parallel = false;
+                self.coverage.has_local_set = true;
+            }
             Judgement::NeedsCurrentThread => {
                 self.is_parallel = false;
                 self.coverage.needs_own_clock = true;

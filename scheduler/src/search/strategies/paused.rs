@@ -25,20 +25,18 @@ impl Search<'_> {
     pub(super) fn search_paused_with_workers(&mut self, first: &Run) -> Result<(), Halt> {
         let coverage = &self.coverage;
         let has_part_with_workers = coverage.starts_paused || coverage.has_had_workers;
-        if !has_part_with_workers || !coverage.seen.has(Seen::TASKS) {
+        if !has_part_with_workers || coverage.has_local_set || !coverage.seen.has(Seen::TASKS) {
             return Ok(());
         }
         let (spent, n_truncated, work_max) = (self.spent(), self.totals.n_truncated, self.work_max);
         let n_sampled = std::mem::take(&mut self.coverage.n_sampled);
-        let is_parallel = self.is_parallel;
         self.sample_paused(first)?;
 
         // The pass claims nothing about the part of the test that no execution with workers has reached.
         if self.totals.n_truncated > n_truncated {
             (self.coverage.needs_own_clock, self.coverage.has_had_workers) = (true, true);
         }
-        self.is_parallel =
-            is_parallel && !self.coverage.needs_own_clock && !self.coverage.needs_one_thread;
+        self.is_parallel &= !self.coverage.needs_own_clock;
         self.coverage.n_sampled = n_sampled;
         (self.totals.n_complete, self.totals.n_truncated) = (spent.n_complete, n_truncated);
         (
@@ -83,8 +81,9 @@ impl Search<'_> {
             self.n_choices[plan.granularity as usize] = run.outcome.n_choices;
             self.sweep.note(&plan, run.outcome.n_new_stalls);
 
-            if run.ending == Ending::NeedsCurrentThread && !run.outcome.seen.has(Seen::CONCURRENCY)
-            {
+            let has_no_use_for_workers =
+                run.outcome.has_met_local_set || !run.outcome.seen.has(Seen::CONCURRENCY);
+            if run.ending == Ending::NeedsCurrentThread && has_no_use_for_workers {
                 break;
             } else if run.outcome.has_kept_head_start && may_interrupt.is_none() {
                 may_interrupt = Some(self.bears_interruptions(first, is_patient)?);

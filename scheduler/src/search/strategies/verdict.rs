@@ -49,6 +49,8 @@ pub(super) struct Coverage {
     pub(super) needs_head_start: bool,
     /// `true` if tasks have stayed on one thread in an execution that offers workers.
     pub(super) has_local_tasks: bool,
+    /// The test makes a `LocalSet`, so none of its tasks gets workers.
+    pub(super) has_local_set: bool,
     pub(super) has_parallel_children: bool,
     /// `true` if an execution has passed although another process had one of its ports.
     pub(super) copes_with_taken_port: bool,
@@ -401,7 +403,7 @@ impl Search<'_> {
             ),
             (
                 // The calls of a scenario list have a thread each.
-                self.coverage.has_local_tasks
+                (self.coverage.has_local_tasks || self.coverage.has_local_set)
                     && !(self.coverage.needs_one_thread || self.coverage.needs_own_clock)
                     && !(self.oracle.runs.keeps_order() || seen.has(Seen::SCENARIOS)),
                 Note::LocalTasks,
