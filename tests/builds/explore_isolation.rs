@@ -1,7 +1,9 @@
 //! Tests that ports, files and processes outside a test decide no verdict.
 
 use std::collections::BTreeMap;
+use std::io::Write;
 use std::net::TcpListener;
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -70,8 +72,8 @@ fn check_failure_beside_another_test(scratch: &Scratch) {
     check(
         &results,
         "unclaimed::reader",
-        "ok",
-        "only while other tests were running",
+        "not-repeatable",
+        "failed while other tests ran",
     );
     check(&results, "unclaimed::writer", "ok", "");
 }
@@ -215,6 +217,40 @@ fn check_optimised_profile(scratch: &Scratch) {
             4,
             "tail_calls ... not explored (it passes only with its profile's optimisation)",
         );
+}
+
+#[test]
+fn tests_that_share_a_server_take_turns() {
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = server.local_addr().unwrap();
+    // The server tells each client whether another has come while it waited.
+    drop(std::thread::spawn(move || {
+        loop {
+            server.set_nonblocking(false).unwrap();
+            let mut clients = vec![server.accept().unwrap().0];
+            std::thread::sleep(Duration::from_millis(100));
+            server.set_nonblocking(true).unwrap();
+            clients.extend(server.incoming().map_while(Result::ok));
+            let answer = clients.len().to_string();
+            for mut client in clients {
+                client.write_all(answer.as_bytes()).unwrap();
+            }
+        }
+    }));
+    let scratch = Scratch::with_warm_target("explore-shared-server");
+    scratch.package(&format!(
+        r#"static TURN: std::sync::Mutex<()> = std::sync::Mutex::new(());
+        fn n_clients() -> String {{
+            let _turn = TURN.lock();
+            let server = std::net::TcpStream::connect("{address}").unwrap();
+            std::thread::spawn(|| std::io::read_to_string(server).unwrap()).join().unwrap()
+        }}
+        #[test] fn one() {{ assert_eq!(n_clients(), "1") }}
+        #[test] fn other() {{ assert_eq!(n_clients(), "1") }}"#
+    ));
+    let results = explore(&scratch, "o", 2);
+    check(&results, "one", "ok", "");
+    check(&results, "other", "ok", "");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Keeps overlaid tests that run side by side from deciding each other's verdicts
 //! (`model-runner/docs/isolation.md`). Each has its own process, so their static locks exclude nothing.
 //!
-//! A search stops before it uses a port that another one has claimed. Claims do not cover everything,
+//! A search stops before it uses a port or server that another one has claimed. Claims do not cover everything,
 //! so a failure beside other tests is provisional too. Both wait until no other test runs.
 
 use std::path::PathBuf;
@@ -9,12 +9,15 @@ use std::path::PathBuf;
 use super::confirm::{Recurrence, check_control, recurrence};
 use super::{Job, RunEvent, RunOptions, in_parallel, run_confirmed, scratch_file, start};
 use crate::process::interrupt::is_interrupted;
-use crate::protocol::note::{Note, NoteKind};
+use crate::protocol::note::Note;
 use crate::protocol::verdict::{CutReason, Verdict};
 use crate::results::model_run::ModelRun;
 use crate::suite::ModelKind;
 
 const CLAIMS_VARIABLE: &str = "INTERLOCK_OVERLAY_CLAIMS";
+
+const FAILED_BESIDE_OTHERS: &str = "it failed while other tests ran, and not alone: if they take turns at \
+                     something outside, such as a device, pass `-- --test-threads=1`";
 
 /// The file through which searches claim ports (`scheduler/src/sys/footprint/claims.rs`).
 struct Claims(PathBuf);
@@ -153,24 +156,15 @@ fn settle(at: usize, job: &Job<'_>, run: &mut ModelRun, options: &RunOptions) ->
 /// Marks a run that has replaced a provisional one.
 fn note_turn(run: &mut ModelRun, provisional: &ModelRun) {
     run.exploration.cpu_ms += provisional.exploration.cpu_ms;
-    let racing_children = NoteKind::Topic("parallel-children".to_owned());
-    let has_racing_children = run.notes.iter().any(|note| note.kind == racing_children);
-    let text = match &provisional.exploration.collision {
-        Some(resource) => format!("it ran alone, because another test uses {resource} too"),
-        None if is_provisional(run) => return,
-        None if has_racing_children => {
-            let reason = "it failed once and then passed, and its child processes run side by side";
-            run.verdict = Verdict::NotDeterministic(reason.to_owned());
-            return;
-        }
-        None => {
-            let causes = "the cause may be something that the tests share, such as a server";
-            run.notes.push(Note::about("failed-in-parallel", causes));
-            "it ran alone, because it had failed only while other tests were running".to_owned()
-        }
-    };
-    run.exploration.ran_in_turn = true;
-    run.notes.push(Note::about("ran-alone", text));
+    if let Some(resource) = &provisional.exploration.collision {
+        let text = format!("it ran alone, because another test uses {resource} too");
+        run.exploration.ran_in_turn = true;
+        run.notes.push(Note::about("ran-alone", text));
+    } else if !is_provisional(run) {
+        // Nothing shows that another test was the cause, or that `cargo test` would keep the two apart.
+        run.verdict = Verdict::NotDeterministic(FAILED_BESIDE_OTHERS.to_owned());
+        run.failure.clone_from(&provisional.failure);
+    }
 }
 
 fn one_at_a_time(options: &RunOptions) -> RunOptions {

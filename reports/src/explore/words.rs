@@ -18,7 +18,7 @@ use crate::text::visible::{visible, visible_line};
 const WARNINGS: [NoteKind; 2] = [NoteKind::LateFailure, NoteKind::LeftCycle];
 
 /// The topics of the notes that a passing test's own line mentions, and their words there.
-const LIMITS_OF_A_PASS: [(&str, &str); 14] = [
+const LIMITS_OF_A_PASS: [(&str, &str); 13] = [
     ("one-thread", " on one thread, which the test needs"),
     ("workers-in-part", ", partly on one thread"),
     ("local-tasks", ", with tasks on one thread"),
@@ -34,10 +34,6 @@ const LIMITS_OF_A_PASS: [(&str, &str); 14] = [
     ("no-io-uring", ", without io_uring"),
     ("no-loop", ", without a stress loop"),
     ("real-timeout", ", but a run on the real clock timed out"),
-    (
-        "failed-in-parallel",
-        ", but it failed while other tests ran",
-    ),
     ("cut-loop", ", but the stress loop was cut short"),
 ];
 
@@ -273,7 +269,7 @@ pub(crate) fn notes(report: &ExploreReport) -> Vec<String> {
         let tests = counted(n_in_turn, "test");
         notes.push(format!(
             "{tests} could not run in parallel with others, because they share something such as a \
-         port or file"
+         port or server"
         ));
     }
     for (names, state) in [(&report.now_passing, "passing"), (&report.gone, "gone")] {

@@ -62,6 +62,9 @@ impl PrivateCopy {
                 Ok(())
             };
         }
+        claim_server(format!("the server on port {}", peer.port()), || {
+            Servers::ALL.have_address((thread, &self.processes), peer)
+        })?;
         self.server_use.peers.insert((thread, peer));
         self.check_hazard()
     }
@@ -81,6 +84,7 @@ impl PrivateCopy {
                 }
                 let is_server = Servers::ALL.have_path(process, path);
                 return if is_server {
+                    claim_server(format!("the server at {shown}"), || true)?;
                     self.note_server()
                 } else {
                     Ok(())
@@ -283,6 +287,15 @@ impl PrivateCopy {
                 .is_some_and(|parent| is_new(&parent) && parent.mode() & STICKY == 0),
         }
     }
+}
+
+/// Keeps other tests from a server during this execution. Under `cargo test` a static lock may do that, but here each
+/// test has its own process. `exists` is asked only about a contested address, because it reads all the machine's sockets.
+fn claim_server(name: String, exists: impl FnOnce() -> bool) -> Result<(), Refusal> {
+    if !crate::sys::try_claim(name.as_bytes()) && exists() {
+        return Err(Refusal::Stop(Stop::Collision(name)));
+    }
+    Ok(())
 }
 
 /// Adds the regular files at and below `content`, which has the private version of `path`.

@@ -1,4 +1,4 @@
-//! The claims of tests that run side by side, on ports and on abstract addresses of sockets. An execution
+//! The claims of tests that run side by side, on ports, abstract addresses of sockets, and servers. An execution
 //! that meets another test's claim ends before its call, so the other test is not disturbed.
 //!
 //! A name has two bytes in a file that all searches share: one is locked by the name's owner, and the other
@@ -40,6 +40,13 @@ pub(super) fn share(name: &[u8]) {
     end_if_locked(owner, name);
 }
 
+/// Claims a name for the current execution. Returns `false` if another test has claimed it too.
+pub(crate) fn try_take(name: &[u8]) -> bool {
+    let owner = offset(name);
+    lock(c::F_OFD_SETLK, c::F_RDLCK, owner, 1);
+    !is_locked(owner)
+}
+
 /// Gives up the claims of the last execution.
 pub(crate) fn release() {
     lock(c::F_OFD_SETLK, c::F_UNLCK, 0, 0);
@@ -52,9 +59,14 @@ fn offset(name: &[u8]) -> i64 {
 }
 
 fn end_if_locked(offset: i64, name: &[u8]) {
-    if lock(c::F_OFD_GETLK, c::F_WRLCK, offset, 1) == Some(c::F_RDLCK) {
+    if is_locked(offset) {
         redirect::collide(name);
     }
+}
+
+/// Returns `true` if another search has locked a byte.
+fn is_locked(offset: i64) -> bool {
+    lock(c::F_OFD_GETLK, c::F_WRLCK, offset, 1) == Some(c::F_RDLCK)
 }
 
 /// Makes a request about a range of the file, and returns the type of lock in the answer.
