@@ -17,7 +17,7 @@ use crate::suite::platform::Platform;
 pub struct Instrumentation {
     /// A program that calls [`run_as_compiler`](crate::run_as_compiler) before anything else.
     pub wrapper: PathBuf,
-    /// The files of the scheduler's package, by their paths in it.
+    /// The files of the scheduler's package, by their paths in it. `TRIPLE.so` is its library for that platform.
     pub scheduler: Vec<(String, Vec<u8>)>,
     /// `true` if the default features are disabled.
     pub no_default_features: bool,

@@ -1,5 +1,5 @@
-//! The build of the scheduler. It depends on nothing in the user's workspace, so all workspaces share
-//! one build for each compiler, in cargo's home directory.
+//! The build of the scheduler. A release of the command brings the library for its own platform. Any other
+//! depends on nothing in the user's workspace, so all workspaces share one for each compiler, in cargo's home directory.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -53,6 +53,11 @@ pub(crate) fn install(
         install(files, &host, destination, options)?;
     }
 
+    let installed = library(destination.target, &platform.triple);
+    if let Some(bytes) = prebuilt(files, platform) {
+        return replace(&installed, bytes);
+    }
+
     let shared = shared_folder().filter(|folder| lock(folder).is_ok());
     let cache = shared.unwrap_or_else(|| destination.target.join("scheduler"));
     let _lock = lock(&cache)?;
@@ -64,10 +69,7 @@ pub(crate) fn install(
             .args(options.offline.then_some("--offline"));
         replace(&built, &build(cargo, files, platform, &cache)?)?;
     }
-    replace(
-        &library(destination.target, &platform.triple),
-        &std::fs::read(built)?,
-    )
+    replace(&installed, &std::fs::read(built)?)
 }
 
 /// Installs the library for a workspace's ordinary builds, and returns its path, unless it is unavailable. Those builds
@@ -110,7 +112,14 @@ pub(crate) fn is_built(files: &[(String, Vec<u8>)], platform: &Platform, target:
     let mut caches = shared_folder()
         .into_iter()
         .chain([target.join("scheduler")]);
-    caches.any(|cache| cache.join(&name).exists())
+    prebuilt(files, platform).is_some() || caches.any(|cache| cache.join(&name).exists())
+}
+
+/// Returns the library that has come with the scheduler's files. Tests call it through C functions, so it serves any compiler.
+fn prebuilt<'a>(files: &'a [(String, Vec<u8>)], platform: &Platform) -> Option<&'a [u8]> {
+    let name = format!("{}.so", platform.triple);
+    let (_, bytes) = files.iter().find(|(path, _)| *path == name)?;
+    Some(bytes)
 }
 
 fn built_name(files: &[(String, Vec<u8>)], platform: &Platform) -> String {
@@ -205,4 +214,32 @@ fn stdout_of(program: &str, arguments: &[&str]) -> String {
     let output = Command::new(program).args(arguments).output();
     let bytes = output.map(|output| output.stdout).unwrap_or_default();
     String::from_utf8_lossy(&bytes).trim().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_library_that_comes_with_the_sources_serves_only_its_platform() {
+        let folder = tempfile::tempdir().unwrap();
+        let target = folder.path();
+        let platform = Platform::of(target, None).unwrap();
+        let files = [(format!("{}.so", platform.triple), b"built".to_vec())];
+        let destination = Destination {
+            configured: target,
+            target,
+        };
+
+        assert!(is_built(&files, &platform, target));
+        install(&files, &platform, destination, BuildOptions::default()).unwrap();
+        let installed = std::fs::read(library(target, &platform.triple));
+        assert_eq!(installed.unwrap(), b"built");
+
+        let other = Platform {
+            triple: "riscv64gc-unknown-linux-gnu".to_owned(),
+            ..platform
+        };
+        assert!(!is_built(&files, &other, target));
+    }
 }
