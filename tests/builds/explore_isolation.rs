@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::Write;
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
 use serde_json::Value;
@@ -219,38 +219,79 @@ fn check_optimised_profile(scratch: &Scratch) {
         );
 }
 
-#[test]
-fn tests_that_share_a_server_take_turns() {
+/// Starts a server that keeps one text. It answers each connection with that, and stores what it was sent.
+fn register(text: &str) -> SocketAddr {
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = server.local_addr().unwrap();
-    // The server tells each client whether another has come while it waited.
+    let mut text = text.to_owned();
     drop(std::thread::spawn(move || {
-        loop {
-            server.set_nonblocking(false).unwrap();
-            let mut clients = vec![server.accept().unwrap().0];
-            std::thread::sleep(Duration::from_millis(100));
-            server.set_nonblocking(true).unwrap();
-            clients.extend(server.incoming().map_while(Result::ok));
-            let answer = clients.len().to_string();
-            for mut client in clients {
-                client.write_all(answer.as_bytes()).unwrap();
-            }
+        for mut client in server.incoming().map(Result::unwrap) {
+            let sent = std::io::read_to_string(&client).unwrap();
+            // Tests that do not take turns now overlap.
+            std::thread::sleep(Duration::from_millis(50));
+            client
+                .write_all(std::mem::replace(&mut text, sent).as_bytes())
+                .unwrap();
         }
     }));
-    let scratch = Scratch::with_warm_target("explore-shared-server");
+    address
+}
+
+const CLIENT: &str = r#"
+    use std::{io::Write, net::*};
+    static TURN: std::sync::Mutex<()> = std::sync::Mutex::new(());
+    fn swap(address: &str, text: &str) -> String {
+        let mut server = TcpStream::connect(address).unwrap();
+        server.write_all(text.as_bytes()).unwrap();
+        server.shutdown(Shutdown::Write).unwrap();
+        std::io::read_to_string(server).unwrap()
+    }
+"#;
+
+#[test]
+fn tests_that_use_servers_take_turns_and_reach_their_clean_up() {
+    let (first, second) = (register("mine"), register("mine"));
+    let scratch = Scratch::with_warm_target("explore-shared-servers");
     scratch.package(&format!(
-        r#"static TURN: std::sync::Mutex<()> = std::sync::Mutex::new(());
-        fn n_clients() -> String {{
+        r#"{CLIENT}
+        fn borrow(addresses: [&str; 2]) {{
             let _turn = TURN.lock();
-            let server = std::net::TcpStream::connect("{address}").unwrap();
-            std::thread::spawn(|| std::io::read_to_string(server).unwrap()).join().unwrap()
+            addresses.map(|it| assert_eq!(swap(it, "lent"), "mine"));
+            addresses.map(|it| assert_eq!(swap(it, "mine"), "lent"));
         }}
-        #[test] fn one() {{ assert_eq!(n_clients(), "1") }}
-        #[test] fn other() {{ assert_eq!(n_clients(), "1") }}"#
+        #[test] fn forwards() {{ borrow(["{first}", "{second}"]) }}
+        #[test] fn backwards() {{ borrow(["{second}", "{first}"]) }}"#
     ));
-    let results = explore(&scratch, "o", 2);
-    check(&results, "one", "ok", "");
-    check(&results, "other", "ok", "");
+    let results = explore(&scratch, "wards", 2);
+    check(&results, "forwards", "ok", "");
+    check(&results, "backwards", "ok", "");
+    let is_apart = |test: &Value| test["not_varied"].to_string().contains("ran-alone");
+    assert_eq!(results.values().filter(|it| is_apart(it)).count(), 1);
+}
+
+#[test]
+fn a_failure_before_a_collision_is_not_forgotten() {
+    let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr();
+    let scratch = Scratch::with_warm_target("explore-failure-before-collision");
+    let _lasting = ["bound", "visited", "left"].map(|name| lasting_file(&scratch.0.join(name)));
+    scratch.package(&format!(
+        r#"fn shell(script: &str) -> bool {{
+            std::process::Command::new("sh").args(["-c", script]).status().unwrap().success()
+        }}
+        #[test] fn the_owner() {{
+            let _port = std::net::TcpListener::bind("{free}").unwrap();
+            shell("echo >> bound; until [ -s left ]; do sleep 0.01; done; sleep 1");
+        }}
+        #[test] fn the_visitor() {{
+            shell("until [ -s bound ]; do sleep 0.01; done");
+            assert!(shell("[ -s visited ] || {{ echo >> visited; false; }}"));
+            shell("echo >> left");
+            std::net::TcpListener::bind("{free}").unwrap();
+        }}"#,
+        free = free.unwrap()
+    ));
+    let results = explore(&scratch, "the_", 2);
+    check(&results, "the_visitor", "not-repeatable", "uses port");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! | `line` | fields | written |
 //! | --- | --- | --- |
-//! | `collision` | `resource` | when another test is using a port; the process ends without `end` |
+//! | `collision` | `resource`, `has_failed` | when another test is using a port or server; the process ends without `end` |
 //! | `stopped` | `reason` | when the test's files cannot be kept private; the process ends likewise |
 //! | `updates` | `paths older inputs` | at the end, if every pass of a test has changed a file of the project |
 //! | `created` | `paths` | after the first pass of a test that has left only new files in the project |
@@ -48,6 +48,8 @@ pub struct Exploration {
     pub(crate) unsupported: Option<String>,
     /// The port at which the search stopped, because another test was using it.
     pub(crate) collision: Option<String>,
+    /// `true` if an execution had failed by then.
+    pub(crate) has_failed_before_collision: bool,
     pub(crate) control: Option<Control>,
     pub(crate) dry_run: Option<DryRun>,
     /// The steps in the function that the request follows.

@@ -197,6 +197,7 @@ pub(crate) enum Line {
     End(Box<End>),
     Collision {
         resource: String,
+        has_failed: bool,
     },
     Stopped {
         reason: String,

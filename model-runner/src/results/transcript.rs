@@ -58,7 +58,13 @@ impl Transcript {
             Line::TakenBack => self.failure = None,
             Line::Refused { reason } => self.refused = Some(reason.clone().unwrap_or_default()),
             Line::End(end) => self.end = Some(End::clone(end)),
-            Line::Collision { resource } => self.exploration.collision = Some(resource.clone()),
+            Line::Collision {
+                resource,
+                has_failed,
+            } => {
+                self.exploration.collision = Some(resource.clone());
+                self.exploration.has_failed_before_collision = *has_failed;
+            }
             Line::Stopped { reason } => self.halt = Some(reason.clone()),
             Line::Updates {
                 paths,

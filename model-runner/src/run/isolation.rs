@@ -84,9 +84,7 @@ pub(super) fn perform(
         &|index, report| {
             let at = in_turn[index];
             // A search that went wrong must not pass for lack of time to repeat it.
-            let deadline = jobs[at]
-                .deadline
-                .filter(|_| runs[at].exploration.collision.is_some());
+            let deadline = jobs[at].deadline.filter(|_| !has_gone_wrong(&runs[at]));
             let job = Job {
                 deadline,
                 ..jobs[at].clone()
@@ -127,11 +125,17 @@ fn search(
 
 /// Returns `true` if another test may have caused the result of a run beside it.
 fn is_provisional(run: &ModelRun) -> bool {
-    let has_gone_wrong = matches!(
-        run.verdict,
-        Verdict::Failed | Verdict::Crashed(_) | Verdict::Hung(_) | Verdict::NotDeterministic(_)
-    );
-    run.kind == ModelKind::Overlaid && (has_gone_wrong || run.exploration.collision.is_some())
+    run.kind == ModelKind::Overlaid && (has_gone_wrong(run) || run.exploration.collision.is_some())
+}
+
+fn has_gone_wrong(run: &ModelRun) -> bool {
+    match run.exploration.collision {
+        Some(_) => run.exploration.has_failed_before_collision,
+        None => matches!(
+            run.verdict,
+            Verdict::Failed | Verdict::Crashed(_) | Verdict::Hung(_) | Verdict::NotDeterministic(_)
+        ),
+    }
 }
 
 /// Makes a provisional result final, while no other test runs. Returns `false` if that takes a new
@@ -160,7 +164,8 @@ fn note_turn(run: &mut ModelRun, provisional: &ModelRun) {
         let text = format!("it ran alone, because another test uses {resource} too");
         run.exploration.ran_in_turn = true;
         run.notes.push(Note::about("ran-alone", text));
-    } else if !is_provisional(run) {
+    }
+    if has_gone_wrong(provisional) && !has_gone_wrong(run) {
         // Nothing shows that another test was the cause, or that `cargo test` would keep the two apart.
         run.verdict = Verdict::NotDeterministic(FAILED_BESIDE_OTHERS.to_owned());
         run.failure.clone_from(&provisional.failure);

@@ -18,7 +18,7 @@ use crate::text::visible::{visible, visible_line};
 const WARNINGS: [NoteKind; 2] = [NoteKind::LateFailure, NoteKind::LeftCycle];
 
 /// The topics of the notes that a passing test's own line mentions, and their words there.
-const LIMITS_OF_A_PASS: [(&str, &str); 13] = [
+const LIMITS_OF_A_PASS: [(&str, &str); 14] = [
     ("one-thread", " on one thread, which the test needs"),
     ("workers-in-part", ", partly on one thread"),
     ("local-tasks", ", with tasks on one thread"),
@@ -34,6 +34,7 @@ const LIMITS_OF_A_PASS: [(&str, &str); 13] = [
     ("no-io-uring", ", without io_uring"),
     ("no-loop", ", without a stress loop"),
     ("real-timeout", ", but a run on the real clock timed out"),
+    ("ran-alone", ", apart from the other tests"),
     ("cut-loop", ", but the stress loop was cut short"),
 ];
 

@@ -18,6 +18,7 @@ use super::redirect::STICKY;
 use super::servers::Servers;
 use super::{Intent, PrivateCopy, Refusal, Stop};
 use crate::private_folder::{CopyRequest, Part, PrivateFolder, ServerAccess};
+use crate::sys::Ports;
 
 /// The end of the name of a file's content as the search first saw it.
 const FIRST_VERSION_SUFFIX: &str = ".before";
@@ -62,11 +63,17 @@ impl PrivateCopy {
                 Ok(())
             };
         }
-        claim_server(format!("the server on port {}", peer.port()), || {
-            Servers::ALL.have_address((thread, &self.processes), peer)
+        take_turn(|| {
+            !Ports::is_reserved(peer.port())
+                && Servers::ALL.have_address((thread, &self.processes), peer)
         })?;
         self.server_use.peers.insert((thread, peer));
         self.check_hazard()
+    }
+
+    /// Refuses a child's server while another test has the turn, since that may start one on the same port.
+    pub(crate) fn check_childs_port(&self, port: u16) -> Result<(), Refusal> {
+        take_turn(|| !Ports::is_reserved(port))
     }
 
     /// Notes or refuses a process's call on one of the user's files or sockets.
@@ -84,7 +91,7 @@ impl PrivateCopy {
                 }
                 let is_server = Servers::ALL.have_path(process, path);
                 return if is_server {
-                    claim_server(format!("the server at {shown}"), || true)?;
+                    take_turn(|| true)?;
                     self.note_server()
                 } else {
                     Ok(())
@@ -289,13 +296,13 @@ impl PrivateCopy {
     }
 }
 
-/// Keeps other tests from a server during this execution. Under `cargo test` a static lock may do that, but here each
-/// test has its own process. `exists` is asked only about a contested address, because it reads all the machine's sockets.
-fn claim_server(name: String, exists: impl FnOnce() -> bool) -> Result<(), Refusal> {
-    if !crate::sys::try_claim(name.as_bytes()) && exists() {
-        return Err(Refusal::Stop(Stop::Collision(name)));
+/// Keeps other tests from all servers until this search ends. Under `cargo test` a static lock may do that, but here each
+/// test has its own process.
+fn take_turn(is_needed: impl FnOnce() -> bool) -> Result<(), Refusal> {
+    match crate::sys::take_turn(is_needed) {
+        true => Ok(()),
+        false => Err(Refusal::Stop(Stop::Collision("a server".to_owned()))),
     }
-    Ok(())
 }
 
 /// Adds the regular files at and below `content`, which has the private version of `path`.

@@ -78,9 +78,9 @@ impl Runs<'_> {
         });
         match stop {
             None | Some(Stop::StartsAgain) => settled,
-            Some(Stop::Collision(resource)) => {
-                self.halt(&json!({"line": "collision", "resource": resource}))
-            }
+            Some(Stop::Collision(resource)) => self.halt(
+                &json!({"line": "collision", "resource": resource, "has_failed": self.has_failed}),
+            ),
             Some(stop @ Stop::Server(_)) => {
                 let reason = format!("{stop}; set INTERLOCK_REAL_FILES=1 to allow that");
                 self.halt(&json!({"line": "stopped", "reason": reason}))

@@ -56,6 +56,8 @@ pub(crate) struct Runs<'a> {
     last_progress: Instant,
     /// `true` once any execution has passed.
     pub(super) has_passed: bool,
+    /// `true` once one has failed, unless that was the scheduler's doing.
+    pub(crate) has_failed: bool,
     pub(super) changing: Changing,
 }
 
@@ -80,6 +82,7 @@ impl<'a> Runs<'a> {
             shared_set_up: None,
             last_progress: started,
             has_passed: false,
+            has_failed: false,
             changing: Changing::of(settings),
             report_work_max: u64::MAX,
         }

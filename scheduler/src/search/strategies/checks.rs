@@ -48,6 +48,7 @@ impl Search<'_> {
         let real =
             one_thread::real_failure(&mut self.oracle, failed).map_err(|_| Halt::OutOfTime)?;
         if real.is_none() {
+            self.oracle.runs.has_failed = false;
             self.coverage.needs_one_thread = true;
             self.is_parallel = false;
         }
@@ -150,7 +151,10 @@ impl Search<'_> {
                 self.longest = self.longest.max(Some(run.outcome.n_steps));
             }
             Judgement::Truncated => self.totals.n_truncated += 1,
-            Judgement::Failed => return Err(Halt::Failed(Box::new(run))),
+            Judgement::Failed => {
+                self.oracle.runs.has_failed = true;
+                return Err(Halt::Failed(Box::new(run)));
+            }
             Judgement::Late => {
                 self.coverage.late_failure = Some(simplify::late(&mut self.oracle, &run));
             }

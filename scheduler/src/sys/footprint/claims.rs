@@ -1,4 +1,4 @@
-//! The claims of tests that run side by side, on ports, abstract addresses of sockets, and servers. An execution
+//! The claims of tests that run side by side, on ports and on abstract addresses of sockets. An execution
 //! that meets another test's claim ends before its call, so the other test is not disturbed.
 //!
 //! A name has two bytes in a file that all searches share: one is locked by the name's owner, and the other
@@ -7,6 +7,9 @@
 //!
 //! All are read locks, because a second lock of one description would replace its first. Each side
 //! locks its byte before it looks at the other's, so at least one of two rivals sees the other.
+//!
+//! Servers keep their state, so a test that has reached one must not be stopped at the next. All servers
+//! therefore share one *turn*: a write lock, which a search takes before it uses the first and keeps to its end.
 
 use std::ffi::{CStr, c_int, c_short};
 use std::sync::OnceLock;
@@ -16,7 +19,11 @@ use crate::random::mix;
 use crate::sys::linux::kernel;
 use crate::sys::redirect;
 
+/// The byte of the turn, which follows those of all names.
+const TURN: i64 = 1 << 62;
+
 static FILE: OnceLock<usize> = OnceLock::new();
+static HAS_TURN: OnceLock<()> = OnceLock::new();
 
 /// Opens the shared file. Without it, nothing is claimed.
 pub(super) fn share_with(path: &CStr) {
@@ -40,16 +47,17 @@ pub(super) fn share(name: &[u8]) {
     end_if_locked(owner, name);
 }
 
-/// Claims a name for the current execution. Returns `false` if another test has claimed it too.
-pub(crate) fn try_take(name: &[u8]) -> bool {
-    let owner = offset(name);
-    lock(c::F_OFD_SETLK, c::F_RDLCK, owner, 1);
-    !is_locked(owner)
+/// Takes the turn if a call needs it. Returns `false` if another test has it.
+pub(crate) fn take_turn(is_needed: impl FnOnce() -> bool) -> bool {
+    if FILE.get().is_none() || HAS_TURN.get().is_some() || !is_needed() {
+        return true;
+    }
+    lock(c::F_OFD_SETLK, c::F_WRLCK, TURN, 1).is_some() && HAS_TURN.set(()).is_ok()
 }
 
-/// Gives up the claims of the last execution.
+/// Gives up the names of the last execution.
 pub(crate) fn release() {
-    lock(c::F_OFD_SETLK, c::F_UNLCK, 0, 0);
+    lock(c::F_OFD_SETLK, c::F_UNLCK, 0, TURN);
 }
 
 /// Returns the offset of the first of a name's two bytes.
@@ -59,14 +67,9 @@ fn offset(name: &[u8]) -> i64 {
 }
 
 fn end_if_locked(offset: i64, name: &[u8]) {
-    if is_locked(offset) {
+    if lock(c::F_OFD_GETLK, c::F_WRLCK, offset, 1) == Some(c::F_RDLCK) {
         redirect::collide(name);
     }
-}
-
-/// Returns `true` if another search has locked a byte.
-fn is_locked(offset: i64) -> bool {
-    lock(c::F_OFD_GETLK, c::F_WRLCK, offset, 1) == Some(c::F_RDLCK)
 }
 
 /// Makes a request about a range of the file, and returns the type of lock in the answer.

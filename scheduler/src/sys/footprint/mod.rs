@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-pub(crate) use claims::{release as release_claims, try_take as try_claim};
+pub(crate) use claims::{release as release_claims, take_turn};
 
 use super::linux::kernel::{self, Arguments, Errno, Result};
 use super::redirect::{self, Fallback, Supervisor};

@@ -5,6 +5,7 @@
 
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
+use std::sync::OnceLock;
 
 use crate::random::mix;
 
@@ -13,6 +14,9 @@ const N_SERIES: u16 = 211;
 /// The distance between two ports of a series. Linux prefers every other port for `connect`, so
 /// those are left out.
 const STRIDE: u16 = 2 * N_SERIES;
+
+/// The series of this process.
+static RESERVED: OnceLock<Ports> = OnceLock::new();
 
 /// A series of ephemeral ports. The default one is empty.
 #[derive(Clone, Copy, Debug, Default)]
@@ -37,10 +41,17 @@ impl Ports {
             if let Ok(reservation) = UnixDatagram::bind_addr(&name) {
                 std::mem::forget(reservation);
                 let next = start.saturating_add(2 * series + 1);
-                return Some(Ports { next, end });
+                return Some(*RESERVED.get_or_init(|| Ports { next, end }));
             }
         }
         None
+    }
+
+    /// Returns `true` for a port that no other search hands out.
+    pub(crate) fn is_reserved(port: u16) -> bool {
+        RESERVED.get().is_some_and(|own| {
+            (own.next..own.end).contains(&port) && (port - own.next).is_multiple_of(STRIDE)
+        })
     }
 
     pub(crate) fn take(&mut self) -> Option<u16> {

@@ -248,6 +248,8 @@ impl Tracer {
                 .filter(|it| it.port() != 0)
             {
                 if operand.intent == Intent::Bind {
+                    self.supervisor
+                        .with_copy(|copy| copy.check_childs_port(address.port()))?;
                     return Ok(Verdict::Made(
                         before.number(),
                         before.arguments(),
