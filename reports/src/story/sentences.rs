@@ -22,9 +22,15 @@ pub(super) fn sentences(story: &Story) -> Vec<String> {
 /// Returns the kind of a story's bug, and the bug in a few words.
 pub(crate) fn bug_of(story: &Story) -> Option<(&'static str, String)> {
     if !story.stuck.is_empty() {
-        let named = story.stuck.iter().find_map(|stuck| hang(story, stuck));
+        let deadlocked = deadlocked(story);
+        let mut waits = deadlocked.iter().copied().chain(&story.stuck);
+        let named = waits.find_map(|stuck| hang(story, stuck));
         return Some((
-            "hang",
+            if deadlocked.is_empty() {
+                "hang"
+            } else {
+                "deadlock"
+            },
             named.unwrap_or("a thread or task never ends".to_owned()),
         ));
     }
@@ -33,6 +39,27 @@ pub(crate) fn bug_of(story: &Story) -> Option<(&'static str, String)> {
         None => "the result depends on the order of two steps".to_owned(),
     };
     Some(("race", bug))
+}
+
+/// Returns the waits for locks that are in a cycle of such waits, or behind one.
+fn deadlocked(story: &Story) -> Vec<&Stuck> {
+    let step_of = |stuck: &Stuck| &story.steps[stuck.step];
+    let mut waits = Vec::from_iter(&story.stuck);
+    waits.retain(|it| {
+        matches!(
+            step_of(it).action,
+            Action::Wait {
+                until: Awaited::Lock
+            }
+        )
+    });
+    loop {
+        let waiters = Vec::from_iter(waits.iter().map(|it| step_of(it).actor));
+        waits.retain(|it| it.peers.iter().any(|peer| waiters.contains(&peer.actor)));
+        if waits.len() == waiters.len() {
+            return waits;
+        }
+    }
 }
 
 /// Names an endless wait by its object, or else by the user's function in which it is.
@@ -396,6 +423,34 @@ mod tests {
             ..Story::default()
         };
         bug_of(&story).unwrap().1
+    }
+
+    /// Returns the kind of bug in which each actor waits for a lock that the given one holds.
+    fn kind_with_holders(holders: &[usize]) -> &'static str {
+        let mut story = Story::default();
+        for (actor, holder) in holders.iter().enumerate() {
+            story.steps.push(Step {
+                actor,
+                action: Action::Wait {
+                    until: Awaited::Lock,
+                },
+                ..Step::default()
+            });
+            let peers = vec![Peer {
+                actor: *holder,
+                step: None,
+                fate: Fate::Waits,
+            }];
+            story.stuck.push(Stuck { step: actor, peers });
+        }
+        bug_of(&story).unwrap().0
+    }
+
+    #[test]
+    fn only_a_cycle_of_locks_is_called_a_deadlock() {
+        assert_eq!(kind_with_holders(&[0]), "deadlock");
+        assert_eq!(kind_with_holders(&[1, 2, 1]), "deadlock");
+        assert_eq!(kind_with_holders(&[1, 2]), "hang");
     }
 
     #[test]

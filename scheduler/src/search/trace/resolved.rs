@@ -185,7 +185,7 @@ impl Step {
             Action::Call => {
                 matches!(self.callee.effect, Effect::Counts | Effect::Drives)
                     || self.callee.makes_channel
-                    || self.callee.method == "JoinHandle::drop"
+                    || matches!(&*self.callee.method, "JoinHandle::drop" | "Notified::drop")
                     || self.callee.method.ends_with("Guard::drop")
                     || self.is_in_unlock_of_map()
             }
