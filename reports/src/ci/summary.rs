@@ -53,17 +53,18 @@ fn within(job: &CiJob, n_bytes_max: usize) -> String {
     for (word, line) in first_lines(job) {
         text += &format!("- **{word}**: {}\n", prose(&line));
     }
-    for result in job.parts.iter().filter(|it| !it.part.remarks.is_empty()) {
-        text += &format!("\n## {}\n\n{}", result.name, result.part.remarks);
-    }
+
+    let mut entries = job.entries();
+    entries.retain(|it| it.kind < ItemKind::Notice);
+    let remarks = job.parts.iter().filter(|it| !it.part.remarks.is_empty());
+    let remarks = remarks.map(|it| format!("\n## {}\n\n{}", it.name, it.part.remarks));
+    let (failures, others): (Vec<Entry<'_>>, Vec<Entry<'_>>) = entries
+        .into_iter()
+        .partition(|it| it.kind <= ItemKind::Undecided);
+    let sections = failures.into_iter().map(section).chain(remarks);
 
     let mut n_left_out = 0;
-    for entry in job
-        .entries()
-        .into_iter()
-        .filter(|it| it.kind < ItemKind::Notice)
-    {
-        let section = section(entry);
+    for section in sections.chain(others.into_iter().map(section)) {
         match text.len() + section.len() <= n_bytes_max {
             true => text += &section,
             false => n_left_out += 1,
@@ -168,6 +169,16 @@ mod tests {
         assert!(text.len() < 5_100 && text.contains("did not fit"), "{text}");
         let page = ci_html(&job);
         assert!(page.contains("check 49") && !page.contains("<b>"), "{page}");
+    }
+
+    #[test]
+    fn the_details_of_a_failure_come_before_the_review() {
+        let mut review = result("review", CiStatus::Informs, ItemKind::Notice, 0);
+        review.part.remarks = "- a remark\n".to_owned();
+        let explore = result("explore", CiStatus::Failed, ItemKind::Failed, 1);
+        let text = ci_markdown(&job(vec![review, explore]));
+        let (before, _) = text.split_once("a remark").unwrap();
+        assert!(before.contains("details"), "{text}");
     }
 
     #[test]
