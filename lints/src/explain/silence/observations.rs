@@ -27,6 +27,7 @@ pub(super) enum Topic {
     /// Code under the second lock of a nesting, which could hide the reverse order.
     Reverse,
     Library,
+    UnknownType,
     Type,
 }
 
@@ -193,15 +194,17 @@ impl<'a> Observer<'a> {
         if !matches!(node.kind(), NodeKind::MethodCall | NodeKind::Call) || is_unwrap(node.name()) {
             return;
         }
-        let text = match (self.lost_type(node), node.receiver()) {
-            (Some(lost), _) => lost,
-            (_, Some(receiver)) => format!(
+        if let Some(lost) = self.lost_type(node) {
+            return self.say(Topic::UnknownType, lost);
+        }
+        let text = match node.receiver() {
+            Some(receiver) => format!(
                 "`{}` on `{}` returns `{}`",
                 node.name(),
                 self.type_of(receiver),
                 self.type_of(node)
             ),
-            _ => format!("`{}` returns `{}`", node.name(), self.type_of(node)),
+            None => format!("`{}` returns `{}`", node.name(), self.type_of(node)),
         };
         self.say(Topic::Type, text);
     }
@@ -233,6 +236,10 @@ impl<'a> Observer<'a> {
 
     fn finish(mut self) -> Vec<(&'static str, String)> {
         self.found.sort_by_key(|(topic, _)| *topic);
+        // The types of a line only distract from a lint's own reason.
+        if (self.found.first()).is_some_and(|(topic, _)| *topic <= Topic::Task) {
+            self.found.retain(|(topic, _)| *topic != Topic::Type);
+        }
         let mut lines = Vec::new();
         for same in self.found.chunk_by(|a, b| a.0 == b.0) {
             let label = match same[0].0 {
@@ -243,7 +250,7 @@ impl<'a> Observer<'a> {
                 Topic::Guard => "guard",
                 Topic::Order | Topic::Reverse => "order",
                 Topic::Library => "library",
-                Topic::Type => "type",
+                Topic::UnknownType | Topic::Type => "type",
             };
             let texts = shortened(same.iter().map(|(_, text)| text.clone()));
             lines.extend(texts.into_iter().map(|text| (label, text)));
