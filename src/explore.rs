@@ -416,7 +416,7 @@ fn offer_names(request: &Request, selection: &Selection<'_>, report: &mut Explor
                 && !name.contains('=')
                 && regressions::token_of(&saved, name).ok() == run.replay_token()
         };
-        if run.failure.is_some()
+        if run.replay_token().is_some()
             && let Some(found) = selection.find(&run.name)
             && let Some(name) = [&test.label, &run.name].into_iter().find(leads_here)
         {

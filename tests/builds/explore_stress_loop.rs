@@ -48,8 +48,9 @@ fn a_failure_that_only_real_threads_show_is_never_green() {
     #[test] fn fails_once() { beside(|| assert!(!is_plain() || is_ordinary(), "rare")) }"#;
     let package = package("fails", tests);
     package.write("data", "mine");
-    explore(&package, &[])
-        .assert_exit(1, "test panics ... FAILED")
+    let run = explore(&package, &[]);
+    assert!(!run.out.contains("--replay"), "{}", run.out);
+    run.assert_exit(1, "test panics ... FAILED")
         .assert_exit(1, "last words")
         .assert_exit(
             1,
