@@ -28,10 +28,9 @@ const USERS_FILES: [&str; 7] = [
 /// The checks share one build, and must not run at once.
 #[test]
 fn only_its_schedule_makes_a_test_fail() {
-    let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr();
     let source = include_str!("../../fixtures/isolation/src/lib.rs");
     let scratch = Scratch::new("explore-isolation");
-    scratch.package(&source.replace("127.0.0.1:18473", &free.unwrap().to_string()));
+    scratch.package(&source.replace("127.0.0.1:18473", &free_address().to_string()));
     scratch.write("lock", "");
     for name in USERS_FILES {
         scratch.write(name, "x");
@@ -228,7 +227,7 @@ fn register(text: &str) -> SocketAddr {
         for mut client in server.incoming().map(Result::unwrap) {
             let sent = std::io::read_to_string(&client).unwrap();
             // Tests that do not take turns now overlap.
-            std::thread::sleep(Duration::from_millis(50));
+            std::thread::sleep(Duration::from_millis(20));
             client
                 .write_all(std::mem::replace(&mut text, sent).as_bytes())
                 .unwrap();
@@ -245,6 +244,9 @@ const CLIENT: &str = r#"
         server.write_all(text.as_bytes()).unwrap();
         server.shutdown(Shutdown::Write).unwrap();
         std::io::read_to_string(server).unwrap()
+    }
+    fn shell(script: &str) -> bool {
+        std::process::Command::new("sh").args(["-c", script]).status().unwrap().success()
     }
 "#;
 
@@ -271,27 +273,70 @@ fn tests_that_use_servers_take_turns_and_reach_their_clean_up() {
 
 #[test]
 fn a_failure_before_a_collision_is_not_forgotten() {
-    let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr();
+    let free = free_address();
     let scratch = Scratch::with_warm_target("explore-failure-before-collision");
     let _lasting = ["bound", "visited", "left"].map(|name| lasting_file(&scratch.0.join(name)));
     scratch.package(&format!(
-        r#"fn shell(script: &str) -> bool {{
-            std::process::Command::new("sh").args(["-c", script]).status().unwrap().success()
-        }}
+        r#"{CLIENT}
         #[test] fn the_owner() {{
-            let _port = std::net::TcpListener::bind("{free}").unwrap();
+            let _port = TcpListener::bind("{free}").unwrap();
             shell("echo >> bound; until [ -s left ]; do sleep 0.01; done; sleep 1");
         }}
         #[test] fn the_visitor() {{
             shell("until [ -s bound ]; do sleep 0.01; done");
             assert!(shell("[ -s visited ] || {{ echo >> visited; false; }}"));
             shell("echo >> left");
-            std::net::TcpListener::bind("{free}").unwrap();
-        }}"#,
-        free = free.unwrap()
+            TcpListener::bind("{free}").unwrap();
+        }}"#
     ));
     let results = explore(&scratch, "the_", 2);
     check(&results, "the_visitor", "not-repeatable", "uses port");
+}
+
+#[test]
+fn a_taken_port_stops_no_test_before_its_clean_up_at_a_server() {
+    let (server, free) = (register("mine"), free_address());
+    let scratch = Scratch::with_warm_target("explore-port-beside-server");
+    let _lasting = ["bound", "began"].map(|name| lasting_file(&scratch.0.join(name)));
+    scratch.package(&format!(
+        r#"{CLIENT}
+        #[test] fn the_owner() {{
+            let _port = TcpListener::bind("{free}").unwrap();
+            shell("echo >> bound; until [ -s began ]; do sleep 0.01; done; sleep 1");
+        }}
+        #[test] fn the_borrower() {{
+            shell("until [ -s bound ]; do sleep 0.01; done; echo >> began");
+            assert_eq!(swap("{server}", "lent"), "mine");
+            TcpListener::bind("{free}").unwrap();
+            swap("{server}", "mine");
+        }}"#
+    ));
+    let results = explore(&scratch, "the_", 2);
+    check(&results, "the_borrower", "ok", "uses a server");
+}
+
+#[test]
+fn a_pair_that_fails_and_leaves_something_at_a_server_is_not_ok() {
+    let (first, second) = (register("clean"), register("clean"));
+    let scratch = Scratch::with_warm_target("explore-pair-leaves-a-row");
+    scratch.package(&format!(
+        r#"{CLIENT}
+        static MODE: std::sync::Mutex<u8> = std::sync::Mutex::new(0);
+        fn keeps(mode: u8, server: &str) {{
+            *MODE.lock().unwrap() = mode;
+            assert_eq!(swap(server, "dirty"), "clean");
+            assert_eq!(*MODE.lock().unwrap(), mode);
+            swap(server, "clean");
+        }}
+        #[test] fn one() {{ keeps(1, "{first}") }}
+        #[test] fn other() {{ keeps(2, "{second}") }}"#
+    ));
+    (scratch.run(&["test", "--explore"])).assert_exit(4, "other ... not explored");
+}
+
+fn free_address() -> SocketAddr {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    listener.local_addr().unwrap()
 }
 
 #[test]

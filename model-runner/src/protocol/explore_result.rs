@@ -35,6 +35,8 @@ pub(crate) struct ExploreResult {
     pub(crate) plain_ms: u64,
     /// `true` if a thread has panicked in an execution that did not fail.
     pub(crate) bears_panics: bool,
+    /// `true` if the search has kept other tests from a port or a server.
+    pub(crate) has_claims: bool,
 }
 
 /// The reason why a search ended.
@@ -94,6 +96,7 @@ impl Display for ExploreResult {
         writeln!(f, "n_plain_runs {}", self.n_plain_runs)?;
         writeln!(f, "plain_ms {}", self.plain_ms)?;
         writeln!(f, "bears_panics {}", self.bears_panics)?;
+        writeln!(f, "has_claims {}", self.has_claims)?;
         writeln!(f, "wants_more {}", self.wants_more)
     }
 }
@@ -131,6 +134,7 @@ impl ExploreResult {
             "n_plain_runs" => self.n_plain_runs = value.parse().ok()?,
             "plain_ms" => self.plain_ms = value.parse().ok()?,
             "bears_panics" => self.bears_panics = value.parse().ok()?,
+            "has_claims" => self.has_claims = value.parse().ok()?,
             "wants_more" => self.wants_more = value.parse().ok()?,
             _ => return None,
         }
@@ -159,6 +163,7 @@ mod tests {
                 n_plain_runs: 6,
                 plain_ms: 7,
                 bears_panics: true,
+                has_claims: true,
             };
             assert_eq!(result.to_string().parse(), Ok(result));
         }

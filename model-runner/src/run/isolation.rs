@@ -7,6 +7,7 @@
 use std::path::PathBuf;
 
 use super::confirm::{Recurrence, check_control, recurrence};
+use super::stress_loop::follow_search;
 use super::{Job, RunEvent, RunOptions, in_parallel, run_confirmed, scratch_file, start};
 use crate::process::interrupt::is_interrupted;
 use crate::protocol::note::Note;
@@ -116,16 +117,27 @@ fn search(
     model
         .environment
         .insert(CLAIMS_VARIABLE.to_owned(), file.display().to_string());
-    let job = Job {
+    let claiming = Job {
         model: &model,
+        loops: false,
         ..job.clone()
     };
-    start(at, &job, options, report)
+    let mut run = start(at, &claiming, options, report);
+    if job.loops && !loops_alone(&run) {
+        follow_search(job.model, &mut run, options);
+    }
+    run
 }
 
-/// Returns `true` if another test may have caused the result of a run beside it.
+/// Returns `true` if a search asks for a stress loop that could collide, since its claims have ended with it.
+fn loops_alone(run: &ModelRun) -> bool {
+    (run.exploration.result).is_some_and(|search| search.has_claims && search.n_plain_runs > 0)
+}
+
+/// Returns `true` if another test may have caused the result of a run beside it, or could disturb the rest.
 fn is_provisional(run: &ModelRun) -> bool {
-    run.kind == ModelKind::Overlaid && (has_gone_wrong(run) || run.exploration.collision.is_some())
+    run.kind == ModelKind::Overlaid
+        && (has_gone_wrong(run) || run.exploration.collision.is_some() || loops_alone(run))
 }
 
 fn has_gone_wrong(run: &ModelRun) -> bool {
@@ -141,6 +153,12 @@ fn has_gone_wrong(run: &ModelRun) -> bool {
 /// Makes a provisional result final, while no other test runs. Returns `false` if that takes a new
 /// search.
 fn settle(at: usize, job: &Job<'_>, run: &mut ModelRun, options: &RunOptions) -> bool {
+    if loops_alone(run) && !has_gone_wrong(run) {
+        if job.loops {
+            follow_search(job.model, run, options);
+        }
+        return true;
+    }
     if recurrence(at, job, run, options) == Recurrence::Recurs {
         check_control(at, job, run, options);
         return true;
@@ -161,7 +179,9 @@ fn settle(at: usize, job: &Job<'_>, run: &mut ModelRun, options: &RunOptions) ->
 fn note_turn(run: &mut ModelRun, provisional: &ModelRun) {
     run.exploration.cpu_ms += provisional.exploration.cpu_ms;
     if let Some(resource) = &provisional.exploration.collision {
-        let text = format!("it ran alone, because another test uses {resource} too");
+        let text = format!(
+            "it ran alone, because it uses {resource}, which another test has kept for itself"
+        );
         run.exploration.ran_in_turn = true;
         run.notes.push(Note::about("ran-alone", text));
     }

@@ -17,7 +17,7 @@ use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
 use crate::protocol::subject::tests_of_pair;
 use crate::results::meetings::{Footprint, Meeting, PAIRS_MAX, Pair, meetings};
-use crate::results::test_result::{TestOutcome, TestResult};
+use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
 /// The part of the work of a binary's single tests that its pairs get, and the least that they get.
 const SHARE_DIVISOR: u64 = 8;
@@ -35,6 +35,8 @@ const N_LIKELY: usize = 3;
 
 const ADVICE: &str = "`cargo test` runs tests as threads of one process; let both \
     take one lock first, or write `pairs = 0` in interlock.toml if your tests never run side by side";
+
+const LEFT_OVER: &str = "the pair failed, and since then one of its tests fails alone";
 
 /// The request for the pairs of a run.
 pub struct PairSearch<'a> {
@@ -83,7 +85,7 @@ struct BinarySearch<'a> {
 }
 
 impl PairSearch<'_> {
-    /// Explores the pairs. Only those that fail or are known get the event `Finished`.
+    /// Explores the pairs. Only those that have failed once or are known get the event `Finished`.
     ///
     /// # Errors
     /// A test binary cannot be read.
@@ -335,8 +337,7 @@ impl<'a> BinarySearch<'a> {
             .map(|(model, pair)| (model.id.clone(), self.limits_of(*pair)));
         let results = self.explore_quietly(&models, limits.collect(), on_event);
         for (pair, mut result) in pairs.iter().zip(results) {
-            let has_failed =
-                result.outcome == TestOutcome::Failed && self.pass_alone(*pair, on_event);
+            let has_failed = self.settle(*pair, &mut result, on_event);
             if has_failed {
                 let mut shared = self.footprints[pair[0]].shared_with(&self.footprints[pair[1]]);
                 shared.sort_by_cached_key(|resource| {
@@ -377,16 +378,25 @@ impl<'a> BinarySearch<'a> {
         }
     }
 
-    /// Returns `false` if a test fails by itself: over something that earlier executions have left, or under
-    /// a schedule that it has not had yet.
-    fn pass_alone(&self, pair: Pair, on_event: &mut dyn FnMut(ExploreEvent<'_>)) -> bool {
+    /// Returns `true` if a pair has failed, and withdraws a failure that cannot be confirmed. One of a test that was not
+    /// selected does not count, if that test has it alone too.
+    fn settle(
+        &self,
+        pair: Pair,
+        result: &mut TestResult,
+        on_event: &mut dyn FnMut(ExploreEvent<'_>),
+    ) -> bool {
+        if result.outcome != TestOutcome::Failed {
+            return result.outcome == TestOutcome::NotExplored(Unexplored::NotRepeatable);
+        }
         let again = dry_run(
             &pair.map(|at| self.tests[at]),
             &|_| None,
             self.request.options,
         );
         if again.values().any(|dry_run| !dry_run.passed) {
-            return false;
+            result.outcome = TestOutcome::NotExplored(Unexplored::Other(LEFT_OVER.to_owned()));
+            return true;
         }
         let unexplored = pair.into_iter().filter(|at| !self.is_explored[*at]);
         let tests = Vec::from_iter(unexplored.map(|at| self.tests[at].clone()));

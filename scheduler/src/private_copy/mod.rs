@@ -17,6 +17,7 @@
 //! - [`saving`] takes the place of all these for a build on the real files.
 
 mod changes;
+pub(crate) mod collisions;
 mod copies;
 mod lookup;
 mod mirror;

@@ -13,6 +13,7 @@ use std::os::unix::fs::{DirBuilderExt, FileTypeExt, MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 
 use super::changes::Scope;
+use super::collisions::claim_servers;
 use super::copies::CHANGED_BYTES_MAX;
 use super::redirect::STICKY;
 use super::servers::Servers;
@@ -63,17 +64,12 @@ impl PrivateCopy {
                 Ok(())
             };
         }
-        take_turn(|| {
+        claim_servers(|| {
             !Ports::is_reserved(peer.port())
                 && Servers::ALL.have_address((thread, &self.processes), peer)
         })?;
         self.server_use.peers.insert((thread, peer));
         self.check_hazard()
-    }
-
-    /// Refuses a child's server while another test has the turn, since that may start one on the same port.
-    pub(crate) fn check_childs_port(&self, port: u16) -> Result<(), Refusal> {
-        take_turn(|| !Ports::is_reserved(port))
     }
 
     /// Notes or refuses a process's call on one of the user's files or sockets.
@@ -91,7 +87,7 @@ impl PrivateCopy {
                 }
                 let is_server = Servers::ALL.have_path(process, path);
                 return if is_server {
-                    take_turn(|| true)?;
+                    claim_servers(|| true)?;
                     self.note_server()
                 } else {
                     Ok(())
@@ -293,15 +289,6 @@ impl PrivateCopy {
             Err(_) => (path.parent().and_then(|parent| parent.metadata().ok()))
                 .is_some_and(|parent| is_new(&parent) && parent.mode() & STICKY == 0),
         }
-    }
-}
-
-/// Keeps other tests from all servers until this search ends. Under `cargo test` a static lock may do that, but here each
-/// test has its own process.
-fn take_turn(is_needed: impl FnOnce() -> bool) -> Result<(), Refusal> {
-    match crate::sys::take_turn(is_needed) {
-        true => Ok(()),
-        false => Err(Refusal::Stop(Stop::Collision("a server".to_owned()))),
     }
 }
 

@@ -66,7 +66,7 @@ mod patch {
 }
 
 pub(crate) use arguments::Argument;
-pub(crate) use footprint::{release_claims, take_turn};
+pub(crate) use footprint::claims;
 pub(crate) use io_faults::{errors_of, frame_refers_to_error};
 pub(crate) use linux::c::{FileId, pollfd as PollRequest, pthread_t as ThreadHandle};
 pub(crate) use linux::fork_server::ForkServer;

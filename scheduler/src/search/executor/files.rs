@@ -57,7 +57,6 @@ impl Runs<'_> {
     pub(crate) fn settle_files(&mut self, has_passed: bool) -> Settled {
         let supervisor = self.server.supervisor;
         let stop = supervisor.end_execution(has_passed);
-        sys::release_claims();
         let settled = supervisor.with_copy(|copy| {
             // A test that has never passed may wait for a file that a server writes.
             let needs_others =

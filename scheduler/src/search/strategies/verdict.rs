@@ -237,6 +237,7 @@ impl Search<'_> {
             n_plain_runs: self.n_plain_runs(),
             plain_ms: self.plain_ms(),
             bears_panics: self.coverage.has_panicked,
+            has_claims: crate::sys::claims::has_any(),
         };
         let mut line =
             protocol::end_line(self.settings, runs.n_executions, runs.started, conclusion);

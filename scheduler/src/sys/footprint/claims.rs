@@ -1,88 +1,82 @@
-//! The claims of tests that run side by side, on ports and on abstract addresses of sockets. An execution
-//! that meets another test's claim ends before its call, so the other test is not disturbed.
+//! The claims of tests that run side by side, on fixed ports, abstract addresses of sockets, and servers.
 //!
-//! A name has two bytes in a file that all searches share: one is locked by the name's owner, and the other
-//! by those who connect to it. The locks belong to the search's open file description (fcntl(2)). So they
-//! last until the search has cleaned up after the execution, and end if it is killed.
+//! A claim is a lock on a byte of a file that all searches share. It belongs to the search's open file
+//! description (fcntl(2)), so it lasts until that search ends or is killed, and its owner is never disturbed.
 //!
-//! All are read locks, because a second lock of one description would replace its first. Each side
-//! locks its byte before it looks at the other's, so at least one of two rivals sees the other.
-//!
-//! Servers keep their state, so a test that has reached one must not be stopped at the next. All servers
-//! therefore share one *turn*: a write lock, which a search takes before it uses the first and keeps to its end.
+//! Servers keep their state, so a test that has reached one must not lose a later claim before its clean-up. It
+//! therefore claims everything at once: each other claim shares a byte which this one takes for itself.
 
 use std::ffi::{CStr, c_int, c_short};
-use std::sync::OnceLock;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::{c, copy_out_of_the_way, open};
 use crate::random::mix;
 use crate::sys::linux::kernel;
-use crate::sys::redirect;
 
-/// The byte of the turn, which follows those of all names.
-const TURN: i64 = 1 << 62;
+/// The byte that stands for everything.
+const EVERYTHING: i64 = 0;
 
 static FILE: OnceLock<usize> = OnceLock::new();
-static HAS_TURN: OnceLock<()> = OnceLock::new();
+/// Guards the changes of this search's locks, for one call. It is taken last.
+static CLAIMED: Mutex<Claimed> = Mutex::new(Claimed::Nothing);
 
-/// Opens the shared file. Without it, nothing is claimed.
+/// The extent of a search's claims.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Claimed {
+    Nothing,
+    Names,
+    Everything,
+}
+
+/// Opens the shared file. Without it, every claim is granted.
 pub(super) fn share_with(path: &CStr) {
     if let Ok(file) = open(path, c::O_RDWR).and_then(|file| copy_out_of_the_way(file.0 as c_int)) {
         FILE.get_or_init(|| file);
     }
 }
 
-/// Claims a name, or ends the execution.
-pub(super) fn take(name: &[u8]) {
-    let owner = offset(name);
-    lock(c::F_OFD_SETLK, c::F_RDLCK, owner, 1);
-    share(name);
-    end_if_locked(owner + 1, name);
-}
-
-/// Keeps other tests from owning a name, or ends the execution.
-pub(super) fn share(name: &[u8]) {
-    let owner = offset(name);
-    lock(c::F_OFD_SETLK, c::F_RDLCK, owner + 1, 1);
-    end_if_locked(owner, name);
-}
-
-/// Takes the turn if a call needs it. Returns `false` if another test has it.
-pub(crate) fn take_turn(is_needed: impl FnOnce() -> bool) -> bool {
-    if FILE.get().is_none() || HAS_TURN.get().is_some() || !is_needed() {
+/// Claims a name. Returns `false` if another test has it.
+pub(crate) fn take_name(name: &str) -> bool {
+    let mut claimed = claimed();
+    let Some(file) = FILE.get().filter(|_| *claimed != Claimed::Everything) else {
         return true;
+    };
+    *claimed = Claimed::Names;
+    let hash = name.bytes().fold(0, |hash, byte| mix(hash, byte.into()));
+    lock(*file, c::F_RDLCK, EVERYTHING) && lock(*file, c::F_WRLCK, 1 + (hash >> 2) as i64)
+}
+
+/// Claims everything, if a call needs that. Returns `false` if another test has any claim.
+pub(crate) fn take_everything(is_needed: impl FnOnce() -> bool) -> bool {
+    let mut claimed = claimed();
+    let Some(file) = (FILE.get()).filter(|_| *claimed != Claimed::Everything && is_needed()) else {
+        return true;
+    };
+    let is_granted = lock(*file, c::F_WRLCK, EVERYTHING);
+    if is_granted {
+        *claimed = Claimed::Everything;
     }
-    lock(c::F_OFD_SETLK, c::F_WRLCK, TURN, 1).is_some() && HAS_TURN.set(()).is_ok()
+    is_granted
 }
 
-/// Gives up the names of the last execution.
-pub(crate) fn release() {
-    lock(c::F_OFD_SETLK, c::F_UNLCK, 0, TURN);
+pub(crate) fn has_any() -> bool {
+    *claimed() != Claimed::Nothing
 }
 
-/// Returns the offset of the first of a name's two bytes.
-fn offset(name: &[u8]) -> i64 {
-    let hash = name.iter().fold(0, |hash, byte| mix(hash, (*byte).into()));
-    (hash >> 3) as i64 * 2
+fn claimed() -> MutexGuard<'static, Claimed> {
+    CLAIMED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn end_if_locked(offset: i64, name: &[u8]) {
-    if lock(c::F_OFD_GETLK, c::F_WRLCK, offset, 1) == Some(c::F_RDLCK) {
-        redirect::collide(name);
-    }
-}
-
-/// Makes a request about a range of the file, and returns the type of lock in the answer.
-fn lock(command: c_int, kind: c_int, start: i64, length: i64) -> Option<c_int> {
-    let mut request = c::flock {
+/// Returns `true` if a byte of the file could be locked without a wait.
+fn lock(file: usize, kind: c_int, offset: i64) -> bool {
+    let request = c::flock {
         l_type: kind as c_short,
         l_whence: 0,
-        l_start: start,
-        l_len: length,
+        l_start: offset,
+        l_len: 1,
         l_pid: 0,
     };
-    let arguments = [*FILE.get()?, command as usize, (&raw mut request) as usize];
+    let arguments = [file, c::F_OFD_SETLK as usize, (&raw const request) as usize];
     // SAFETY: the request is a local variable.
-    unsafe { kernel::call(c::SYS_fcntl, arguments) }.ok()?;
-    Some(request.l_type.into())
+    unsafe { kernel::call(c::SYS_fcntl, arguments) }.is_ok()
 }

@@ -8,7 +8,7 @@
 
 pub(super) mod c;
 pub(super) mod children;
-mod claims;
+pub(crate) mod claims;
 mod sockets;
 pub(super) mod traced;
 pub(super) mod used;
@@ -20,8 +20,6 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
-
-pub(crate) use claims::{release as release_claims, take_turn};
 
 use super::linux::kernel::{self, Arguments, Errno, Result};
 use super::redirect::{self, Fallback, Supervisor};

@@ -5,11 +5,11 @@
 //! have `SO_REUSEADDR` (socket(7), "Notes"). A port on which a socket listens is still refused.
 
 use std::ffi::c_int;
-use std::io::Write;
 
-use super::{c, claims};
+use super::c;
 use crate::sys::linux::kernel::Arguments;
 use crate::sys::linux::network::{Address, allow_reuse};
+use crate::sys::redirect;
 
 impl Address {
     /// Returns `true` for the name of a Unix socket that starts with a null byte, and has no file (unix(7)).
@@ -27,14 +27,14 @@ pub(super) unsafe fn before_bind(arguments: Arguments) {
     };
     match address.port() {
         Some(port @ 1..) => {
-            claim_port(port, claims::take);
+            redirect::claim_port(port);
             allow_reuse(arguments[0] as c_int);
         }
         None if address.is_abstract() => {
             let name = address
                 .bytes
                 .map(|byte| if byte == 0 { b'@' } else { byte });
-            claims::take(&name[2..address.length]);
+            redirect::claim_name(&name[2..address.length]);
         }
         _ => {}
     }
@@ -48,17 +48,10 @@ pub(super) unsafe fn before_connect(arguments: Arguments) {
         return;
     };
     if address.is_abstract() {
-        crate::sys::redirect::check_peer(arguments[0] as c_int, None);
+        redirect::check_peer(arguments[0] as c_int, None);
     } else if let Some(peer) = address.parse() {
-        crate::sys::redirect::check_peer(arguments[0] as c_int, Some(peer));
-        claim_port(peer.port(), claims::share);
+        redirect::check_peer(arguments[0] as c_int, Some(peer));
         // The port that this socket is given may be the fixed port of a later test.
         allow_reuse(arguments[0] as c_int);
     }
-}
-
-fn claim_port(port: u16, claim: fn(&[u8])) {
-    let mut name = [b' '; 10];
-    write!(&mut name[..], "port {port}").expect("a port has at most five digits");
-    claim(name.trim_ascii_end());
 }

@@ -135,16 +135,21 @@ pub(in crate::sys) fn check_peer(socket: i32, peer: Option<std::net::SocketAddr>
     }
 }
 
-/// Ends the execution, because another test uses a port or an address.
-pub(in crate::sys) fn collide(resource: &[u8]) -> ! {
+/// Ends the execution if another test uses this port.
+pub(in crate::sys) fn claim_port(port: u16) {
+    if active_mailbox().is_some_and(|mailbox| mailbox.take().ask(Question::Port(port)).is_err()) {
+        crate::sys::exit(1);
+    }
+}
+
+/// Ends the execution if another test uses this abstract address.
+pub(in crate::sys) fn claim_name(name: &[u8]) {
     if let Some(mailbox) = active_mailbox() {
         let mut slot = mailbox.take();
-        let _ = slot
-            .texts
-            .push(resource)
-            .and_then(|()| slot.ask(Question::Collision));
+        if slot.texts.push(name).is_ok() && slot.ask(Question::AbstractName).is_err() {
+            crate::sys::exit(1);
+        }
     }
-    crate::sys::exit(1)
 }
 
 #[inline(never)]

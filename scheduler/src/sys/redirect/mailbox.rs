@@ -106,8 +106,10 @@ pub(super) enum Question {
     UntraceableLibrary,
     /// Asks whether this socket may be connected to the address.
     Peer(i32, std::net::SocketAddr),
-    /// Ends the execution, because another test uses the port or address in the text.
-    Collision,
+    /// Asks whether a socket may be bound to this port.
+    Port(u16),
+    /// The same for the abstract address in the text.
+    AbstractName,
 }
 
 /// C strings, one after the other.

@@ -29,8 +29,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 pub(super) use calls::{Operand, Text, path_operands};
 pub(super) use in_process::{
-    around, check_peer, collide, real_call, with_name, with_path, with_real_name, within_temporary,
-    working_directory,
+    around, check_peer, claim_name, claim_port, real_call, with_name, with_path, with_real_name,
+    within_temporary, working_directory,
 };
 pub(super) use libraries::{before_loading, trace_for_libraries};
 use mailbox::Mailbox;

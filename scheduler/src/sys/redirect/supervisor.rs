@@ -13,6 +13,7 @@ use std::thread::{self, JoinHandle};
 use super::mailbox::{Mailbox, Message, Question};
 use super::tracee::Tracee;
 use super::{MAILBOX, tracer};
+use crate::private_copy::collisions::{claim_name, claim_port};
 use crate::private_copy::{Access, Intent, PrivateCopy, Refusal, Stop};
 use crate::private_folder::{PrivateFolder, store_beside};
 use crate::sys::files;
@@ -299,9 +300,8 @@ impl Supervisor {
             Question::Peer(socket, peer) => copy
                 .check_peer((message.process, socket), peer)
                 .map(|()| Vec::new()),
-            Question::Collision => Err(Refusal::Stop(Stop::Collision(
-                texts[0].display().to_string(),
-            ))),
+            Question::Port(port) => claim_port(port).map(|()| Vec::new()),
+            Question::AbstractName => claim_name(texts[0].display().to_string()).map(|()| Vec::new()),
         };
 
         message.texts.clear();

@@ -15,6 +15,7 @@ use super::mailbox::PATH_BYTES;
 use super::script::FirstLine;
 use super::supervisor::Supervisor;
 use super::tracee::Tracee;
+use crate::private_copy::collisions::claim_port;
 use crate::private_copy::{Access, Intent, Refusal, Stop};
 use crate::sys::arch::Registers;
 use crate::sys::footprint::c;
@@ -248,8 +249,7 @@ impl Tracer {
                 .filter(|it| it.port() != 0)
             {
                 if operand.intent == Intent::Bind {
-                    self.supervisor
-                        .with_copy(|copy| copy.check_childs_port(address.port()))?;
+                    self.supervisor.with_copy(|_| claim_port(address.port()))?;
                     return Ok(Verdict::Made(
                         before.number(),
                         before.arguments(),
