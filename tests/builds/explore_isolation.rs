@@ -334,6 +334,26 @@ fn a_pair_that_fails_and_leaves_something_at_a_server_is_not_ok() {
     (scratch.run(&["test", "--explore"])).assert_exit(4, "other ... not explored");
 }
 
+#[test]
+fn a_test_that_expects_a_closed_port_never_meets_its_owner() {
+    let free = free_address();
+    let scratch = Scratch::with_warm_target("explore-closed-port");
+    let _lasting = ["refused", "began"].map(|name| lasting_file(&scratch.0.join(name)));
+    scratch.package(&format!(
+        r#"{CLIENT}
+        #[test] fn the_client() {{
+            TcpStream::connect("{free}").unwrap_err();
+            shell("echo >> refused; until [ -s began ]; do sleep 0.01; done; sleep 1");
+        }}
+        #[test] fn the_owner() {{
+            shell("until [ -s refused ]; do sleep 0.01; done; echo >> began");
+            TcpListener::bind("{free}").unwrap();
+        }}"#
+    ));
+    let results = explore(&scratch, "the_", 2);
+    check(&results, "the_owner", "ok", "uses port");
+}
+
 fn free_address() -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     listener.local_addr().unwrap()

@@ -1,6 +1,7 @@
 //! Tests of `test --explore --since`, and of two versions of one workspace.
 
 use super::harness::{Run, Scratch, interlock_with};
+use super::lasting_file::lasting_file;
 use crate::support::recipe::{bash, step};
 
 const SHOP: &str = r#"use std::sync::Mutex;
@@ -159,4 +160,40 @@ fn two_checkouts_can_share_a_target_directory() {
         )
         .assert_exit(code, "test sells ... ");
     }
+}
+
+#[test]
+fn a_failure_of_the_run_that_selects_a_test_is_not_forgotten() {
+    let shop = shop("explore-since-first-run");
+    let _lasting = lasting_file(&shop.0.join("visits"));
+    let test = r#"#[test] fn visited() {
+        let script = "[ -s visits ] || { echo >> visits; false; }";
+        assert!(std::process::Command::new("sh").args(["-c", script]).status().unwrap().success());
+    }"#;
+    since_head(&shop, &format!("{SHOP}{test}")).assert_exit(4, "test visited ... not explored");
+}
+
+#[test]
+fn a_pairs_failure_counts_unless_the_unselected_partner_has_it_alone() {
+    let source = "
+use std::sync::atomic::{AtomicU8, Ordering::SeqCst};
+static LEVEL: AtomicU8 = AtomicU8::new(0);
+#[test] fn changed() {
+    LEVEL.store(1, SeqCst);
+}
+#[test] fn old() {
+    LEVEL.store(2, SeqCst);
+    let count = AtomicU8::new(0);
+    let add = || count.store(count.load(SeqCst) + 1, SeqCst);
+    std::thread::scope(|scope| { scope.spawn(add); add() });
+    assert_eq!(count.into_inner(), 2);
+}
+";
+    let shop = shop("explore-since-partner");
+    shop.write("src/lib.rs", source).write("tests/shop.rs", "");
+    shop.commit();
+    let edited = |text| source.replace("store(1, SeqCst);", text);
+    since_head(&shop, &edited("store(3, SeqCst);")).assert_exit(0, "1 pair tried");
+    let racy = edited("store(1, SeqCst); assert_eq!(LEVEL.load(SeqCst), 1);");
+    since_head(&shop, &racy).assert_exit(1, "pair changed + old ... FAILED");
 }

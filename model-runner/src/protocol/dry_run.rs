@@ -7,6 +7,8 @@ use serde::Deserialize;
 #[serde(default)]
 pub(crate) struct DryRun {
     pub(crate) passed: bool,
+    /// `true` if the execution has failed, and was not merely cut.
+    pub(crate) failed: bool,
     /// The cost of the execution, at about a microsecond for each unit.
     pub(crate) work: u64,
     /// `true` if the test started a thread or task, or joined futures.

@@ -114,6 +114,14 @@ pub struct RelatedLint {
 }
 
 impl Failure {
+    /// Returns `true` if two failures have the same signature at the end of their tokens, or lack one and have the same message.
+    pub(crate) fn is_like(&self, other: &Failure) -> bool {
+        match [self, other].map(|it| it.token.rsplit_once('~')) {
+            [Some((_, own)), Some((_, others))] => own == others,
+            _ => self.message == other.message,
+        }
+    }
+
     /// Returns `true` if a symptom that a twin or control expects is the name of the failure's kind.
     /// Such a symptom holds however the message is worded.
     #[must_use]

@@ -104,7 +104,14 @@ impl Reach {
             test.functions.clear();
             self.tests.entry(id).or_insert(test);
         }
-        self.dry_runs.extend(other.dry_runs);
+        for (id, mut dry_run) in other.dry_runs {
+            dry_run.failed |= self.has_seen_failure(&id);
+            self.dry_runs.insert(id, dry_run);
+        }
+    }
+
+    pub(super) fn has_seen_failure(&self, test: &ModelId) -> bool {
+        self.dry_runs.get(test).is_some_and(|it| it.failed)
     }
 }
 

@@ -13,6 +13,7 @@ use crate::build::instrument::image::statics_at;
 use crate::discover::{FoundModel, ModelId};
 use crate::process::interrupt::is_interrupted;
 use crate::protocol::dry_run::{DryRun, Resource};
+use crate::protocol::failure::Failure;
 use crate::protocol::note::Note;
 use crate::protocol::shard::Shard;
 use crate::protocol::subject::tests_of_pair;
@@ -337,6 +338,7 @@ impl<'a> BinarySearch<'a> {
             .map(|(model, pair)| (model.id.clone(), self.limits_of(*pair)));
         let results = self.explore_quietly(&models, limits.collect(), on_event);
         for (pair, mut result) in pairs.iter().zip(results) {
+            let has_verdict = result.has_passed() || result.outcome == TestOutcome::Failed;
             let has_failed = self.settle(*pair, &mut result, on_event);
             if has_failed {
                 let mut shared = self.footprints[pair[0]].shared_with(&self.footprints[pair[1]]);
@@ -352,7 +354,7 @@ impl<'a> BinarySearch<'a> {
                     .collect();
                 result.run.notes.insert(0, Note::about("pair", ADVICE));
             }
-            if has_failed || result.has_passed() {
+            if has_failed || has_verdict {
                 self.decided.insert(*pair);
             }
             if has_failed || (result.has_passed() && self.request.known.contains(&result.run.name))
@@ -401,7 +403,9 @@ impl<'a> BinarySearch<'a> {
         let unexplored = pair.into_iter().filter(|at| !self.is_explored[*at]);
         let tests = Vec::from_iter(unexplored.map(|at| self.tests[at].clone()));
         let results = self.explore_quietly(&tests, self.request.search.limits.clone(), on_event);
-        results.iter().all(TestResult::has_passed)
+        let own = result.run.failure.as_ref();
+        let is_the_same = |alone: &Failure| own.is_some_and(|own| own.is_like(alone));
+        !(results.iter()).any(|alone| alone.run.failure.as_ref().is_some_and(is_the_same))
     }
 
     /// Explores without faults, and reports only the progress.

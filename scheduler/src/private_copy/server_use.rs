@@ -13,7 +13,7 @@ use std::os::unix::fs::{DirBuilderExt, FileTypeExt, MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 
 use super::changes::Scope;
-use super::collisions::claim_servers;
+use super::collisions::{claim_port, claim_servers};
 use super::copies::CHANGED_BYTES_MAX;
 use super::redirect::STICKY;
 use super::servers::Servers;
@@ -49,8 +49,13 @@ impl PrivateCopy {
         (thread, socket): (i32, i32),
         peer: SocketAddr,
     ) -> Result<(), Refusal> {
+        // Nobody may listen yet, and the test may rely on that.
+        let claim_peer = || match peer.ip().is_loopback() {
+            true => claim_port(peer.port()),
+            false => Ok(()),
+        };
         if !crate::sys::files::is_tcp_socket(thread, socket) {
-            return Ok(());
+            return claim_peer();
         }
         let is_closed = |servers: &Servers| servers.have_address((thread, &self.processes), peer);
         if self.closed_servers.as_ref().is_some_and(is_closed) {
@@ -68,6 +73,7 @@ impl PrivateCopy {
             !Ports::is_reserved(peer.port())
                 && Servers::ALL.have_address((thread, &self.processes), peer)
         })?;
+        claim_peer()?;
         self.server_use.peers.insert((thread, peer));
         self.check_hazard()
     }

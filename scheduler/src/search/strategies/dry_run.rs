@@ -76,6 +76,7 @@ impl Search<'_> {
             .filter(|_| first.outcome.test_thread > 0);
         let line = json!({
             "line": "survey", "passed": first.ending == Ending::Passed, "work": first.outcome.total_work(),
+            "failed": first.ending != Ending::Passed && self.oracle.runs.has_failed,
             "concurrent": first.outcome.seen.has_any(&[Seen::CONCURRENCY, Seen::SCENARIOS]),
             "has_scenarios": first.scenario_run.is_some(),
             "has_processes": first.outcome.seen.has(Seen::PROCESS),
