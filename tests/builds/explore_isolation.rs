@@ -354,6 +354,38 @@ fn a_test_that_expects_a_closed_port_never_meets_its_owner() {
     check(&results, "the_owner", "ok", "uses port");
 }
 
+#[test]
+fn a_retry_that_passes_does_not_excuse_what_a_fresh_server_has_shown() {
+    let (polled, serial) = (register("fresh"), register("fresh"));
+    let scratch = Scratch::with_warm_target("explore-fresh-server");
+    scratch.package(&format!(
+        r#"{CLIENT}
+        #[test] fn polls() {{
+            let is_stuck = std::sync::Mutex::new(swap("{polled}", "used") == "fresh");
+            while *is_stuck.lock().unwrap() {{ std::thread::sleep(std::time::Duration::from_millis(10)) }}
+        }}
+        #[test] fn serial() {{
+            let before = swap("{serial}", "used");
+            if before == "fresh" {{ swap("{serial}", "half"); }}
+            assert_eq!(before, "used");
+        }}
+        #[test] fn serial_too() {{}}"#
+    ));
+    check(
+        &explore(&scratch, "polls", 2),
+        "polls",
+        "not-repeatable",
+        "",
+    );
+    let results = explore(&scratch, "serial", 1);
+    check(
+        &results,
+        "serial",
+        "other",
+        "failed twice without the scheduler",
+    );
+}
+
 fn free_address() -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     listener.local_addr().unwrap()

@@ -13,6 +13,7 @@ use crate::protocol::dry_run::DryRun;
 use crate::protocol::explore_request::{CHANGED_FUNCTIONS_MAX, ExploreRequest};
 use crate::protocol::shard::Shard;
 use crate::results::model_run::ModelRun;
+use crate::results::test_result::{TestOutcome, TestResult, Unexplored};
 
 /// The tests that execute changed code.
 #[derive(Clone, Debug, Default)]
@@ -20,6 +21,8 @@ pub struct Reach {
     /// The tests that do, or that may.
     pub tests: BTreeMap<ModelId, ReachingTest>,
     pub(super) dry_runs: BTreeMap<ModelId, DryRun>,
+    /// The tests whose dry run has failed or got stuck.
+    pub(super) failed: BTreeSet<ModelId>,
     /// The indices of the changed functions that a test's binary has, but that no test was seen to execute.
     pub unexecuted: BTreeSet<usize>,
 }
@@ -66,8 +69,12 @@ impl Reach {
         });
 
         let file_of = |test: &FoundModel| addresses_file(test.executable()).display().to_string();
+        let runs = perform(&tests, &|test| Some(file_of(test)), options);
         let mut reach = Reach {
-            dry_runs: dry_run(&tests, &|test| Some(file_of(test)), options),
+            failed: (runs.iter().filter(|run| has_failed(run, options)))
+                .map(|run| run.id.clone())
+                .collect(),
+            dry_runs: by_test(runs),
             unexecuted: (compiled.values().flatten())
                 .flat_map(|function| function.sources.iter().copied())
                 .collect(),
@@ -104,14 +111,17 @@ impl Reach {
             test.functions.clear();
             self.tests.entry(id).or_insert(test);
         }
-        for (id, mut dry_run) in other.dry_runs {
-            dry_run.failed |= self.has_seen_failure(&id);
-            self.dry_runs.insert(id, dry_run);
-        }
+        self.dry_runs.extend(other.dry_runs);
+        self.failed.extend(other.failed);
     }
+}
 
-    pub(super) fn has_seen_failure(&self, test: &ModelId) -> bool {
-        self.dry_runs.get(test).is_some_and(|it| it.failed)
+fn has_failed(run: &ModelRun, options: &RunOptions) -> bool {
+    let outcome = TestResult::of(run.clone(), options.budget).outcome;
+    match (&run.exploration.dry_run, outcome) {
+        (_, TestOutcome::NotExplored(Unexplored::NotRepeatable | Unexplored::Stalled)) => true,
+        (None, TestOutcome::NotExplored(Unexplored::Other(_))) => true,
+        (dry_run, _) => dry_run.as_ref().is_some_and(|it| it.failed),
     }
 }
 
@@ -135,6 +145,14 @@ pub(super) fn dry_run(
     changes: &dyn Fn(&FoundModel) -> Option<String>,
     options: &RunOptions,
 ) -> BTreeMap<ModelId, DryRun> {
+    by_test(perform(tests, changes, options))
+}
+
+fn perform(
+    tests: &[&FoundModel],
+    changes: &dyn Fn(&FoundModel) -> Option<String>,
+    options: &RunOptions,
+) -> Vec<ModelRun> {
     let jobs = tests.iter().map(|test| Job {
         search: ExploreRequest {
             is_dry_run: true,
@@ -144,7 +162,10 @@ pub(super) fn dry_run(
         },
         ..job(test, &ModelRun::default(), None, Shard::WHOLE)
     });
-    let runs = isolation::perform(jobs.collect(), options, &mut |_| ());
+    isolation::perform(jobs.collect(), options, &mut |_| ())
+}
+
+fn by_test(runs: Vec<ModelRun>) -> BTreeMap<ModelId, DryRun> {
     runs.into_iter()
         .filter_map(|run| Some((run.id, run.exploration.dry_run?)))
         .collect()

@@ -142,9 +142,9 @@ pub fn explore(
                 let reason = "the scheduler did not look for faults".to_owned();
                 result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason));
             }
-            if result.has_passed() && search.reach.has_seen_failure(&id) {
+            if result.has_passed() && search.reach.failed.contains(&id) {
                 result.outcome = TestOutcome::NotExplored(Unexplored::NotRepeatable);
-                let text = "it failed in the run that selected it, which may have changed something outside, as at a server";
+                let text = "it failed or got stuck in the run that selected it, which may have changed something outside, as at a server";
                 result.run.notes.push(Note::about("first-run", text));
             }
             result.run.notes.extend(advice(&result));

@@ -20,6 +20,8 @@ pub struct SerialRuns {
     failed_in_order: BTreeSet<ModelId>,
     /// Those that fail by themselves, in the user's own build too.
     failed_in_ordinary_build: BTreeSet<ModelId>,
+    /// Those that have failed by themselves, and then passed.
+    unsteady: BTreeSet<ModelId>,
     /// The others. They may only be too slow in an unoptimised build, or on the real clock.
     failed_alone: BTreeSet<ModelId>,
 }
@@ -69,6 +71,8 @@ impl SerialRuns {
                 self.failed_in_order.insert(test.id.clone());
             } else if plain.fails_in_ordinary_build(test) {
                 self.failed_in_ordinary_build.insert(test.id.clone());
+            } else if plain.passes_alone(test) {
+                self.unsteady.insert(test.id.clone());
             } else {
                 self.failed_alone.insert(test.id.clone());
             }
@@ -86,6 +90,9 @@ impl SerialRuns {
             }
             id if self.failed_in_ordinary_build.contains(id) => {
                 "it passes under the scheduler, but fails in the build of `cargo test`"
+            }
+            id if self.unsteady.contains(id) => {
+                "it failed twice without the scheduler, and then passed"
             }
             _ => return,
         };

@@ -78,6 +78,9 @@ impl Search<'_> {
             steady.plan.steps_max = LIVELOCK_FACTOR * run.outcome.n_steps;
         }
         let steady = self.oracle.run(&steady).ok_or(Halt::OutOfTime)?;
+        if steady.ending == Ending::Passed && self.has_vanished(&run)? {
+            return Ok(run);
+        }
         self.needs_steady_clock |= steady.ending == Ending::Passed;
         let is_out_of_work = (1..=steady.outcome.work()).contains(&limits.work_max)
             || (1..=steady.outcome.counted_steps()).contains(&limits.counted_steps_max);
@@ -91,6 +94,23 @@ impl Search<'_> {
             Ending::Steps if is_out_of_work => steady,
             _ => run,
         })
+    }
+
+    /// Returns `true` if the schedule of a run that went wrong now passes. A pass under other conditions then
+    /// excuses nothing, since the run itself may have changed the state of a server.
+    pub(super) fn has_vanished(&mut self, run: &Run) -> Result<bool, Halt> {
+        if !run.outcome.seen.has(Seen::PROCESS) {
+            return Ok(false);
+        }
+        let mut schedule = run.schedule.clone();
+        // A run that was only cut must now be far shorter, or the pace of another process could decide.
+        if run.ending == Ending::Steps {
+            schedule.plan.steps_max = run.outcome.n_steps.div_ceil(2);
+        }
+        let spent = (self.oracle.runs.work, self.oracle.runs.counted_steps);
+        let again = self.oracle.run(&schedule).ok_or(Halt::OutOfTime)?;
+        (self.oracle.runs.work, self.oracle.runs.counted_steps) = spent;
+        Ok(again.ending == Ending::Passed)
     }
 
     pub(super) fn spent(&self) -> Spent {

@@ -30,7 +30,7 @@ impl Search<'_> {
             work_max: self.work_max,
             ..plan
         })?;
-        if patient.ending == Ending::Passed {
+        if patient.ending == Ending::Passed && !self.has_vanished(&failed)? {
             return Ok(patient);
         }
         if patient.ending != Ending::Steps {

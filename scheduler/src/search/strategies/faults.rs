@@ -112,7 +112,7 @@ impl Search<'_> {
             let run = self.run_counted(schedule.clone())?;
             // A test that is still working may only have grown beyond the token's limit.
             let may_have_grown = run.ending == Ending::Steps && !run.outcome.was_waiting;
-            if run.harm().is_some() && !may_have_grown && self.fails_today(schedule)? {
+            if run.harm().is_some() && !may_have_grown && self.fails_today(schedule, &run)? {
                 self.is_regression = true;
                 return Err(Halt::Failed(Box::new(run)));
             }

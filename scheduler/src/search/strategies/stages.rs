@@ -133,7 +133,7 @@ impl Search<'_> {
             let run = self.retry_with_steady_clock(run, &schedule.plan)?;
             if self.is_regression(&run)
                 && !self.is_due_to_fork(&run)?
-                && self.fails_today(schedule)?
+                && self.fails_today(schedule, &run)?
                 && let Some(real) = self.real_failure(run.clone())?
             {
                 self.is_regression = real.schedule.token() == run.schedule.token();
@@ -152,12 +152,16 @@ impl Search<'_> {
     }
 
     /// Returns `false` if a schedule fails only at its own date, which may precede a new certificate.
-    pub(super) fn fails_today(&mut self, mut schedule: Schedule) -> Result<bool, Halt> {
+    pub(super) fn fails_today(
+        &mut self,
+        mut schedule: Schedule,
+        failed: &Run,
+    ) -> Result<bool, Halt> {
         if std::mem::take(&mut schedule.plan.day) == 0 {
             return Ok(true);
         }
         let run = self.oracle.run(&schedule).ok_or(Halt::OutOfTime)?;
-        Ok(!run.is_acceptable())
+        Ok(!run.is_acceptable() || self.has_vanished(failed)?)
     }
 
     /// Returns `true` if an old schedule's execution is a failure under today's settings.
@@ -207,7 +211,11 @@ impl Search<'_> {
             plan.is_unlimited = true;
             plan.set_up_seed = run.schedule.plan.set_up_seed;
             self.oracle.runs.counted_steps = 0;
-            run = self.run_default(plan)?;
+            let cut = std::mem::replace(&mut run, self.run_default(plan)?);
+            if run.ending == Ending::Passed && self.has_vanished(&cut)? {
+                self.oracle.runs.has_failed = true;
+                return Err(Halt::Failed(Box::new(cut)));
+            }
         }
         if run.outcome.forked_work > 0 {
             self.set_up = Some(SharedSetUp {
