@@ -136,18 +136,7 @@ pub fn explore(
         }),
         RunEvent::Finished(run) => {
             let id = run.id.clone();
-            let time_limit = search.limits_of(&id).time_limit.unwrap_or(options.budget);
-            let mut result = TestResult::of(std::mem::take(run), time_limit);
-            if !search.faults.is_empty() && result.has_passed() && result.faults.is_none() {
-                let reason = "the scheduler did not look for faults".to_owned();
-                result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason));
-            }
-            if result.has_passed() && search.reach.failed.contains(&id) {
-                result.outcome = TestOutcome::NotExplored(Unexplored::NotRepeatable);
-                let text = "it failed or got stuck in the run that selected it, which may have changed something outside, as at a server";
-                result.run.notes.push(Note::about("first-run", text));
-            }
-            result.run.notes.extend(advice(&result));
+            let mut result = search.result_of(std::mem::take(run), options);
             if search.needs_plain_runs(&result) {
                 let name = result.run.name.clone();
                 on_event(ExploreEvent::Paused { name });
@@ -207,6 +196,23 @@ impl TestLimits {
 impl ExploreOptions {
     pub(super) fn limits_of(&self, test: &ModelId) -> TestLimits {
         self.limits.get(test).copied().unwrap_or_default()
+    }
+
+    /// Judges the run of a search, before any plain run.
+    fn result_of(&self, run: ModelRun, options: &RunOptions) -> TestResult {
+        let time_limit = self.limits_of(&run.id).time_limit.unwrap_or(options.budget);
+        let mut result = TestResult::of(run, time_limit);
+        if !self.faults.is_empty() && result.has_passed() && result.faults.is_none() {
+            let reason = "the scheduler did not look for faults".to_owned();
+            result.outcome = TestOutcome::NotExplored(Unexplored::Other(reason));
+        }
+        if result.has_passed() && self.reach.failed.contains(&result.run.id) {
+            result.outcome = TestOutcome::NotExplored(Unexplored::NotRepeatable);
+            let text = "it failed or got stuck in the run that selected it, which may have changed something outside, as at a server";
+            result.run.notes.push(Note::about("first-run", text));
+        }
+        result.run.notes.extend(advice(&result));
+        result
     }
 
     fn needs_plain_runs(&self, result: &TestResult) -> bool {
