@@ -26,6 +26,8 @@ pub(crate) enum ResourceKind {
     File,
     /// A file by its path in the executions' private `TMPDIR`.
     TemporaryFile,
+    /// A program that the test has not started, by its address.
+    Server,
 }
 
 /// The effect of one use of a resource.

@@ -335,6 +335,26 @@ fn a_pair_that_fails_and_leaves_something_at_a_server_is_not_ok() {
 }
 
 #[test]
+fn two_tests_that_race_only_at_a_server_fail_as_a_pair() {
+    let server = register("");
+    let scratch = Scratch::with_warm_target("explore-race-at-a-server");
+    scratch.package(&format!(
+        r#"{CLIENT}
+        fn keeps(text: &str) {{
+            swap("{server}", text);
+            assert_eq!(swap("{server}", ""), text);
+        }}
+        #[test] fn careless_one() {{ keeps("one") }}
+        #[test] fn careless_other() {{ keeps("other") }}
+        #[test] fn locked_one() {{ let _turn = TURN.lock(); keeps("one") }}
+        #[test] fn locked_other() {{ let _turn = TURN.lock(); keeps("other") }}"#
+    ));
+    let shared = format!("they share the server at localhost:{}", server.port());
+    (scratch.run(&["test", "--explore", "careless"])).assert_exit(1, &shared);
+    (scratch.run(&["test", "--explore", "locked"])).assert_exit(0, "1 pair tried");
+}
+
+#[test]
 fn a_test_that_expects_a_closed_port_never_meets_its_owner() {
     let free = free_address();
     let scratch = Scratch::with_warm_target("explore-closed-port");

@@ -51,4 +51,6 @@ pub(crate) enum Resource {
     /// The current directory.
     Directory,
     File(String),
+    /// A program that no test has started, by its address.
+    Server(String),
 }

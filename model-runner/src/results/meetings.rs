@@ -84,6 +84,15 @@ impl Footprint {
         if own.is_empty() { foreign } else { own }
     }
 
+    /// Returns `true` if the test seems to use a resource only in its turn. It may have locked only its set-up, before
+    /// it went to a server.
+    fn has_turn_at(&self, resource: &Resource) -> bool {
+        (self.turn.as_ref()).is_some_and(|turn| {
+            !matches!(resource, Resource::Server(_))
+                || *turn == Resource::Static(SERIAL_CRATE.to_owned())
+        })
+    }
+
     /// Returns `true` if the test changes a resource other than a dependency's.
     pub(crate) fn may_disturb(&self) -> bool {
         self.uses
@@ -124,6 +133,7 @@ impl Resource {
                 format!("the static `{}`", path.rsplit("::").next().unwrap_or(path))
             }
             Resource::Variable(name) => format!("the environment variable `{name}`"),
+            Resource::Server(address) => format!("the server at {address}"),
             Resource::Directory => "the current directory".to_owned(),
             Resource::File(path) => {
                 let noun = if path.ends_with('/') {
@@ -175,7 +185,7 @@ pub(crate) fn meetings(tests: &[Footprint], is_wanted: impl Fn(Pair) -> bool) ->
             if !first.meets(second) || !is_wanted([a, b]) {
                 continue;
             }
-            let take_turns = tests[a].turn.is_some() && tests[a].turn == tests[b].turn;
+            let take_turns = tests[a].has_turn_at(resource) && tests[a].turn == tests[b].turn;
             let list = if is_own && !take_turns {
                 &mut pairs
             } else {

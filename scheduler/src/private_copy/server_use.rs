@@ -69,10 +69,16 @@ impl PrivateCopy {
                 Ok(())
             };
         }
-        claim_servers(|| {
+        let is_server = |copy: &PrivateCopy| {
             !Ports::is_reserved(peer.port())
-                && Servers::ALL.have_address((thread, &self.processes), peer)
-        })?;
+                && Servers::ALL.have_address((thread, &copy.processes), peer)
+        };
+        claim_servers(|| is_server(self))?;
+        let address = match peer.ip().is_loopback() {
+            true => format!("localhost:{}", peer.port()),
+            false => peer.to_string(),
+        };
+        self.note_server_use(address, is_server);
         claim_peer()?;
         self.server_use.peers.insert((thread, peer));
         self.check_hazard()
@@ -94,6 +100,7 @@ impl PrivateCopy {
                 let is_server = Servers::ALL.have_path(process, path);
                 return if is_server {
                     claim_servers(|| true)?;
+                    self.note_server_use(shown.to_string(), |_| true);
                     self.note_server()
                 } else {
                     Ok(())

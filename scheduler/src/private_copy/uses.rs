@@ -1,5 +1,5 @@
 //! The [uses](crate::uses) of files that the hooks of a test's own calls do not list: those of its programs, and
-//! those of directories. The copies hide them from other tests, so only a pair can show their effect.
+//! those of directories and servers. Copies and claims hide them from other tests, so only a pair can show their effect.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -10,10 +10,15 @@ use super::lookup::Found;
 use super::{Intent, PrivateCopy, Scope};
 use crate::uses::{Effect, ResourceKind};
 
-/// The used paths. One that ends in a slash stands for the entries of a directory.
-pub(super) type FileUses = BTreeSet<(OsString, Effect)>;
+/// The uses so far.
+#[derive(Default)]
+pub(super) struct FileUses {
+    /// A path that ends in a slash stands for the entries of a directory.
+    paths: BTreeSet<(OsString, Effect)>,
+    servers: BTreeSet<String>,
+}
 
-/// One use of a file. A path in `TMPDIR` is relative to that.
+/// One use of a file or server. A path in `TMPDIR` is relative to that.
 pub(crate) struct FileUse {
     pub(crate) kind: ResourceKind,
     pub(crate) path: Vec<u8>,
@@ -22,12 +27,19 @@ pub(crate) struct FileUse {
 
 impl PrivateCopy {
     pub(crate) fn begin_noting_uses(&mut self) {
-        self.uses = Some(FileUses::new());
+        self.uses = Some(FileUses::default());
     }
 
     /// Returns the uses, those that are most likely to matter first. Every program reads dozens of the system's files.
     pub(crate) fn end_noting_uses(&mut self) -> Vec<FileUse> {
-        let mut uses = Vec::from_iter(self.uses.take().unwrap_or_default());
+        let FileUses { paths, servers } = self.uses.take().unwrap_or_default();
+        // Nothing tells a query from an update.
+        let servers = servers.into_iter().map(|address| FileUse {
+            kind: ResourceKind::Server,
+            path: address.into_bytes(),
+            effect: Effect::Writes,
+        });
+        let mut uses = Vec::from_iter(paths);
         uses.sort_by_cached_key(|(path, effect)| {
             let path = Path::new(path);
             let is_near = path.starts_with(self.temporary()) || self.originals.is_in_project(path);
@@ -35,14 +47,27 @@ impl PrivateCopy {
         });
 
         let temporary = self.temporary().join("").into_os_string();
-        Vec::from_iter(uses.into_iter().map(|(path, effect)| {
+        let files = uses.into_iter().map(|(path, effect)| {
             let path = path.as_encoded_bytes();
             let (kind, path) = match path.strip_prefix(temporary.as_encoded_bytes()) {
                 Some(rest) => (ResourceKind::TemporaryFile, rest.to_vec()),
                 None => (ResourceKind::File, path.to_vec()),
             };
             FileUse { kind, path, effect }
-        }))
+        });
+        servers.chain(files).collect()
+    }
+
+    /// Notes a connection to an address, if that is a server's. That is slow to tell, so it is asked last.
+    pub(super) fn note_server_use(
+        &mut self,
+        address: String,
+        is_server: impl FnOnce(&Self) -> bool,
+    ) {
+        let is_new = (self.uses.as_ref()).is_some_and(|it| !it.servers.contains(&address));
+        if is_new && is_server(self) {
+            self.uses.get_or_insert_default().servers.insert(address);
+        }
     }
 
     pub(super) fn note_use(&mut self, intent: Intent, found: &Found) {
@@ -77,7 +102,7 @@ impl PrivateCopy {
             },
         };
         let is_listed = intent == Intent::Read && file.is_some_and(|file| file.is_dir());
-        let uses = self.uses.get_or_insert_default();
+        let uses = &mut self.uses.get_or_insert_default().paths;
         if let Some(directory) = path.parent().filter(|_| changes_entries) {
             uses.insert((directory.join("").into(), Effect::Counts));
         }

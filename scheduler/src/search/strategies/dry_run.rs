@@ -112,10 +112,12 @@ fn file(kind: ResourceKind, path: String, process: u32) -> Value {
     // A name that has the id of the process is the same for all tests of one `cargo test`.
     let path = match process {
         0 => path,
+        _ if kind == ResourceKind::Server => path,
         _ => path.replace(&process.to_string(), "{pid}"),
     };
     match kind {
         ResourceKind::TemporaryFile => json!({"file": format!("$TMPDIR/{path}")}),
+        ResourceKind::Server => json!({"server": path}),
         _ => json!({"file": path}),
     }
 }
