@@ -290,7 +290,9 @@ fn a_serial_test_meets_what_the_earlier_ones_have_left() {
 
 #[test]
 fn pairs_can_be_limited_turned_off_and_accepted() {
-    test(&copy(), &["meet::", "--pairs=1"]).assert_exit(1, "5 pairs of tests with");
+    test(&copy(), &["meet::", "--pairs=1"])
+        .assert_exit(1, "5 pairs of tests with")
+        .assert_exit(1, " tried; 5 pairs left; finished");
     let copy = copy();
     test(&copy, &["events", "--", "--test-threads=1"]).assert_exit(0, "2 passed");
     copy.write("interlock.toml", "pairs = 0");

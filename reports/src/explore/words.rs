@@ -394,5 +394,13 @@ pub(crate) fn counts(report: &ExploreReport) -> String {
     if report.pairs.n_explored > 0 {
         text += &format!("; {} tried", counted(report.pairs.n_explored, "pair"));
     }
+    if report.pairs.n_left > 0 {
+        let bound = if report.pairs.has_more {
+            "at least "
+        } else {
+            ""
+        };
+        text += &format!("; {bound}{} left", counted(report.pairs.n_left, "pair"));
+    }
     format!("{text}; {time}")
 }
