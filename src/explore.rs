@@ -174,6 +174,8 @@ fn search(
     let search = ExploreOptions {
         lists_uses: n_pairs != Some(0),
         reach: reach.clone(),
+        accepted: accepted.fingerprints(),
+        accepts_all: request.explore.accept,
         ..search_options(request, built, selection, regressions, &mut notes)?
     };
     let mut report = new_report(request, built, selection, notes);

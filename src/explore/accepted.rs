@@ -1,5 +1,6 @@
 //! The tests that a team has accepted as failing or unexplored, and the file that lists them.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use interlock_model_runner::internal::{FaultKinds, TestResult};
@@ -52,6 +53,14 @@ impl Accepted {
 
     pub(super) fn names(&self) -> impl Iterator<Item = &String> {
         self.tests.keys()
+    }
+
+    /// Returns the failures after which each test's search goes on.
+    pub(super) fn fingerprints(&self) -> BTreeMap<String, Vec<(u32, FaultKinds)>> {
+        let of_test = |entries: &[Symptom]| {
+            Vec::from_iter((entries.iter()).filter_map(|it| Some((it.fingerprint?, it.faults))))
+        };
+        BTreeMap::from_iter((self.tests.iter()).map(|(name, all)| (name.clone(), of_test(all))))
     }
 
     /// Accepts the coming results too.
@@ -135,9 +144,15 @@ impl Accepted {
                     .chain(Symptom::further(&test.result))
                     .find(|it| !it.is_covered_by(known))
             {
-                let known = Vec::from_iter(known.iter().map(Symptom::to_string)).join("` and `");
+                let symptom = symptom.of_any_place();
+                let kinds = BTreeSet::from_iter(known.iter().map(|it| it.of_any_place()));
+                let place = match kinds.contains(&symptom) {
+                    true => " in another place",
+                    false => "",
+                };
+                let known = Vec::from_iter(kinds.iter().map(Symptom::to_string)).join("` and `");
                 report.notes.push(format!(
-                    "{name} is accepted as `{known}`, but now it {symptom}"
+                    "{name} is accepted as `{known}`, but now it {symptom}{place}"
                 ));
             }
         }
@@ -177,7 +192,7 @@ fn record(tests: &mut TestTable<Symptom>, result: &TestResult, enabled: FaultKin
     if result.has_passed() {
         known.retain(|earlier| !earlier.faults.is_subset(enabled));
     } else if let Some(symptom) = Symptom::of(result, enabled) {
-        // A search ends at its first failure, so only a pass shows that an earlier one is fixed.
+        // A search may miss a rare failure, so only a pass counts as its fix.
         known.retain(|earlier| earlier.is_failure() || earlier.faults != symptom.faults);
         for symptom in Symptom::further(result).chain([symptom]) {
             if !symptom.is_covered_by(known) {
@@ -284,7 +299,7 @@ mod tests {
         record(&mut tests, &result("fails", TestOutcome::Ignored), none);
         record(&mut tests, &failed("fails", FailureKind::Livelock), none);
         let entries = tests["sample/lib::fails"].iter().map(Symptom::to_string);
-        assert_eq!(Vec::from_iter(entries), ["fails", "hangs"]);
+        assert_eq!(Vec::from_iter(entries), ["fails", "hangs #00000000"]);
         record(&mut tests, &result("fails", TestOutcome::Passed), none);
         assert!(!tests.contains_key("sample/lib::fails"));
     }

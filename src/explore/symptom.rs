@@ -7,17 +7,23 @@ use interlock_model_runner::internal::{
 };
 use serde::Deserialize;
 
-/// The separator in an entry such as `hangs with io`.
+/// The separators in an entry such as `hangs #0badf00d with io`.
+const NUMBER: &str = " #";
 const WITH: &str = " with ";
 
+/// The fingerprint of a failure that has no schedule, such as one of the stress loop.
+const UNSCHEDULED: u32 = 0;
+
 /// The way in which a test does not pass. It has no place or message, because those change with
-/// every edit and with the schedule that happens to fail first.
+/// every edit and with the schedule.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
 #[serde(try_from = "String")]
 pub(super) struct Symptom {
     /// The kinds of fault that a run needs in order to show it.
     pub(super) faults: FaultKinds,
     kind: SymptomKind,
+    /// The hash of a failure's statements. An entry without one accepts every failure of its kind.
+    pub(super) fingerprint: Option<u32>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,10 +55,15 @@ impl Symptom {
         } else {
             enabled
         };
-        Some(Symptom { faults, kind })
+        let fingerprint = failure.and_then(|it| it.fingerprint).unwrap_or(UNSCHEDULED);
+        Some(Symptom {
+            faults,
+            kind,
+            fingerprint: (result.outcome == TestOutcome::Failed).then_some(fingerprint),
+        })
     }
 
-    /// Returns the symptoms of the failures that `--all-failures` has found after the first.
+    /// Returns the symptoms of the failures that the search has found after the first.
     pub(super) fn further(result: &TestResult) -> impl Iterator<Item = Symptom> {
         let further = result
             .run
@@ -60,9 +71,18 @@ impl Symptom {
             .iter()
             .flat_map(|failure| &failure.further);
         further.map(|it| Symptom {
-            faults: FaultKinds::default(),
+            faults: it.faults.iter().map(|fault| fault.kind).collect(),
             kind: SymptomKind::of(it.kind),
+            fingerprint: Some(it.fingerprint.unwrap_or(UNSCHEDULED)),
         })
+    }
+
+    /// Returns the symptom that stands for all failures of this kind.
+    pub(super) fn of_any_place(self) -> Symptom {
+        Symptom {
+            fingerprint: None,
+            ..self
+        }
     }
 
     pub(super) fn is_failure(self) -> bool {
@@ -76,7 +96,7 @@ impl Symptom {
     /// further faults, since nobody relies on that test passing in such a run.
     pub(super) fn is_covered_by(self, known: &[Symptom]) -> bool {
         if self.is_failure() {
-            return known.contains(&self);
+            return known.contains(&self) || known.contains(&self.of_any_place());
         }
         known
             .iter()
@@ -120,17 +140,31 @@ impl TryFrom<String> for Symptom {
             Some((name, kinds)) => (name, kinds.parse()?),
             None => (entry.as_str(), FaultKinds::default()),
         };
+        let (name, fingerprint) = match name.split_once(NUMBER) {
+            Some((name, digits)) => match u32::from_str_radix(digits, 16) {
+                Ok(fingerprint) => (name, Some(fingerprint)),
+                Err(_) => return Err(format!("`#{digits}` is no fingerprint: remove it")),
+            },
+            None => (name, None),
+        };
         let Some(kind) = SymptomKind::ALL.into_iter().find(|kind| kind.id() == name) else {
             let known = SymptomKind::ALL.map(SymptomKind::id).join(", ");
             return Err(format!("unknown entry `{name}`: write one of {known}"));
         };
-        Ok(Symptom { faults, kind })
+        Ok(Symptom {
+            faults,
+            kind,
+            fingerprint,
+        })
     }
 }
 
 impl fmt::Display for Symptom {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.kind.id())?;
+        if let Some(fingerprint) = self.fingerprint {
+            write!(f, "{NUMBER}{fingerprint:08x}")?;
+        }
         if !self.faults.is_empty() {
             write!(f, "{WITH}{}", self.faults)?;
         }

@@ -96,10 +96,11 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
     );
     explore(&scratch, &["--accept", "race"]).assert_exit(0, "1 accepted");
     assert_eq!(scratch.read(REGRESSIONS), saved);
+    // Users commit fingerprints, so this one must never change.
     assert_eq!(
         entries(&scratch, ACCEPTED),
         [
-            r#""sample/lib::race" = ["fails"]"#,
+            r#""sample/lib::race" = ["fails #040a2155"]"#,
             r#""sample/lib::sound" = ["not-explored"]"#
         ]
     );
@@ -129,6 +130,63 @@ fn only_new_results_fail_and_failed_schedules_come_first() {
 
     std::fs::remove_file(scratch.0.join("fixed")).unwrap();
     check_unusable_files(&scratch);
+}
+
+/// Files switch on the bugs of `known` and `new`. Each bug needs one switch between two threads.
+const TWO_BUGS: &str = r#"
+use std::sync::{atomic::{AtomicU32, Ordering::SeqCst}, mpsc};
+use std::thread::{scope, spawn};
+fn has(file: &str) -> bool { std::path::Path::new(file).exists() }
+fn loses_an_update(bug: &str) -> bool {
+    let (count, is_on) = (AtomicU32::new(0), has(bug));
+    let add = || count.store(count.load(SeqCst) + 1, SeqCst);
+    scope(|scope| { scope.spawn(add); add() });
+    is_on && count.into_inner() == 1
+}
+fn work() {
+    let ((_first, requests), (_second, replies)) = (mpsc::channel::<()>(), mpsc::channel::<()>());
+    if loses_an_update("known") { requests.recv().unwrap(); }
+    if loses_an_update("new") { replies.recv().unwrap(); }
+}
+#[test] fn joins() { spawn(work).join().unwrap(); }
+#[test] fn scoped() { scope(|scope| { scope.spawn(work); }); }
+#[test] fn asserts() {
+    assert!(!loses_an_update("known"));
+    assert!(!loses_an_update("new"));
+}
+#[test] fn fails_at_first() {
+    assert!(!loses_an_update("new"));
+    assert!(!has("known"));
+}
+"#;
+
+#[test]
+fn an_accepted_failure_hides_no_other() {
+    let scratch = Scratch::with_warm_target("explore-accept-one-of-two");
+    scratch.package(TWO_BUGS).write("known", "");
+    let explore =
+        |more: &[&str]| scratch.run(&[&["test", "--explore", "--pairs=0"], more].concat());
+    explore(&["--accept"]).assert_exit(0, "4 accepted");
+    scratch.package(&format!("\n\n{TWO_BUGS}"));
+    explore(&["--seed=1"]).assert_exit(0, "4 accepted");
+
+    scratch.write("new", "");
+    explore(&[])
+        .assert_exit(1, "4 failed")
+        .assert_exit(1, "a message on `work::replies`")
+        .assert_exit(
+            1,
+            "joins is accepted as `hangs`, but now it hangs in another place",
+        );
+
+    for file in [ACCEPTED, REGRESSIONS] {
+        std::fs::remove_file(scratch.0.join(file)).unwrap();
+    }
+    explore(&["--accept"]).assert_exit(0, "4 accepted");
+    for entry in entries(&scratch, ACCEPTED) {
+        assert_eq!(entry.matches('#').count(), 2, "{entry}");
+    }
+    explore(&["--seed=2"]).assert_exit(0, "4 accepted");
 }
 
 fn check_unusable_files(scratch: &Scratch) {

@@ -83,7 +83,8 @@ fn faults_are_reported_and_accepted_apart_from_other_failures() {
     explore(&scratch, &["--faults", "appends", "--accept"]).assert_exit(0, "1 accepted");
     let accepted = scratch.read(ACCEPTED);
     let saved = scratch.read(REGRESSIONS);
-    assert!(accepted.contains(r#"= ["hangs with io"]"#), "{accepted}");
+    assert!(accepted.contains(r#"= ["hangs #"#), "{accepted}");
+    assert!(accepted.ends_with(" with io\"]\n"), "{accepted}");
     explore(&scratch, &["--accept"]).assert_exit(0, "nothing new to accept");
     explore(&scratch, &["--accept", "--faults=cancel"]).assert_exit(0, "nothing new to accept");
     assert_eq!(scratch.read(REGRESSIONS), saved);

@@ -183,8 +183,13 @@ fn a_failure_is_saved_replayed_accepted_and_pasted() {
 #[test]
 fn a_search_can_go_on_to_each_distinct_failure() {
     let copy = copy();
-    // The accepted kind of failure does not cover the other.
     explore(&copy, "BUG --test=rules --accept two_bugs").assert_exit(0, "1 accepted");
+    explore(&copy, "BUG --test=rules --seed=5 two_bugs").assert_exit(0, "1 accepted");
+    // One accepted failure does not cover the other.
+    let accepted = copy.read("interlock-accepted.toml");
+    let (first, _) = accepted.split_once("\", \"").unwrap();
+    copy.write("interlock-accepted.toml", format!("{first}\"]\n"));
+    explore(&copy, "BUG --test=rules two_bugs").assert_exit(1, "but now it");
     let run = explore(
         &copy,
         "BUG --test=rules --all-failures --steps=4000000 two_bugs",

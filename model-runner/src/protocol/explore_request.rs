@@ -40,6 +40,10 @@ pub(crate) struct ExploreRequest {
     pub(crate) tolerates_faults: bool,
     /// `true` if a search of scenarios goes on after a failure.
     pub(crate) all_failures: bool,
+    /// The failures after which the search goes on: each one's fingerprint, and the ids of the faults that it needs.
+    pub(crate) accepted: Vec<(u32, Vec<String>)>,
+    /// `true` if it goes on after any failure, and reports them all.
+    pub(crate) accepts_all: bool,
     /// `true` if the first execution lists the statics, variables and files that it uses.
     pub(crate) lists_uses: bool,
     /// `true` if that execution is the only one, and notes which changed functions it enters.
@@ -64,6 +68,10 @@ impl Display for ExploreRequest {
         let tokens = self.first.iter().map(|token| token.trim().escape_default());
         write_field(f, "first", tokens)?;
         write_field(f, "all_failures", [self.all_failures])?;
+        let accepted = (self.accepted.iter())
+            .map(|(fingerprint, faults)| format!("{fingerprint} {}", faults.join(" ")));
+        write_field(f, "accepted", accepted)?;
+        write_field(f, "accepts_all", [self.accepts_all])?;
         write_field(f, "lists_uses", [self.lists_uses])?;
         write_field(f, "only_surveys", [self.is_dry_run])?;
         write_field(f, "changes", &self.changes)?;
@@ -107,6 +115,12 @@ impl ExploreRequest {
             "faults" => self.faults.push(value.to_owned()),
             "tolerates_faults" => self.tolerates_faults = value.parse().ok()?,
             "all_failures" => self.all_failures = value.parse().ok()?,
+            "accepted" => {
+                let mut words = value.split_whitespace();
+                let fingerprint = words.next()?.parse().ok()?;
+                (self.accepted).push((fingerprint, words.map(str::to_owned).collect()));
+            }
+            "accepts_all" => self.accepts_all = value.parse().ok()?,
             "lists_uses" => self.lists_uses = value.parse().ok()?,
             "only_surveys" => self.is_dry_run = value.parse().ok()?,
             "changes" => self.changes = Some(value.to_owned()),
@@ -149,6 +163,8 @@ mod tests {
             tolerates_faults: true,
             lists_uses: true,
             all_failures: true,
+            accepted: vec![(7, Vec::new()), (8, vec!["io".to_owned(); 2])],
+            accepts_all: true,
             is_dry_run: true,
             changes: Some("a file".to_owned()),
             follows: Some(("src/a b.rs".to_owned(), "Pool::drop".to_owned())),

@@ -53,8 +53,10 @@ pub struct Failure {
     pub long_story: Option<Story>,
     /// The calls, if the test has a list of operations.
     pub scenario: Option<Scenario>,
-    /// The other failures of that list.
+    /// The other failures of the test.
     pub further: Vec<FurtherFailure>,
+    /// A hash of the failing statements, if the search was told of accepted failures.
+    pub fingerprint: Option<u32>,
     /// The test's output, and the account of a hang.
     #[serde(flatten)]
     pub diagnosis: Diagnosis,

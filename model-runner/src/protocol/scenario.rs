@@ -65,6 +65,11 @@ pub struct FurtherFailure {
     pub kind: FailureKind,
     /// The same in words.
     pub message: String,
-    /// Its scenario, unless the constructor has failed.
+    /// Its scenario, if it has one and the constructor has not failed.
     pub scenario: Option<Scenario>,
+    /// The injected faults.
+    #[serde(default)]
+    pub faults: Vec<super::faults::Fault>,
+    /// See [`Failure::fingerprint`](super::failure::Failure::fingerprint).
+    pub fingerprint: Option<u32>,
 }

@@ -44,6 +44,11 @@ pub struct ExploreOptions {
     pub lists_uses: bool,
     /// `true` if a search of scenarios goes on after a failure.
     pub all_failures: bool,
+    /// The failures after which a search goes on, by the full name of their test: the fingerprint of each, and the
+    /// faults that it needs.
+    pub accepted: BTreeMap<String, Vec<(u32, FaultKinds)>>,
+    /// `true` if a search goes on after any failure, and reports them all.
+    pub accepts_all: bool,
     /// The file and the symbol of a function. Only the first schedule is then run, for its steps in that function.
     pub follows: Option<(String, String)>,
     /// The dry runs that `--since` has made, which the search for pairs reuses.
@@ -231,14 +236,17 @@ impl ExploreOptions {
 
     fn job_for<'t>(&self, test: &'t FoundModel) -> Job<'t> {
         Job {
-            search: self.request_for(&test.id),
+            search: self.request_for(test),
             time_limit: self.limits_of(&test.id).time_limit,
             loops: self.has_stress_loop && !self.skips_plain_runs,
             ..job(test, &ModelRun::default(), None, Shard::WHOLE)
         }
     }
 
-    fn request_for(&self, test: &ModelId) -> ExploreRequest {
+    fn request_for(&self, model: &FoundModel) -> ExploreRequest {
+        let test = &model.id;
+        let ids = |faults: FaultKinds| faults.ids().into_iter().map(str::to_owned).collect();
+        let accepted = self.accepted.get(&model.name).into_iter().flatten();
         let limits = self.limits_of(test);
         ExploreRequest {
             seed: self.seed,
@@ -248,7 +256,9 @@ impl ExploreOptions {
                 .max_delay
                 .map(|delay| delay.as_nanos().try_into().unwrap_or(u64::MAX)),
             first: self.first.get(test).cloned().unwrap_or_default(),
-            faults: self.faults.ids().into_iter().map(str::to_owned).collect(),
+            faults: ids(self.faults),
+            accepted: Vec::from_iter(accepted.map(|(it, faults)| (*it, ids(*faults)))),
+            accepts_all: self.accepts_all,
             lists_uses: self.lists_uses,
             all_failures: self.all_failures,
             follows: self.follows.clone(),

@@ -30,7 +30,7 @@ const PAIR_WORK: u64 = 80_000;
 const N_EXECUTIONS: [u64; 5] = [300, 100, 40, 20, 10];
 /// The number of unlikely pairs that a binary gets.
 const N_UNLIKELY: usize = 3;
-/// The number of pairs on files, variables and the directory that a binary gets beyond its budget. Few
+/// The number of pairs on files, servers, variables and the directory that a binary gets beyond its budget. Few
 /// tests share these on purpose.
 const N_LIKELY: usize = 3;
 
@@ -421,6 +421,8 @@ impl<'a> BinarySearch<'a> {
             steps: alone.steps,
             limits,
             first: alone.first.clone(),
+            accepted: alone.accepted.clone(),
+            accepts_all: alone.accepts_all,
             skips_plain_runs: true,
             ..ExploreOptions::default()
         };

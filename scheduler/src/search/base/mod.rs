@@ -5,5 +5,6 @@ pub(super) mod notes;
 pub(super) mod output;
 pub(super) mod places;
 pub(super) mod protocol;
+mod request;
 pub(super) mod symbolizer;
 pub(super) mod token;

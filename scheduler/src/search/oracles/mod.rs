@@ -6,6 +6,7 @@ mod numbers;
 pub(super) mod scenarios;
 
 use self::scenarios::Knowledge;
+use crate::json::Value;
 use crate::search::base::token::Schedule;
 use crate::search::executor::panics::Outline;
 use crate::search::executor::run::{Ending, Run};
@@ -29,6 +30,10 @@ pub(crate) struct Oracle<'a> {
     /// The way in which the test fails merely because its tasks run on other threads.
     pub(crate) moved_failure: Option<Outline>,
     pub(crate) scenarios: Knowledge,
+    /// The failures after the first, as the runner gets them.
+    pub(crate) further_failures: Vec<Value>,
+    /// `true` if the search for those was cut short.
+    pub(crate) may_have_further_failures: bool,
 }
 
 impl<'a> Oracle<'a> {
@@ -42,6 +47,8 @@ impl<'a> Oracle<'a> {
             hang_after_ns: None,
             moved_failure: None,
             scenarios: Knowledge::default(),
+            further_failures: Vec::new(),
+            may_have_further_failures: false,
         }
     }
 

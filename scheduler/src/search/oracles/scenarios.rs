@@ -7,7 +7,6 @@ use std::rc::Rc;
 
 use super::Oracle;
 use crate::execution::PANIC_CODE;
-use crate::json::Value;
 use crate::script::{self, History, List, State, Verdict, Violation, ViolationKind};
 use crate::search::base::notes::LimitReached;
 use crate::search::base::token::Schedule;
@@ -31,10 +30,6 @@ pub(crate) struct Knowledge {
     pub(crate) n_undecided: u64,
     /// The reason why a smaller scenario may fail too.
     pub(crate) shrinking_cut: Option<LimitReached>,
-    /// The reports of the failures after the first.
-    pub(crate) further_failures: Vec<Value>,
-    /// `true` if the search for those was cut short.
-    pub(crate) may_have_further_failures: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -33,6 +33,10 @@ impl Search<'_> {
         match self.act_on(&schedule.plan, run) {
             Err(Halt::Failed(run)) if self.is_due_to_fork(&run)? => self.run_and_check(&schedule),
             Err(Halt::Failed(run)) => match self.real_failure((*run).clone())? {
+                Some(real) if self.is_measured && self.put_aside(&real, false) => {
+                    self.totals.n_complete += 1;
+                    Ok(real)
+                }
                 Some(real) => Err(Halt::Failed(Box::new(real))),
                 None => Ok(Run {
                     ending: Ending::NeedsCurrentThread,

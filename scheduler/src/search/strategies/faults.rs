@@ -112,7 +112,11 @@ impl Search<'_> {
             let run = self.run_counted(schedule.clone())?;
             // A test that is still working may only have grown beyond the token's limit.
             let may_have_grown = run.ending == Ending::Steps && !run.outcome.was_waiting;
-            if run.harm().is_some() && !may_have_grown && self.fails_today(schedule, &run)? {
+            if run.harm().is_some()
+                && !may_have_grown
+                && self.fails_today(schedule, &run)?
+                && !self.put_aside(&run, true)
+            {
                 self.is_regression = true;
                 return Err(Halt::Failed(Box::new(run)));
             }
@@ -320,7 +324,7 @@ impl Search<'_> {
     fn run_and_judge(&mut self, schedule: Schedule) -> Result<Run, Halt> {
         let run = self.run_counted(schedule)?;
         self.faults.add_run(&mut self.oracle.runs.places, &run);
-        if run.harm().is_some() {
+        if run.harm().is_some() && !self.put_aside(&run, false) {
             return Err(Halt::Failed(Box::new(run)));
         }
         if run.injected_faults.is_empty() && run.ending != Ending::Passed {

@@ -1,5 +1,6 @@
 //! The choice of the schedules and faults that a search tries, and its verdict.
 
+mod accepted;
 mod checks;
 mod control;
 mod dry_run;
@@ -86,6 +87,9 @@ struct Search<'a> {
     work_max: u64,
     /// `true` if an execution has failed only because time was sped up.
     needs_steady_clock: bool,
+    /// `true` once the default schedule has run, whose failure may be retried with more patience.
+    is_measured: bool,
+    put_aside: Vec<accepted::PutAside>,
 }
 
 /// Searches a test, and writes the result.
@@ -119,11 +123,14 @@ pub(super) fn search(oracle: Oracle<'_>) {
         set_up: None,
         work_max: 0,
         needs_steady_clock: false,
+        is_measured: false,
+        put_aside: Vec::new(),
     };
     let result = if settings.search.is_dry_run {
         search.only_dry_run()
     } else if settings.roll_call.is_empty() {
-        search.explore()
+        let result = search.explore();
+        search.with_accepted(result)
     } else {
         search.call_roll()
     };

@@ -16,7 +16,7 @@ use crate::search::base::token::Schedule;
 use crate::search::executor::budget::N_COMPLETE_MIN;
 use crate::search::executor::run::{Ending, Run};
 use crate::search::oracles::scenarios::{LIMIT_SHIFT, digest};
-use crate::search::triage::{failure, scenario};
+use crate::search::triage::{failure, further};
 use crate::shared::{Plan, ScenarioPlan};
 
 /// The number of schedules of one scenario: at most, and in a row without anything new.
@@ -70,13 +70,13 @@ impl Search<'_> {
         let searched = self.run_campaign(first, &mut campaign, n_pairs);
         let has_untried_pairs =
             campaign.list.only.is_none() && campaign.drawer.n_untried_pairs(&campaign.list) > 0;
-        self.oracle.scenarios.may_have_further_failures =
-            self.settings.search.all_failures && (searched.is_err() || has_untried_pairs);
+        self.oracle.may_have_further_failures =
+            self.settings.search.goes_on() && (searched.is_err() || has_untried_pairs);
         let mut failures = campaign.failures.drain(..).map(|(_, run)| run);
         if let Some(failed) = failures.next() {
             failure::begin_report(&mut self.oracle, &failed, self.totals.n_truncated);
-            for further in failures {
-                scenario::add_further_failure(&mut self.oracle, &further);
+            for other in failures {
+                further::add(&mut self.oracle, &other);
             }
             // The report reads the output of the last execution.
             self.oracle.run(&failed.schedule);
@@ -144,7 +144,7 @@ impl Search<'_> {
                 let shrunk = self.shrink(first, *run);
                 campaign.failures.push((identity, shrunk));
             }
-            if !request.all_failures {
+            if !request.goes_on() {
                 break;
             }
         }

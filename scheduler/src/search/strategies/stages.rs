@@ -43,11 +43,16 @@ impl Search<'_> {
             .iter()
             .filter_map(|token| Schedule::parse(token));
         let (later, first): (Vec<_>, _) =
-            saved.partition(|it| request.all_failures && !it.plan.scenario.calls.is_empty());
+            saved.partition(|it| request.goes_on() && !it.plan.scenario.calls.is_empty());
         self.try_regressions(first)?;
 
         self.begin_dry_run()?;
-        let first = self.measure()?;
+        let measured = self.measure();
+        self.is_measured = true;
+        let first = match measured {
+            Err(Halt::Failed(run)) if self.put_aside(&run, false) => return self.sample_past(&run),
+            result => result?,
+        };
         self.end_dry_run(&first);
         self.coverage.plain_work = plain_work(&first);
         self.coverage.computation = first
@@ -136,7 +141,11 @@ impl Search<'_> {
                 && self.fails_today(schedule, &run)?
                 && let Some(real) = self.real_failure(run.clone())?
             {
-                self.is_regression = real.schedule.token() == run.schedule.token();
+                let is_regression = real.schedule.token() == run.schedule.token();
+                if self.put_aside(&real, is_regression) {
+                    continue;
+                }
+                self.is_regression = is_regression;
                 self.oracle.runs.n_executions = 1;
                 return Err(Halt::Failed(Box::new(real)));
             }

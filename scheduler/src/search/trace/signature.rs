@@ -1,7 +1,8 @@
 //! The signature of a failure, by which a replay knows it again under another schedule.
 //!
 //! It follows a token's schedule, after a `~`. It hashes the text of the failing statements and not
-//! their line numbers or values, so it survives logging and edits elsewhere.
+//! their line numbers or values, so it survives logging and edits elsewhere. Its *fingerprint* tells more failures
+//! apart, for `interlock-accepted.toml`. Both are stored by users, so neither may change.
 
 use std::collections::BTreeSet;
 
@@ -10,6 +11,7 @@ use crate::random::mix;
 use crate::search::base::places::{Place, Places};
 use crate::search::executor::run::{Ending, Run};
 use crate::search::executor::symptom::Symptom;
+use crate::shared::Actor;
 
 /// The number of lines that are read of one statement.
 const STATEMENT_LINES_MAX: usize = 12;
@@ -19,6 +21,8 @@ const STATEMENT_LINES_MAX: usize = 12;
 pub(crate) struct Signature {
     pub(crate) kind: Kind,
     hash: u32,
+    /// A hash of the rest, and of what the failure waits for or violates. It is in no token.
+    pub(crate) fingerprint: Option<u32>,
 }
 
 /// The part of a signature that needs neither output nor steps. Its value is its letter.
@@ -51,6 +55,11 @@ impl Kind {
 
     pub(crate) fn needs_steps(self) -> bool {
         matches!(self, Kind::Cycle | Kind::Wait)
+    }
+
+    /// Returns `true` for a hang without a cycle.
+    pub(crate) fn is_stall(self) -> bool {
+        matches!(self, Kind::Wait | Kind::Livelock)
     }
 }
 
@@ -91,9 +100,32 @@ impl Signature {
             texts.extend(statement_at(places, &row.call.place));
         }
 
-        let bytes = texts.iter().flat_map(|text| text.bytes());
-        let hash = bytes.fold(0, |hash, byte| mix(hash, byte.into())) as u32;
-        Some(Signature { kind, hash })
+        Some(Signature {
+            kind,
+            hash: hash_of(0, &texts),
+            fingerprint: None,
+        })
+    }
+
+    pub(crate) fn with_fingerprint(
+        self,
+        places: &Places<'_>,
+        run: &Run,
+        rows: &[Row],
+    ) -> Signature {
+        let mut seed = mix(self.kind as u64, self.hash.into());
+        let mut waits = Vec::new();
+        if let Some((violation, _)) = run.violation() {
+            let operation = run.scenario().calls()[violation.call_idx].operation;
+            seed = mix(seed, operation.0.into());
+        } else if self.kind.is_stall() {
+            waits = last_waits(run.main_waiter(), rows);
+        }
+        let texts = (waits.iter()).filter_map(|row| statement_at(places, &row.call.place));
+        Signature {
+            fingerprint: Some(hash_of(seed, &texts.collect())),
+            ..self
+        }
     }
 
     pub(crate) fn parse(text: &str) -> Option<Signature> {
@@ -109,7 +141,12 @@ impl Signature {
             .into_iter()
             .find(|kind| text.starts_with(char::from(*kind as u8)))?;
         let hash = u32::from_str_radix(&text[1..], 16).ok()?;
-        Some(Signature { kind, hash }).filter(|signature| signature.to_string() == text)
+        let signature = Signature {
+            kind,
+            hash,
+            fingerprint: None,
+        };
+        (signature.to_string() == text).then_some(signature)
     }
 }
 
@@ -122,6 +159,35 @@ impl std::fmt::Display for Signature {
             self.hash
         )
     }
+}
+
+fn hash_of(seed: u64, texts: &BTreeSet<String>) -> u32 {
+    let bytes = texts.iter().flat_map(|text| text.bytes());
+    bytes.fold(seed, |hash, byte| mix(hash, byte.into())) as u32
+}
+
+/// Returns the waits to which that of the test leads, through joins and locks. If it names nobody, as the end of a
+/// scope does, it may be for any thread.
+fn last_waits(test: Actor, rows: &[Row]) -> Vec<&Row> {
+    let stuck = Vec::from_iter(rows.iter().filter(|row| row.kind == StepKind::Stuck));
+    let awaited = |row: &Row| {
+        let actors = row.holders.iter().map(|hold| hold.holder).chain(row.joins);
+        Vec::from_iter(actors.filter(|actor| stuck.iter().any(|it| it.actor == *actor)))
+    };
+    let mut chain = vec![test];
+    let mut n_followed = 0;
+    while let Some(&actor) = chain.get(n_followed) {
+        n_followed += 1;
+        let waits = stuck.iter().filter(|row| row.actor == actor);
+        for next in waits.flat_map(|row| awaited(row)) {
+            if !chain.contains(&next) {
+                chain.push(next);
+            }
+        }
+    }
+    let may_be_awaited = |row: &Row| chain.len() == 1 && !row.is_await && !row.is_timed;
+    let last = stuck.iter().filter(|row| awaited(row).is_empty());
+    Vec::from_iter((last.copied()).filter(|row| chain.contains(&row.actor) || may_be_awaited(row)))
 }
 
 fn statement_at(places: &Places<'_>, (file, line): &Place) -> Option<String> {

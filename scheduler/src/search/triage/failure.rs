@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::simplify::simplify;
-use super::{one_thread, scenario, task_order};
+use super::{nearby, one_thread, scenario, task_order};
 use crate::json::json;
 use crate::search::base::notes::Note;
 use crate::search::base::output;
@@ -48,9 +48,11 @@ pub(crate) fn report(
     n_truncated: u64,
 ) -> Conclusion {
     let first_output = oracle.runs.server.output();
+    // A new failure must not be simplified into an accepted one.
+    let signature = nearby::fingerprinted(oracle, &run);
     begin_report(oracle, &run, n_truncated);
     let cut = match origin {
-        Origin::Search => simplify(oracle, &mut run, None).err(),
+        Origin::Search => simplify(oracle, &mut run, signature).err(),
         Origin::SavedSchedule => None,
     };
     let settings = oracle.runs.settings;
@@ -67,6 +69,7 @@ pub(crate) fn report(
         Err(reason) => (first_output, Table::without_steps(reason)),
     };
     table.notes.extend(cut.map(Note::NotSimplified));
+    table.fingerprint = signature.and_then(|it| it.fingerprint);
     if origin == Origin::Search && oracle.runs.n_executions == 1 {
         table.notes.push(Note::FirstExecution);
     }
@@ -225,8 +228,9 @@ pub(crate) fn write(oracle: &mut Oracle<'_>, run: &Run, output: &str, table: Tab
     }
     if run.scenario_run.is_some() {
         line["scenario"] = json!(scenario::describe(oracle, run));
-        line["further"] = json!(oracle.scenarios.further_failures);
     }
+    line["further"] = json!(oracle.further_failures);
+    line["fingerprint"] = json!(table.fingerprint);
     if let Some(harm) = run.harm() {
         line["harm"] = json!(harm.id());
         line["faults"] =
@@ -250,7 +254,6 @@ pub(crate) fn write(oracle: &mut Oracle<'_>, run: &Run, output: &str, table: Tab
     notes.extend(oracle.scenarios.shrinking_cut.map(Note::NotShrunk));
     notes.extend(
         oracle
-            .scenarios
             .may_have_further_failures
             .then_some(Note::NotAllFailures),
     );

@@ -2,7 +2,8 @@
 
 pub(super) mod failure;
 pub(super) mod follow;
-mod nearby;
+pub(super) mod further;
+pub(super) mod nearby;
 pub(super) mod one_thread;
 mod pasted_test;
 pub(super) mod replay;

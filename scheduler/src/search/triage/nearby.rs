@@ -77,23 +77,34 @@ pub(crate) fn find(
 
 /// Returns `true` if the last execution has this failure.
 pub(crate) fn has_signature(oracle: &mut Oracle<'_>, run: &Run, wanted: Signature) -> bool {
-    if Kind::of(run) != Some(wanted.kind) {
-        return false;
-    }
+    Kind::of(run) == Some(wanted.kind)
+        && signature_of(oracle, run, wanted.fingerprint.is_some()) == Some(wanted)
+}
+
+/// Returns the signature of the last execution with its fingerprint, if the request needs that.
+pub(crate) fn fingerprinted(oracle: &mut Oracle<'_>, run: &Run) -> Option<Signature> {
+    let is_needed = oracle.runs.settings.search.needs_fingerprints();
+    is_needed.then(|| signature_of(oracle, run, true))?
+}
+
+fn signature_of(oracle: &mut Oracle<'_>, run: &Run, has_fingerprint: bool) -> Option<Signature> {
+    let kind = Kind::of(run)?;
     let symptom = Symptom::of(
         run.ending,
         &oracle.runs.server.output(),
         &oracle.runs.settings.test,
     );
     let mut rows = Vec::new();
-    if wanted.kind.needs_steps() {
-        let Some(again) = oracle.record(&run.schedule) else {
-            return false;
-        };
+    if kind.needs_steps() || (has_fingerprint && kind.is_stall()) {
+        let again = oracle.record(&run.schedule)?;
         rows = Rows::of_last_execution(&mut oracle.runs, faults::describe)
             .ending_in(oracle.runs.server.shared(), &again);
     }
-    Signature::of(&oracle.runs.places, run, &symptom, &rows) == Some(wanted)
+    let signature = Signature::of(&oracle.runs.places, run, &symptom, &rows)?;
+    Some(match has_fingerprint {
+        true => signature.with_fingerprint(&oracle.runs.places, run, &rows),
+        false => signature,
+    })
 }
 
 /// Returns `true` for a failure that is due neither to a limit nor to the virtual clock.

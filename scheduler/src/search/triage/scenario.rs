@@ -4,7 +4,6 @@ use super::pasted_test::pasted_test;
 use crate::json::{Value, json};
 use crate::script::{State, THREAD_NAMES, ViolationKind};
 use crate::search::executor::run::{Ending, Run};
-use crate::search::executor::symptom::Symptom;
 use crate::search::oracles::Oracle;
 use crate::shared::Actor;
 
@@ -59,16 +58,4 @@ pub(crate) fn describe(oracle: &mut Oracle<'_>, run: &Run) -> Option<Value> {
         "size": u32::from(scenario.size), "threads": THREAD_NAMES[..scenario.n_threads.into()],
         "calls": calls, "lines": lines, "test": test, "drawn": list.only.is_none(),
     }))
-}
-
-/// Keeps a failure after the first for the report.
-pub(crate) fn add_further_failure(oracle: &mut Oracle<'_>, run: &Run) {
-    oracle.run(&run.schedule);
-    let symptom = Symptom::of_run(
-        run,
-        &oracle.runs.server.output(),
-        &oracle.runs.settings.test,
-    );
-    let report = json!({"kind": symptom.id(), "message": symptom.message(&[]), "scenario": describe(oracle, run)});
-    oracle.scenarios.further_failures.push(report);
 }

@@ -1,0 +1,95 @@
+//! The search past the failures that a team has accepted, which would otherwise hide every other bug of their test.
+//!
+//! Such a failure is put aside, and is reported only if the search ends without a new one.
+
+use super::{Halt, Search};
+use crate::search::executor::budget::Stage;
+use crate::search::executor::run::Run;
+use crate::search::trace::signature::Signature;
+use crate::search::triage::{failure, further, nearby};
+use crate::shared::Seen;
+
+/// The number of distinct failures that a search puts aside.
+const N_FAILURES_MAX: usize = 32;
+/// The number of samples of a test whose default schedule fails, so that no stage can start from it.
+const N_SAMPLES: u64 = 200;
+
+/// A failure after which the search has gone on.
+pub(super) struct PutAside {
+    run: Run,
+    signature: Signature,
+    is_regression: bool,
+}
+
+impl Search<'_> {
+    /// Returns `true` if the failure of the last execution is accepted, so that the search goes on.
+    pub(super) fn put_aside(&mut self, run: &Run, is_regression: bool) -> bool {
+        let request = &self.settings.search;
+        // Scenarios have their own search for further failures.
+        if !request.needs_fingerprints() || run.scenario_run.is_some() {
+            return false;
+        }
+        let Some(signature) = nearby::fingerprinted(&mut self.oracle, run) else {
+            return false;
+        };
+        let faults = kinds_of_faults(run);
+        let is_known = self.put_aside.iter().any(|known| {
+            let known_faults = kinds_of_faults(&known.run);
+            known.signature == signature && known_faults.iter().all(|it| faults.contains(it))
+        });
+        if is_known {
+            return true;
+        }
+        let is_accepted = (signature.fingerprint).is_some_and(|it| request.accepts(it, &faults));
+        if !is_accepted || (request.accepts_all && self.put_aside.len() == N_FAILURES_MAX) {
+            return false;
+        }
+        self.put_aside.push(PutAside {
+            run: run.clone(),
+            signature,
+            is_regression,
+        });
+        true
+    }
+
+    /// Samples a test whose default schedule has an accepted failure.
+    pub(super) fn sample_past(&mut self, failed: &Run) -> Result<(), Halt> {
+        let seen = failed.outcome.seen;
+        if !seen.has_any(&[Seen::CONCURRENCY, Seen::RUNTIME]) {
+            return Ok(());
+        }
+        self.is_parallel &= seen.has(Seen::RUNTIME);
+        self.work_max = self.budget.work_per_execution(failed.outcome.work());
+        self.stage = Some(Stage::Samples);
+        self.sample(failed, N_SAMPLES)
+    }
+
+    /// Returns the end of a search that may have put failures aside. With `--accept`, it reports them all.
+    pub(super) fn with_accepted(&mut self, result: Result<(), Halt>) -> Result<(), Halt> {
+        let accepts_all = self.settings.search.accepts_all;
+        let mut failures = std::mem::take(&mut self.put_aside).into_iter();
+        let failed = match result {
+            Err(Halt::Failed(run)) if accepts_all && failures.len() > 0 => *run,
+            Err(Halt::Failed(_)) => return result,
+            _ => match failures.next() {
+                Some(first) => {
+                    self.is_regression = first.is_regression;
+                    self.oracle.may_have_further_failures = matches!(result, Err(Halt::OutOfTime));
+                    first.run
+                }
+                None => return result,
+            },
+        };
+        failure::begin_report(&mut self.oracle, &failed, self.totals.n_truncated);
+        for other in failures.filter(|_| accepts_all) {
+            further::add(&mut self.oracle, &other.run);
+        }
+        // The report reads the output of the last execution.
+        self.oracle.run(&failed.schedule);
+        Err(Halt::Failed(Box::new(failed)))
+    }
+}
+
+fn kinds_of_faults(run: &Run) -> Vec<&'static str> {
+    Vec::from_iter(run.injected_faults.iter().map(|it| it.point.kind().id()))
+}
