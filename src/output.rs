@@ -1,8 +1,10 @@
 //! Output helpers. Results go to stdout or to files, and everything else to stderr.
 
+use std::collections::BTreeSet;
 use std::fs::{File, Permissions};
 use std::io::{IsTerminal, Write};
 use std::path::Path;
+use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context, ensure};
 use interlock_reports::internal::{visible_line, without_commands};
@@ -54,6 +56,13 @@ pub(crate) fn progress(quiet: bool, text: &str) {
     if !quiet && std::env::var_os("CI").is_none() {
         print_stderr(&format!("{text:>12}", text = visible_line(text)));
     }
+}
+
+/// Shows a line of progress unless it was shown before. An audit asks for one build many times.
+pub(crate) fn progress_once(text: &str) {
+    static SHOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let mut shown = SHOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    progress(!shown.insert(text.to_owned()), text);
 }
 
 /// Writes a file atomically, through a temporary file and a rename, so that no reader sees half of

@@ -30,7 +30,7 @@ use crate::exit_code::UsageError;
 use crate::explore::TIME_LIMIT;
 use crate::explore::regressions::saved_schedules;
 use crate::model_overlay::instrumentation;
-use crate::output::progress;
+use crate::output::{progress, progress_once};
 use crate::record::evidence::recorder;
 
 /// The use that an audit makes of its record.
@@ -300,7 +300,7 @@ pub(super) fn new_runner(
         silence: args.limits.hang_after,
         memory_bytes: args.limits.memory,
         jobs: args.jobs.map_or_else(available, usize::from),
-        say: |text| progress(false, text),
+        say: progress_once,
     };
     let runner = Runner::new(root, options)
         .with_flags(flags)

@@ -30,7 +30,7 @@ pub(super) struct Printer {
     /// The root of the workspace.
     root: PathBuf,
     style: ExploreStyle,
-    slow_tests: BTreeSet<String>,
+    slow_tests: BTreeSet<(String, u64)>,
     status: StatusLine,
     /// The tests that have started and have no result yet, each with its executions so far.
     pub(super) running: BTreeMap<String, u64>,
@@ -78,11 +78,13 @@ impl Printer {
 
     pub(super) fn still_running(&mut self, label: &str, n_executions: u64, elapsed_ms: u64) {
         self.running.insert(label.to_owned(), n_executions);
-        if elapsed_ms > SLOW_S * 1000 && self.slow_tests.insert(label.to_owned()) {
+        let seconds = elapsed_ms / 1000 / SLOW_S * SLOW_S;
+        if seconds > 0 && self.slow_tests.insert((label.to_owned(), seconds)) {
             let label = visible_line(label);
             self.show(&format!(
-                "{} {label} has been running for over {SLOW_S} seconds\n",
-                self.noun
+                "{} {label} has been running for over {seconds} seconds (execution {})\n",
+                self.noun,
+                n_executions + 1
             ));
         }
         self.show_status();
